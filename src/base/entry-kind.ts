@@ -7,7 +7,7 @@ export const EntryKind = {
   configuration: 3,
   /** Changes to the committed offsets and generations of consumer groups. */
   groupOffsets: 4,
-  /** The end of a transaction. Reserved: no release writes it yet. */
+  /** The ends of transactions in a partition, and the offsets and jobs that they hold. From feature level 4 on. */
   transaction: 5,
   /** A new log start offset. */
   trim: 6,
@@ -19,5 +19,7 @@ export const EntryKind = {
   queueSteps: 9,
   /** Copies of records that queue groups still need when retention deletes their segment. From feature level 3 on. */
   carriedRecords: 10,
+  /** Changes to the state of a coordinator of transactions. From feature level 4 on. */
+  coordinatorSteps: 11,
 } as const;
 export type EntryKindCode = (typeof EntryKind)[keyof typeof EntryKind];

@@ -61,6 +61,10 @@ export const REASONS = {
   /** The worker does not hold the job, or no longer. */
   LEASE_LOST: row("FAILED_PRECONDITION", "never", "partition offset"),
   JOB_CANCELLED: row("FAILED_PRECONDITION", "never", "partition offset"),
+  /** The group's committed offset is above the first one that a transaction has processed. */
+  ALREADY_PROCESSED: row("FAILED_PRECONDITION", "never", "topic partition group committed"),
+  /** The program uses a transaction of the client after its end, or inside another one. */
+  INVALID_TRANSACTION: row("FAILED_PRECONDITION", "never"),
   CLUSTER_MISMATCH: row("FAILED_PRECONDITION", "never"),
   RECONFIGURATION_IN_PROGRESS: row("FAILED_PRECONDITION", "wait"),
   // The cluster cannot carry out the request at the moment.
@@ -84,6 +88,8 @@ export const REASONS = {
   /** The batch was written before, and its offset is no longer known. */
   DUPLICATE_SEQUENCE: row("ALREADY_EXISTS", "never", "producerId producerEpoch baseSequence recordCount oldestSequence"),
   CONFLICT: row("ABORTED", "wait", "group version"),
+  /** Nothing of the transaction counts. It can be repeated as a new one. */
+  TRANSACTION_ABORTED: row("ABORTED", "never", "producerId producerEpoch"),
   EARLIER_BATCH_REFUSED: row("ABORTED", "refresh", "topic partition"),
   // A limit is reached.
   THROTTLED: row("RESOURCE_EXHAUSTED", "wait", "limit waiters bytes priority"),
@@ -97,6 +103,7 @@ export const REASONS = {
   TOPIC_NOT_FOUND: row("NOT_FOUND", "never", "topic"),
   PARTITION_NOT_FOUND: row("NOT_FOUND", "never", "topic partition partitions"),
   GROUP_NOT_FOUND: row("NOT_FOUND", "never", "topic partition group memberId generation"),
+  PRODUCER_NOT_FOUND: row("NOT_FOUND", "never", "producerId"),
   SCHEDULE_NOT_FOUND: row("NOT_FOUND", "never", "topic schedule"),
   TOPIC_ALREADY_EXISTS: row("ALREADY_EXISTS", "never", "topic topicId partitions replicas writeQuorum readQuorum asRequested"),
   SUBSCRIPTION_ALREADY_EXISTS: row("ALREADY_EXISTS", "never", "subscriptionId"),
@@ -104,6 +111,7 @@ export const REASONS = {
   // The request is invalid.
   RECORD_TOO_LARGE: row("INVALID_ARGUMENT", "never", "bytes limit"),
   BATCH_TOO_LARGE: row("INVALID_ARGUMENT", "never", "bytes limit"),
+  TRANSACTION_TOO_LARGE: row("INVALID_ARGUMENT", "never"),
   CORRUPT_BATCH: row("INVALID_ARGUMENT", "never", "bytes uncompressedBytes recordCount found stated computed"),
   INVALID_QUORUM: row("INVALID_ARGUMENT", "never", "n w r"),
   INVALID_NAME: row("INVALID_ARGUMENT", "never", "name field"),

@@ -109,6 +109,26 @@ export const queueLimits = {
   jobIdsPerPartition: 1_000_000,
 } as const;
 
+/** The limits of transactions. */
+export const transactionLimits = {
+  /** Default time from the first write of a transaction until the cluster aborts it. */
+  timeoutMs: 15_000,
+  timeoutMsMin: 100,
+  timeoutMsMax: 900_000,
+  /** Maximum number of partitions in which one transaction has records, offsets or jobs. */
+  participants: 10_000,
+  /** Maximum number of offsets and leases in one request. */
+  progressPerRequest: 1_000,
+  /** Time after which a coordinator may forget a producer that has ended no transaction. */
+  producerIdleMs: 3_600_000,
+  /** Above this number, a coordinator forgets the producer that has been idle longest. */
+  producersPerCoordinator: 10_000,
+  /** Maximum number of committed transactions of one coordinator whose markers are not in all participants yet. */
+  committingPerCoordinator: 50_000,
+  /** Maximum number of open transactions in a list. */
+  listed: 100,
+} as const;
+
 /** Defaults of the `timing` settings. Consensus counts time in ticks. */
 export const timing = {
   tickMs: 50,
@@ -134,3 +154,4 @@ assert(limits.recordsAnsweredEach * 20 <= limits.responseBytes + MIB, "a respons
 assert(limits.requestBytes >= limits.batchBytes + 64 * KIB, "the largest batch fits into a request");
 assert(limits.peerMessageBytes >= limits.batchBytes + MIB, "the largest batch fits into a message between brokers");
 assert(timing.heartbeatTicks * 3 <= timing.electionTicks, "three heartbeats fit into an election timeout");
+assert(transactionLimits.producerIdleMs >= 2 * transactionLimits.timeoutMsMax, "a producer is not forgotten during its longest transaction");

@@ -252,6 +252,29 @@ export const metrics = {
     labels: [],
     help: "Size of the disk with the data folder of this broker.",
   },
+  quire_transactions_total: {
+    type: "counter",
+    labels: ["outcome"],
+    help: "Transactions that this broker has decided as their coordinator, by outcome: committed, aborted or timed_out.",
+  },
+  quire_transactions_open: {
+    type: "gauge",
+    labels: [],
+    help: "Transactions that are open in the partitions that this broker leads.",
+  },
+  quire_transaction_oldest_open_seconds: {
+    type: "gauge",
+    unit: "seconds",
+    labels: [],
+    help: "Age of the oldest transaction that is open in a partition that this broker leads. 0 if there is none.",
+  },
+  quire_transaction_hold_duration_seconds: {
+    type: "histogram",
+    unit: "seconds",
+    labels: [],
+    buckets: REQUEST_SECONDS,
+    help: "Time for which a transaction has held up the readers of a partition: from its first record until its end.",
+  },
   quire_disk_free_bytes: {
     type: "gauge",
     unit: "bytes",

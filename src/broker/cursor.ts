@@ -1,13 +1,13 @@
 import { QuireError } from "../base/errors.js";
 import { endOffsetOf, type Frame } from "../base/frame.js";
 import { frameBytes } from "../base/frame-codec.js";
-import { indexPlus, type LogIndex, type Offset } from "../base/ids.js";
-import type { TopicPartition } from "../cluster/view.js";
+import { indexPlus, type LogIndex, type Offset, offset } from "../base/ids.js";
 import { EntryKind, type Replica } from "../replica/replica-ports.js";
+import type { ReadTarget } from "./data-plane-port.js";
 import type { TrafficCounters } from "./partition-traffic.js";
 import type { ReadMetrics } from "./read-metrics.js";
 import type { ReadPace, Turn } from "./read-pace.js";
-import { earliestOffset, readableOffset } from "./readable-range.js";
+import { abortedOffsets, earliestOffset, readableOffset } from "./readable-range.js";
 import type { ServedPartitions } from "./served-partitions.js";
 
 /**
@@ -41,7 +41,7 @@ export interface CursorOptions {
  */
 export class Cursor {
   readonly #partitions: ServedPartitions;
-  readonly #at: TopicPartition;
+  readonly #at: ReadTarget;
   readonly #pace: ReadPace;
   readonly #reads: ReadMetrics;
   readonly #traffic: TrafficCounters;
@@ -53,7 +53,7 @@ export class Cursor {
   /** Whether the last read has found that all readable records were read already. */
   #wasCaughtUp = false;
 
-  constructor({ partitions, pace, reads, traffic }: CursorOptions, at: TopicPartition, position: Offset) {
+  constructor({ partitions, pace, reads, traffic }: CursorOptions, at: ReadTarget, position: Offset) {
     this.#partitions = partitions;
     this.#pace = pace;
     this.#reads = reads;
@@ -64,6 +64,11 @@ export class Cursor {
 
   get position(): Offset {
     return this.#position;
+  }
+
+  /** Returns the offset at which this cursor must wait. */
+  end(replica: Replica): Offset {
+    return this.#at.uncommitted === true ? replica.highWatermark : readableOffset(replica);
   }
 
   seek(position: Offset): void {
@@ -93,7 +98,7 @@ export class Cursor {
    * records to the partition, for example commits of consumer groups.
    */
   isCaughtUp(replica: Replica): boolean {
-    return replica.serving && this.#position >= readableOffset(replica) && earliestOffset(replica) <= this.#position && this.#partitions.runs(replica);
+    return replica.serving && this.#position >= this.end(replica) && earliestOffset(replica) <= this.#position && this.#partitions.runs(replica);
   }
 
   /**
@@ -120,13 +125,14 @@ export class Cursor {
     if (first === undefined || replica === undefined) return;
     this.#reads.read(beganMs);
     if (this.#wasCaughtUp) this.#reads.delivered(first, replica);
-    this.#wasCaughtUp = this.#position >= readableOffset(replica);
+    this.#wasCaughtUp = this.#position >= this.end(replica);
   }
 
   async #read({ bytesMax, atLeastOne, isWanted }: ReadOptions, disk: DiskTurn): Promise<Frame[]> {
     for (;;) {
       const replica = this.check();
-      if (this.#position >= readableOffset(replica)) {
+      this.#passAborted(replica);
+      if (this.#position >= this.end(replica)) {
         this.#wasCaughtUp = true;
         return [];
       }
@@ -152,12 +158,20 @@ export class Cursor {
       const frames = cached ?? (await this.#readDisk(replica, from, through, bytesMax));
       if (cached === undefined && frames !== undefined) disk.bytes += bytesOf(frames);
       if (frames === undefined || seeks !== this.#seeks) continue;
-      const taken = this.#take(frames, readableOffset(replica), bytesMax, atLeastOne);
+      const taken = this.#take(frames, replica, bytesMax, atLeastOne);
       if (taken.length > 0) this.#traffic.read(replica.replicaSetId, taken);
       if (taken.length > 0 || this.#index === from) return taken;
       // The entries before `#index` contain no wanted records.
       if (frames.length >= SKIPPED_MAX) this.#index = undefined;
     }
+  }
+
+  /** Moves past aborted records without reading them. */
+  #passAborted(replica: Replica): void {
+    const next = this.#at.uncommitted === true ? this.#position : abortedOffsets(replica).nextGap(this.#position);
+    if (next === this.#position) return;
+    this.#position = offset(next);
+    this.#index = undefined;
   }
 
   /** Returns `#index`, or undefined if the replica was replaced or its log no longer contains the entry at `#index`. */
@@ -176,13 +190,19 @@ export class Cursor {
     }
   }
 
-  #take(frames: readonly Frame[], end: Offset, bytesMax: number, atLeastOne: boolean): Frame[] {
+  #take(frames: readonly Frame[], replica: Replica, bytesMax: number, atLeastOne: boolean): Frame[] {
+    const end = this.end(replica);
     const taken: Frame[] = [];
     let bytes = 0;
     for (const frame of frames) {
       if (frame.kind === EntryKind.records) {
         const next = endOffsetOf(frame);
         if (next > end) break;
+        if (next > this.#position && frame.isTransactional && this.#at.uncommitted !== true) {
+          // After a trim during the read, the partition may have forgotten that the batch is aborted.
+          if (this.#position < earliestOffset(replica)) break;
+          if (abortedOffsets(replica).has(next - 1)) this.#position = next;
+        }
         if (next > this.#position) {
           bytes += frameBytes(frame);
           if (bytes > bytesMax && !(atLeastOne && taken.length === 0)) break;

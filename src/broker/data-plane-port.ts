@@ -29,6 +29,8 @@ export interface ProduceRequest extends TopicPartition {
   readonly batch: OfferedBatch;
   /** The options of records for queue groups. Undefined if no record has any. */
   readonly jobs?: readonly BatchJob[] | undefined;
+  /** Whether the batch belongs to the transaction of its producer id and epoch. */
+  readonly isTransactional?: boolean | undefined;
 }
 
 export interface ProduceResult {
@@ -39,9 +41,17 @@ export interface ProduceResult {
   readonly replicasOnDisk: number;
   /** The records that queue groups skip because of their job ids. */
   readonly duplicates?: readonly Duplicate[];
+  /** For a batch of a transaction, the number by which the transaction knows this partition. */
+  readonly participant?: number;
 }
 
-export interface FetchRequest extends TopicPartition {
+/** A partition, and how it is read. */
+export interface ReadTarget extends TopicPartition {
+  /** Whether the records of open and aborted transactions are read too. */
+  readonly uncommitted?: boolean | undefined;
+}
+
+export interface FetchRequest extends ReadTarget {
   readonly offset: Offset;
   /** The maximum size of the returned batches with their headers. The first batch is returned even if it is larger. */
   readonly bytesMax: number;
@@ -70,8 +80,8 @@ export type Position =
 export interface PartitionReader {
   readonly position: Offset;
   /**
-   * Returns the next batches: at least one, and more up to a total of `bytesMax`. Returns undefined if there are no further records yet. Calls must not
-   * overlap.
+   * Returns the next batches: at least one, and more up to a total of `bytesMax`. The batches are empty if only aborted records were passed. Returns undefined
+   * if there are no further records yet. Calls must not overlap.
    */
   next(bytesMax: number): Promise<FetchResult | undefined>;
   seek(offset: Offset): void;
@@ -101,7 +111,7 @@ export interface DataPlane extends GroupOffsets {
   onDrain(run: () => void): () => void;
   fetch(request: FetchRequest, signal: AbortSignal): Promise<FetchResult>;
   /** @throws QuireError if this broker cannot read the partition at `start` */
-  reader(at: TopicPartition, start: Offset): PartitionReader;
+  reader(at: ReadTarget, start: Offset): PartitionReader;
   /** Returns the offset of a position. For `latest` and for timestamps, the answer is linearizable: R replicas first confirm that this broker still leads. */
   listOffset(at: TopicPartition, position: Position): Promise<{ offset: Offset; timestampMs: number | undefined; term: Term }>;
   /** Moves the log start offset forward to `before`, unless it is already at or after `before`. Jobs of queue groups before it are discarded. Resolves with the resulting log start offset. */

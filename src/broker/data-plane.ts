@@ -5,7 +5,7 @@ import type { TopicPartition } from "../cluster/view.js";
 import type { Replica } from "../replica/replica-ports.js";
 import type { SegmentInfo } from "../storage/log.js";
 import { type ConfirmOptions, withConfirmedRange } from "./confirm-read.js";
-import type { DataPlane, FetchRequest, FetchResult, PartitionReader, Position, ProduceRequest, ProduceResult } from "./data-plane-port.js";
+import type { DataPlane, FetchRequest, FetchResult, PartitionReader, Position, ProduceRequest, ProduceResult, ReadTarget } from "./data-plane-port.js";
 import { Deadlines } from "./deadlines.js";
 import { type FetchOptions, fetch } from "./fetch.js";
 import type { CommittedOffset, CommittedOffsetQuery, OffsetCommit } from "./group-offsets/group-offsets-port.js";
@@ -23,9 +23,11 @@ import type { QueueOptions } from "./queues/queue-services.js";
 import { ReadMetrics } from "./read-metrics.js";
 import { ReadPace } from "./read-pace.js";
 import { ServedPartitions } from "./served-partitions.js";
+import { LocalTransactions } from "./transactions/local-transactions.js";
+import type { TransactionOptions } from "./transactions/transaction-services.js";
 import { trim } from "./trim.js";
 
-export interface DataPlaneOptions extends ModuleServices, QueueOptions {
+export interface DataPlaneOptions extends ModuleServices, QueueOptions, TransactionOptions {
   readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
   /** Returns whether this broker's disk has room for this many more bytes, and reserves them if so. Called for every new batch, so it must be cheap. */
   readonly hasRoom: (bytes: number) => boolean;
@@ -46,6 +48,7 @@ const CONFIRM_MS_MAX = 10_000;
 export class LocalDataPlane implements DataPlane {
   readonly leaderships: ModuleLeaderships;
   readonly queues: LocalQueues;
+  readonly transactions: LocalTransactions;
   readonly traffic = new TrafficCounters();
   readonly #partitions: ServedPartitions;
   readonly #watch: PartitionWatch;
@@ -68,11 +71,13 @@ export class LocalDataPlane implements DataPlane {
     this.#confirm = { partitions: this.#partitions, deadlines: this.#deadlines, confirmMsMax: CONFIRM_MS_MAX };
     this.queues = new LocalQueues({ ...options, partitions: this.#partitions, deadlines: this.#deadlines, traffic: this.traffic });
     const shared = { ...this.#confirm, watch: this.#watch, clock, pace: this.#pace, leaderships: this.leaderships, traffic: this.traffic };
+    this.#groupOffsets = new LocalGroupOffsets({ ...shared, groups });
+    this.transactions = new LocalTransactions({ ...options, ...this.#confirm, groupOffsets: this.#groupOffsets, queues: this.queues });
+    const modules = { queues: this.queues, transactions: this.transactions };
     const room = { hasRoom, hasRoomAt, isAlive: (broker: NodeId) => view.isAlive(broker) };
     const commitSeconds = metrics.histogram("quire_commit_duration_seconds", {});
-    this.#produce = { ...shared, ...room, queues: this.queues, inflight: this.#inflight, recordBytesMax, batchBytesMax, commitSeconds };
+    this.#produce = { ...shared, ...room, ...modules, inflight: this.#inflight, recordBytesMax, batchBytesMax, commitSeconds };
     this.#fetch = { ...shared, reads: new ReadMetrics(options), waitersMax: fetchWaitersMax, waiters: 0 };
-    this.#groupOffsets = new LocalGroupOffsets({ ...shared, groups });
   }
 
   get inflightBytes(): number {
@@ -95,7 +100,7 @@ export class LocalDataPlane implements DataPlane {
     return withConfirmedRange(this.#confirm, request, () => fetch(this.#fetch, request, signal));
   }
 
-  reader(at: TopicPartition, start: Offset): PartitionReader {
+  reader(at: ReadTarget, start: Offset): PartitionReader {
     return new LocalReader(this.#fetch, at, start);
   }
 
@@ -126,6 +131,7 @@ export class LocalDataPlane implements DataPlane {
     const why = new QuireError("SHUTTING_DOWN", "this broker is shutting down; its partitions move to other brokers", { retryAfterMs: 100 });
     this.#partitions.close(why);
     this.queues.close(why);
+    this.transactions.close();
     this.#watch.close();
     this.#pace.close();
     this.#groupOffsets.close();

@@ -7,7 +7,7 @@ import type { ConfirmOptions } from "./confirm-read.js";
 import { Cursor, type CursorOptions } from "./cursor.js";
 import type { FetchRequest, FetchResult } from "./data-plane-port.js";
 import type { PartitionWatch } from "./partition-watch.js";
-import { earliestOffset, readableOffset } from "./readable-range.js";
+import { earliestOffset } from "./readable-range.js";
 import type { ServedPartitions } from "./served-partitions.js";
 
 export interface FetchOptions extends CursorOptions, ConfirmOptions {
@@ -37,7 +37,7 @@ export async function fetch(options: FetchOptions, request: FetchRequest, signal
       frames.push(...more);
       replica = cursor.check();
       // Waiting would not help: the next batch is readable but does not fit into the answer, or the caller has aborted the fetch.
-      if (more.length === 0 && cursor.position < readableOffset(replica)) bytes = Number.POSITIVE_INFINITY;
+      if (more.length === 0 && cursor.position < cursor.end(replica)) bytes = Number.POSITIVE_INFINITY;
     } catch (error) {
       // The batches in `partial` are committed, so they are returned even if a later read fails, for example because this broker has lost the leadership.
       if (partial !== undefined && partial.frames.length > 0) return partial;
@@ -47,13 +47,18 @@ export async function fetch(options: FetchOptions, request: FetchRequest, signal
     const waitMs = waitUntilMs - options.clock.monotonicMs();
     if (bytes >= request.bytesMin || waitMs <= 0) return partial;
     // The caller may have aborted the fetch during the read. A signal that is already aborted would not end the wait.
-    if (cursor.position >= readableOffset(replica) && !signal.aborted) await waitForChange(options, replica, cursor, { waitMs, signal });
+    if (cursor.position >= cursor.end(replica) && !signal.aborted) await waitForChange(options, replica, cursor, { waitMs, signal });
   }
 }
 
-export const fetchResult = (partitions: ServedPartitions, replica: Replica, cursor: Pick<Cursor, "position">, frames: readonly Frame[]): FetchResult => ({
+export const fetchResult = (
+  partitions: ServedPartitions,
+  replica: Replica,
+  cursor: Pick<Cursor, "position" | "end">,
+  frames: readonly Frame[],
+): FetchResult => ({
   frames,
-  readableOffset: readableOffset(replica),
+  readableOffset: cursor.end(replica),
   logStartOffset: earliestOffset(replica),
   nextOffset: cursor.position,
   leader: { nodeId: partitions.self, term: replica.term },

@@ -2,6 +2,7 @@ import { groupOffsetsModule } from "./group-offsets/group-offsets-module.js";
 import type { PartitionModule } from "./partition-module.js";
 import { producersModule } from "./producers/producers-module.js";
 import { queuesModule } from "./queues/queues-module.js";
+import { transactionModules } from "./transactions/transaction-modules.js";
 
 /** All partition modules. Their sections in partition snapshots have this order. */
-export const installedModules: readonly PartitionModule[] = [producersModule, groupOffsetsModule, queuesModule];
+export const installedModules: readonly PartitionModule[] = [producersModule, groupOffsetsModule, queuesModule, ...transactionModules];

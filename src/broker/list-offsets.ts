@@ -27,7 +27,8 @@ export async function listOffset(options: ConfirmOptions, at: TopicPartition, po
       return { offset: earliestOffset(replica), timestampMs: undefined, term: replica.term };
     case "latest":
       await confirm(options, at, replica);
-      return { offset: readableOffset(replica), timestampMs: undefined, term: replica.term };
+      // Not the readable offset: an open transaction must not hide records that were acknowledged before the call.
+      return { offset: replica.highWatermark, timestampMs: undefined, term: replica.term };
     case "offset":
       return { offset: checkExists(at, replica, position.offset), timestampMs: undefined, term: replica.term };
     case "timestamp":

@@ -3,7 +3,7 @@ import type { Offset } from "../base/ids.js";
 import type { TopicPartition } from "../cluster/view.js";
 import { type ConfirmOptions, withConfirmedRange } from "./confirm-read.js";
 import { Cursor, type CursorOptions } from "./cursor.js";
-import type { FetchResult, PartitionReader } from "./data-plane-port.js";
+import type { FetchResult, PartitionReader, ReadTarget } from "./data-plane-port.js";
 import { fetchResult } from "./fetch.js";
 import type { PartitionWatch } from "./partition-watch.js";
 
@@ -21,9 +21,10 @@ export class LocalReader implements PartitionReader {
   #unwatch: (() => void) | undefined;
   #isReading = false;
   #isClosed = false;
+  #seeks = 0;
 
   /** @throws QuireError if this broker cannot read the partition at `start` */
-  constructor(options: ReaderOptions, at: TopicPartition, start: Offset) {
+  constructor(options: ReaderOptions, at: ReadTarget, start: Offset) {
     this.#options = options;
     this.#at = at;
     this.#watch = options.watch;
@@ -39,11 +40,14 @@ export class LocalReader implements PartitionReader {
     assert(!this.#isReading, "only one call of next is in progress");
     this.#stopWatching();
     this.#isReading = true;
+    const seeks = this.#seeks;
+    const before = this.#cursor.position;
     try {
       const frames = await withConfirmedRange(this.#options, this.#at, () => this.#cursor.read(bytesMax, true, () => !this.#isClosed));
       if (this.#isClosed) return undefined;
       const replica = this.#cursor.check();
-      if (frames.length > 0) return fetchResult(this.#options.partitions, replica, this.#cursor, frames);
+      if (frames.length > 0 || (this.#cursor.position > before && this.#seeks === seeks))
+        return fetchResult(this.#options.partitions, replica, this.#cursor, frames);
       this.#unwatch = this.#watch.watch(replica, () => {
         if (this.#cursor.isCaughtUp(replica)) return;
         this.#stopWatching();
@@ -56,6 +60,7 @@ export class LocalReader implements PartitionReader {
   }
 
   seek(position: Offset): void {
+    this.#seeks += 1;
     this.#stopWatching();
     this.#cursor.seek(position);
   }

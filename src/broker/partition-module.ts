@@ -22,12 +22,15 @@ export interface PartitionModule {
     /** The version of the section's encoding. A snapshot that has the section in a newer version is refused. */
     readonly version: number;
   };
-  readonly stateClass: new () => ModuleState;
+  readonly stateClass: StateClass<ModuleState>;
   /** Absent if the module manages the partitions that this broker leads by itself. */
   readonly leadershipClass?: LeadershipClass<ModuleLeadership>;
   /** Returns the time between two calls to `ModuleLeadership.tick`. If absent, `tick` is never called. */
   readonly tickMs?: (settings: PartitionSettings) => number;
 }
+
+/** `states` lets the entries of one module change the state of another. */
+export type StateClass<State extends ModuleState> = new (states: ModuleStates) => State;
 
 /** The state of one module in one partition. It depends only on the applied entries, and is therefore equal on all replicas. */
 export interface ModuleState {
@@ -71,7 +74,9 @@ export interface LedPartition {
 /** The states of all modules in one partition. */
 export interface ModuleStates {
   /** Returns the state object of a module, and creates it at first use. The object stays the same while the replica runs, even if a snapshot is installed. */
-  stateOf<State extends ModuleState>(stateClass: new () => State): State;
+  stateOf<State extends ModuleState>(stateClass: StateClass<State>): State;
+  /** Like `stateOf`, but returns undefined if the module was not used yet. */
+  find<State extends ModuleState>(stateClass: StateClass<State>): State | undefined;
 }
 
 export interface ModuleServices {

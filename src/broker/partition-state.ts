@@ -4,9 +4,9 @@ import { endOffsetOf, type Frame } from "../base/frame.js";
 import { type Offset, offset } from "../base/ids.js";
 import { readInt64, writeInt64 } from "../base/int64.js";
 import { decodeTrimEntry } from "../base/trim-entry.js";
-import { EntryKind, type ReadDetail, type StateMachine } from "../replica/replica-ports.js";
+import { EntryKind, type ReadDetail, type Replica, type StateMachine } from "../replica/replica-ports.js";
 import { installedModules } from "./installed-modules.js";
-import type { ModuleState, ModuleStates, PartitionModule } from "./partition-module.js";
+import type { ModuleState, ModuleStates, PartitionModule, StateClass } from "./partition-module.js";
 import { decodeSnapshot, encodeSnapshot, newerSnapshot, type SnapshotSection, type SnapshotVersion } from "./partition-snapshot.js";
 
 const OFFSETS_SECTION = { tag: 1, version: 1 } as const;
@@ -50,16 +50,22 @@ export class PartitionState implements StateMachine, ModuleStates {
     return Math.min(...this.#states.map((state) => state.oldestNeededIndex?.() ?? Number.POSITIVE_INFINITY));
   }
 
-  stateOf<State extends ModuleState>(stateClass: new () => State): State {
+  find<State extends ModuleState>(stateClass: StateClass<State>): State | undefined {
     for (const state of this.#states) if (state instanceof stateClass) return state;
-    const state = new stateClass();
+    return undefined;
+  }
+
+  stateOf<State extends ModuleState>(stateClass: StateClass<State>): State {
+    const known = this.find(stateClass);
+    if (known !== undefined) return known;
+    const state = new stateClass(this);
     this.#states = [...this.#states, state];
     return state;
   }
 
   /** Whether the partition has a state object of this module, even an empty one. */
   hasStateOf({ stateClass }: PartitionModule): boolean {
-    return this.#states.some((state) => state instanceof stateClass);
+    return this.find(stateClass) !== undefined;
   }
 
   apply(frame: Frame): void {
@@ -89,7 +95,7 @@ export class PartitionState implements StateMachine, ModuleStates {
     writeInt64(offsets, 8, this.#logStartOffset);
     const sections: SnapshotSection[] = [{ ...OFFSETS_SECTION, content: offsets }];
     for (const { stateClass, section } of this.#modules) {
-      const state = this.#states.find((candidate) => candidate instanceof stateClass);
+      const state = this.find(stateClass);
       // Empty sections are left out, so that an older release can read the snapshot of a partition that does not use newer modules.
       if (state !== undefined && !state.isEmpty) sections.push({ ...section, content: state.encode() });
     }
@@ -154,5 +160,9 @@ export class PartitionState implements StateMachine, ModuleStates {
     this.#logStartOffset = readOffset(content, 8);
   }
 }
+
+/** Returns the state of a module in the replica of a partition, if the module was used there. */
+export const findState = <State extends ModuleState>({ machine }: Pick<Replica, "machine">, stateClass: StateClass<State>): State | undefined =>
+  machine instanceof PartitionState ? machine.find(stateClass) : undefined;
 
 const readOffset = (from: Buffer, at: number): Offset => offset(assertSafeInteger(readInt64(from, at), "offset in a snapshot"));

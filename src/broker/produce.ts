@@ -16,6 +16,8 @@ import { type Admission, type PendingBatch, SequenceCheck } from "./producers/se
 import type { IndexedBatch, JobIntake } from "./queues/leader/job-intake.js";
 import type { LocalQueues } from "./queues/local-queues.js";
 import type { ReadPace } from "./read-pace.js";
+import { checkTransactional } from "./transactions/check-transactional.js";
+import type { LocalTransactions } from "./transactions/local-transactions.js";
 
 export interface ProduceOptions extends ConfirmOptions {
   readonly inflight: InflightBytes;
@@ -24,6 +26,7 @@ export interface ProduceOptions extends ConfirmOptions {
   readonly traffic: TrafficCounters;
   readonly leaderships: ModuleLeaderships;
   readonly queues: Pick<LocalQueues, "hasGroups" | "intake" | "batchProposed">;
+  readonly transactions: Pick<LocalTransactions, "participant">;
   readonly commitSeconds: Histogram;
   readonly recordBytesMax: number;
   readonly batchBytesMax: number;
@@ -59,16 +62,17 @@ interface Refused {
  * Checks the leadership, the batch, its sequence, disk space and memory, and then proposes the batch. If an idempotent producer repeats a recent batch, the
  * batch is not appended again, and the answer is the outcome of the original.
  */
-export function produce(options: ProduceOptions, request: ProduceRequest, done: Done): Term | undefined {
+export function produce(options: ProduceOptions, request: ProduceRequest, answer: Done): Term | undefined {
   let admitted: Admitted;
   try {
     admitted = admit(options, request);
   } catch (thrown) {
     if (thrown instanceof InvariantError) throw thrown;
-    done(toQuireError(thrown));
+    answer(toQuireError(thrown));
     return undefined;
   }
   const { replica, admission, intake } = admitted;
+  const done = request.isTransactional === true ? withParticipant(answer, replica) : answer;
   if (admission.kind === "written") {
     const { term, configuration } = replica;
     // The original is committed, so at least W replicas have it on disk.
@@ -105,6 +109,15 @@ function refuse(options: ProduceOptions, request: ProduceRequest, { replica, why
   );
 }
 
+const withParticipant =
+  (done: Done, { replicaSetId }: Replica): Done =>
+  (outcome) =>
+    done(
+      outcome instanceof Error
+        ? outcome
+        : { baseOffset: outcome.baseOffset, term: outcome.term, replicasOnDisk: outcome.replicasOnDisk, participant: replicaSetId },
+    );
+
 /** The answer for acks=none. */
 const unconfirmed = (term: Term): ProduceResult => ({ baseOffset: offset(-1), term, replicasOnDisk: 0 });
 
@@ -113,6 +126,7 @@ const withDuplicates = (result: ProduceResult, duplicates: readonly Duplicate[] 
 
 function admit(options: ProduceOptions, request: ProduceRequest): Admitted {
   const { partitions } = options;
+  if (request.isTransactional === true) checkTransactional(request);
   // Sequences and job ids can be checked only after all entries of earlier leaders are applied.
   const { topic, replica } = request.batch.producerId === 0 && request.jobs === undefined ? partitions.leading(request) : partitions.serving(request);
   if (request.ifTerm !== undefined && request.ifTerm !== replica.term) {
@@ -128,6 +142,7 @@ function admit(options: ProduceOptions, request: ProduceRequest): Admitted {
     recordBytesMax: options.recordBytesMax,
     batchBytesMax: Math.min(options.batchBytesMax, topic.settings.batchBytesMax),
   });
+  if (request.isTransactional === true) options.transactions.participant(request, replica);
   const sequences = batch.producerId === 0 ? undefined : options.leaderships.of(replica, SequenceCheck);
   const admission = sequences === undefined ? ({ kind: "next" } as const) : admissionOf(sequences, batch);
   const intake = request.jobs && options.queues.intake(replica);
@@ -210,7 +225,8 @@ class PendingProduce implements Expiring {
   }
 
   propose({ replica, batch, sequences, indexed }: Admitted): void {
-    const proposal = { kind: EntryKind.records, batch, recordIndex: indexed?.recordIndex, body: this.#request.batch.body };
+    const { isTransactional } = this.#request;
+    const proposal = { kind: EntryKind.records, batch, recordIndex: indexed?.recordIndex, isTransactional, body: this.#request.batch.body };
     const begun = sequences?.begin(batch);
     const { clock, pace, commitSeconds, traffic } = this.#options;
     const admittedMs = clock.monotonicMs();

@@ -4,6 +4,7 @@ import type { Clock, ClusterTime, Logger, Moment, Timer } from "../base/ports.js
 import type { ClusterView, TopicPartition } from "../cluster/view.js";
 import type { Replica } from "../replica/replica-ports.js";
 import type { SegmentInfo } from "../storage/log.js";
+import { readableOffset } from "./readable-range.js";
 import { expiredThrough } from "./retention.js";
 
 export interface RetentionJobOptions {
@@ -71,7 +72,7 @@ export class RetentionJob {
     if (found === undefined) return undefined;
     const segments = replica.log.segments();
     const last = expiredThrough(segments, found.topic.settings, { logBytes: replica.log.bytes, earliestMs });
-    if (last === undefined || last.endOffset <= replica.logStartOffset || last.endOffset > replica.highWatermark) return undefined;
+    if (last === undefined || last.endOffset <= replica.logStartOffset || last.endOffset > readableOffset(replica)) return undefined;
     return { at: { topic: found.topic.name, partition: found.partition.partition }, segments: segments.slice(0, segments.indexOf(last) + 1) };
   }
 }

@@ -31,6 +31,7 @@ export type {
   TopicSettings,
   UpdateTopicOptions,
 } from "./admin/topic-description.js";
+export type { OpenTransaction, TransactionList, Transactions } from "./admin/transactions.js";
 export { connect } from "./connect.js";
 export type { ConnectOptions } from "./connect-options.js";
 export type { CallLimits } from "./connection/calls.js";
@@ -44,7 +45,7 @@ export type {
   Strategy,
 } from "./consume/consume-options.js";
 export type { AssignedPartition, Consumer, PausedPartition } from "./consume/consumer.js";
-export { type Handler, type HandlerContext, HandlerFailure } from "./consume/handler.js";
+export { type Handler, type HandlerContext, HandlerFailure, type TransactionalContext, type TransactionalHandler } from "./consume/handler.js";
 export type { SendAllOptions, SendAllResult } from "./produce/send-all.js";
 export type { SendJobOptions } from "./produce/send-job-options.js";
 export type { Headers, Key, SendOptions, SendResult } from "./produce/send-options.js";
@@ -62,3 +63,5 @@ export type { Reader } from "./read/reader.js";
 export type { ReceivedBatch, ReceivedRecord, RecordHeader } from "./read/received-record.js";
 export { bytes, json, type Serializer, text } from "./serializers.js";
 export type { Topic } from "./topic.js";
+export type { Transaction, TransactionSendOptions } from "./transaction/transaction.js";
+export type { TransactionOptions, TransactionResult } from "./transaction/transaction-runner.js";

@@ -5,6 +5,7 @@ import type { ClusterDescription } from "./admin/cluster-description.js";
 import { Groups } from "./admin/groups.js";
 import { Statistics } from "./admin/statistics.js";
 import type { TopicDescription } from "./admin/topic-description.js";
+import { Transactions } from "./admin/transactions.js";
 import type { ClientPorts } from "./client-ports.js";
 import type { BatchCompressor } from "./compression/batch-compressor.js";
 import type { ClientOptions } from "./connect-options.js";
@@ -14,7 +15,7 @@ import { Metadata } from "./connection/metadata.js";
 import { type ConsumeSubscription, type ConsumeTopicsOptions, resolveTopicsOptions } from "./consume/consume-options.js";
 import type { Consumer } from "./consume/consumer.js";
 import { Consumers } from "./consume/consumers.js";
-import type { Handler } from "./consume/handler.js";
+import type { Handler, TransactionalHandler } from "./consume/handler.js";
 import { MemberHandles } from "./consume/member-handles.js";
 import { checkNames } from "./option-checks.js";
 import { Producer } from "./produce/producer.js";
@@ -27,6 +28,10 @@ import { OffsetLookup } from "./read/offset-lookup.js";
 import { json, type Serializer } from "./serializers.js";
 import { Topic } from "./topic.js";
 import { Tracing } from "./tracing/tracing.js";
+import { checkTransactionsEnabled } from "./transaction/check-transactions-enabled.js";
+import { Committer } from "./transaction/committer.js";
+import type { Transaction } from "./transaction/transaction.js";
+import { type TransactionOptions, type TransactionResult, TransactionRunner } from "./transaction/transaction-runner.js";
 
 export interface TopicOptions<Value> {
   /** Converts values to bytes and back. Default: `json()`. */
@@ -40,6 +45,8 @@ export class Quire implements AsyncDisposable {
   readonly #connections: Connections;
   readonly #metadata: Metadata;
   readonly #producer: Producer;
+  readonly #committer: Committer;
+  readonly #transactionRunner: TransactionRunner;
   readonly #admin: Admin;
   readonly #offsets: OffsetLookup;
   /** The writer of each topic, by name. All `Topic` objects of a topic share its writer, which keeps their records in order. */
@@ -69,13 +76,25 @@ export class Quire implements AsyncDisposable {
     this.#groups = new Groups(this.#metadata, options.adminTimeoutMs);
     this.#statistics = new Statistics(this.#metadata);
     const { signal: closing } = this.#closing;
+    const committer = new Committer({ options, ports, metadata: this.#metadata, producer: this.#producer, closing });
+    this.#committer = committer;
+    this.#transactionRunner = new TransactionRunner(committer, ports.clock, options);
     this.#schedules = new Schedules(this.#metadata, options.adminTimeoutMs);
     this.#members = new MemberHandles(options, ports, this.#metadata);
-    const shared = { options, ports, metadata: this.#metadata, connections: this.#connections, members: this.#members, tracing: this.#tracing, closing };
+    const shared = {
+      options,
+      ports,
+      metadata: this.#metadata,
+      connections: this.#connections,
+      members: this.#members,
+      tracing: this.#tracing,
+      committer,
+      closing,
+    };
     this.#workers = new Workers(shared);
     this.#consumers = new Consumers({
       ...shared,
-      send: (topic, value, sendOptions) => this.topic<Uint8Array | undefined>(topic, { serializer: unchanged }).send(value, sendOptions),
+      topicOfBytes: (topic) => this.topic(topic, { serializer: unchanged }),
     });
     this.#releaseProcess = ports.hold();
   }
@@ -120,13 +139,41 @@ export class Quire implements AsyncDisposable {
    *
    * @throws QuireError the errors of `Topic.consume`
    */
+  consume<Value = unknown>(
+    group: string,
+    subscription: ConsumeSubscription,
+    handler: TransactionalHandler<Value>,
+    options: ConsumeTopicsOptions<Value> & { readonly transactional: true },
+  ): Promise<Consumer>;
+  consume<Value = unknown>(group: string, subscription: ConsumeSubscription, handler: Handler<Value>, options?: ConsumeTopicsOptions<Value>): Promise<Consumer>;
   async consume<Value = unknown>(
     group: string,
     subscription: ConsumeSubscription,
-    handler: Handler<Value>,
+    handler: TransactionalHandler<Value>,
     options: ConsumeTopicsOptions<Value> = {},
   ): Promise<Consumer> {
-    return await this.#consumers.start(resolveTopicsOptions(group, subscription, options), options.serializer ?? json<Value>(), handler);
+    return await this.#consumers.start(resolveTopicsOptions(group, subscription, options), options.serializer ?? json<Value>(), handler as Handler<Value>);
+  }
+
+  /**
+   * Calls `run`, and writes the records that it has sent through `tx` together or not at all, in any topics and partitions. Resolves after the commit. If `run`
+   * throws, nothing is written, and the call rejects with that error. After a failure of the cluster, the client repeats the commit for `deliveryTimeoutMs`,
+   * without calling `run` again.
+   *
+   * @throws QuireError WRITE_OUTCOME_UNKNOWN if the transaction may be committed. After all others it has no effect: TRANSACTION_ABORTED, INVALID_TRANSACTION
+   * inside another transaction, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, RECORD_TOO_LARGE, PRODUCER_FENCED, FEATURE_LEVEL_UNSUPPORTED, CANCELLED
+   */
+  async transaction<Returned>(
+    run: (tx: Transaction) => Returned | PromiseLike<Returned>,
+    options: TransactionOptions = {},
+  ): Promise<TransactionResult<Returned>> {
+    checkTransactionsEnabled(this.#metadata);
+    return await this.#transactionRunner.run(run, options);
+  }
+
+  /** Returns the object that lists and aborts open transactions. */
+  transactions(): Transactions {
+    return new Transactions(this.#metadata, this.#options.adminTimeoutMs);
   }
 
   /** Returns the object that lists, describes, resets and deletes consumer groups. */
@@ -185,7 +232,7 @@ export class Quire implements AsyncDisposable {
   }
 
   /**
-   * Closes the client: closes all consumers and workers, refuses new records, waits until all earlier records are acknowledged or rejected, and ends all readers. Further
+   * Closes the client: closes all consumers and workers, refuses new records, waits until all earlier records and transactions are settled, and ends all readers. Further
    * calls return the same promise.
    *
    * `timeoutMs` is the time limit in milliseconds for each of two waits: for the handler calls and commits of the consumers, and for the records. Default: the
@@ -206,11 +253,12 @@ export class Quire implements AsyncDisposable {
     if (this.#consumers.hasAny || this.#workers.hasAny) await handlersEnded;
     this.#members.close();
     this.#producer.stop();
-    const flushed = this.flush();
+    const flushed = Promise.all([this.flush(), this.#committer.stop()]);
     if (timeoutMs === undefined) await flushed;
     else await Promise.race([flushed, pause(this.#ports.clock, timeoutMs, this.#closing.signal)]);
     this.#producer.close();
     this.#closing.abort(closedError());
+    this.#committer.close();
     this.#connections.close();
     this.#releaseProcess();
   }

@@ -5,7 +5,7 @@ import type { CallLimits } from "./connection/calls.js";
 import { type ConsumeEachOptions, type ConsumeOptions, resolveConsumeEachOptions, resolveTopicOptions } from "./consume/consume-options.js";
 import type { Consumer } from "./consume/consumer.js";
 import type { Consumers } from "./consume/consumers.js";
-import type { Handler } from "./consume/handler.js";
+import type { Handler, TransactionalHandler } from "./consume/handler.js";
 import { recordLoop } from "./consume/record-loop.js";
 import { type SendAllOptions, type SendAllResult, sendAll } from "./produce/send-all.js";
 import { checkSendOptions, SendCompletion, type SendOptions, type SendResult, writeRequest } from "./produce/send-options.js";
@@ -73,6 +73,13 @@ export class Topic<Value> {
     });
   }
 
+  /** Returns the record that a transaction sends for a value. @internal */
+  prepare(value: Value, options: SendOptions): WriteRequest {
+    const { serializer, ports, tracing } = this.#parts;
+    const request = writeRequest(value, serializer, ports.clock.wallMs(), options, options);
+    return tracing.isActive ? tracing.stage(this.name, request) : request;
+  }
+
   /**
    * Sends many records in order, as fast as the brokers accept them. Records wait while the send buffer is full, which limits the memory. `sendAll` is faster
    * than `send`, because all records share one promise. After the first failure, the remaining values are not sent.
@@ -111,9 +118,11 @@ export class Topic<Value> {
    * @throws QuireError INVALID_NAME, INVALID_SETTING, TOPIC_NOT_FOUND, INCONSISTENT_GROUP, or DEADLINE if the group does not accept the consumer within
    * `adminTimeoutMs`
    */
-  async consume(group: string, handler: Handler<Value>, options: ConsumeOptions = {}): Promise<Consumer> {
+  consume(group: string, handler: TransactionalHandler<Value>, options: ConsumeOptions & { readonly transactional: true }): Promise<Consumer>;
+  consume(group: string, handler: Handler<Value>, options?: ConsumeOptions): Promise<Consumer>;
+  async consume(group: string, handler: TransactionalHandler<Value>, options: ConsumeOptions = {}): Promise<Consumer> {
     const { consumers, serializer } = this.#parts;
-    return await consumers.start(resolveTopicOptions(group, this.name, options), serializer, handler);
+    return await consumers.start(resolveTopicOptions(group, this.name, options), serializer, handler as Handler<Value>);
   }
 
   /**
@@ -202,7 +211,7 @@ export class Topic<Value> {
   /**
    * Returns the offset of a position in each partition, by partition number.
    * - `earliest`: the offset of the first record that is kept.
-   * - `latest`: the offset after the last committed record. Records that were acknowledged with `acks: "quorum"` before the call have lower offsets.
+   * - `latest`: the offset after the last record. Records that were acknowledged with `acks: "quorum"` or committed before the call have lower offsets.
    * - a time: the first offset of the first batch with a record at or after this time, or the offset of `latest` if there is none.
    *
    * @throws QuireError INVALID_SETTING, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND

@@ -1,5 +1,6 @@
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
+import { allTopics } from "./all-topics.js";
 import type { CompletenessReport, IncompleteReplica } from "./completeness.js";
 import { type Goals, judge, type ReplicaSetMembers, Reports } from "./completeness-judge.js";
 import type { ClusterView, TopicInfo } from "./view.js";
@@ -57,7 +58,7 @@ export class CompletenessSurvey {
         .brokers()
         .map(({ nodeId }) => nodeId)
         .filter((nodeId) => voters.includes(nodeId) || view.isAlive(nodeId));
-      const answer = this.#survey([{ replicaSetId: METADATA_REPLICA_SET, nodeIds }, ...view.topics().flatMap(membersOf)], []);
+      const answer = this.#survey([{ replicaSetId: METADATA_REPLICA_SET, nodeIds }, ...allTopics(view).flatMap(membersOf)], []);
       this.#running = answer.catch(() => undefined);
       return answer;
     });

@@ -1,3 +1,4 @@
+import { COORDINATOR_TOPIC } from "../base/coordinator-topic.js";
 import { NEWEST_FEATURE_LEVEL } from "../base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
@@ -135,7 +136,7 @@ export class LocalView implements ClusterView, GroupsView {
   }
 
   topics(): readonly StoredTopic[] {
-    this.#sortedTopics ??= [...this.#metadata.topics.all.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+    this.#sortedTopics ??= [...this.#metadata.topics.all.values()].filter(({ name }) => name !== COORDINATOR_TOPIC).sort((a, b) => (a.name < b.name ? -1 : 1));
     return this.#sortedTopics;
   }
 
@@ -246,7 +247,8 @@ export class LocalView implements ClusterView, GroupsView {
     if (groups.length > 0) this.#groupsChanged(groups);
   }
 
-  #clusterChanged({ all, replicaSets, topics }: MetadataChange): void {
+  #clusterChanged({ all, replicaSets, topics: changed }: MetadataChange): void {
+    const topics = changed.filter((name) => name !== COORDINATOR_TOPIC);
     this.#sortedTopics = all ? undefined : this.#sortedWith(topics);
     this.#sortedBrokers = undefined;
     const ids = all ? [...this.#leaders.ids()] : replicaSets;

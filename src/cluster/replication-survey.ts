@@ -1,6 +1,7 @@
 import { type LogIndex, METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
 import type { Replica } from "../replica/replica-ports.js";
+import { allTopics } from "./all-topics.js";
 import { type Amount, estimateAfter } from "./completeness.js";
 import type { ClusterView } from "./view.js";
 
@@ -18,7 +19,7 @@ export interface ReplicationState {
 }
 
 interface SurveyOptions {
-  readonly view: Pick<ClusterView, "isAlive" | "topics" | "leader">;
+  readonly view: Pick<ClusterView, "isAlive" | "topics" | "topic" | "leader">;
   readonly replicas: () => Iterable<Replica>;
   readonly clock: Pick<Clock, "monotonicMs">;
 }
@@ -104,7 +105,7 @@ export class ReplicationSurvey {
   #leaderless(): number {
     const { view } = this.#options;
     let leaderless = 0;
-    for (const { assignments } of view.topics()) for (const { replicaSetId } of assignments) if (view.leader(replicaSetId) === undefined) leaderless += 1;
+    for (const { assignments } of allTopics(view)) for (const { replicaSetId } of assignments) if (view.leader(replicaSetId) === undefined) leaderless += 1;
     return leaderless;
   }
 }

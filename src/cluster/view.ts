@@ -108,7 +108,7 @@ export interface ClusterView {
   broker(nodeId: NodeId): BrokerInfo | undefined;
   /** Whether the link to a broker is up. True for this broker itself. */
   isAlive(nodeId: NodeId): boolean;
-  /** Returns all topics, sorted by name. */
+  /** Returns all topics of users, sorted by name. The other methods also know the topic of the coordinators of transactions. */
   topics(): readonly TopicInfo[];
   topic(name: string): TopicInfo | undefined;
   partition(at: TopicPartition): PartitionInfo | undefined;

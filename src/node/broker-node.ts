@@ -6,6 +6,8 @@ import { LocalView } from "../cluster/local-view.js";
 import { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
 import { OwnLeaderships } from "../cluster/own-leaderships.js";
 import { queueCluster } from "../routing/queues/queue-cluster.js";
+import type { Routing } from "../routing/routing.js";
+import { ownAskLeaders } from "../routing/transactions/peer-requests.js";
 import type { PublicServer } from "../rpc/server.js";
 import type { LogSettings } from "../storage/log.js";
 import { announceDiskRoom } from "./announce-disk-room.js";
@@ -43,7 +45,8 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   const ownLeaderships = new OwnLeaderships(clock, (changes) => network.announceLeaderships(changes));
   const replicas = createReplicaManager(context, { metadata, view, network, ownLeaderships, reconciler: () => controlPlane.reconciler, observer });
   const controlPlane = createControlPlane(context, { view, metadata, replicas, ownLeaderships });
-  const dataPlane = createDataPlane(context, { view, metadata, replicas, hasRoomAt, queueCluster: (): QueueCluster => queueCluster(routing, recordCodec) });
+  const toCluster = { queueCluster: (): QueueCluster => queueCluster(routing, recordCodec), askLeaders: ownAskLeaders((): Routing => routing) };
+  const dataPlane = createDataPlane(context, { view, metadata, replicas, hasRoomAt, ...toCluster });
   const groupsLogger = logger.child({ part: "groups" });
   const coordinator = new GroupCoordinator({ view, groups: view, admin: controlPlane.groups, clock, time: disk.time, logger: groupsLogger, metrics });
   const routing = createRequestRouting(context, { view, controlPlane, dataPlane, coordinator });

@@ -1,6 +1,7 @@
 import type { NodeId } from "../base/ids.js";
 import { LocalDataPlane } from "../broker/data-plane.js";
 import type { QueueCluster } from "../broker/queues/queues-port.js";
+import type { AskLeaders } from "../broker/transactions/transactions-port.js";
 import type { LocalView } from "../cluster/local-view.js";
 import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
 import type { LocalReplicaManager } from "../replica/replica-manager.js";
@@ -13,10 +14,11 @@ interface DataPlaneParts {
   readonly replicas: LocalReplicaManager;
   readonly hasRoomAt: (broker: NodeId) => boolean;
   readonly queueCluster: () => QueueCluster;
+  readonly askLeaders: AskLeaders;
 }
 
 export function createDataPlane({ config, disk, ports, metrics, logger }: BrokerContext, parts: DataPlaneParts): LocalDataPlane {
-  const { view, metadata, replicas, hasRoomAt, queueCluster } = parts;
+  const { view, metadata, replicas, hasRoomAt, queueCluster, askLeaders } = parts;
   return new LocalDataPlane({
     view,
     replicaOf: (id) => replicas.get(id),
@@ -32,6 +34,8 @@ export function createDataPlane({ config, disk, ports, metrics, logger }: Broker
     groups: view,
     queues: () => metadata.state.sections.queues,
     queueCluster,
+    askLeaders,
+    isDeleted: (id) => metadata.state.isDeleted(id),
     records: recordCodec,
     random: ports.random,
     logger: logger.child({ part: "queues" }),

@@ -32,6 +32,7 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics 
       coordinator,
       queues: dataPlane.queues,
       queuesAdmin: controlPlane.controller,
+      transactions: dataPlane.transactions,
       clock,
       time: disk.time,
       random,

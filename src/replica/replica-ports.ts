@@ -15,6 +15,8 @@ export interface Proposal {
   readonly batch?: RecordBatchHeader;
   /** Requires feature level 3. */
   readonly recordIndex?: RecordIndex | undefined;
+  /** Requires feature level 4. */
+  readonly isTransactional?: boolean | undefined;
   readonly body: Buffer;
 }
 

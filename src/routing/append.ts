@@ -32,10 +32,11 @@ export interface PartitionAppend extends TopicPartition {
   readonly batch: OfferedBatch;
   /** The records of `batch` before they were encoded. A forwarded request contains them instead of the batch. */
   readonly records: readonly PlainRecord[];
+  readonly isTransactional?: boolean;
 }
 
 /** The offset of the first record, and the number of replicas that are known to have the records on disk. With `acks=none`, these are -1 and 0. */
-export type WrittenRecords = Pick<ProduceResult, "baseOffset" | "replicasOnDisk" | "duplicates">;
+export type WrittenRecords = Pick<ProduceResult, "baseOffset" | "replicasOnDisk" | "duplicates" | "participant">;
 
 /** Distributes records over the partitions of a topic by their keys or, without one, by their job ids. All other records go to one random partition. */
 export async function partitionRecords(
@@ -75,18 +76,21 @@ function randomPartition({ view, random }: Routing, topic: string, partitions: n
 }
 
 /** Writes a batch through the leader of its partition. */
-export async function append({ view, dataPlane, forwarder, forwardedBytes }: Routing, request: PartitionAppend, context: CallContext): Promise<WrittenRecords> {
-  const { topic, partition, acks, batch, records } = request;
+export async function append(routing: Routing, request: PartitionAppend, context: CallContext): Promise<WrittenRecords> {
+  const { view, dataPlane, transactions, forwarder, forwardedBytes } = routing;
+  const { topic, partition, acks, batch, records, isTransactional } = request;
   const hasJobs = records.some(({ job }) => job != null);
   // A leader with an older release would ignore the options.
   if (hasJobs && view.featureLevel < QUEUES_LEVEL) throw view.ready ? queuesNotEnabled(view.featureLevel) : metadataNotRead(view.self);
+  // A leader with an older release would make the records visible immediately.
+  if (isTransactional === true) transactions.checkEnabled();
   const jobs = hasJobs ? records.flatMap(({ job }, position): BatchJob[] => (job == null ? [] : [{ position, options: job }])) : undefined;
   return await forwarder.run<WrittenRecords>(context, {
     to: request,
     writes: true,
     local: () =>
       new Promise((resolve, reject) => {
-        dataPlane.produce({ topic, partition, acks, timeoutMs: Math.max(1, context.remainingMs()), batch, jobs }, (outcome) =>
+        dataPlane.produce({ topic, partition, acks, timeoutMs: Math.max(1, context.remainingMs()), batch, jobs, isTransactional }, (outcome) =>
           outcome instanceof Error ? reject(outcome) : resolve(outcome),
         );
       }),

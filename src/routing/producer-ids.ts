@@ -3,6 +3,7 @@ import { QuireError } from "../base/errors.js";
 import { limits } from "../base/limits.js";
 import type { ProducerInfo } from "../cluster/view.js";
 import type { Routing } from "./routing.js";
+import { fenceEarlier } from "./transactions/transaction-steps.js";
 
 /** The maximum time that this broker waits for a block of ids. All callers share the wait, so none of their deadlines applies to it. */
 const BLOCK_MS_MAX = 5_000;
@@ -51,7 +52,11 @@ export class ProducerIds {
     return forwarder.run(context, {
       to: "controller",
       writes: true,
-      local: () => admin.initProducer(name),
+      local: async () => {
+        const instance = await admin.initProducer(name);
+        await fenceEarlier(this.#routing, instance, context);
+        return instance;
+      },
       remote: (broker) => broker.initProducer(name),
     });
   }

@@ -12,6 +12,7 @@ import type { GroupSelection } from "./list-groups.js";
 import type { ListedOffset, OffsetQuery } from "./list-offsets.js";
 import type { PeerRequest } from "./queues/peer-requests.js";
 import type { TopicDescription } from "./topics.js";
+import type { TransactionPeerRequest } from "./transactions/peer-requests.js";
 
 /**
  * Sends requests to another broker on behalf of one call. Each request has the deadline, the abort signal and the caller of this call. The other broker answers
@@ -49,6 +50,8 @@ export interface RemoteBroker {
 
   /** Returns the `PeerAnswer` for the kind of the request. Requires feature level 3. */
   askQueues(request: PeerRequest): Promise<unknown>;
+  /** Requires feature level 4. */
+  askTransactions(request: TransactionPeerRequest): Promise<unknown>;
 }
 
 /** Prepares requests to another broker on behalf of one call. Sends nothing yet. */

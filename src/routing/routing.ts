@@ -3,6 +3,7 @@ import type { DataPlane } from "../broker/data-plane-port.js";
 import type { GroupCoordinator } from "../broker/groups/group-coordinator.js";
 import { InflightBytes } from "../broker/inflight-bytes.js";
 import type { LocalQueues } from "../broker/queues/local-queues.js";
+import type { LocalTransactions } from "../broker/transactions/local-transactions.js";
 import type { GroupsAdmin, GroupsView } from "../cluster/group-info.js";
 import type { QueuesAdmin } from "../cluster/queue-info.js";
 import type { ClusterAdmin, ClusterView } from "../cluster/view.js";
@@ -20,6 +21,7 @@ export interface LocalBroker {
   readonly coordinator: GroupCoordinator;
   readonly queues: LocalQueues;
   readonly queuesAdmin: QueuesAdmin;
+  readonly transactions: LocalTransactions;
   readonly clock: Clock;
   readonly time: ClusterTime;
   readonly random: Random;
@@ -41,7 +43,7 @@ export interface RoutingOptions {
 }
 
 export function createRouting(broker: LocalBroker, { connect, leaderWaitMsMax, forwardedBytesMax }: RoutingOptions): Routing {
-  const { view, admin, dataPlane, groups, groupsAdmin, coordinator, queues, queuesAdmin, clock, time, random } = broker;
+  const { view, admin, dataPlane, groups, groupsAdmin, coordinator, queues, queuesAdmin, transactions, clock, time, random } = broker;
   const topicLookup = new TopicLookup({ view, clock, connect });
   return {
     view,
@@ -52,6 +54,7 @@ export function createRouting(broker: LocalBroker, { connect, leaderWaitMsMax, f
     coordinator,
     queues,
     queuesAdmin,
+    transactions,
     clock,
     time,
     random,

@@ -65,7 +65,7 @@ const earlierBatchRefused = ({ topic, partition }: ProduceRequest): QuireError =
     { details: { topic, partition } },
   );
 
-const inTerm = ({ topic, partition, acks, timeoutMs, batch, jobs }: ProduceRequest, ifTerm: Term): Required<ProduceRequest> => ({
+const inTerm = ({ topic, partition, acks, timeoutMs, batch, jobs, isTransactional }: ProduceRequest, ifTerm: Term): Required<ProduceRequest> => ({
   topic,
   partition,
   acks,
@@ -73,4 +73,5 @@ const inTerm = ({ topic, partition, acks, timeoutMs, batch, jobs }: ProduceReque
   ifTerm,
   batch,
   jobs,
+  isTransactional,
 });

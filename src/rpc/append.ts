@@ -20,6 +20,7 @@ interface ParsedAppend {
   readonly records: readonly AppendRecord[];
   /** The producer id is 0 if the producer is not idempotent. */
   readonly producer: Pick<OfferedBatch, "producerId" | "producerEpoch" | "baseSequence">;
+  readonly isTransactional: boolean;
 }
 
 /** Writes records that the client has not encoded. All records of a partition become one batch. */
@@ -43,7 +44,10 @@ export async function append(edge: Edge, request: AppendRequest, context: CallCo
   // If the appends to all partitions fail for the same reason, the call itself fails.
   if (first !== undefined && refusals.length === parts.length && refusals.every(({ reason }) => reason === first.reason)) throw first;
   for (const refusal of refusals) metrics.refused(refusal);
-  return (request.byPartition ? answerByPartition : answerByRecord)(answered, records.length);
+  const answer = (request.byPartition ? answerByPartition : answerByRecord)(answered, records.length);
+  // The records of a transaction have one partition.
+  const outcome = answered[0]?.outcome;
+  return parsed.isTransactional && !(outcome instanceof QuireError) ? { ...answer, participant: outcome?.participant } : answer;
 }
 
 /**
@@ -53,13 +57,13 @@ export async function append(edge: Edge, request: AppendRequest, context: CallCo
  */
 function encodeParts(
   { limits: edgeLimits, time, view }: Edge,
-  { records, topic, acks, producer }: ParsedAppend,
+  { records, topic, acks, producer, isTransactional }: ParsedAppend,
   parts: readonly routing.PartitionRecords[],
 ): routing.PartitionAppend[] {
   const now = time.now().latestMs;
   const appends = parts.map((part): routing.PartitionAppend => {
     const batch = { ...encodeBatch(part, now, edgeLimits.recordBytesMax), ...producer };
-    return { topic, partition: part.partition, acks, batch, records: part.records };
+    return { topic, partition: part.partition, acks, batch, records: part.records, isTransactional };
   });
   const bytes = appends.reduce((sum, { batch }) => sum + batch.body.length, 0);
   const max = Math.min(edgeLimits.batchBytesMax, view.topic(topic)?.settings.batchBytesMax ?? edgeLimits.batchBytesMax);
@@ -83,19 +87,25 @@ function parseAppend(request: AppendRequest, nowMs: number): ParsedAppend {
     refuseField("records", `has ${request.records.length} items`, `${limit}: set by_partition, or append fewer records at a time`);
   }
   if (request.records.some(({ job }) => job !== null)) count(request.records, "records", 1, queueLimits.jobsPerBatch);
-  request.records.forEach(({ headers, timestampMs, job }, i) => {
-    if (job !== null) checkJobOptions(job, nowMs, PROTOCOL_NAMES);
-    if (headers.length > limits.headersPerRecord)
-      refuseField(`records[${i}].headers`, `has ${headers.length} headers`, `the limit is ${limits.headersPerRecord}`);
-    if (timestampMs !== undefined) timestampField(timestampMs, `records[${i}].timestamp_ms`);
-  });
+  checkRecords(request.records, "records", nowMs);
   return {
     topic,
     acks: acksField(request.acks, "acks"),
     partition: request.partition === undefined ? undefined : partitionNumber(request.partition, "partition"),
     records: request.records,
     producer: parseProducer(request),
+    isTransactional: request.transactional,
   };
+}
+
+/** @throws QuireError INVALID_FIELD */
+export function checkRecords(records: readonly AppendRecord[], field: string, nowMs: number): void {
+  records.forEach(({ headers, timestampMs, job }, i) => {
+    if (job !== null) checkJobOptions(job, nowMs, PROTOCOL_NAMES);
+    if (headers.length > limits.headersPerRecord)
+      refuseField(`${field}[${i}].headers`, `has ${headers.length} headers`, `the limit is ${limits.headersPerRecord}`);
+    if (timestampMs !== undefined) timestampField(timestampMs, `${field}[${i}].timestamp_ms`);
+  });
 }
 
 /** Requires a partition if the producer is idempotent. The data plane checks the ranges of the producer's id, epoch and sequence. */
@@ -106,7 +116,8 @@ function parseProducer({ producerId, producerEpoch, baseSequence, partition }: A
   return { producerId, producerEpoch, baseSequence };
 }
 
-function encodeBatch({ records, positions }: routing.PartitionRecords, now: number, recordBytesMax: number): OfferedBatch {
+/** @throws QuireError RECORD_TOO_LARGE */
+export function encodeBatch({ records, positions }: routing.PartitionRecords, now: number, recordBytesMax: number): OfferedBatch {
   let baseTimestampMs = Number.POSITIVE_INFINITY;
   let maxTimestampMs = 0;
   for (const { timestampMs = now } of records) {

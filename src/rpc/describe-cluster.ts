@@ -1,6 +1,8 @@
 /** Describes the cluster and its topics, with their incomplete replicas. */
+
 import { METADATA_REPLICA_SET, type NodeId } from "../base/ids.js";
 import { conditionNumber } from "../base/replica-condition.js";
+import { allTopics } from "../cluster/all-topics.js";
 import type { Amount, IncompleteReplica } from "../cluster/completeness.js";
 import type { Completeness } from "../cluster/completeness-survey.js";
 import type { ClusterView, TopicInfo } from "../cluster/view.js";
@@ -12,7 +14,7 @@ import { partitionMetadata } from "./metadata-messages.js";
 const NAMED_MAX = 100;
 
 export function describeCluster(view: ClusterView, { incomplete, remainingMs }: Completeness): Init<DescribeClusterResponse> {
-  const partitions = view.topics().flatMap(({ assignments }) => assignments);
+  const partitions = allTopics(view).flatMap(({ assignments }) => assignments);
   const replicas = new Map<NodeId, number>();
   const leaders = new Map<NodeId, number>();
   let leaderless = 0;

@@ -33,6 +33,7 @@ function parseFetch(request: FetchRequest): LocalFetchRequest {
     bytesMax,
     bytesMin,
     waitMsMax: integer(request.maxWaitMs, "max_wait_ms", 0, FETCH_WAIT_MS_MAX),
+    uncommitted: request.uncommitted,
   };
 }
 

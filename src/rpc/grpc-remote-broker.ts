@@ -14,10 +14,11 @@ import type { ListedOffset, OffsetQuery } from "../routing/list-offsets.js";
 import type { PeerRequest } from "../routing/queues/peer-requests.js";
 import type { RemoteBroker } from "../routing/remote-broker.js";
 import type { TopicDescription } from "../routing/topics.js";
+import type { TransactionPeerRequest } from "../routing/transactions/peer-requests.js";
 import type { AppendResponse } from "../wire/data-messages.js";
 import type { Init } from "../wire/messages.js";
 import type { UnaryMethod } from "../wire/method.js";
-import { adminService, clusterService, fetchService, groupService, produceService, queuePeerService } from "../wire/services.js";
+import { adminService, clusterService, fetchService, groupService, produceService, queuePeerService, transactionPeerService } from "../wire/services.js";
 import { fromStatus } from "../wire/status.js";
 import type { BrokerCalls } from "./broker-calls.js";
 import { groupDescriptionFrom, groupPlaceToken, stateFrom } from "./group-messages.js";
@@ -74,14 +75,20 @@ export class GrpcRemoteBroker implements RemoteBroker {
     return metadata?.topics.map(({ name, topicId, partitions }) => ({ name, topicId, partitions: partitions.length })) ?? [];
   }
 
-  async append({ topic, partition, records, acks, batch }: PartitionAppend): Promise<WrittenRecords> {
+  async append({ topic, partition, records, acks, batch, isTransactional }: PartitionAppend): Promise<WrittenRecords> {
     const { producerId, producerEpoch, baseSequence } = batch;
     const request = { topic, partition, records, acks: Acks[acks], producerId, producerEpoch, baseSequence, byPartition: true };
-    return writtenFrom(await this.#call(produceService.Append, request), records.length);
+    if (isTransactional !== true) return writtenFrom(await this.#call(produceService.Append, request), records.length);
+    const response = await this.#call(produceService.Append, { ...request, transactional: true });
+    return { ...writtenFrom(response, records.length), participant: response.participant };
   }
 
   async askQueues(request: PeerRequest): Promise<unknown> {
     return JSON.parse((await this.#call(queuePeerService.Ask, { json: JSON.stringify(request) })).json);
+  }
+
+  async askTransactions(request: TransactionPeerRequest): Promise<unknown> {
+    return JSON.parse((await this.#call(transactionPeerService.AskTransactions, { json: JSON.stringify(request) })).json);
   }
 
   initProducer(name: string): Promise<ProducerInfo> {
@@ -92,8 +99,8 @@ export class GrpcRemoteBroker implements RemoteBroker {
     return this.#call(produceService.InitProducer, { count });
   }
 
-  async fetch({ topic, partition, offset: from, bytesMax, bytesMin, waitMsMax }: FetchRequest): Promise<FetchedRecords> {
-    const request = { topic, partition, offset: from, maxBytes: bytesMax, minBytes: bytesMin, maxWaitMs: waitMsMax };
+  async fetch({ topic, partition, offset: from, bytesMax, bytesMin, waitMsMax, uncommitted }: FetchRequest): Promise<FetchedRecords> {
+    const request = { topic, partition, offset: from, maxBytes: bytesMax, minBytes: bytesMin, maxWaitMs: waitMsMax, uncommitted };
     const { batches, highWatermark, logStartOffset, nextOffset, leader } = await this.#call(fetchService.Fetch, request);
     return {
       batches,

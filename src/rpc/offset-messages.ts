@@ -80,6 +80,7 @@ export function groupOffsetFrom(answer: OffsetFetchAnswer): GroupOffset | QuireE
     committedMs: answer.committedMs,
     logStartOffset: offset(answer.logStartOffset),
     readableOffset: offset(answer.highWatermark),
+    abortedRecords: answer.abortedRecords,
     lagMs: answer.lagMs,
     recordsPerSecond: answer.recordsPerSecond,
     leader: leaderFrom(answer.leader),

@@ -15,7 +15,7 @@ const RESPONSE_BYTES = MIB;
 /** While this many outcomes of a stream wait for the client, no more batches of the stream are processed. */
 const RESULTS_WAITING_MAX = 2 * RESULTS_PER_RESPONSE;
 /** The maximum size of an outcome without its error and the address of the leader. */
-const RESULT_BYTES = 64;
+const RESULT_BYTES = 72;
 const DUPLICATE_BYTES = 16;
 const WRITE_BYTES_MAX = MIB;
 const TIMEOUT_MS_MAX = 300_000;
@@ -31,6 +31,7 @@ function parseProduceBatch(message: ProduceBatch): LocalProduceRequest {
     timeoutMs: integerOr(message.timeoutMs, "timeout_ms", 1, TIMEOUT_MS_MAX, TIMEOUT_MS_DEFAULT),
     batch: required(message.batch, "batch"),
     jobs: message.jobs.length === 0 ? undefined : message.jobs,
+    isTransactional: message.transactional,
   };
 }
 
@@ -142,8 +143,9 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
     }
   }
 
-  #success({ correlationId }: PendingBatch<Init<ProduceResult>>, { baseOffset, replicasOnDisk, term, duplicates }: LocalProduceResult): Init<ProduceResult> {
-    return { correlationId, baseOffset, replicasOnDisk, leader: selfAsLeader(this.#edge.view, term), error: null, duplicates };
+  #success({ correlationId }: PendingBatch<Init<ProduceResult>>, result: LocalProduceResult): Init<ProduceResult> {
+    const { baseOffset, replicasOnDisk, term, duplicates, participant } = result;
+    return { correlationId, baseOffset, replicasOnDisk, leader: selfAsLeader(this.#edge.view, term), error: null, duplicates, participant };
   }
 
   #refusal(pending: PendingBatch<Init<ProduceResult>>, error: QuireError): Init<ProduceResult> {

@@ -3,6 +3,8 @@ import type { CallContext } from "../base/call-context.js";
 import { ProducerIds } from "../routing/producer-ids.js";
 import { answerPeer } from "../routing/queues/peer-requests.js";
 import { StartOffsets } from "../routing/start-offsets.js";
+import { answerTransactionPeer } from "../routing/transactions/peer-requests.js";
+import { WholeTransactions } from "../routing/transactions/whole-transactions.js";
 import type { Handlers } from "../wire/method.js";
 import {
   adminService,
@@ -13,6 +15,8 @@ import {
   queuePeerService,
   queueService,
   statisticsService,
+  transactionPeerService,
+  transactionService,
 } from "../wire/services.js";
 import type { RpcServer } from "../wire/transport.js";
 import * as admin from "./admin-service.js";
@@ -43,6 +47,8 @@ import {
   listTopicStatistics,
 } from "./statistics-service.js";
 import { type SubscribeMemory, SubscribeStream } from "./subscribe-stream.js";
+import { transact } from "./transactions/transact.js";
+import * as transactions from "./transactions/transaction-service.js";
 
 /** The default deadlines, for calls without a deadline from the client. */
 const LOOKUP_MS = 5_000;
@@ -61,11 +67,14 @@ function registry(server: Pick<RpcServer, "addService">, edge: Edge, calls: Call
   return { reads, writes, add };
 }
 
-/** Adds the service with which brokers ask each other about queue groups. Clients must not reach it. */
-export function addQueuePeerService(server: Pick<RpcServer, "addService">, edge: Edge, calls: CallPipeline): void {
+/** Adds the services with which brokers ask each other about queue groups and transactions. Clients must not reach them. */
+export function addPeerServices(server: Pick<RpcServer, "addService">, edge: Edge, calls: CallPipeline): void {
   const { writes, add } = registry(server, edge, calls);
   add(queuePeerService, {
     Ask: writes(ADMIN_MS, async (_edge, { json }, context) => ({ json: JSON.stringify(await answerPeer(edge, JSON.parse(json), context)) })),
+  });
+  add(transactionPeerService, {
+    AskTransactions: writes(ADMIN_MS, async (_edge, { json }) => ({ json: JSON.stringify(await answerTransactionPeer(edge, JSON.parse(json))) })),
   });
 }
 
@@ -74,6 +83,7 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
   const { reads, writes, add } = registry(server, edge, calls);
   const producerIds = new ProducerIds(edge);
   const startOffsets = new StartOffsets(edge);
+  const wholeTransactions = new WholeTransactions(edge, producerIds);
   const feed = new MetadataFeed(edge.view, edge.clock);
 
   add(produceService, {
@@ -95,6 +105,13 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
     DescribeGroup: reads(ADMIN_MS, describeGroup),
     ResetOffsets: writes(ADMIN_MS, resetOffsets),
     DeleteGroup: writes(ADMIN_MS, deleteGroup),
+  });
+  add(transactionService, {
+    Transact: writes(APPEND_MS, (_edge, request, context) => transact(edge, wholeTransactions, request, context)),
+    RegisterProducer: reads(APPEND_MS, (_edge, request, context) => transactions.registerProducer(edge, producerIds, request, context)),
+    AddProgress: writes(APPEND_MS, transactions.addProgress),
+    EndTransaction: writes(APPEND_MS, transactions.endTransaction),
+    ListTransactions: reads(LOOKUP_MS, transactions.listTransactions),
   });
   add(queueService, {
     Take: writes(TAKE_DEADLINE_MS, take),

@@ -10,7 +10,7 @@ import { countRefusedCalls, EdgeMetrics } from "./edge-metrics.js";
 import { acceptForwarded, acceptForwardedFromOldBrokers, ForwardedRequestDrain } from "./forwarded-requests.js";
 import { Health, type Readiness } from "./health.js";
 import { limitCalls } from "./limit-calls.js";
-import { addPublicServices, addQueuePeerService } from "./public-services.js";
+import { addPeerServices, addPublicServices } from "./public-services.js";
 import { addReflection } from "./reflection.js";
 import { SubscribeMemory } from "./subscribe-stream.js";
 
@@ -93,7 +93,7 @@ export class PublicServer {
     const calls = new CallPipeline(this.#edge, [this.#forwardedRequests.step, this.#limitCalls, acceptForwarded]);
     const edge = { ...this.#edge, metrics: new EdgeMetrics(noOpMetrics) };
     addPublicServices(server, edge, calls, this.#subscribeMemory);
-    addQueuePeerService(server, edge, calls);
+    addPeerServices(server, edge, calls);
   }
 
   /**
@@ -113,6 +113,7 @@ const SERVICE_NAMES = [
   "quire.v1.FetchService",
   "quire.v1.GroupService",
   "quire.v1.QueueService",
+  "quire.v1.TransactionService",
   "quire.v1.ClusterService",
   "quire.v1.AdminService",
   "quire.v1.StatisticsService",

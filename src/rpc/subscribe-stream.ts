@@ -1,10 +1,11 @@
 import { unreachable } from "../base/assert.js";
 import { QuireError } from "../base/errors.js";
+import { endOffsetOf } from "../base/frame.js";
 import type { Offset } from "../base/ids.js";
 import { KIB, MIB } from "../base/limits.js";
 import type { FetchResult } from "../broker/data-plane-port.js";
 import { fetchedBatch } from "../routing/fetch.js";
-import type { Init, SubscribeAdd, SubscribeRequest, SubscribeResponse } from "../wire/messages.js";
+import type { Init, RecordBatch, SubscribeAdd, SubscribeRequest, SubscribeResponse } from "../wire/messages.js";
 import { toStatus } from "../wire/status.js";
 import { type Edge, leaderAfter, leaderOf, partRefused, selfAsLeader } from "./edge.js";
 import type { BidiHandler, BidiStream } from "./server-stream.js";
@@ -130,9 +131,9 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
     }
   }
 
-  #add({ subscriptionId, topic, partition, position }: SubscribeAdd): void {
+  #add({ subscriptionId, topic, partition, position, uncommitted }: SubscribeAdd): void {
     const id = integer(subscriptionId, "add.subscription_id", 1, Number.MAX_SAFE_INTEGER);
-    const at = { topic: topicName(topic, "add.topic"), partition: partitionNumber(partition, "add.partition") };
+    const at = { topic: topicName(topic, "add.topic"), partition: partitionNumber(partition, "add.partition"), uncommitted };
     const start = positionField(position, "add.position");
     if (this.#subscriptions.has(id)) {
       throw new QuireError("SUBSCRIPTION_ALREADY_EXISTS", `subscription ${id} is on this stream already; give each subscription its own id`, {
@@ -226,8 +227,8 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
     // After the first CaughtUp, a batch that ends at the readable offset also tells the client that it has read all records.
     if (result.nextOffset < readableOffset) subscription.isCaughtUpKnown = false;
     this.#write(
-      { step: "batches", batches: { subscriptionId: subscription.id, batches: frames.map(fetchedBatch), highWatermark: readableOffset } },
-      bytes + frames.length * BATCH_HEADER_BYTES,
+      { step: "batches", batches: { subscriptionId: subscription.id, batches: batchesOf(result), highWatermark: readableOffset } },
+      bytes + (frames.length + 1) * BATCH_HEADER_BYTES,
     );
     this.runnable(subscription);
   }
@@ -246,4 +247,12 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
     const open = this.#subscriptions.size > 0 && this.#sentBytes < this.#credit;
     if (this.#isHalfClosed && !open) this.#stream.end();
   }
+}
+
+/** After aborted records, adds a batch without records. A client that knows nothing of transactions thereby learns its position, and reaches its end offset. */
+function batchesOf({ frames, nextOffset, leader }: FetchResult): Init<RecordBatch>[] {
+  const batches: Init<RecordBatch>[] = frames.map(fetchedBatch);
+  const last = frames.at(-1);
+  if (last === undefined || endOffsetOf(last) < nextOffset) batches.push({ baseOffset: nextOffset, term: leader.term, crc32: 0 });
+  return batches;
 }

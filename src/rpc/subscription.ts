@@ -1,7 +1,6 @@
 import { type QuireError, toQuireError } from "../base/errors.js";
 import type { Offset } from "../base/ids.js";
-import type { DataPlane, PartitionReader, Position } from "../broker/data-plane-port.js";
-import type { TopicPartition } from "../cluster/view.js";
+import type { DataPlane, PartitionReader, Position, ReadTarget } from "../broker/data-plane-port.js";
 
 /** The stream to which a subscription belongs. */
 export interface SubscriptionHost {
@@ -19,7 +18,7 @@ export interface SubscriptionHost {
  */
 export class Subscription {
   readonly id: number;
-  readonly at: TopicPartition;
+  readonly at: ReadTarget;
   readonly #host: SubscriptionHost;
   #reader: PartitionReader | undefined;
   /** Resolves when all steps are complete. */
@@ -32,7 +31,7 @@ export class Subscription {
   /** Whether the client knows that it has read all records. */
   isCaughtUpKnown = false;
 
-  constructor(host: SubscriptionHost, id: number, at: TopicPartition) {
+  constructor(host: SubscriptionHost, id: number, at: ReadTarget) {
     this.#host = host;
     this.id = id;
     this.at = at;

@@ -5,7 +5,7 @@ import { GroupOffsetWriter } from "../broker/group-offsets/group-offset-writer.j
 import { isDeletedGroup } from "../broker/group-offsets/group-owners.js";
 import { runSliced, type Sliced } from "../broker/groups/sliced.js";
 import type { ModuleLeaderships } from "../broker/module-leaderships.js";
-import { earliestOffset, readableOffset } from "../broker/readable-range.js";
+import { abortedOffsets, earliestOffset, readableOffset } from "../broker/readable-range.js";
 import type { GroupsView } from "../cluster/group-info.js";
 import type { ClusterView } from "../cluster/view.js";
 import type { Replica } from "../replica/replica-ports.js";
@@ -196,14 +196,15 @@ interface Compared extends Pick<Behind, "writer" | "records" | "row" | "lag"> {
 /** Sets the lag of a group in one partition, and adds it to the group's row. If the group is behind, adds it to `behind` too. */
 function compare(committed: GroupOffset, { replica, writer, records, row, lag, nowMs }: Compared, behind: Behind[]): void {
   const { group } = row;
-  const next = offset(Math.max(committed.offset ?? 0, earliestOffset(replica)));
+  const aborted = abortedOffsets(replica);
+  const next = offset(aborted.nextGap(Math.max(committed.offset ?? 0, earliestOffset(replica))));
   const end = readableOffset(replica);
   row.recordsPerSecond += writer.rateOf(group);
   if (next >= end) {
     records.forget(group);
     return;
   }
-  lag.lagRecords = end - next;
+  lag.lagRecords = end - next - aborted.count(next, end);
   row.lagRecords += lag.lagRecords;
   const movedMs = committed.offset === undefined ? records.begunMs(group, nowMs) : committed.committedMs;
   const acceptedMs = records.timeOf(group, next, { end, nowMs });

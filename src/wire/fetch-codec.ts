@@ -12,6 +12,7 @@ const Request = {
   maxBytes: varintField(4),
   minBytes: varintField(5),
   maxWaitMs: varintField(6),
+  uncommitted: varintField(7),
 } as const;
 const Response = {
   batches: bytesField(1),
@@ -25,7 +26,7 @@ export const fetchRequestCodec: Codec<FetchRequest> = {
   encode: (request) => encode(writeRequest, request),
   decode(bytes) {
     const reader = new ProtoReader(bytes);
-    const request = { topic: "", partition: 0, offset: 0, maxBytes: 0, minBytes: 0, maxWaitMs: 0 };
+    const request = { topic: "", partition: 0, offset: 0, maxBytes: 0, minBytes: 0, maxWaitMs: 0, uncommitted: false };
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
       if (tag === Request.topic) request.topic = reader.string();
       else if (tag === Request.partition) request.partition = reader.int32();
@@ -33,6 +34,7 @@ export const fetchRequestCodec: Codec<FetchRequest> = {
       else if (tag === Request.maxBytes) request.maxBytes = reader.int32();
       else if (tag === Request.minBytes) request.minBytes = reader.int32();
       else if (tag === Request.maxWaitMs) request.maxWaitMs = reader.int32();
+      else if (tag === Request.uncommitted) request.uncommitted = reader.bool();
       else reader.skip(tag);
     }
     return request;
@@ -46,6 +48,7 @@ function writeRequest(sink: Sink, request: Init<FetchRequest>): void {
   sink.integer(Request.maxBytes, request.maxBytes);
   sink.integer(Request.minBytes, request.minBytes);
   sink.integer(Request.maxWaitMs, request.maxWaitMs);
+  sink.bool(Request.uncommitted, request.uncommitted);
 }
 
 export const fetchResponseCodec: Codec<FetchResponse> = {

@@ -90,6 +90,7 @@ export interface ProduceBatch {
   readonly run: number;
   readonly batch: RecordBatch | null;
   readonly jobs: readonly BatchJob[];
+  readonly transactional: boolean;
 }
 export interface ProduceResponse {
   readonly results: readonly ProduceResult[];
@@ -101,6 +102,7 @@ export interface ProduceResult {
   readonly leader: PartitionLeaderMessage | null;
   readonly error: StatusMessage | null;
   readonly duplicates: readonly Duplicate[];
+  readonly participant: number;
 }
 
 // quire/v1/fetch.proto
@@ -112,6 +114,7 @@ export interface FetchRequest {
   readonly maxBytes: number;
   readonly minBytes: number;
   readonly maxWaitMs: number;
+  readonly uncommitted: boolean;
 }
 export interface FetchResponse {
   readonly batches: readonly RecordBatch[];
@@ -132,6 +135,7 @@ export interface SubscribeAdd {
   readonly topic: string;
   readonly partition: number;
   readonly position: PositionMessage | null;
+  readonly uncommitted: boolean;
 }
 export interface SubscribeSeek {
   readonly subscriptionId: number;

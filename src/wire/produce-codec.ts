@@ -17,6 +17,7 @@ const Batch = {
   batch: bytesField(6),
   run: varintField(7),
   jobs: bytesField(8),
+  transactional: varintField(9),
 } as const;
 const Response = { results: bytesField(1) } as const;
 const Result = {
@@ -26,6 +27,7 @@ const Result = {
   leader: bytesField(4),
   error: bytesField(5),
   duplicates: bytesField(6),
+  participant: varintField(7),
 } as const;
 
 export const produceRequestCodec: Codec<ProduceRequest> = {
@@ -56,12 +58,23 @@ function writeRequest(sink: Sink, request: Init<ProduceRequest>): void {
     }
     sink.integer(Batch.run, item.run);
     if (item.jobs !== undefined) for (const job of item.jobs) writeBatchJob(sink, Batch.jobs, job);
+    sink.bool(Batch.transactional, item.transactional);
     sink.end();
   }
 }
 
 function readProduceBatch(reader: ProtoReader): ProduceBatch {
-  const item = { correlationId: 0, topic: "", partition: 0, acks: 0, timeoutMs: 0, batch: null as RecordBatch | null, run: 0, jobs: [] as BatchJob[] };
+  const item = {
+    correlationId: 0,
+    topic: "",
+    partition: 0,
+    acks: 0,
+    timeoutMs: 0,
+    batch: null as RecordBatch | null,
+    run: 0,
+    jobs: [] as BatchJob[],
+    transactional: false,
+  };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Batch.correlationId) item.correlationId = reader.integer();
     else if (tag === Batch.topic) item.topic = reader.string();
@@ -70,6 +83,7 @@ function readProduceBatch(reader: ProtoReader): ProduceBatch {
     else if (tag === Batch.timeoutMs) item.timeoutMs = reader.int32();
     else if (tag === Batch.run) item.run = reader.integer();
     else if (tag === Batch.batch) item.batch = readBatch(reader.message());
+    else if (tag === Batch.transactional) item.transactional = reader.bool();
     else if (tag === Batch.jobs) item.jobs.push(readBatchJob(reader.message()));
     else reader.skip(tag);
   }
@@ -98,6 +112,7 @@ function writeResponse(sink: Sink, response: Init<ProduceResponse>): void {
     writeLeader(sink, Result.leader, result.leader);
     writeStatus(sink, Result.error, result.error);
     if (result.duplicates !== undefined) for (const duplicate of result.duplicates) writeDuplicate(sink, Result.duplicates, duplicate);
+    sink.integer(Result.participant, result.participant);
     sink.end();
   }
 }
@@ -110,6 +125,7 @@ function readResult(reader: ProtoReader): ProduceResult {
     leader: null as PartitionLeaderMessage | null,
     error: null as StatusMessage | null,
     duplicates: [] as Duplicate[],
+    participant: 0,
   };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Result.correlationId) result.correlationId = reader.integer();
@@ -117,6 +133,7 @@ function readResult(reader: ProtoReader): ProduceResult {
     else if (tag === Result.replicasOnDisk) result.replicasOnDisk = reader.int32();
     else if (tag === Result.leader) result.leader = readLeader(reader.message());
     else if (tag === Result.error) result.error = readStatus(reader.message());
+    else if (tag === Result.participant) result.participant = reader.integer();
     else if (tag === Result.duplicates) result.duplicates.push(readDuplicate(reader.message()));
     else reader.skip(tag);
   }

@@ -9,6 +9,7 @@ import { produceRequestCodec, produceResponseCodec } from "./produce-codec.js";
 import type * as queue from "./queue-messages.js";
 import type * as statistics from "./statistics-messages.js";
 import { subscribeRequestCodec, subscribeResponseCodec } from "./subscribe-codec.js";
+import type * as transaction from "./transaction-messages.js";
 import { workRequestCodec, workResponseCodec } from "./work-codec.js";
 
 // The services are type aliases, because grpc-js requires an index signature, which an interface does not have.
@@ -97,6 +98,18 @@ export type QueueService = {
 };
 export const queueService = service<QueueService>("quire.v1.QueueService", { Work: { request: workRequestCodec, response: workResponseCodec } });
 
+export type TransactionService = {
+  readonly Transact: UnaryMethod<transaction.TransactRequest, transaction.TransactResponse>;
+  readonly RegisterProducer: UnaryMethod<transaction.RegisterProducerRequest, transaction.RegisterProducerResponse>;
+  readonly AddProgress: UnaryMethod<transaction.AddProgressRequest, transaction.AddProgressResponse>;
+  readonly EndTransaction: UnaryMethod<transaction.EndTransactionRequest, transaction.EndTransactionResponse>;
+  readonly ListTransactions: UnaryMethod<messages.Empty, transaction.ListTransactionsResponse>;
+};
+export const transactionService = service<TransactionService>("quire.v1.TransactionService");
+
 /** Served only to other brokers, beside the requests that they forward. */
 export type QueuePeerService = { readonly Ask: UnaryMethod<{ readonly json: string }, { readonly json: string }> };
 export const queuePeerService = service<QueuePeerService>("quire.internal.v1.QueuePeerService");
+
+export type TransactionPeerService = { readonly AskTransactions: QueuePeerService["Ask"] };
+export const transactionPeerService = service<TransactionPeerService>("quire.internal.v1.TransactionPeerService");

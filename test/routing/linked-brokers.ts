@@ -16,6 +16,7 @@ import { answerPeer } from "../../src/routing/queues/peer-requests.js";
 import type { RemoteBroker } from "../../src/routing/remote-broker.js";
 import { createRouting, type Routing } from "../../src/routing/routing.js";
 import { createTopic, deleteTopic, transferLeader, trim, updateTopic } from "../../src/routing/topics.js";
+import { answerTransactionPeer } from "../../src/routing/transactions/peer-requests.js";
 import { createLocalBroker } from "../support/local-broker.js";
 
 const noAnswer = new NoAnswerError(new QuireError("BROKER_UNREACHABLE", "the connection was closed"), true);
@@ -47,6 +48,7 @@ function remoteBroker(routing: Routing, { caller, signal, remainingMs }: CallCon
     },
     describeGroup: (name, after) => describeGroup(routing, name, after, context),
     askQueues: (request) => answerPeer(routing, request, context),
+    askTransactions: (request) => answerTransactionPeer(routing, request),
   };
 }
 

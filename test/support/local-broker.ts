@@ -102,6 +102,7 @@ export function createLocalBroker(context: TestContext, { nodeId = 1, inflightBy
     groups,
     groupsAdmin: groups,
     queues: dataPlane.queues,
+    transactions: dataPlane.transactions,
     queuesAdmin: noQueuesAdmin,
     coordinator,
     clock: systemClock,

@@ -1,6 +1,7 @@
 import { silentLogger } from "../../src/base/ports.js";
 import { systemRandom } from "../../src/base/system-ports.js";
 import type { QueueOptions } from "../../src/broker/queues/queue-services.js";
+import type { TransactionOptions } from "../../src/broker/transactions/transaction-services.js";
 import { Queues } from "../../src/cluster/metadata/queues.js";
 import type { QueuesAdmin } from "../../src/cluster/queue-info.js";
 import { recordCodec } from "../../src/node/record-codec.js";
@@ -10,8 +11,10 @@ const unused = (): never => {
   throw new Error("this test has no queue groups");
 };
 
-/** The options of a data plane in a cluster without queue groups. */
-export const noQueues: Omit<QueueOptions, "view" | "clock" | "time"> = {
+/** The options of a data plane in a cluster without queue groups and transactions. */
+export const noQueues: Omit<QueueOptions, "view" | "clock" | "time"> & TransactionOptions = {
+  isDeleted: () => false,
+  askLeaders: () => [],
   queues: () => none,
   queueCluster: unused,
   records: recordCodec,

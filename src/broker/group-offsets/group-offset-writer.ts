@@ -58,7 +58,7 @@ export class GroupOffsetWriter implements ModuleLeadership {
    */
   write(changes: readonly GroupOffsetChange[], settled: (outcome: WrittenGroupOffset | Error) => void): () => boolean {
     const [{ group }] = changes as [GroupOffsetChange];
-    if (this.table.get(group) === undefined) this.#checkRoom(group);
+    this.checkRoom(group);
     if (this.#waitingChanges + changes.length > WAITING_CHANGES_MAX) throw this.#tooMany();
     const waiting: Waiting = { changes, settled };
     this.#waiting.push(waiting);
@@ -135,12 +135,13 @@ export class GroupOffsetWriter implements ModuleLeadership {
     for (const { changes, settled } of together) {
       last += changes.length;
       const decision = decisions[last] as GroupOffsetDecision;
-      for (const { group } of changes) this.#updateRate(group);
+      for (const { group } of changes) this.updateRate(group);
       settled({ ...decision, term });
     }
   }
 
-  #updateRate(group: string): void {
+  /** Must be called when the offset of a group may have moved. */
+  updateRate(group: string): void {
     const offset = this.table.get(group)?.offset;
     if (offset === undefined) return;
     const nowMs = this.#services.clock.monotonicMs();
@@ -162,7 +163,8 @@ export class GroupOffsetWriter implements ModuleLeadership {
    *
    * @throws QuireError QUOTA_EXCEEDED
    */
-  #checkRoom(group: string): void {
+  checkRoom(group: string): void {
+    if (this.table.get(group) !== undefined) return;
     const newcomers = new Set<string>();
     for (const { changes } of [...this.#proposed, ...this.#waiting])
       for (const change of changes) if (this.table.get(change.group) === undefined) newcomers.add(change.group);

@@ -33,6 +33,8 @@ export interface CommittedOffset {
   readonly committedMs: number;
   readonly logStartOffset: Offset;
   readonly readableOffset: Offset;
+  /** The number of aborted records between the group's next record and `readableOffset`. */
+  readonly abortedRecords: number;
   /** The age in milliseconds of the batch that contains the group's next record; 0 if there is no further record. */
   readonly lagMs: number;
   /** The number of records per second that the group has committed recently, as measured by this leader. */

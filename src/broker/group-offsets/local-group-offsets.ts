@@ -7,7 +7,8 @@ import type { TopicPartition } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import { type ConfirmOptions, confirm } from "../confirm-read.js";
 import type { ModuleLeaderships } from "../module-leaderships.js";
-import { earliestOffset, readableOffset } from "../readable-range.js";
+import { abortedOffsets, earliestOffset, readableOffset } from "../readable-range.js";
+import { untilOffsetFree } from "../transactions/participant/until-offset-free.js";
 import type { GroupOffset } from "./group-offset-table.js";
 import { GroupOffsetWriter, type WrittenGroupOffset } from "./group-offset-writer.js";
 import type { CommittedOffset, CommittedOffsetQuery, GroupOffsets, OffsetCommit } from "./group-offsets-port.js";
@@ -18,6 +19,10 @@ export interface GroupOffsetsOptions extends ConfirmOptions {
   readonly groups: GroupsView;
   readonly leaderships: ModuleLeaderships;
 }
+
+/** The times for which a claim or a reset, and a query, wait for a transaction that holds the offset. */
+const HELD_MS_MAX = 2_000;
+const HELD_QUERY_MS_MAX = 250;
 
 interface Led {
   readonly replica: Replica;
@@ -40,6 +45,8 @@ export class LocalGroupOffsets implements GroupOffsets {
     const { group, memberId, generation } = commit;
     const info = await this.#owners.check({ ...commit, replicaSetId: replica.replicaSetId });
     checkOffset(commit, replica);
+    // The offset of a transaction would otherwise undo the reset.
+    if (memberId === "") await this.#untilFree(commit, replica, HELD_MS_MAX);
     const known = writer.table.get(group);
     if (commit.ifNone === true && known?.offset !== undefined && known.generation > info.begunAfter) return { offset: known.offset, term: replica.term };
     if (known !== undefined && known.generation > generation) throw staleGeneration(commit, known.generation);
@@ -58,9 +65,25 @@ export class LocalGroupOffsets implements GroupOffsets {
     const led = { replica, writer: this.#options.leaderships.of(replica, GroupOffsetWriter) };
     if (query.owner !== undefined) return this.#answer(query.group, led, await this.#claimed(query, query.owner, led));
     await confirm(this.#options, query, replica);
+    // A transaction that was committed before this call usually ends here within milliseconds. A query without an owner does not fail because of a slow one.
+    await this.#untilFree(query, replica, HELD_QUERY_MS_MAX)?.catch(() => {});
     const known = led.writer.table.get(query.group);
     const isDeleted = known !== undefined && isDeletedGroup(this.#options.groups, query.group, known.generation);
     return this.#answer(query.group, led, isDeleted ? undefined : known);
+  }
+
+  /** Checks an offset of a transaction like a commit. Returns `since` for the claim of the group. @throws QuireError as `commitOffset` */
+  async checkHold(commit: OffsetCommit, replica: Replica): Promise<number> {
+    const writer = this.#options.leaderships.of(replica, GroupOffsetWriter);
+    const { begunAfter } = await this.#owners.check({ ...commit, replicaSetId: replica.replicaSetId });
+    checkOffset(commit, replica);
+    writer.checkRoom(commit.group);
+    return begunAfter;
+  }
+
+  /** Must be called when a transaction that held an offset of a group has ended. */
+  offsetMoved(replica: Replica, group: string): void {
+    this.#options.leaderships.ifUsed(replica, GroupOffsetWriter)?.updateRate(group);
   }
 
   close(): void {
@@ -76,21 +99,28 @@ export class LocalGroupOffsets implements GroupOffsets {
     const claim = { ...query, memberId, generation };
     const { begunAfter } = await this.#owners.check({ ...claim, replicaSetId: replica.replicaSetId });
     let known = writer.table.get(query.group);
-    if (known?.generation === generation) {
-      await confirm(this.#options, query, replica);
-      known = writer.table.get(query.group);
-    } else if (known === undefined || known.generation < generation) {
-      known = (await this.#write(writer, query, [{ kind: "claim", group: query.group, generation, since: begunAfter }])).after;
-    }
+    // The offset of a transaction of a deleted group must not arrive after the claim, which removes the offsets of that group.
+    if (known !== undefined && known.generation <= begunAfter) await this.#untilFree(query, replica, HELD_MS_MAX);
+    if (known?.generation === generation) await confirm(this.#options, query, replica);
+    else if (known === undefined || known.generation < generation)
+      await this.#write(writer, query, [{ kind: "claim", group: query.group, generation, since: begunAfter }]);
+    // A transaction of the former owner may still commit, and the new owner must begin after its records.
+    await this.#untilFree(query, replica, HELD_MS_MAX);
+    known = writer.table.get(query.group);
     if (known?.generation !== generation) throw staleGeneration(claim, known?.generation ?? generation);
     return known;
+  }
+
+  #untilFree({ topic, partition, group }: TopicPartition & { readonly group: string }, replica: Replica, waitMs: number): Promise<void> | undefined {
+    return untilOffsetFree(this.#options.deadlines, replica, { topic, partition, group, waitMs });
   }
 
   async #answer(group: string, { replica, writer }: Led, known: GroupOffset | undefined): Promise<CommittedOffset> {
     const { term } = replica;
     const end = readableOffset(replica);
     const logStartOffset = earliestOffset(replica);
-    const next = offset(Math.max(known?.offset ?? 0, logStartOffset));
+    const first = Math.max(known?.offset ?? 0, logStartOffset);
+    const next = offset(abortedOffsets(replica).nextGap(first));
     const oldest = next < end ? await writer.times.at(next) : undefined;
     return {
       offset: known?.offset,
@@ -98,6 +128,7 @@ export class LocalGroupOffsets implements GroupOffsets {
       committedMs: known?.committedMs ?? 0,
       logStartOffset,
       readableOffset: end,
+      abortedRecords: first < end ? abortedOffsets(replica).count(first, end) : 0,
       lagMs: oldest === undefined ? 0 : Math.max(0, this.#options.clock.wallMs() - oldest.timestampMs),
       recordsPerSecond: writer.rateOf(group),
       term,

@@ -1,3 +1,4 @@
+import { readableOffset } from "../readable-range.js";
 import type { Dispatcher } from "./dispatch/dispatcher.js";
 import type { JobBatch } from "./leader/job-batch.js";
 import type { JobState, ListedJob } from "./queues-port.js";
@@ -28,7 +29,11 @@ async function offsetsOf(dispatcher: Dispatcher, listed: JobState, from: number,
   }
   if (listed === "waiting" || listed === "delayed") offsets.push(...(await markedOffsets(dispatcher, listed === "delayed", from, countMax)));
   if (listed === "waiting") offsets.push(...plainOffsets(dispatcher, from, countMax));
-  return offsets.sort((a, b) => a - b).slice(0, countMax);
+  const end = readableOffset(partition.replica);
+  return offsets
+    .filter((offset) => offset < end)
+    .sort((a, b) => a - b)
+    .slice(0, countMax);
 }
 
 async function markedOffsets({ state, partition }: Dispatcher, wantsDelayed: boolean, from: number, countMax: number): Promise<number[]> {

@@ -125,5 +125,5 @@ export function partitionDescription({ topic, partition, memberId, nextMemberId,
   };
 }
 
-const lagOf = ({ offset, logStartOffset, highWatermark }: OffsetFetchAnswer): number =>
-  Math.max(0, highWatermark - Math.max(offset ?? logStartOffset, logStartOffset));
+const lagOf = ({ offset, logStartOffset, highWatermark, abortedRecords }: OffsetFetchAnswer): number =>
+  Math.max(0, highWatermark - Math.max(offset ?? logStartOffset, logStartOffset) - abortedRecords);

@@ -3,6 +3,7 @@ import { KIB, limits, MIB } from "../../base/limits.js";
 import { checkGroupName, checkTopicName } from "../../base/names.js";
 import { AssignmentStrategyCode } from "../../wire/group-messages.js";
 import { checkNames, checkNumber, type NumberOption, refuse } from "../option-checks.js";
+import { type Isolation, isUncommitted } from "../read/read-options.js";
 import type { Serializer } from "../serializers.js";
 
 /**
@@ -43,6 +44,13 @@ export interface ConsumeOptions {
    * - `manual`: when the program calls `HandlerContext.commit`, which also commits all earlier records of the partition.
    */
   readonly commit?: "after" | "before" | "manual";
+  /**
+   * Whether the records that the handler sends through `tx` are committed together with the group's progress. Each record then has its effect in Quire exactly
+   * once, although the handler may be called for it again after a failure. One transaction covers the handler calls of `commitIntervalMs`. Default: false.
+   */
+  readonly transactional?: boolean;
+  /** Whether the consumer gets the records of open and aborted transactions too (`uncommitted`). Default: `committed`. */
+  readonly isolation?: Isolation;
   /**
    * The position at which a group begins in a topic that it has not consumed before. `earliest` (default) is the first record that is kept. `latest` is the end
    * of the topic at the time when the first consumer joins. With both settings, partitions and topics that are created later are read from their first record.
@@ -102,7 +110,7 @@ export interface ConsumeOptions {
   readonly signal?: AbortSignal;
 }
 
-export interface ConsumeEachOptions extends Omit<ConsumeOptions, "concurrency" | "retries" | "onFailure" | "commit"> {
+export interface ConsumeEachOptions extends Omit<ConsumeOptions, "concurrency" | "retries" | "onFailure" | "commit" | "transactional"> {
   /**
    * Determines when the offset of a record is committed. `after` (default): after the loop has asked for the next record. `before`: before the loop gets the
    * record.
@@ -137,6 +145,8 @@ export interface ResolvedConsumeOptions {
   readonly topics: readonly string[];
   readonly pattern: string;
   readonly commit: "after" | "before" | "manual";
+  readonly isTransactional: boolean;
+  readonly isUncommitted: boolean;
   readonly from: "earliest" | "latest";
   readonly instanceId: string;
   /** Undefined for the default, which is `ClientPorts.processName`. */
@@ -156,9 +166,9 @@ export interface ResolvedConsumeOptions {
   readonly signal: AbortSignal | undefined;
 }
 
-const TEXT_NAMES = ["commit", "from", "instance", "clientId", "strategy", "onFailure"];
+const TEXT_NAMES = ["commit", "transactional", "isolation", "from", "instance", "clientId", "strategy", "onFailure"];
 const CONSUME_NAMES = [...TEXT_NAMES, ...Object.keys(NUMBERS), "sessionTimeoutMs", "readAheadBytes", "retries", "signal"];
-const CONSUME_EACH_NAMES = CONSUME_NAMES.filter((name) => !["concurrency", "retries", "onFailure"].includes(name));
+const CONSUME_EACH_NAMES = CONSUME_NAMES.filter((name) => !["transactional", "concurrency", "retries", "onFailure"].includes(name));
 const INSTANCE = /^[a-z0-9._-]{1,64}$/;
 const CLIENT_ID_LENGTH_MAX = 249;
 
@@ -201,6 +211,8 @@ function resolveConsumeOptions(group: string, subscription: ConsumeSubscription,
     group,
     ...checkedSubscription,
     commit: choice("commit", given.commit ?? "after", ["after", "before", "manual"]),
+    isTransactional: isTransactional(given),
+    isUncommitted: isUncommitted(given.isolation),
     from: choice("from", given.from ?? "earliest", ["earliest", "latest"]),
     instanceId: instance,
     clientId,
@@ -216,6 +228,12 @@ function resolveConsumeOptions(group: string, subscription: ConsumeSubscription,
     readAheadBytes: given.readAheadBytes === undefined ? undefined : checkNumber("readAheadBytes", given.readAheadBytes, READ_AHEAD),
     signal,
   };
+}
+
+function isTransactional({ transactional = false, commit = "after" }: ConsumeOptions): boolean {
+  if (typeof transactional !== "boolean") refuse("transactional", `transactional is ${JSON.stringify(transactional)}; use true or false`);
+  if (transactional && commit !== "after") refuse("commit", `a transactional consumer commits after its handler; remove commit: "${commit}"`);
+  return transactional;
 }
 
 const numberOf = (given: ConsumeOptions, name: keyof typeof NUMBERS): number => checkNumber(name, given[name] ?? NUMBERS[name].value, NUMBERS[name]);

@@ -10,6 +10,7 @@ import type { Metadata } from "../connection/metadata.js";
 import { latest } from "../read/topic-position.js";
 import type { Serializer } from "../serializers.js";
 import type { Tracing } from "../tracing/tracing.js";
+import type { Committer } from "../transaction/committer.js";
 import { AssignedPartitions } from "./assigned-partitions.js";
 import type { ResolvedConsumeOptions } from "./consume-options.js";
 import type { Handler } from "./handler.js";
@@ -19,6 +20,7 @@ import type { MemberHandle, MemberHandles } from "./member-handles.js";
 import { fromErrorMessage, type MemberEvent } from "./member-messages.js";
 import { OffsetCommitter } from "./offset-committer.js";
 import { PartitionProcessors } from "./partition-processors.js";
+import { TransactionalCommits } from "./transactional-commits.js";
 
 /** @internal */
 export interface ConsumerParts {
@@ -28,6 +30,7 @@ export interface ConsumerParts {
   readonly connections: Connections;
   readonly members: MemberHandles;
   readonly tracing: Tracing;
+  readonly committer: Committer;
   readonly sendDeadLetter: HandlerRunnerParts<unknown>["sendDeadLetter"];
   /**
    * Called once, when the consumer has ended. The client does not handle `done` for this purpose, because an unhandled rejection of `done` must end the
@@ -120,7 +123,11 @@ export class Consumer implements AsyncDisposable {
       sendDeadLetter: parts.sendDeadLetter,
     });
     const shared = { group, memberId: this.memberId, options: clientOptions, ports, metadata, connections };
-    this.#processors = new PartitionProcessors(options, shared, serializer, runner, (topic, error) => this.#onReadFailure(topic, error));
+    const onFailure = (error: unknown): void => this.#fail(error);
+    const transactional = options.isTransactional
+      ? new TransactionalCommits({ ...shared, commitIntervalMs, clock: ports.clock, committer: parts.committer, onFailure })
+      : undefined;
+    this.#processors = new PartitionProcessors(options, { ...shared, transactional }, serializer, runner, (topic, error) => this.#onReadFailure(topic, error));
     this.#committer = new OffsetCommitter({ ...shared, commitIntervalMs });
     this.#partitions = new AssignedPartitions({
       ...shared,
@@ -129,7 +136,7 @@ export class Consumer implements AsyncDisposable {
       committer: this.#committer,
       startProcessor: (commits, start, onFailure) => this.#processors.start(commits, start, onFailure),
       onReleased: (partition) => this.#processors.stopReading(partition),
-      onFailure: (error) => this.#fail(error),
+      onFailure,
       reportOwned: (stream, version, partitions) => this.#member.reportOwned(stream, version, partitions),
     });
     this.#hangTimer = ports.clock.every(Math.max(10, Math.min(1_000, progressTimeoutMs / 20)), () => this.#checkHanging());

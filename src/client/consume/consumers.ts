@@ -1,14 +1,17 @@
 import { QuireError } from "../../base/errors.js";
 import { closedError } from "../connection/connections.js";
 import type { Serializer } from "../serializers.js";
+import type { Topic } from "../topic.js";
+import { checkTransactionsEnabled } from "../transaction/check-transactions-enabled.js";
 import type { ResolvedConsumeOptions } from "./consume-options.js";
 import { Consumer, type ConsumerParts } from "./consumer.js";
-import { type SendBytes, sendDeadLetter } from "./dead-letters.js";
+import { sendDeadLetter } from "./dead-letters.js";
 import type { Handler } from "./handler.js";
 
 export interface ConsumersParts extends Omit<ConsumerParts, "sendDeadLetter" | "onEnd"> {
   readonly closing: AbortSignal;
-  readonly send: SendBytes;
+  /** Returns a topic that writes values without serializing them. */
+  readonly topicOfBytes: (name: string) => Topic<Uint8Array | undefined>;
 }
 
 /** Starts the consumers of one client, and closes them together with the client. */
@@ -26,15 +29,16 @@ export class Consumers {
     if (typeof handler !== "function") throw new QuireError("INVALID_SETTING", `the handler must be a function, not ${typeof handler}`);
     options.signal?.throwIfAborted();
     const { group, topics, onFailure, signal } = options;
-    const { tracing, send } = this.#parts;
+    const { tracing, topicOfBytes } = this.#parts;
     const needed = typeof onFailure === "object" ? [...topics, onFailure.deadLetter] : topics;
     // Rejects if a topic does not exist. Otherwise, a missing dead-letter topic would be noticed only after a record has failed in every attempt.
     await Promise.all(needed.map((topic) => this.#parts.metadata.topic(topic, signal === undefined ? {} : { signal })));
+    if (options.isTransactional) checkTransactionsEnabled(this.#parts.metadata);
     if (this.#isClosed || this.#parts.closing.aborted) throw closedError();
     const parts: ConsumerParts = {
       ...this.#parts,
-      sendDeadLetter: (deadLetterTopic, record, failure) =>
-        tracing.sendFailed(record, (replaced) => sendDeadLetter(deadLetterTopic, record, failure, { group, replaced, send })),
+      sendDeadLetter: (deadLetterTopic, record, failure, tx) =>
+        tracing.sendFailed(record, (replaced) => sendDeadLetter(topicOfBytes(deadLetterTopic), record, failure, { group, replaced, tx })),
       onEnd: (consumer) => void this.#consumers.delete(consumer),
     };
     const consumer = new Consumer(options, parts, serializer as Serializer<unknown>, handler as Handler<unknown>);

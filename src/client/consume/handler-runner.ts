@@ -3,6 +3,7 @@ import { pause } from "../abortable.js";
 import type { ClientPorts } from "../client-ports.js";
 import { retryDelayMs } from "../connection/retry.js";
 import type { ReceivedRecord } from "../read/received-record.js";
+import type { Transaction } from "../transaction/transaction.js";
 import type { ResolvedConsumeOptions } from "./consume-options.js";
 import { type Handler, type HandlerContext, HandlerFailure, isThenable, messageOf } from "./handler.js";
 import type { HandlerActivity } from "./handler-activity.js";
@@ -16,6 +17,8 @@ export interface HandledPartition {
   /** The start time of the current asynchronous attempt in monotonic milliseconds; 0 if there is none. */
   attemptSinceMs: number;
   context(record: ReceivedRecord<unknown>, attempt: number): HandlerContext;
+  /** Discards what the handler has sent in its transaction, and returns a new one. Undefined unless the consumer is transactional. */
+  beginTransaction(): Transaction | undefined;
 }
 
 export interface HandlerRunnerParts<Value> {
@@ -24,7 +27,7 @@ export interface HandlerRunnerParts<Value> {
   readonly activity: HandlerActivity;
   readonly ports: ClientPorts;
   readonly logger: Logger;
-  readonly sendDeadLetter: (deadLetterTopic: string, record: ReceivedRecord<unknown>, failure: HandlerFailure) => Promise<void>;
+  readonly sendDeadLetter: (deadLetterTopic: string, record: ReceivedRecord<unknown>, failure: HandlerFailure, tx: Transaction | undefined) => Promise<void>;
 }
 
 /** Calls the handler, repeats calls that fail, and applies `onFailure` to records that have failed in every attempt. */
@@ -82,7 +85,7 @@ export class HandlerRunner<Value> {
     for (let attempt = 1; ; attempt++) {
       // A handler may throw because its signal was aborted. This does not count as a failure of the record.
       if (partition.signal.aborted) return false;
-      if (attempt >= attempts) return await this.#giveUp(record, new HandlerFailure(record, attempt, failure));
+      if (attempt >= attempts) return await this.#giveUp(record, new HandlerFailure(record, attempt, failure), partition.beginTransaction());
       if (partition.isStopping) return false;
       const { topic, offset } = record;
       logger.info({ group: options.group, topic, partition: record.partition, offset, attempt, error: messageOf(failure) }, "the handler failed; trying again");
@@ -102,12 +105,12 @@ export class HandlerRunner<Value> {
     return await this.#parts.handler(record, partition.context(record, attempt));
   }
 
-  async #giveUp(record: ReceivedRecord<Value>, failure: HandlerFailure): Promise<boolean> {
+  async #giveUp(record: ReceivedRecord<Value>, failure: HandlerFailure, tx: Transaction | undefined): Promise<boolean> {
     const { options, logger, sendDeadLetter } = this.#parts;
     const { onFailure, group } = options;
     if (onFailure === "stop") throw failure;
     const { topic, partition, offset, attempts } = failure;
-    if (onFailure !== "skip") await sendDeadLetter(onFailure.deadLetter, record, failure);
+    if (onFailure !== "skip") await sendDeadLetter(onFailure.deadLetter, record, failure, tx);
     logger.warn({ group, topic, partition, offset, attempts, error: messageOf(failure.cause), onFailure }, "a record failed in every attempt; skipping it");
     return true;
   }

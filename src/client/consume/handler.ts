@@ -1,4 +1,5 @@
 import type { ReceivedRecord } from "../read/received-record.js";
+import type { Transaction } from "../transaction/transaction.js";
 
 export interface HandlerContext {
   /**
@@ -20,6 +21,14 @@ export interface HandlerContext {
 
 /** Processes one record. If the handler returns a promise, the record counts as processed when the promise is fulfilled. */
 export type Handler<Value> = (record: ReceivedRecord<Value>, context: HandlerContext) => unknown;
+
+export interface TransactionalContext extends HandlerContext {
+  /** The records that the handler sends through this transaction are committed together with the offset of its record. If it throws, they are discarded. */
+  readonly tx: Transaction;
+}
+
+/** The handler of a consumer with `transactional: true`. */
+export type TransactionalHandler<Value> = (record: ReceivedRecord<Value>, context: TransactionalContext) => unknown;
 
 /**
  * The error with which `Consumer.done` rejects if a handler has thrown in every attempt and `onFailure` is `stop`. `cause` is the last error of the handler.

@@ -5,11 +5,14 @@ import type { ClientPorts } from "../client-ports.js";
 import { BodyDecompressor } from "../compression/body-decompressor.js";
 import { ReceivedBatch, type ReceivedRecord } from "../read/received-record.js";
 import type { Serializer } from "../serializers.js";
+import { Transaction } from "../transaction/transaction.js";
 import type { ResolvedConsumeOptions } from "./consume-options.js";
 import type { HandlerContext } from "./handler.js";
 import type { HandledPartition, HandlerRunner } from "./handler-runner.js";
 import type { PartitionCommits } from "./partition-commits.js";
 import type { BufferedBatch, PartitionedReader } from "./partitioned-reader.js";
+import { RecordContext } from "./record-context.js";
+import { PartitionTransactions, type TransactionalCommits } from "./transactional-commits.js";
 
 /** The time after which a processor with synchronous handlers yields to the event loop. It is checked after every `RECORDS_PER_TURN_CHECK` records. */
 const TURN_MS = 10;
@@ -25,6 +28,8 @@ export interface PartitionProcessorParts<Value> {
   readonly slots: Slots;
   readonly reader: PartitionedReader;
   readonly commits: PartitionCommits;
+  /** Undefined unless the consumer is transactional. */
+  readonly transactional: TransactionalCommits | undefined;
 }
 
 /** Processes the records of one owned partition, one after the other, and reports the offsets to commit. */
@@ -34,6 +39,9 @@ export class PartitionProcessor<Value> implements HandledPartition {
   readonly #parts: PartitionProcessorParts<Value>;
   readonly #decompressor: BodyDecompressor;
   readonly #abort = new AbortController();
+  readonly #transactions: PartitionTransactions | undefined;
+  /** The transaction of the latest handler call. */
+  #tx: Transaction | undefined;
   #isStopping = false;
   #isPaused: boolean;
   #ended: Promise<void> | undefined;
@@ -55,6 +63,7 @@ export class PartitionProcessor<Value> implements HandledPartition {
     this.topic = parts.commits.owned.topic;
     this.partition = parts.commits.owned.partition;
     this.#decompressor = new BodyDecompressor(this.topic);
+    this.#transactions = parts.transactional && new PartitionTransactions(parts.transactional, parts.commits, this.signal);
     this.#isPaused = isPaused;
     this.#position = position;
     this.#highWatermark = highWatermark;
@@ -78,12 +87,18 @@ export class PartitionProcessor<Value> implements HandledPartition {
   }
 
   context(record: ReceivedRecord<unknown>, attempt: number): HandlerContext {
-    return new RecordContext(this, record, attempt, this.#parts.options.commit === "manual" ? this.#parts.commits : undefined);
+    return new RecordContext(this.signal, record, attempt, this.#parts.options.commit === "manual" ? this.#parts.commits : this.beginTransaction());
+  }
+
+  beginTransaction(): Transaction | undefined {
+    this.#tx?.end();
+    this.#tx = this.#transactions && new Transaction();
+    return this.#tx;
   }
 
   /** Processes records until the processor is stopped. @throws an error that must end the consumer */
   run(): Promise<void> {
-    this.#ended ??= this.#run();
+    this.#ended ??= this.#transactions === undefined ? this.#run() : this.#run().finally(() => this.#endTransactions());
     return this.#ended;
   }
 
@@ -127,6 +142,11 @@ export class PartitionProcessor<Value> implements HandledPartition {
     this.#wake();
   }
 
+  async #endTransactions(): Promise<void> {
+    this.#tx?.end();
+    await this.#transactions?.drain();
+  }
+
   async #run(): Promise<void> {
     const { reader } = this.#parts;
     let isHandled = true;
@@ -156,7 +176,8 @@ export class PartitionProcessor<Value> implements HandledPartition {
     if (offset <= this.#position || (next !== undefined && next.from < offset)) return;
     this.#position = offset;
     this.#highWatermark = Math.max(this.#highWatermark, offset);
-    this.#parts.commits.markProcessed(offset);
+    if (this.#transactions === undefined) this.#parts.commits.markProcessed(offset);
+    else this.#transactions.add(offset, offset);
   }
 
   #change(): Promise<void> {
@@ -173,6 +194,7 @@ export class PartitionProcessor<Value> implements HandledPartition {
     const { reader, serializer } = this.#parts;
     const { topic, partition } = this;
     this.#highWatermark = Math.max(this.#highWatermark, buffered.highWatermark);
+    if (buffered.from === buffered.to) return this.#passAborted(buffered.to);
     const body = this.#decompressor.body(buffered, reader.peek(partition));
     const batch = new ReceivedBatch({ ...buffered, topic, partition }, buffered.batch, body instanceof Promise ? await body : body, serializer);
     const records = batch[Symbol.iterator]();
@@ -180,7 +202,10 @@ export class PartitionProcessor<Value> implements HandledPartition {
       const record = this.#next(records, batch);
       if (record === undefined) return true;
       if (!(await this.#mayBegin(record, batch.to)) || !(await this.#handle(record))) return false;
-      this.#handled(record.offset + 1);
+      this.#tx?.end();
+      this.#handled(record.offset, record.offset + 1, this.#tx);
+      const room = this.#transactions?.room();
+      if (room !== undefined) await room;
       if (++this.#recordsInTurn % RECORDS_PER_TURN_CHECK === 0) await this.#yieldTurn();
     }
   }
@@ -197,7 +222,7 @@ export class PartitionProcessor<Value> implements HandledPartition {
       if (this.#parts.options.onFailure !== "skip") throw error;
       const { topic, partition, from, to } = batch;
       this.#parts.logger.warn({ topic, partition, from, to, error }, "a batch cannot be read; skipping it");
-      this.#handled(to);
+      this.#handled(Math.max(from, this.#position), to);
       return undefined;
     }
   }
@@ -266,9 +291,17 @@ export class PartitionProcessor<Value> implements HandledPartition {
     return this.signal.aborted || (this.#isStopping && record.offset >= this.#committedAhead);
   }
 
-  #handled(next: number): void {
+  /** With `commit: "manual"`, nothing is committed, because the program may not have finished the records before the aborted ones. */
+  #passAborted(next: number): true {
+    this.#handled(next, next);
+    if (this.#parts.options.commit === "before") this.#parts.commits.markProcessed(next);
+    return true;
+  }
+
+  #handled(first: number, next: number, tx?: Transaction): void {
     this.#position = next;
-    if (this.#parts.options.commit === "after") this.#parts.commits.markProcessed(next);
+    if (this.#transactions !== undefined) this.#transactions.add(first, next, tx);
+    else if (this.#parts.options.commit === "after") this.#parts.commits.markProcessed(next);
   }
 
   async #yieldTurn(): Promise<void> {
@@ -276,26 +309,5 @@ export class PartitionProcessor<Value> implements HandledPartition {
     if (clock.monotonicMs() - this.#turnMs < TURN_MS) return;
     await new Promise<void>((resolve) => clock.soon(resolve));
     this.#turnMs = clock.monotonicMs();
-  }
-}
-
-class RecordContext implements HandlerContext {
-  readonly signal: AbortSignal;
-  readonly attempt: number;
-  readonly topic: string;
-  readonly #offset: number;
-  readonly #commits: PartitionCommits | undefined;
-
-  constructor(partition: HandledPartition, { topic, offset }: ReceivedRecord<unknown>, attempt: number, commits: PartitionCommits | undefined) {
-    this.signal = partition.signal;
-    this.attempt = attempt;
-    this.topic = topic;
-    this.#offset = offset;
-    this.#commits = commits;
-  }
-
-  async commit(): Promise<void> {
-    if (this.#commits === undefined) throw new QuireError("UNSUPPORTED", 'commits are automatic; use consume with commit: "manual" to commit yourself');
-    await this.#commits.commit(this.#offset + 1);
   }
 }

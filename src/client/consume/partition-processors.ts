@@ -8,6 +8,12 @@ import type { HandlerRunner } from "./handler-runner.js";
 import type { PartitionCommits } from "./partition-commits.js";
 import { PartitionProcessor } from "./partition-processor.js";
 import { PartitionedReader } from "./partitioned-reader.js";
+import type { TransactionalCommits } from "./transactional-commits.js";
+
+export interface PartitionProcessorsParts extends ReadSessionParts {
+  /** Undefined unless the consumer is transactional. */
+  readonly transactional: TransactionalCommits | undefined;
+}
 
 interface PartitionName {
   readonly topic: string;
@@ -22,7 +28,7 @@ const keyOf = ({ topic, partition }: PartitionName): string => `${topic}/${parti
  */
 export class PartitionProcessors {
   readonly #options: ResolvedConsumeOptions;
-  readonly #parts: ReadSessionParts;
+  readonly #parts: PartitionProcessorsParts;
   readonly #serializer: Serializer<unknown>;
   readonly #runner: HandlerRunner<unknown>;
   readonly #onReadFailure: (topic: string, error: QuireError) => void;
@@ -34,7 +40,7 @@ export class PartitionProcessors {
 
   constructor(
     options: ResolvedConsumeOptions,
-    parts: ReadSessionParts,
+    parts: PartitionProcessorsParts,
     serializer: Serializer<unknown>,
     runner: HandlerRunner<unknown>,
     onReadFailure: (topic: string, error: QuireError) => void,
@@ -50,12 +56,22 @@ export class PartitionProcessors {
   /** @param onFailure called with an error that must end the consumer */
   start(commits: PartitionCommits, start: StartOffset, onFailure: (error: unknown) => void): PartitionProcessor<unknown> {
     const { owned } = commits;
-    const { ports, options } = this.#parts;
+    const { ports, options, transactional } = this.#parts;
     const reader = this.#reader(owned.topic);
     const isPaused = this.isPaused(owned);
     const position = start.position.position === "offset" ? start.position.offset : -1;
     const processor = new PartitionProcessor<unknown>(
-      { options: this.#options, ports, logger: options.logger, serializer: this.#serializer, runner: this.#runner, slots: this.#slots, reader, commits },
+      {
+        options: this.#options,
+        ports,
+        logger: options.logger,
+        serializer: this.#serializer,
+        runner: this.#runner,
+        slots: this.#slots,
+        reader,
+        commits,
+        transactional,
+      },
       isPaused,
       position,
       start.highWatermark,
@@ -97,7 +113,8 @@ export class PartitionProcessors {
   #reader(topic: string): PartitionedReader {
     const known = this.#readers.get(topic);
     if (known !== undefined) return known;
-    const reader = new PartitionedReader({ ...this.#parts, topic, outOfRange: this.#options.from }, (error) => this.#onReadFailure(topic, error));
+    const { from: outOfRange, isUncommitted: uncommitted } = this.#options;
+    const reader = new PartitionedReader({ ...this.#parts, topic, outOfRange, uncommitted }, (error) => this.#onReadFailure(topic, error));
     this.#readers.set(topic, reader);
     return reader;
   }

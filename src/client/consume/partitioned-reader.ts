@@ -29,6 +29,7 @@ interface PartitionBuffer {
 export interface PartitionedReaderParts extends ReadSessionParts {
   readonly topic: string;
   readonly outOfRange: "earliest" | "latest";
+  readonly uncommitted: boolean;
 }
 
 /**
@@ -47,7 +48,7 @@ export class PartitionedReader {
   #hasFailed = false;
 
   /** @param onFailure called at most once, with the first error that no retry can resolve */
-  constructor({ topic, outOfRange, options, ports, metadata, connections }: PartitionedReaderParts, onFailure: (error: QuireError) => void) {
+  constructor({ topic, outOfRange, uncommitted, options, ports, metadata, connections }: PartitionedReaderParts, onFailure: (error: QuireError) => void) {
     this.#windowBytes = options.readAheadBytes;
     this.#onFailure = onFailure;
     const plan = {
@@ -56,6 +57,7 @@ export class PartitionedReader {
       endOffsets: new Map<number, number>(),
       includesNewPartitions: false,
       outOfRange,
+      uncommitted,
       onSkip: (partition: number, offset: number) => this.#skipped(partition, offset),
     };
     this.#session = new ReadSession(plan, { options, ports, metadata, connections }, () => this.#distribute());

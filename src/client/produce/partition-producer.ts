@@ -15,7 +15,7 @@ import { PartitionQueue } from "./partition-queue.js";
 import type { ProduceConnection } from "./produce-connection.js";
 import type { ProducerIdentity } from "./producer-identity.js";
 import type { SendBuffer } from "./send-buffer.js";
-import { SequenceCounter, withSequence } from "./sequence-counter.js";
+import { type ProducerEpochs, SequenceCounter, withSequence } from "./sequence-counter.js";
 import { deadlineError, outcomeUnknownError, overtakenError } from "./write-errors.js";
 import { verdictOnWrite } from "./write-verdict.js";
 
@@ -33,7 +33,9 @@ export interface PartitionProducerParts {
   readonly encoders: EncoderPool;
   readonly compressor: BatchCompressor | undefined;
   /** Undefined without idempotence. */
-  readonly identity: ProducerIdentity | undefined;
+  readonly identity: Pick<ProducerIdentity, "epochs" | "renew" | "error"> | undefined;
+  /** Called with the participant of each acknowledged batch. Undefined unless the batches belong to a transaction. */
+  readonly onAccepted: ((participant: number) => void) | undefined;
   /** Returns the connection to a broker. The connection may not be open yet. */
   readonly connectionTo: (nodeId: number, address: string) => ProduceConnection<Attempt>;
   /** Called when another client uses the name of this producer. */
@@ -44,6 +46,16 @@ export interface PartitionProducerParts {
   readonly onIdle: (partition: PartitionProducer) => void;
   /** Called when the partition may be able to send a batch. */
   readonly onChange: (partition: PartitionProducer) => void;
+}
+
+/** The transaction to which all batches of a `PartitionProducer` belong. */
+export interface TransactionOfPartition {
+  /** The only epoch is that of the transaction. */
+  readonly epochs: ProducerEpochs;
+  readonly timeoutMs: number;
+  readonly onAccepted: (participant: number) => void;
+  /** Called if a batch could be written only in another epoch. */
+  readonly onGap: () => void;
 }
 
 export interface AppendOptions {
@@ -155,6 +167,7 @@ export class PartitionProducer {
     else {
       this.#leaderless.reset();
       const overtaken = this.#queue.acknowledged(batch);
+      this.#parts.onAccepted?.(result.participant);
       batch.acknowledge(result.baseOffset, result.duplicates);
       this.#release(batch);
       for (const other of overtaken) {
@@ -238,7 +251,8 @@ export class PartitionProducer {
   }
 
   #sendBatch(connection: ProduceConnection<Attempt>, batch: OutgoingBatch, nowMs: number): void {
-    const { options } = this.#parts;
+    const { options, onAccepted } = this.#parts;
+    const transactional = onAccepted !== undefined;
     connection.send(
       { partition: this, batch },
       {
@@ -246,9 +260,11 @@ export class PartitionProducer {
         partition: this.partition,
         acks: Acks[options.acks],
         timeoutMs: Math.max(1, Math.ceil(Math.min(options.requestTimeoutMs, batch.deadlineMs - nowMs))),
-        run: this.#queue.run,
+        // A stream has one run for each partition, which belongs to the records outside of transactions. Sequences alone keep the order of a transaction.
+        run: transactional ? 0 : this.#queue.run,
         batch: withSequence(batch.message(), batch.sequence),
         jobs: batch.jobs,
+        transactional,
       },
     );
   }

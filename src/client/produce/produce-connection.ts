@@ -29,6 +29,7 @@ export interface OutgoingProduce {
   readonly run: number;
   readonly batch: RecordBatchHeader & { readonly body: Buffer };
   readonly jobs?: readonly BatchJob[] | undefined;
+  readonly transactional?: boolean;
 }
 
 export interface ProduceConnectionParts {

@@ -20,7 +20,7 @@ export class ProducerIdentity {
   readonly #events: ProducerIdentityEvents;
   #epochs: ProducerEpochs | undefined;
   #error: QuireError | undefined;
-  #isRequested = false;
+  #requesting: Promise<void> | undefined;
 
   constructor(calls: Calls, { producer, requestTimeoutMs, deliveryTimeoutMs }: ClientOptions, events: ProducerIdentityEvents) {
     this.#calls = calls;
@@ -37,7 +37,14 @@ export class ProducerIdentity {
 
   /** Returns the producer id and its epochs. While they are unknown, returns undefined and requests them. */
   epochs(): ProducerEpochs | undefined {
-    if (this.#epochs === undefined) void this.#request();
+    if (this.#epochs === undefined) void this.#requestOnce();
+    return this.#epochs;
+  }
+
+  /** Like `epochs`, but waits for one request. @throws QuireError the error of this request */
+  async known(): Promise<ProducerEpochs> {
+    if (this.#epochs === undefined) await this.#requestOnce();
+    if (this.#epochs === undefined) throw this.#error;
     return this.#epochs;
   }
 
@@ -47,9 +54,12 @@ export class ProducerIdentity {
     this.epochs();
   }
 
+  #requestOnce(): Promise<void> {
+    this.#requesting ??= this.#request();
+    return this.#requesting;
+  }
+
   async #request(): Promise<void> {
-    if (this.#isRequested) return;
-    this.#isRequested = true;
     try {
       // A retry may get a second id. This is harmless, because nothing was written with the first one.
       const { producerId, epoch, epochs } = await this.#calls.call(produceService.InitProducer, { name: this.#name }, { timeoutMs: this.#timeoutMs });
@@ -60,7 +70,7 @@ export class ProducerIdentity {
       this.#error = toQuireError(thrown);
       if (this.#error.retry === "never") this.#events.onRefused(this.#error);
     } finally {
-      this.#isRequested = false;
+      this.#requesting = undefined;
     }
   }
 }

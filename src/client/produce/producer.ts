@@ -6,10 +6,11 @@ import type { ClientOptions } from "../connect-options.js";
 import { type Connections, closedError } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
 import { EncoderPool } from "./encoder-pool.js";
-import { type Attempt, PartitionProducer, type PartitionProducerParts } from "./partition-producer.js";
+import { type Attempt, PartitionProducer, type PartitionProducerParts, type TransactionOfPartition } from "./partition-producer.js";
 import { ProduceConnection } from "./produce-connection.js";
 import { ProducerIdentity } from "./producer-identity.js";
 import { SendBuffer } from "./send-buffer.js";
+import type { ProducerEpochs } from "./sequence-counter.js";
 import { bufferFullError } from "./write-errors.js";
 
 /** The interval at which deadlines and leaders are checked while there are batches, sent or not. */
@@ -25,6 +26,9 @@ export class Producer {
   readonly #metadata: Metadata;
   readonly #connections: Connections;
   readonly #parts: PartitionProducerParts;
+  readonly #identity: ProducerIdentity | undefined;
+  /** The options for the batches of transactions, by timeout. */
+  readonly #transactionOptions = new Map<number, ClientOptions>();
   /** The connections to brokers, by address. */
   readonly #brokers = new Map<string, ProduceConnection<Attempt>>();
   /** The partitions that have batches. */
@@ -47,6 +51,7 @@ export class Producer {
     this.#connections = connections;
     this.buffer = new SendBuffer(options.bufferBytesMax, options.sendsWaitingMax);
     const identityEvents = { onKnown: () => this.#scheduleAll(), onRefused: (error: QuireError) => this.#rejectWaiting(error) };
+    this.#identity = options.idempotence ? new ProducerIdentity(metadata.calls, options, identityEvents) : undefined;
     this.#parts = {
       options,
       ports,
@@ -54,7 +59,8 @@ export class Producer {
       buffer: this.buffer,
       encoders: new EncoderPool(options.batchBytes),
       compressor,
-      identity: options.idempotence ? new ProducerIdentity(metadata.calls, options, identityEvents) : undefined,
+      identity: this.#identity,
+      onAccepted: undefined,
       connectionTo: (nodeId, address) => this.#brokers.get(address) ?? this.#connect(nodeId, address),
       onFenced: (error) => this.#fence(error),
       onBusy: (partition) => void this.#busy.add(partition),
@@ -76,9 +82,14 @@ export class Producer {
     return this.#fencedBy;
   }
 
-  partition(topic: string, partition: number): PartitionProducer {
+  partition(topic: string, partition: number, transaction?: TransactionOfPartition): PartitionProducer {
     this.#metadata.follow(topic);
-    return new PartitionProducer(topic, partition, this.#parts);
+    return new PartitionProducer(topic, partition, transaction === undefined ? this.#parts : this.#partsFor(transaction));
+  }
+
+  /** Returns the id and the epochs of the client's name, or undefined if it has none. @throws QuireError the error of the request for them */
+  async namedInstance(): Promise<ProducerEpochs | undefined> {
+    return this.#options.producer === "" ? undefined : await this.#identity?.known();
   }
 
   /** Resolves when every record that is in the send buffer now, or waits for room there, is acknowledged or rejected. */
@@ -109,6 +120,14 @@ export class Producer {
     this.#brokers.clear();
     for (const partition of this.#busy) partition.close(closedError());
     this.#busy.clear();
+  }
+
+  #partsFor({ epochs, timeoutMs, onAccepted, onGap }: TransactionOfPartition): PartitionProducerParts {
+    const { ports, metadata, buffer, encoders, compressor, connectionTo, onBusy, onIdle, onChange } = this.#parts;
+    const options = this.#transactionOptions.get(timeoutMs) ?? { ...this.#options, acks: "quorum", deliveryTimeoutMs: timeoutMs };
+    this.#transactionOptions.set(timeoutMs, options);
+    const identity = { epochs: () => epochs, renew: onGap, error: undefined };
+    return { options, ports, metadata, buffer, encoders, compressor, identity, onAccepted, connectionTo, onFenced: onGap, onBusy, onIdle, onChange };
   }
 
   /** Schedules one call to `#run` for all partitions that change in this turn of the event loop. */

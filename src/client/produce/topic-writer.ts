@@ -6,7 +6,7 @@ import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";
 import { closedError } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
-import type { TopicRoute } from "../connection/metadata-cache.js";
+import type { MetadataCache, TopicRoute } from "../connection/metadata-cache.js";
 import { AdaptiveLinger } from "./adaptive-linger.js";
 import type { Completion, OutgoingRecord } from "./outgoing-batch.js";
 import type { PartitionProducer } from "./partition-producer.js";
@@ -126,11 +126,11 @@ export class TopicWriter {
       const adaptiveMs = this.#producer.buffer.bytes > 0 ? this.#adaptiveLinger.lingerMs(sentMs) : 0;
       const chosen = this.#chooseAny(bytesAtMost, sentMs, partitions);
       const isLast = chosen !== this.#partitioner.sticky;
-      const options = { sentMs, bytesAtMost, batchBytesMax: batchBytesMax(route), lingerMs: Math.max(lingerMs, adaptiveMs), isLast };
+      const options = { sentMs, bytesAtMost, batchBytesMax: batchBytesMaxOf(route), lingerMs: Math.max(lingerMs, adaptiveMs), isLast };
       this.#partition(chosen).append(request, completion, options);
     } else {
       const chosen = this.#partition(partition ?? this.#partitioner.choose(key, partitions));
-      chosen.append(request, completion, { sentMs, bytesAtMost, batchBytesMax: batchBytesMax(route), lingerMs, isLast: false });
+      chosen.append(request, completion, { sentMs, bytesAtMost, batchBytesMax: batchBytesMaxOf(route), lingerMs, isLast: false });
     }
   }
 
@@ -164,7 +164,7 @@ export class TopicWriter {
   }
 
   #check(request: WriteRequest, route: TopicRoute, bytesAtMost: number): QuireError | undefined {
-    const recordBytesMax = Math.min(this.#metadata.cache.limits?.recordBytesMax || limits.recordBytes, limits.recordBytes, batchBytesMax(route));
+    const recordBytesMax = recordBytesMaxOf(this.#metadata.cache, route);
     if (bytesAtMost > recordBytesMax) {
       const bytes = recordSize(request);
       if (bytes > recordBytesMax) return recordTooLarge(this.#topic, bytes, recordBytesMax);
@@ -180,9 +180,12 @@ export class TopicWriter {
   }
 }
 
-const batchBytesMax = (route: TopicRoute): number => Math.min(route.batchBytesMax || limits.batchBytes, limits.batchBytes);
+export const batchBytesMaxOf = (route: TopicRoute): number => Math.min(route.batchBytesMax || limits.batchBytes, limits.batchBytes);
 
-function recordTooLarge(topic: string, bytes: number, limit: number): QuireError {
+export const recordBytesMaxOf = (cache: MetadataCache, route: TopicRoute): number =>
+  Math.min(cache.limits?.recordBytesMax || limits.recordBytes, limits.recordBytes, batchBytesMaxOf(route));
+
+export function recordTooLarge(topic: string, bytes: number, limit: number): QuireError {
   const message = `a record of ${bytes} bytes is too large for topic ${topic}; the limit is ${limit}; store large data elsewhere and send its location`;
   return new QuireError("RECORD_TOO_LARGE", message, { details: { bytes, limit } });
 }

@@ -10,6 +10,7 @@ export interface HeldJobsParts {
   readonly topic: string;
   readonly leaseMs: number;
   readonly serializer: Serializer<unknown>;
+  readonly isTransactional: boolean;
   readonly runner: JobRunner;
   readonly results: ResultSender;
   readonly sourceOf: (partition: number) => LeaseSource | undefined;
@@ -25,6 +26,7 @@ const keyOf = (partition: number, leaseId: number): string => `${partition} ${le
 export class HeldJobs implements LeaseOwner {
   readonly topic: string;
   readonly serializer: Serializer<unknown>;
+  readonly isTransactional: boolean;
   readonly #parts: HeldJobsParts;
   readonly #leases = new Map<string, HeldLease>();
   /** The leases that have ended before the worker received them, oldest first. They may still arrive on the stream of a former leader. */
@@ -35,6 +37,7 @@ export class HeldJobs implements LeaseOwner {
   constructor(parts: HeldJobsParts) {
     this.topic = parts.topic;
     this.serializer = parts.serializer;
+    this.isTransactional = parts.isTransactional;
     this.#parts = parts;
   }
 

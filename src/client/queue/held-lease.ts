@@ -9,6 +9,7 @@ import type { Verdicts } from "./verdicts.js";
 export interface LeaseOwner {
   readonly topic: string;
   readonly serializer: Serializer<unknown>;
+  readonly isTransactional: boolean;
   onProgress(job: Job<unknown>): void;
   /** Called when the cluster has answered the results of all jobs, or they are dropped. */
   onEnded(lease: HeldLease): void;
@@ -56,6 +57,10 @@ export class HeldLease {
     this.#unread = { message, cursor: new RecordsCursor(message.records), body: new BodyCopier(message.records) };
     this.#open = message.offsets.length;
     this.#advance();
+  }
+
+  get isTransactional(): boolean {
+    return this.#owner.isTransactional;
   }
 
   get stages(): readonly Stage[] {

@@ -3,6 +3,7 @@ import type { RecordsCursor } from "../../wire/records-codec.js";
 import { checkNumber, refuse } from "../option-checks.js";
 import { type BodyCopier, ReceivedRecord } from "../read/received-record.js";
 import type { Serializer } from "../serializers.js";
+import { notTransactional, Transaction } from "../transaction/transaction.js";
 import type { JobVerdict, Verdicts } from "./verdicts.js";
 
 /** Runs one job. The job is done when the handler returns or its promise is fulfilled, and has failed if it throws. */
@@ -31,6 +32,8 @@ export class Job<Value> extends ReceivedRecord<Value> {
   chosen: JobResult | undefined;
   /** @internal */
   reportedProgress: number | undefined;
+  /** Undefined until the handler uses `tx`. @internal */
+  usedTx: Transaction | undefined;
   #controller: AbortController | undefined;
   #abortedBy: Error | undefined;
   /** Undefined while the handler runs. */
@@ -58,6 +61,18 @@ export class Job<Value> extends ReceivedRecord<Value> {
       if (this.#abortedBy !== undefined) this.#controller.abort(this.#abortedBy);
     }
     return this.#controller.signal;
+  }
+
+  /**
+   * The records that the handler sends through this transaction are committed together with the job's success, and are discarded after any other result.
+   *
+   * @throws QuireError INVALID_TRANSACTION unless the worker has `transactional: true`
+   */
+  get tx(): Transaction {
+    if (!this.lease.isTransactional) throw notTransactional("work");
+    this.usedTx ??= new Transaction();
+    if (!this.isRunning) this.usedTx.end();
+    return this.usedTx;
   }
 
   /** Resolves after the handler has ended, when the cluster has answered its result. The handler itself must not wait for it. */
@@ -111,6 +126,7 @@ export class Job<Value> extends ReceivedRecord<Value> {
   /** Notes that the job has its result. @internal */
   finish(verdicts: Verdicts): void {
     this.#verdicts = verdicts;
+    this.usedTx?.end();
     if (this.#resolve !== undefined) verdicts.whenKnown(this.offset, this.#resolve);
   }
 }
@@ -123,6 +139,7 @@ export interface JobLease {
   readonly topic: string;
   readonly partition: number;
   readonly id: number;
+  readonly isTransactional: boolean;
   onProgress(job: Job<unknown>): void;
 }
 

@@ -72,9 +72,9 @@ export class ResultSender {
     lease.settle(position, settlement.jobs.verdicts);
   }
 
-  /** Returns jobs that the worker has never received. */
-  release(partition: number, leaseId: number, offsets: number[]): void {
-    this.#unsent.push({ partition, leaseId, result: RELEASE, offsets, jobs: undefined, link: undefined, wasSent: false });
+  /** Returns jobs that the worker has never received, or that it no longer keeps track of. */
+  release(partition: number, leaseId: number, offsets: number[], result = RELEASE): void {
+    this.#unsent.push({ partition, leaseId, result, offsets, jobs: undefined, link: undefined, wasSent: false });
   }
 
   /** Only the latest progress of a job is sent, and it is not sent again if it gets lost. */

@@ -48,6 +48,11 @@ export interface QueueLimits {
 }
 
 export interface WorkOptions extends QueueOptions {
+  /**
+   * Whether the records that the handler sends through `job.tx` are committed together with the job's success. They are then written exactly once, however often
+   * the job runs. Default: false.
+   */
+  readonly transactional?: boolean;
   /** The maximum number of handler calls that this worker runs at the same time. 1 to 100,000; default 1. */
   readonly concurrency?: number;
   /** The time in milliseconds after which the jobs of a dead worker run elsewhere. It does not limit a handler. 500 to 43,200,000; default 10,000. */
@@ -73,6 +78,7 @@ export interface ResolvedWorkOptions {
   readonly timeoutMs: number;
   readonly blockedMsMax: number;
   readonly fromLatest: boolean;
+  readonly isTransactional: boolean;
   /** Undefined for the default, which is `ClientPorts.processName`. */
   readonly clientId: string | undefined;
   readonly signal: AbortSignal | undefined;
@@ -88,7 +94,7 @@ const NUMBERS = {
 } as const;
 /** @internal */
 export const QUEUE_NAMES = ["order", "afterDeadLetter", "retries", "deadLetterTopic", "onExpiry", "limits", "strict"];
-const WORK_NAMES = [...QUEUE_NAMES, ...Object.keys(NUMBERS), "from", "clientId", "signal"];
+const WORK_NAMES = [...QUEUE_NAMES, ...Object.keys(NUMBERS), "from", "transactional", "clientId", "signal"];
 const RETRIES = { attempts: "failuresMax", delayMsMin: "retryDelayMsMin", delayMsMax: "retryDelayMsMax", lostLeases: "lostLeasesMax" } as const;
 const LIMITS = { concurrency: "concurrencyMax", rate: "rateMax", ratePeriodMs: "ratePeriodMs" } as const;
 
@@ -97,7 +103,8 @@ export function resolveWorkOptions(topic: string, group: string, given: WorkOpti
   checkQueueName(group);
   checkNames("work", given, WORK_NAMES);
   const numberFor = (name: keyof typeof NUMBERS): number => checkNumber(name, given[name] ?? NUMBERS[name].value, NUMBERS[name]);
-  const { clientId, signal } = given;
+  const { clientId, signal, transactional = false } = given;
+  if (typeof transactional !== "boolean") refuse("transactional", `transactional is ${JSON.stringify(transactional)}; use true or false`);
   if (clientId !== undefined && (typeof clientId !== "string" || clientId.length > limits.topicNameLength))
     refuse("clientId", `clientId must be a text of at most ${limits.topicNameLength} characters`);
   return {
@@ -108,6 +115,7 @@ export function resolveWorkOptions(topic: string, group: string, given: WorkOpti
     timeoutMs: numberFor("timeoutMs"),
     blockedMsMax: numberFor("blockedMsMax"),
     fromLatest: isSecond("from", given.from, ["earliest", "latest"]) ?? false,
+    isTransactional: transactional,
     clientId,
     signal,
     settings: settingsOf(given),

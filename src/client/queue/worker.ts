@@ -8,12 +8,14 @@ import type { Connections } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, checkNumber } from "../option-checks.js";
 import type { Serializer } from "../serializers.js";
+import type { Committer } from "../transaction/committer.js";
 import { HeldJobs } from "./held-jobs.js";
 import type { HeldLease } from "./held-lease.js";
 import type { Job, JobResult } from "./job.js";
+import { JobCommits } from "./job-commits.js";
 import { JobRunner } from "./job-runner.js";
 import { JobWindow, TICK_MS } from "./job-window.js";
-import { ResultSender } from "./result-sender.js";
+import { DONE, ResultSender } from "./result-sender.js";
 import type { JobVerdict } from "./verdicts.js";
 import type { WorkLink } from "./work-link.js";
 import { WorkLinks } from "./work-links.js";
@@ -25,6 +27,7 @@ export interface WorkerParts {
   readonly ports: ClientPorts;
   readonly metadata: Metadata;
   readonly connections: Connections;
+  readonly committer: Committer;
   readonly id: string;
   readonly queueId: number;
   readonly serializer: Serializer<unknown>;
@@ -46,6 +49,7 @@ export class Worker implements AsyncDisposable {
   readonly #parts: WorkerParts;
   readonly #links: WorkLinks;
   readonly #results: ResultSender;
+  readonly #commits: JobCommits;
   readonly #runner: JobRunner;
   readonly #held: HeldJobs;
   readonly #window: JobWindow;
@@ -83,15 +87,21 @@ export class Worker implements AsyncDisposable {
       onVerdict: (lease, position, result, verdict) => this.#judged(lease, position, result, verdict),
       onRefused: (partition, leader) => leader !== null && metadata.hint(topic, partition, leader),
     });
-    const report = (lease: HeldLease, position: number, result: JobResult): void => {
-      this.#results.add(lease, position, result);
-      this.#flushSoon();
-    };
-    this.#runner = new JobRunner({ clock: ports.clock, concurrency, timeoutMs, run, report, isSettled: () => this.#results.isIdle });
+    this.#commits = new JobCommits({
+      group: options.group,
+      committer: parts.committer,
+      results: this.#results,
+      onVerdict: (lease, position, result, verdict) => this.#judged(lease, position, result, verdict),
+      onChange: () => this.#committed(),
+      onFailure: (error) => this.#fail(error),
+    });
+    const report = (lease: HeldLease, position: number, result: JobResult): void => this.#report(lease, position, result);
+    this.#runner = new JobRunner({ clock: ports.clock, concurrency, timeoutMs, run, report, isSettled: () => this.#isSettled });
     this.#held = new HeldJobs({
       topic,
       leaseMs,
       serializer,
+      isTransactional: options.isTransactional,
       runner: this.#runner,
       results: this.#results,
       sourceOf: toLeader,
@@ -142,6 +152,28 @@ export class Worker implements AsyncDisposable {
     this.#flush(true);
   }
 
+  get #isSettled(): boolean {
+    return this.#results.isIdle && this.#commits.isIdle;
+  }
+
+  #report(lease: HeldLease, position: number, result: JobResult): void {
+    const job = lease.stages[position];
+    const tx = result === DONE && typeof job === "object" ? job.usedTx : undefined;
+    if (tx === undefined || tx.records.length === 0) this.#results.add(lease, position, result);
+    else this.#commits.add(lease, position, tx);
+    this.#flushSoon();
+  }
+
+  #committed(): void {
+    if (this.#phase === "working") this.#runner.start();
+    this.#flushSoon();
+  }
+
+  #fail(error: QuireError): void {
+    this.#failure ??= error;
+    this.#end();
+  }
+
   #follow(elapsedMs: number): void {
     if (this.#phase === "leaving" || this.#phase === "closed") return;
     this.#links.update(this.#parts.ports.clock.monotonicMs(), elapsedMs);
@@ -173,7 +205,9 @@ export class Worker implements AsyncDisposable {
     const { topic, partition, offsets } = lease;
     this.#parts.options.logger.warn(
       { topic, group: this.#options.group, partition, offset: offsets[position], attempt: lease.attemptAt(position) },
-      "the result of a job came after its lease had ended, and does not count",
+      lease.isTransactional
+        ? "the transaction of a job was not committed, and does not count"
+        : "the result of a job came after its lease had ended, and does not count",
     );
   }
 
@@ -181,10 +215,7 @@ export class Worker implements AsyncDisposable {
     if (this.#phase === "closed") return;
     if (this.#phase === "leaving") return void (this.#links.all.length === 0 && this.#end());
     this.#parts.options.logger.debug({ address: link.address, why: error.message }, "a work stream has ended");
-    if (error.reason === "GROUP_NOT_FOUND" || error.status === "INVALID_ARGUMENT") {
-      this.#failure = error;
-      return this.#end();
-    }
+    if (error.reason === "GROUP_NOT_FOUND" || error.status === "INVALID_ARGUMENT") return this.#fail(error);
     this.#runner.releaseBuffered((lease) => lease.source === link);
     this.#parts.ports.clock.soon(() => this.#follow(0));
   }
@@ -203,11 +234,11 @@ export class Worker implements AsyncDisposable {
     const isWorking = this.#phase === "working";
     if (!isWorking) this.#runner.releaseBuffered(() => true);
     this.#results.flush();
-    this.#links.divide(isWorking ? this.#window.room(this.#runner.held, this.#runner.buffered) : 0, mayLowerCredit);
+    this.#links.divide(isWorking && !this.#commits.isFull ? this.#window.room(this.#runner.held, this.#runner.buffered) : 0, mayLowerCredit);
     const nowMs = this.#parts.ports.clock.monotonicMs();
     for (const link of this.#links.all) link.flush(nowMs);
     if (this.#phase === "draining" && this.#runner.running === 0) this.#enter("answering", ANSWERS_MS, () => this.#end());
-    if (this.#phase === "answering" && this.#results.isIdle) this.#leave();
+    if (this.#phase === "answering" && this.#isSettled) this.#leave();
   }
 
   #enter(phase: "draining" | "answering" | "leaving", timeoutMs: number, onTimeout: () => void): void {
@@ -235,6 +266,7 @@ export class Worker implements AsyncDisposable {
     const reason = this.#failure ?? new QuireError("CANCELLED", "the worker has closed");
     this.#interruptAll(reason);
     this.#results.close();
+    this.#commits.close();
     for (const link of this.#links.all) link.close(reason);
     this.#parts.onEnd();
     this.#settleDone(this.#failure);

@@ -6,12 +6,13 @@ import { closedError } from "../connection/connections.js";
 import type { MemberHandles } from "../consume/member-handles.js";
 import type { Serializer } from "../serializers.js";
 import type { Tracing } from "../tracing/tracing.js";
+import { checkTransactionsEnabled } from "../transaction/check-transactions-enabled.js";
 import type { Job, JobHandler } from "./job.js";
 import { TICK_MS } from "./job-window.js";
 import { type ResolvedWorkOptions, rethrowWithOptionName } from "./work-options.js";
 import { Worker, type WorkerParts } from "./worker.js";
 
-export interface WorkersParts extends Pick<WorkerParts, "options" | "ports" | "metadata" | "connections"> {
+export interface WorkersParts extends Pick<WorkerParts, "options" | "ports" | "metadata" | "connections" | "committer"> {
   readonly members: MemberHandles;
   readonly tracing: Tracing;
   readonly closing: AbortSignal;
@@ -41,6 +42,7 @@ export class Workers {
     const { topic, group, settings, fromLatest, leaseMs, blockedMsMax, signal } = options;
     const { metadata, ports, members, tracing, closing } = this.#parts;
     const limits = { timeoutMs: this.#parts.options.adminTimeoutMs, ...(signal && { signal }) };
+    if (options.isTransactional) checkTransactionsEnabled(metadata);
     await metadata.topic(topic, limits);
     const { queue } = await metadata.calls.call(queueService.ConfigureQueue, { topic, group, settings, fromLatest }, limits).catch(rethrowWithOptionName);
     if (this.#isClosed) throw closedError();

@@ -27,6 +27,7 @@ export interface FetchedBatch {
 export interface PartitionSubscriptionParts {
   readonly topic: string;
   readonly outOfRange: NonNullable<ReadOptions["outOfRange"]>;
+  readonly uncommitted: boolean;
   readonly options: ClientOptions;
   readonly ports: ClientPorts;
   readonly metadata: Metadata;
@@ -88,7 +89,7 @@ export class PartitionSubscription {
    */
   subscribe(nowMs: number): number {
     if (this.#isDone || this.#isPaused) return Number.POSITIVE_INFINITY;
-    const { topic, metadata, connectionTo, hasRoom } = this.#parts;
+    const { topic, metadata, connectionTo, hasRoom, uncommitted } = this.#parts;
     const leader = metadata.cache.leader(topic, this.partition);
     if (this.#connection !== undefined && leader !== undefined && leader.address !== this.#connection.address && leader.term > this.#term) this.#unsubscribe();
     if (this.#connection !== undefined) return Number.POSITIVE_INFINITY;
@@ -100,7 +101,7 @@ export class PartitionSubscription {
     if (!connection.isOpen) return hasRoom() ? connection.open(nowMs) : Number.POSITIVE_INFINITY;
     this.#connection = connection;
     this.#term = leader.term;
-    this.#subscriptionId = connection.subscribe(this, topic, this.partition, this.#position);
+    this.#subscriptionId = connection.subscribe(this, { topic, partition: this.partition, position: this.#position, uncommitted });
     return Number.POSITIVE_INFINITY;
   }
 
@@ -129,7 +130,8 @@ export class PartitionSubscription {
         connection.release(batch.body.length, callNumber);
         continue;
       }
-      const from = Math.max(batch.baseOffset, this.#next);
+      // After aborted records, a batch may be empty, or begin beyond the end.
+      const from = Math.min(to, Math.max(batch.baseOffset, this.#next));
       this.#parts.onBatch({ partition: this.partition, batch, from, to, highWatermark, connection, callNumber });
       hasNews = true;
       this.#failuresInRow = 0;

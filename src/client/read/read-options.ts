@@ -21,7 +21,15 @@ export type ReadFrom = "earliest" | "latest" | Date | { readonly timestampMs: nu
  */
 export type ReadTo = "latest" | { readonly offset: number } | { readonly offsets: Offsets };
 
+/**
+ * - `committed`: the reader waits for open transactions, and never gets the records of aborted ones.
+ * - `uncommitted`: the reader gets every record as soon as it is written, even if its transaction is or will be aborted.
+ */
+export type Isolation = "committed" | "uncommitted";
+
 export interface ReadOptions {
+  /** Determines which records of transactions are read. Default: `committed`. */
+  readonly isolation?: Isolation;
   /** The position at which reading begins. Default: `earliest`. */
   readonly from?: ReadFrom;
   /** The position at which reading ends. Default: no end; the reader waits for new records. */
@@ -43,7 +51,7 @@ export interface OffsetsOptions extends CallLimits {
   readonly partitions?: readonly number[];
 }
 
-const READ_NAMES = ["from", "to", "partitions", "outOfRange", "signal"];
+const READ_NAMES = ["from", "to", "partitions", "outOfRange", "isolation", "signal"];
 
 /** @throws QuireError INVALID_SETTING */
 export function checkReadOptions(options: ReadOptions): void {
@@ -56,8 +64,16 @@ export function checkReadOptions(options: ReadOptions): void {
   if (to !== undefined && !isObject(to) && to !== "latest") refuse("to", `to is ${JSON.stringify(to)}; use "latest", { offset } or { offsets }`);
   if (isObject(to)) checkObject("to", to, ["offset", "offsets"]);
   if (partitions !== undefined) checkPartitions(partitions);
+  isUncommitted(options.isolation);
   if (outOfRange !== undefined && !["error", "earliest", "latest"].includes(outOfRange))
     refuse("outOfRange", `outOfRange is ${JSON.stringify(outOfRange)}; use "error", "earliest" or "latest"`);
+}
+
+/** @throws QuireError INVALID_SETTING */
+export function isUncommitted(isolation: Isolation = "committed"): boolean {
+  if (isolation !== "committed" && isolation !== "uncommitted")
+    refuse("isolation", `isolation is ${JSON.stringify(isolation)}; use "committed" or "uncommitted"`);
+  return isolation === "uncommitted";
 }
 
 /** @throws QuireError INVALID_SETTING */

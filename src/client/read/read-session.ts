@@ -20,6 +20,7 @@ export interface ReadPlan {
   /** Whether the session also reads partitions that are added to the topic later. */
   readonly includesNewPartitions: boolean;
   readonly outOfRange: NonNullable<ReadOptions["outOfRange"]>;
+  readonly uncommitted: boolean;
   /**
    * Called when the next offset of a partition was out of range, usually because its record was deleted, and reading continues at `offset`. Batches that arrive
    * after this call begin at `offset` or later.
@@ -69,6 +70,7 @@ export class ReadSession {
     this.#subscriptionParts = {
       topic: plan.topic,
       outOfRange: plan.outOfRange,
+      uncommitted: plan.uncommitted,
       options,
       ports,
       metadata,

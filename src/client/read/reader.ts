@@ -10,7 +10,7 @@ import type { Metadata } from "../connection/metadata.js";
 import type { TopicRoute } from "../connection/metadata-cache.js";
 import type { Serializer } from "../serializers.js";
 import { OffsetLookup } from "./offset-lookup.js";
-import { checkReadOptions, partitionsToRead, type ReadOptions, startTimeOf } from "./read-options.js";
+import { checkReadOptions, isUncommitted, partitionsToRead, type ReadOptions, startTimeOf } from "./read-options.js";
 import { type ReadPlan, ReadSession } from "./read-session.js";
 import { ReceivedBatch, type ReceivedRecord } from "./received-record.js";
 import { StartTimeFilter } from "./start-time-filter.js";
@@ -140,7 +140,8 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
     const endOffsets = await lookup.endOffsets(topic, chosen, to, limits, stop);
     if (to === "latest" && outOfRange === "error") checkStartOffsets(topic, startPositions, endOffsets);
     stop.throwIfAborted();
-    const plan: ReadPlan = { topic, startPositions, endOffsets, includesNewPartitions: partitions === undefined && to === undefined, outOfRange };
+    const uncommitted = isUncommitted(this.#options.isolation);
+    const plan: ReadPlan = { topic, startPositions, endOffsets, includesNewPartitions: partitions === undefined && to === undefined, outOfRange, uncommitted };
     this.#session = new ReadSession(plan, { options, ports, metadata, connections }, () => this.#wake());
     this.#stopListening = onAbort(closing, this.#close);
     return this.#session;

@@ -1,7 +1,7 @@
 import type * as grpc from "@grpc/grpc-js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { openBidi } from "../../wire/call.js";
-import type { Init, PositionMessage, SubscribeBatches, SubscribeEnd, SubscribeRequest, SubscribeResponse, SubscribeStarted } from "../../wire/messages.js";
+import type { Init, SubscribeAdd, SubscribeBatches, SubscribeEnd, SubscribeRequest, SubscribeResponse, SubscribeStarted } from "../../wire/messages.js";
 import { fetchService } from "../../wire/services.js";
 import { fromGrpcError } from "../../wire/status.js";
 import type { ClientPorts } from "../client-ports.js";
@@ -80,10 +80,10 @@ export class SubscribeConnection<Subscriber> {
   }
 
   /** Subscribes to a partition and returns the id of the subscription. The stream must be open. */
-  subscribe(subscriber: Subscriber, topic: string, partition: number, position: PositionMessage): number {
+  subscribe(subscriber: Subscriber, add: Omit<SubscribeAdd, "subscriptionId">): number {
     const subscriptionId = this.#nextSubscriptionId++;
     this.#subscribers.set(subscriptionId, subscriber);
-    this.#call?.write({ step: "add", add: { subscriptionId, topic, partition, position } });
+    this.#call?.write({ step: "add", add: { subscriptionId, ...add } });
     return subscriptionId;
   }
 

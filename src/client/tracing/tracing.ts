@@ -76,6 +76,14 @@ export class Tracing {
     }));
   }
 
+  /** Traces a record of a transaction. The span ends at once, because the record is sent together with many others. */
+  stage(topic: string, request: WriteRequest): WriteRequest {
+    const links = this.#linksOf(request, this.#telemetry.headerNames());
+    const span = this.#startSend(topic, request.partition, links.length > 0 ? CLIENT : PRODUCER, links);
+    span.end();
+    return links.length > 0 ? request : withHeaders(request, this.#telemetry.toHeaders(span.context));
+  }
+
   /** Traces a call of `sendAll` with one span, whose context is added to every record without a context of its own. */
   async sendAll<Value>(
     topic: string,

@@ -1,3 +1,4 @@
+import { COORDINATOR_TOPIC } from "../../base/coordinator-topic.js";
 import { QuireError } from "../../base/errors.js";
 import { METADATA_REPLICA_SET, replicaId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
@@ -66,7 +67,7 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
 }
 
 function specOf(request: TopicRequest, { view, topicDefaults }: Options): TopicSpec {
-  checkTopicName(request.name);
+  if (request.name !== COORDINATOR_TOPIC) checkTopicName(request.name);
   const { partitions = 1, replicas = Math.min(3, view.brokers().length) } = request;
   checkPartitions(partitions);
   const { writeQuorum = majority(replicas), readQuorum = majority(replicas) } = request;
@@ -99,7 +100,7 @@ function validate({ spec, placements, createdMs }: CreateTopic, { machine }: Opt
 
 /** @throws QuireError INVALID_NAME, TOPIC_NOT_FOUND, NOT_READY before this broker has read the metadata */
 export function topicOf(view: ControllerOptions["view"], name: string): StoredTopic {
-  checkTopicName(name);
+  if (name !== COORDINATOR_TOPIC) checkTopicName(name);
   const topic = view.topic(name);
   if (topic !== undefined) return topic;
   throw view.ready ? topicNotFound(name) : metadataNotRead(view.self);

@@ -1,4 +1,5 @@
 import { Fifo } from "../../../base/fifo.js";
+import { abortedOffsets, readableOffset } from "../../readable-range.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { JobEvent, JobEventKind, JobWatcher } from "../queues-port.js";
 import type { GroupState } from "../state/group-state.js";
@@ -24,7 +25,7 @@ export class JobEvents {
   constructor(partition: LedQueuePartition, watchers: ReadonlySet<JobWatcher>) {
     this.#partition = partition;
     this.#watchers = watchers;
-    this.#next = partition.replica.highWatermark;
+    this.#next = readableOffset(partition.replica);
   }
 
   get isWatched(): boolean {
@@ -33,8 +34,9 @@ export class JobEvents {
 
   /** Reports the records that were committed since the last call. */
   appended(): void {
-    const end = this.#partition.replica.highWatermark;
-    if (this.isWatched) for (let offset = this.#next; offset < end; offset++) this.#push("waiting", offset, {});
+    const { replica } = this.#partition;
+    const end = readableOffset(replica);
+    if (this.isWatched) for (let offset = this.#next; offset < end; offset++) if (!abortedOffsets(replica).has(offset)) this.#push("waiting", offset, {});
     this.#next = end;
   }
 

@@ -1,3 +1,4 @@
+import { readableOffset } from "../../readable-range.js";
 import type { JobBatch } from "../leader/job-batch.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { GroupState } from "../state/group-state.js";
@@ -59,7 +60,7 @@ export class JobFinder {
     this.#budget = JOBS_PER_SLICE;
     if (this.#farFirstMs <= nowMs) this.tick(nowMs);
     if (this.#farFirstMs <= nowMs || !this.#lanes.admitDue(nowMs, JOBS_PER_SLICE)) return "again";
-    const end = this.#partition.replica.highWatermark;
+    const end = readableOffset(this.#partition.replica);
     const { isOrdered } = this.#group;
     while (this.#budget > 0) {
       const plain = this.#skipToPlain(end);

@@ -1,4 +1,5 @@
 import { queueLimits } from "../../../base/limits.js";
+import { readableOffset } from "../../readable-range.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { GroupState } from "../state/group-state.js";
 import { type MarkPage, readPage } from "../state/marks.js";
@@ -56,6 +57,7 @@ export class UnfitJobs {
   /** Expires marked jobs although no worker asks for them. `granting` are the jobs that have just been handed out. */
   expireMarked(nowMs: number, granting: OffsetSet): void {
     let left = PAGES_PER_TICK;
+    const end = readableOffset(this.#partition.replica);
     for (const page of this.#partition.state.marks.pages) {
       if ((this.#checkMs.get(page) ?? 0) > nowMs) continue;
       if (left-- === 0 || this.isFull || this.#state.isFull) break;
@@ -64,7 +66,7 @@ export class UnfitJobs {
       readPage(page, page.from, page.to, ({ offset, expiresMs }) => {
         if (expiresMs === 0 || !this.#state.isUnfinished(offset) || this.#state.tried.get(offset)?.mayExpire === false) return;
         hasExpired ||= expiresMs <= nowMs;
-        if (expiresMs <= nowMs && this.#state.isWaiting(offset) && !granting.has(offset) && !this.has(offset)) this.expired(offset);
+        if (expiresMs <= nowMs && offset < end && this.#state.isWaiting(offset) && !granting.has(offset) && !this.has(offset)) this.expired(offset);
         else nextMs = Math.min(nextMs, expiresMs);
       });
       this.#checkMs.set(page, hasExpired ? Math.max(nextMs, nowMs + RECHECK_MS) : nextMs);

@@ -4,6 +4,7 @@ import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
 import type { TopicPartition } from "../../../cluster/view.js";
 import type { Replica } from "../../../replica/replica-ports.js";
 import { PartitionState } from "../../partition-state.js";
+import { readableOffset } from "../../readable-range.js";
 import { Dispatcher, type DispatcherOwner } from "../dispatch/dispatcher.js";
 import type { QueueServices } from "../queue-services.js";
 import { QueueState } from "../state/queue-state.js";
@@ -40,7 +41,7 @@ export class QueuePartition implements LedQueuePartition {
   readonly #unwatch: () => void;
   /** The number of steps of `reconcile` that are not applied yet. */
   #reconciling = 0;
-  #highWatermark: number;
+  #readableOffset: number;
   #isClosed = false;
 
   constructor({ topic, partition }: TopicPartition, replica: Replica, services: QueueServices, owner: QueuePartitionOwner) {
@@ -56,7 +57,7 @@ export class QueuePartition implements LedQueuePartition {
     this.intake = new JobIntake(this);
     this.#owner = owner;
     this.#sweeper = new Sweeper(this);
-    this.#highWatermark = replica.highWatermark;
+    this.#readableOffset = readableOffset(replica);
     // The next leader would hand out the jobs of lingering grants again.
     this.#unwatch = replica.watch(
       () => this.#replicaChanged(),
@@ -142,8 +143,9 @@ export class QueuePartition implements LedQueuePartition {
 
   #replicaChanged(): void {
     if (!this.isLed) return this.close();
-    if (this.replica.highWatermark === this.#highWatermark) return;
-    this.#highWatermark = this.replica.highWatermark;
+    const readable = readableOffset(this.replica);
+    if (readable === this.#readableOffset) return;
+    this.#readableOffset = readable;
     this.#wake();
   }
 

@@ -8,7 +8,7 @@ import { TriedJobs } from "./tried-jobs.js";
 /** The ways in which a job is finished. */
 export type Finish = "done" | "deadLettered" | "expired" | "cancelled" | "duplicate" | "discarded";
 
-/** What has happened since the group began. Every record is unfinished or counted under one `Finish`, once more each time it is `revived`. */
+/** What has happened since the group began. Every record that is not aborted is unfinished or counted under one `Finish`, once more each time it is `revived`. */
 export type Totals = Record<Finish | "failedAttempts" | "lostLeases" | "lateResults" | "revived", number>;
 
 export const noTotals = (): Totals => ({
@@ -33,6 +33,8 @@ export class GroupState {
   readonly leases = new Map<number, Lease>();
   /** The offsets in all leases. */
   readonly leased = new OffsetSet();
+  /** The leased jobs that a transaction holds. The state of the transactions restores them. */
+  readonly held = new OffsetSet();
   readonly tried = new TriedJobs();
   readonly dead = new DeadLetters();
   readonly totals = noTotals();
@@ -90,11 +92,17 @@ export class GroupState {
 
   /** Finishes the unfinished records of a range. The caller removes their leases and histories. */
   finish(from: number, to: number, how: Finish): void {
+    this.totals[how] += this.omit(from, to);
+  }
+
+  /** Like `finish`, but without counting the records. Returns how many were unfinished. */
+  omit(from: number, to: number): number {
     const { size } = this.#unfinished;
     if (from < this.#next) this.#unfinished.delete(from, to);
-    this.totals[how] += size - this.#unfinished.size + Math.max(0, to - Math.max(from, this.#next));
+    const count = size - this.#unfinished.size + Math.max(0, to - Math.max(from, this.#next));
     if (from > this.#next) this.#unfinished.add(this.#next, from);
     this.#next = Math.max(this.#next, to);
+    return count;
   }
 
   /** Makes records unfinished that lie before the start of the group or were finished. */

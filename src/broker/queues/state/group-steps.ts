@@ -147,8 +147,11 @@ export class GroupSteps {
 
   #settle(step: SettleStep): void {
     const lease = this.#group.leases.get(step.lease);
-    const finishRun = (from: number, to: number): boolean => step.ending === "done" && lease !== undefined && this.#finishRun(lease, from, to);
+    const { held } = this.#group;
+    const finishRun = (from: number, to: number): boolean =>
+      step.ending === "done" && lease !== undefined && held.count(from, to) === 0 && this.#finishRun(lease, from, to);
     this.#eachRun(step.offsets ?? lease?.jobs.offsets ?? [], finishRun, (offset) => {
+      if (held.has(offset)) return false;
       const position = lease?.find(offset) ?? -1;
       if (lease === undefined || position < 0) return this.#settleLate(step, offset);
       lease.remove(position);

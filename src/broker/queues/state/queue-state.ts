@@ -1,10 +1,13 @@
 import { EntryKind } from "../../../base/entry-kind.js";
 import type { Frame } from "../../../base/frame.js";
 import { queueLimits } from "../../../base/limits.js";
-import type { ModuleState } from "../../partition-module.js";
+import type { ModuleState, ModuleStates } from "../../partition-module.js";
+import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.js";
+import type { JobsProgress } from "../../transactions/transactions-port.js";
 import { ByteReader, ByteWriter } from "./bytes.js";
 import { decodeCarriedRange } from "./carried-entry.js";
 import { firstPosition } from "./first-position.js";
+import { forEachRun } from "./for-each-run.js";
 import { GroupState } from "./group-state.js";
 import { type GroupObserver, GroupSteps, noResult, type StepResult } from "./group-steps.js";
 import { JobIds } from "./job-ids.js";
@@ -55,6 +58,11 @@ export class QueueState implements ModuleState {
   #carriedTo = 0;
   /** Sorted, and without overlaps. */
   #pieces: CarriedPiece[] = [];
+  readonly #states: ModuleStates | undefined;
+
+  constructor(states?: ModuleStates) {
+    this.#states = states;
+  }
 
   get isEmpty(): boolean {
     return this.#newestGroup + this.#schedulesVersion + this.#carriedTo === 0 && this.marks.offsets.size + this.jobIds.size + this.occurrences.size === 0;
@@ -114,6 +122,30 @@ export class QueueState implements ModuleState {
     if (entry.kind === EntryKind.queueSteps) this.results = decodeSteps(entry.body).map((step) => this.#applyStep(step, entry, logStartOffset) ?? noResult());
     else if (entry.kind === EntryKind.carriedRecords) this.#applyCarried(entry, logStartOffset);
     else if (entry.recordIndex !== undefined) this.#applyIndex(entry, entry.recordIndex.bytes);
+  }
+
+  /** Returns the jobs that a transaction cannot hold, because their lease does not have them or another transaction holds them. */
+  unholdable({ group: id, lease: leaseId, offsets }: JobsProgress): number[] {
+    const group = this.groups.get(id);
+    const lease = group?.leases.get(leaseId);
+    return offsets.filter((offset) => lease === undefined || lease.find(offset) < 0 || group?.held.has(offset) === true);
+  }
+
+  /** Keeps jobs in their lease until `settleHeld`. No step can settle them meanwhile. */
+  hold({ group, offsets }: JobsProgress): void {
+    forEachRun(offsets, (from, to) => this.groups.get(group)?.held.add(from, to));
+  }
+
+  /** Ends the lease of held jobs, because their transaction has ended with `entry`. */
+  settleHeld({ group, lease, offsets }: JobsProgress, ending: "done" | "postponed", entry: Frame): void {
+    forEachRun(offsets, (from, to) => this.groups.get(group)?.held.delete(from, to));
+    this.#applyStep({ kind: "settle", group, lease, offsets, ending }, entry, 0);
+  }
+
+  /** Forgets aborted records. No group has begun them, because groups wait for open transactions like all readers. */
+  omit(from: number, to: number): void {
+    for (const group of this.groups.values()) group.omit(from, to);
+    if (this.marks.offsets.next(from) < to) this.marks.sweep(from, to, () => false);
   }
 
   encode(): Buffer {
@@ -214,6 +246,10 @@ export class QueueState implements ModuleState {
       // Pieces of records that are still in the log lack what only the new group needs.
       this.#removeRange(logStartOffset, Number.POSITIVE_INFINITY);
       this.#carriedTo = Math.min(this.#carriedTo, logStartOffset);
+    }
+    const aborted = this.#states?.find(AbortedOffsets)?.offsets;
+    for (let start = aborted?.next(logStartOffset) ?? nextOffset; aborted !== undefined && start < nextOffset; start = aborted.next(aborted.nextGap(start))) {
+      group.omit(start, aborted.nextGap(start));
     }
     this.groups.set(id, group);
     this.#newestGroup = id;

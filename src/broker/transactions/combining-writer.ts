@@ -1,0 +1,76 @@
+import type { EntryKindCode } from "../../base/entry-kind.js";
+import { QuireError } from "../../base/errors.js";
+import { KIB } from "../../base/limits.js";
+import type { TopicPartition } from "../../cluster/view.js";
+import type { Replica } from "../../replica/replica-ports.js";
+import { encodeSteps } from "./steps-codec.js";
+import type { TransactionServices } from "./transaction-services.js";
+
+/** The approximate maximum size of an entry. */
+const ENTRY_BYTES = 256 * KIB;
+/** The maximum number of steps without an outcome. */
+const STEPS_MAX = 50_000;
+const CONFIRM_MS_MAX = 10_000;
+
+interface Pending<Result> {
+  readonly json: string;
+  readonly done: (outcome: Result | Error) => void;
+}
+
+export interface WrittenLog<Result> {
+  readonly at: TopicPartition;
+  readonly replica: Pick<Replica, "propose">;
+  readonly kind: EntryKindCode;
+  /** The state that applies the steps. `results` belongs to the last applied entry. */
+  readonly state: { readonly results: readonly Result[] };
+}
+
+/** Writes steps to the log of a partition, in order. The steps of one turn of the event loop share an entry. */
+export class CombiningWriter<Step, Result> {
+  readonly #log: WrittenLog<Result>;
+  readonly #services: TransactionServices;
+  readonly #pending: Pending<Result>[] = [];
+  #unsettled = 0;
+
+  constructor(log: WrittenLog<Result>, services: TransactionServices) {
+    this.#log = log;
+    this.#services = services;
+  }
+
+  /** Resolves when the step is applied. @throws QuireError THROTTLED, WRITE_OUTCOME_UNKNOWN, and the errors of a partition that this broker does not lead */
+  write(step: Step): Promise<Result> {
+    const { clock, deadlines, partitions } = this.#services;
+    const { at } = this.#log;
+    const name = (): string => `${at.topic}/${at.partition}`;
+    const late = (): QuireError =>
+      new QuireError("WRITE_OUTCOME_UNKNOWN", `${name()} did not confirm a step of a transaction within ${CONFIRM_MS_MAX} ms; repeating it does no harm`);
+    return deadlines.within<Result>(CONFIRM_MS_MAX, late, (resolve, reject) => {
+      if (this.#unsettled >= STEPS_MAX) {
+        const message = `${STEPS_MAX} steps of transactions wait for ${name()}, which is the limit; try again in a moment`;
+        return reject(new QuireError("THROTTLED", message, { details: { limit: STEPS_MAX }, retryAfterMs: 100 }));
+      }
+      this.#unsettled += 1;
+      this.#pending.push({
+        json: JSON.stringify(step),
+        done: (outcome) => (outcome instanceof Error ? reject(partitions.explain(at, outcome)) : resolve(outcome)),
+      });
+      if (this.#pending.length === 1) clock.soon(() => this.#flush());
+    });
+  }
+
+  #flush(): void {
+    while (this.#pending.length > 0) {
+      let count = 0;
+      for (let bytes = 0; count < this.#pending.length && bytes < ENTRY_BYTES; count++) bytes += (this.#pending[count] as Pending<Result>).json.length;
+      this.#propose(this.#pending.splice(0, count));
+    }
+  }
+
+  #propose(steps: readonly Pending<Result>[]): void {
+    const { replica, kind, state } = this.#log;
+    replica.propose({ kind, body: encodeSteps(steps.map(({ json }) => json)) }, (outcome) => {
+      this.#unsettled -= steps.length;
+      steps.forEach(({ done }, at) => done(outcome instanceof Error ? outcome : (state.results[at] as Result)));
+    });
+  }
+}

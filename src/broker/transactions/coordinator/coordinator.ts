@@ -1,0 +1,148 @@
+import { assert } from "../../../base/assert.js";
+import { EntryKind } from "../../../base/entry-kind.js";
+import { QuireError } from "../../../base/errors.js";
+import { replicaSetId, type Term } from "../../../base/ids.js";
+import { transactionLimits } from "../../../base/limits.js";
+import { type TransactionId, transactionName } from "../../../base/transaction-id.js";
+import type { TopicPartition } from "../../../cluster/view.js";
+import type { Replica } from "../../../replica/replica-ports.js";
+import { PartitionState } from "../../partition-state.js";
+import { CombiningWriter } from "../combining-writer.js";
+import type { TransactionServices } from "../transaction-services.js";
+import type { NamedInstance, Registration, TransactionAnswer, TransactionRequest } from "../transactions-port.js";
+import { CoordinatorState, type CoordinatorStep, type Decision } from "./coordinator-state.js";
+import { fenced, refusalOf } from "./decision-errors.js";
+import type { MarkerSender } from "./marker-sender.js";
+
+/** Completed transactions are forgotten together, at this interval. */
+const COMPLETE_MS = 1_000;
+const COMPLETED_PER_STEP = 5_000;
+
+/** One partition of the coordinator topic during one term in which this broker leads it. */
+export class Coordinator {
+  readonly term: Term;
+  readonly #replica: Replica;
+  readonly #state: CoordinatorState;
+  readonly #services: TransactionServices;
+  readonly #markers: MarkerSender;
+  readonly #writer: CombiningWriter<CoordinatorStep, Decision>;
+  /** The names of the committed transactions whose markers are being sent, or were sent and are not forgotten yet. */
+  readonly #delivering = new Set<string>();
+  readonly #completed: string[] = [];
+
+  constructor(at: TopicPartition, replica: Replica, services: TransactionServices, markers: MarkerSender) {
+    assert(replica.machine instanceof PartitionState && replica.serving, "a coordinator is a partition that this broker serves");
+    this.term = replica.term;
+    this.#replica = replica;
+    this.#state = replica.machine.stateOf(CoordinatorState);
+    this.#services = services;
+    this.#markers = markers;
+    this.#writer = new CombiningWriter({ at, replica, kind: EntryKind.coordinatorSteps, state: this.#state }, services);
+    this.#deliverAll();
+  }
+
+  get isLed(): boolean {
+    return this.#replica.serving && this.#replica.term === this.term && this.#services.partitions.runs(this.#replica);
+  }
+
+  /** @throws QuireError PRODUCER_FENCED */
+  async register({ producerId, timeoutMs, description, named }: Registration): Promise<Term> {
+    const isReplaced = named !== undefined && named.epoch < (this.#services.producerEpoch(named.producerId) ?? 0);
+    if (isReplaced || (await this.#writer.write({ kind: "register", producerId, timeoutMs, description, named })) === "fenced") throw fenced(producerId);
+    return this.term;
+  }
+
+  async fence({ producerId, epoch }: NamedInstance): Promise<void> {
+    await this.#writer.write({ kind: "fence", producerId, epoch });
+  }
+
+  describe(producerId: number): TransactionAnswer<"describe"> {
+    const producer = this.#state.producers.get(producerId);
+    return producer === undefined ? null : { description: producer.description, timeoutMs: producer.timeoutMs };
+  }
+
+  /** Resolves with whether the transaction is committed. @throws QuireError TRANSACTION_ABORTED, PRODUCER_FENCED, PRODUCER_NOT_FOUND, INVALID_FIELD */
+  async end({ producerId, epoch, commit, participants }: TransactionRequest<"end">): Promise<boolean> {
+    const id = { producerId, epoch };
+    if (commit && !this.#state.committing.has(transactionName(id))) this.#checkCommit(participants);
+    const decision = await this.#decide(commit ? { kind: "commit", ...id, participants } : { kind: "abort", ...id }, "aborted");
+    if (decision === "commits" || decision === "committed") return true;
+    if (decision === "superseded" || decision === "unknown") throw refusalOf(decision, id, undefined);
+    this.#markers.abort(id, participants);
+    if (commit) throw refusalOf(decision, id, this.#state.producers.get(producerId)?.timeoutMs);
+    return false;
+  }
+
+  /**
+   * Answers a participant. The state of a replaced leader is enough for a decision, because decisions never change. An undecided transaction is aborted only
+   * through the log, which orders the abort and a concurrent commit.
+   */
+  async outcome({ producerId, epoch, participant, openMs }: TransactionRequest<"outcome">): Promise<TransactionAnswer<"outcome">> {
+    const name = transactionName({ producerId, epoch });
+    const producer = this.#state.producers.get(producerId);
+    const isDecided = this.#state.committing.has(name) || epoch < (producer?.nextEpoch ?? 0);
+    if (!isDecided && producer?.isFenced === false && openMs < producer.timeoutMs) return "open";
+    if (!isDecided) await this.#decide({ kind: "abort", producerId, epoch }, "timed_out");
+    return this.#state.committing.get(name)?.participants.includes(participant) === true ? "commit" : "abort";
+  }
+
+  async #decide(step: Extract<CoordinatorStep, { kind: "commit" | "abort" }>, ifAborts: "aborted" | "timed_out"): Promise<Decision> {
+    const decision = await this.#writer.write(step);
+    if (decision === "commits" || decision === "aborts") {
+      this.#services.metrics.counter("quire_transactions_total", { outcome: decision === "commits" ? "committed" : ifAborts }).add();
+    }
+    this.#deliver(step);
+    return decision;
+  }
+
+  /** @throws QuireError NOT_READY, THROTTLED */
+  #checkCommit(participants: readonly number[]): void {
+    const { view, isDeleted } = this.#services;
+    // The marker for a number that is no partition could never be delivered.
+    const unknown = participants.map(replicaSetId).find((id) => view.partitionOf(id) === undefined && !isDeleted(id));
+    if (unknown !== undefined) {
+      throw new QuireError("NOT_READY", `broker ${view.self} knows no participant ${unknown} yet; pass the numbers from the results, and try again`, {
+        retryAfterMs: 20,
+      });
+    }
+    const limit = transactionLimits.committingPerCoordinator;
+    if (this.#state.committing.size < limit) return;
+    throw new QuireError(
+      "THROTTLED",
+      `${limit} committed transactions wait for partitions without a leader, which is the limit; try again when they are back`,
+      {
+        details: { limit },
+        retryAfterMs: 500,
+      },
+    );
+  }
+
+  #deliverAll(): void {
+    for (const transaction of this.#state.committing.values()) this.#deliver(transaction);
+  }
+
+  #deliver(id: TransactionId): void {
+    const name = transactionName(id);
+    const transaction = this.#state.committing.get(name);
+    if (transaction === undefined || this.#delivering.has(name)) return;
+    this.#delivering.add(name);
+    this.#markers.commit(transaction, {
+      isWanted: () => this.isLed,
+      done: () => {
+        if (this.#completed.push(name) === 1) this.#services.deadlines.add({ expire: () => this.#complete() }, COMPLETE_MS);
+      },
+    });
+  }
+
+  #complete(): void {
+    while (this.#completed.length > 0 && this.isLed) {
+      const names = this.#completed.splice(0, COMPLETED_PER_STEP);
+      // After a failure, the markers are sent again, and another step follows. `#deliverAll` also finds the commits that were applied after their timeout.
+      const next = (): void => {
+        for (const name of names) this.#delivering.delete(name);
+        if (this.isLed) this.#deliverAll();
+      };
+      this.#writer.write({ kind: "complete", names }).then(next, next);
+    }
+  }
+}

@@ -1,0 +1,79 @@
+import type { QuireError, Reason } from "../../base/errors.js";
+import { MIB } from "../../base/limits.js";
+import type { Committer } from "../transaction/committer.js";
+import type { Transaction } from "../transaction/transaction.js";
+import { errorText } from "./error-text.js";
+import type { HeldLease } from "./held-lease.js";
+import type { JobResult } from "./job.js";
+import { DONE, type ResultSender, type ResultSenderParts } from "./result-sender.js";
+import { type JobVerdict, Verdicts } from "./verdicts.js";
+
+export interface JobCommitsParts extends Pick<ResultSenderParts, "onVerdict"> {
+  readonly group: string;
+  readonly committer: Committer;
+  readonly results: ResultSender;
+  /** Called after each outcome. */
+  readonly onChange: () => void;
+  /** Called with an error that must end the worker. */
+  readonly onFailure: (error: QuireError) => void;
+}
+
+/** With this many uncommitted jobs or bytes, the worker takes no further jobs. */
+const JOBS_MAX = 20_000;
+const BYTES_MAX = 32 * MIB;
+/** The errors that are no failure of the job. */
+const BLAMELESS: ReadonlySet<Reason> = new Set(["LEASE_LOST", "WRITE_OUTCOME_UNKNOWN", "CANCELLED", "GROUP_NOT_FOUND", "PRODUCER_FENCED"]);
+const RUN_AGAIN: JobResult = { outcome: "retry", delayMs: 0 };
+
+/** Commits the successes of a transactional worker together with the records that its handler has sent. */
+export class JobCommits {
+  readonly #parts: JobCommitsParts;
+  readonly #closed = new AbortController();
+  #jobs = 0;
+  #bytes = 0;
+
+  constructor(parts: JobCommitsParts) {
+    this.#parts = parts;
+  }
+
+  get isIdle(): boolean {
+    return this.#jobs === 0;
+  }
+
+  get isFull(): boolean {
+    return this.#jobs >= JOBS_MAX || this.#bytes >= BYTES_MAX;
+  }
+
+  add(lease: HeldLease, position: number, { records, bytes }: Transaction): void {
+    const { group, committer, onVerdict, onChange } = this.#parts;
+    const { topic, partition, id: leaseId } = lease;
+    const verdicts = new Verdicts();
+    lease.settle(position, verdicts);
+    this.#jobs += 1;
+    this.#bytes += bytes;
+    const done = (error: QuireError | undefined): void => {
+      this.#jobs -= 1;
+      this.#bytes -= bytes;
+      const verdict = error === undefined ? "accepted" : this.#failed(lease, position, error);
+      verdicts.set(() => verdict);
+      lease.end(position);
+      onVerdict(lease, position, DONE, verdict);
+      onChange();
+    };
+    const job = { topic, group, partition, leaseId, offset: lease.offsets[position] as number };
+    committer.add({ records, bytes, job, deadlineMs: Number.POSITIVE_INFINITY, signal: this.#closed.signal, done });
+  }
+
+  /** Begins no further attempts. */
+  close(): void {
+    this.#closed.abort();
+  }
+
+  /** Ends the lease of the job, in case it still has one. This changes nothing if the transaction is committed after all. */
+  #failed({ partition, id, offsets }: HeldLease, position: number, error: QuireError): JobVerdict {
+    const result: JobResult = BLAMELESS.has(error.reason) ? RUN_AGAIN : { outcome: "fail", error: errorText(error) };
+    this.#parts.results.release(partition, id, [offsets[position] as number], result);
+    if (error.reason === "PRODUCER_FENCED") this.#parts.onFailure(error);
+    return error.reason === "WRITE_OUTCOME_UNKNOWN" ? "unknown" : "lost";
+  }
+}

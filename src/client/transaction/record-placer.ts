@@ -1,0 +1,54 @@
+import { partitionOfKey } from "../../base/murmur2.js";
+import type { Random } from "../../base/ports.js";
+import { partitionNotFound } from "../../base/refusals.js";
+import type { Metadata } from "../connection/metadata.js";
+import { recordBytesMaxOf, recordTooLarge } from "../produce/topic-writer.js";
+import type { CommitRequest } from "./commit-request.js";
+import type { StagedRecord } from "./transaction.js";
+
+/** Chooses the partitions of the records in one attempt. The records of a topic without a key share a partition, which keeps the participants few. */
+export class RecordPlacer {
+  readonly #metadata: Metadata;
+  readonly #random: Random;
+  /** By topic. */
+  readonly #keyless = new Map<string, number>();
+
+  constructor(metadata: Metadata, random: Random) {
+    this.#metadata = metadata;
+    this.#random = random;
+  }
+
+  /**
+   * Sets the partition of each record. Returns `ready` if all partitions of the request have leaders. A request that began without them would hold up the
+   * readers of its other partitions. Returns a record whose topic or partition must be looked up first.
+   *
+   * @throws QuireError RECORD_TOO_LARGE, PARTITION_NOT_FOUND
+   */
+  place({ records, offset, job }: CommitRequest): "ready" | "leaderless" | StagedRecord {
+    const { cache } = this.#metadata;
+    const source = offset ?? job;
+    let isReady = source === undefined || cache.topic(source.topic) === undefined || cache.leader(source.topic, source.partition) !== undefined;
+    for (const record of records) {
+      const { topic, request, bytes } = record;
+      const route = cache.topic(topic);
+      if (route === undefined) return record;
+      const partitions = route.partitions.length;
+      const { partition, key } = request;
+      if (partition !== undefined && (!Number.isSafeInteger(partition) || partition < 0)) throw partitionNotFound(topic, partition, partitions);
+      if (partition !== undefined && partition >= partitions) return record;
+      if (bytes > recordBytesMaxOf(cache, route)) throw recordTooLarge(topic, bytes, recordBytesMaxOf(cache, route));
+      record.partition = partition ?? (key === undefined ? this.#anyPartition(topic, partitions) : partitionOfKey(key, partitions));
+      isReady &&= cache.leader(topic, record.partition) !== undefined;
+    }
+    return isReady ? "ready" : "leaderless";
+  }
+
+  #anyPartition(topic: string, partitions: number): number {
+    let partition = this.#keyless.get(topic);
+    if (partition !== undefined) return partition;
+    partition = this.#random.below(partitions);
+    for (let tried = 1; tried < partitions && this.#metadata.cache.leader(topic, partition) === undefined; tried++) partition = (partition + 1) % partitions;
+    this.#keyless.set(topic, partition);
+    return partition;
+  }
+}

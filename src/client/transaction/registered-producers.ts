@@ -1,0 +1,115 @@
+import { QuireError, toQuireError } from "../../base/errors.js";
+import { limits, transactionLimits } from "../../base/limits.js";
+import { transactionService } from "../../wire/services.js";
+import { pause } from "../abortable.js";
+import type { ClientPorts } from "../client-ports.js";
+import type { ClientOptions } from "../connect-options.js";
+import type { Calls } from "../connection/calls.js";
+import { retryDelayMs } from "../connection/retry.js";
+import type { ProducerEpochs } from "../produce/sequence-counter.js";
+
+/** A producer id for transactions, with which one transaction runs at a time. */
+export interface RegisteredProducer {
+  readonly producerId: number;
+  readonly timeoutMs: number;
+  /** The instance of the client's name with which the producer was registered. */
+  readonly named: ProducerEpochs | undefined;
+  /** The epoch of the present or next transaction. */
+  epoch: number;
+  /** The address of its coordinator, or empty. */
+  coordinator: string;
+  usedMs: number;
+}
+
+export interface RegisteredProducersParts {
+  readonly options: ClientOptions;
+  readonly ports: ClientPorts;
+  readonly calls: Calls;
+  readonly closing: AbortSignal;
+  /** Returns the present instance of the client's name; undefined if the client has none. */
+  readonly named: () => Promise<ProducerEpochs | undefined>;
+}
+
+/** The time limit of the first request to a coordinator. It doubles with each further one. A broker that hangs is replaced within about this time. */
+const CALL_MS_MIN = 1_000;
+const IDLE_MS_MAX = transactionLimits.producerIdleMs / 4;
+
+/** Registers the producers for the transactions of one client, reuses them, and ends their transactions. */
+export class RegisteredProducers {
+  readonly #parts: RegisteredProducersParts;
+  #idle: RegisteredProducer[] = [];
+
+  constructor(parts: RegisteredProducersParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns a producer whose transactions have this timeout. @throws QuireError the error of the registration */
+  async take(timeoutMs: number): Promise<RegisteredProducer> {
+    const { ports, calls, options } = this.#parts;
+    const usedMs = ports.clock.monotonicMs();
+    const named = await this.#parts.named();
+    this.#idle = this.#idle.filter((idle) => usedMs - idle.usedMs < IDLE_MS_MAX && idle.named === named);
+    const at = this.#idle.findLastIndex((idle) => idle.timeoutMs === timeoutMs);
+    if (at >= 0) return this.#idle.splice(at, 1)[0] as RegisteredProducer;
+    const description = (options.producer === "" ? ports.processName() : `${options.producer} on ${ports.processName()}`).slice(0, limits.topicNameLength);
+    const request = { timeoutMs, description, namedProducerId: named?.producerId, namedProducerEpoch: named?.firstEpoch };
+    const { producerId, coordinator } = await calls.callUpgraded(transactionService.RegisterProducer, request, { timeoutMs: 3 * timeoutMs });
+    return { producerId, timeoutMs, named, epoch: 0, coordinator: coordinator?.address ?? "", usedMs };
+  }
+
+  /**
+   * Commits the present transaction of a producer. Repeats the request for `deliveryTimeoutMs`.
+   *
+   * @throws QuireError WRITE_OUTCOME_UNKNOWN; TRANSACTION_ABORTED if another attempt can help; otherwise the reason why none can
+   */
+  async commit(producer: RegisteredProducer, participants: readonly number[]): Promise<void> {
+    const { options, ports, closing } = this.#parts;
+    const deadlineMs = ports.clock.monotonicMs() + options.deliveryTimeoutMs;
+    for (let attempt = 1; ; attempt++) {
+      const error = await this.#end(producer, true, participants, Math.min(options.requestTimeoutMs, CALL_MS_MIN * 2 ** (attempt - 1)));
+      if (error === undefined) return;
+      if (error.reason === "PRODUCER_FENCED") throw (await this.#parts.named()) === producer.named ? error : aborted(error);
+      if (error.reason === "TRANSACTION_ABORTED" || error.reason === "INVALID_FIELD") throw error;
+      // This includes PRODUCER_NOT_FOUND: a coordinator that has forgotten the producer no longer knows whether a copy of the request has committed.
+      if (error.retry === "never" || ports.clock.monotonicMs() >= deadlineMs) throw outcomeUnknown(error);
+      await pause(ports.clock, attempt === 1 ? 0 : retryDelayMs(attempt - 1, options, ports.random, error), closing);
+    }
+  }
+
+  /** Aborts the present transaction of a producer, with one request. If that fails, the timeout aborts it. */
+  async abort(producer: RegisteredProducer, participants: readonly number[]): Promise<void> {
+    await this.#end(producer, false, participants.slice(0, transactionLimits.participants), CALL_MS_MIN);
+  }
+
+  /** Returns the error of the request. A producer whose transaction is known to be decided is used again. */
+  async #end(producer: RegisteredProducer, commit: boolean, participants: readonly number[], timeoutMs: number): Promise<QuireError | undefined> {
+    const { calls, ports } = this.#parts;
+    const { producerId, epoch } = producer;
+    let error: QuireError | undefined;
+    try {
+      const answer = await calls.callOnce(producer.coordinator, transactionService.EndTransaction, { producerId, epoch, commit, participants }, timeoutMs);
+      producer.coordinator = answer.coordinator?.address ?? "";
+    } catch (thrown) {
+      error = toQuireError(thrown);
+      if (error.reason !== "TRANSACTION_ABORTED") {
+        producer.coordinator = calls.addressAfter(producer.coordinator);
+        return error;
+      }
+    }
+    producer.epoch += 1;
+    producer.usedMs = ports.clock.monotonicMs();
+    if (producer.epoch < limits.sequenceMax) this.#idle.push(producer);
+    return error;
+  }
+}
+
+const aborted = (cause: QuireError): QuireError => new QuireError("TRANSACTION_ABORTED", cause.message, { cause });
+
+const outcomeUnknown = (cause: QuireError): QuireError =>
+  new QuireError(
+    "WRITE_OUTCOME_UNKNOWN",
+    `the transaction may or may not be committed, completely in either case; its coordinator did not answer: ${cause.message}`,
+    {
+      cause,
+    },
+  );

@@ -1,0 +1,98 @@
+import { AsyncLocalStorage } from "node:async_hooks";
+import { QuireError } from "../../base/errors.js";
+import { transactionLimits } from "../../base/limits.js";
+import { onAbort } from "../../base/on-abort.js";
+import type { Clock } from "../../base/ports.js";
+import type { ClientOptions } from "../connect-options.js";
+import { isThenable } from "../consume/handler.js";
+import { checkNames, checkNumber, refuse } from "../option-checks.js";
+import type { SendResult } from "../produce/send-options.js";
+import type { Committer } from "./committer.js";
+import { Transaction } from "./transaction.js";
+
+export interface TransactionOptions {
+  /** The time in milliseconds that the function may take. It holds up no reader meanwhile. 1 to 900,000; default 15,000. */
+  readonly timeoutMs?: number;
+  /** Aborts the transaction, which then rejects with the signal's reason. A transaction that is already being committed ends as if there were no signal. */
+  readonly signal?: AbortSignal;
+}
+
+/** The result of a committed transaction. */
+export interface TransactionResult<Returned> {
+  /** What the function has returned. */
+  readonly value: Returned;
+  /** The position of each record, in the order of the calls to `tx.send`. */
+  readonly records: readonly SendResult[];
+}
+
+const TIMEOUT = { value: transactionLimits.timeoutMs, min: 1, max: transactionLimits.timeoutMsMax };
+
+/** Runs the functions of `Quire.transaction`, and commits what they have sent. @internal */
+export class TransactionRunner {
+  readonly #committer: Committer;
+  readonly #clock: Clock;
+  readonly #options: ClientOptions;
+  /** Finds nested transactions. It is enabled only while a function runs, because it slows down all promises of the process in Node 20. */
+  readonly #enclosing = new AsyncLocalStorage<Transaction>();
+  readonly #running = new Set<Transaction>();
+
+  constructor(committer: Committer, clock: Clock, options: ClientOptions) {
+    this.#committer = committer;
+    this.#clock = clock;
+    this.#options = options;
+  }
+
+  async run<Returned>(run: (tx: Transaction) => Returned | PromiseLike<Returned>, options: TransactionOptions): Promise<TransactionResult<Returned>> {
+    if (typeof run !== "function") refuse("run", `a transaction needs a function, not ${typeof run}`);
+    checkNames("transaction", options, ["timeoutMs", "signal"]);
+    const timeoutMs = checkNumber("timeoutMs", options.timeoutMs ?? TIMEOUT.value, TIMEOUT);
+    const { signal } = options;
+    signal?.throwIfAborted();
+    const outer = this.#enclosing.getStore();
+    if (outer !== undefined && this.#running.has(outer)) throw nested();
+    const tx = new Transaction();
+    let value: Returned;
+    this.#running.add(tx);
+    try {
+      const returned = this.#enclosing.run(tx, run, tx);
+      value = isThenable(returned) ? await this.#within(returned as PromiseLike<Returned>, timeoutMs, signal) : (returned as Returned);
+    } finally {
+      tx.end();
+      this.#running.delete(tx);
+      if (this.#running.size === 0) this.#enclosing.disable();
+    }
+    if (tx.records.length > 0) await this.#commit(tx, signal);
+    return { value, records: tx.records.map(({ partition, offset, request }) => ({ partition, offset, timestampMs: request.timestampMs })) };
+  }
+
+  #within<Returned>(returned: PromiseLike<Returned>, timeoutMs: number, signal: AbortSignal | undefined): Promise<Returned> {
+    let stopListening = (): void => {};
+    let cancel = (): void => {};
+    const ended = new Promise<Returned>((resolve, reject) => {
+      const timer = this.#clock.after(timeoutMs, () => reject(abandoned(timeoutMs)));
+      cancel = () => timer.cancel();
+      if (signal !== undefined) stopListening = onAbort(signal, () => reject(signal.reason));
+      returned.then(resolve, reject);
+    });
+    return ended.finally(() => {
+      cancel();
+      stopListening();
+    });
+  }
+
+  #commit({ records, bytes }: Transaction, signal: AbortSignal | undefined): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const done = (error: QuireError | undefined): void => {
+        if (error === undefined) resolve();
+        else reject(error.reason === "CANCELLED" && signal?.aborted === true ? signal.reason : error);
+      };
+      this.#committer.add({ records, bytes, deadlineMs: this.#clock.monotonicMs() + this.#options.deliveryTimeoutMs, signal, done });
+    });
+  }
+}
+
+const nested = (): QuireError =>
+  new QuireError("INVALID_TRANSACTION", "a transaction cannot begin inside another one, because they would commit separately; pass the outer tx on instead");
+
+const abandoned = (timeoutMs: number): QuireError =>
+  new QuireError("TRANSACTION_ABORTED", `the function of the transaction did not end within ${timeoutMs} ms (timeoutMs); none of its records was sent`);

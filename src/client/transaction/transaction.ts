@@ -1,0 +1,89 @@
+import { QuireError } from "../../base/errors.js";
+import { limits, MIB } from "../../base/limits.js";
+import { checkNames, refuse } from "../option-checks.js";
+import { recordSize } from "../produce/record-size.js";
+import { JOB_NAMES } from "../produce/send-job-options.js";
+import type { SendOptions } from "../produce/send-options.js";
+import { recordTooLarge, type WriteRequest } from "../produce/topic-writer.js";
+import type { Topic } from "../topic.js";
+
+/** The options of `Topic.send`, except those that a transaction cannot keep. */
+export type TransactionSendOptions = Omit<SendOptions, "signal" | "jobId" | "deduplicateMs">;
+
+/** A record that waits for the commit of its transaction. @internal */
+export interface StagedRecord {
+  readonly topic: string;
+  readonly request: WriteRequest;
+  readonly bytes: number;
+  /** Its position in the latest attempt to commit. */
+  partition: number;
+  offset: number;
+}
+
+/** The client keeps all records of a transaction until it is committed, so that it can repeat the transaction after a failure of the cluster. */
+const RECORDS_MAX = 1_000_000;
+const BYTES_MAX = 64 * MIB;
+const NAMES = ["key", "headers", "timestampMs", "partition", ...JOB_NAMES.filter((name) => name !== "jobId" && name !== "deduplicateMs")];
+
+/** Collects records that are written together or not at all. It is valid until the function or handler that has received it ends. */
+export class Transaction {
+  /** @internal */
+  readonly records: StagedRecord[] = [];
+  /** @internal */
+  bytes = 0;
+  #hasEnded = false;
+
+  /**
+   * Adds a record. Nothing is sent before the function or handler has ended, so there is nothing to await.
+   *
+   * @throws QuireError INVALID_TRANSACTION after the end of the transaction, TRANSACTION_TOO_LARGE, RECORD_TOO_LARGE, INVALID_SETTING, INVALID_FIELD
+   */
+  send<Value>(topic: Topic<Value>, value: Value, options: TransactionSendOptions = {}): void {
+    if (typeof topic?.prepare !== "function") refuse("topic", `the topic must be the result of quire.topic(name), not ${JSON.stringify(topic)}`);
+    if ((options as SendOptions | null)?.jobId !== undefined)
+      refuse("jobId", "a record of a transaction cannot have a jobId; send it without the id, or outside of the transaction");
+    checkNames("tx.send", options, NAMES);
+    this.add(topic.name, topic.prepare(value, options));
+  }
+
+  /** @throws QuireError as `send` @internal */
+  add(topic: string, given: WriteRequest): void {
+    if (this.#hasEnded) throw usedAfterEnd(topic);
+    const request = given.untraced !== undefined && recordSize(given) > limits.recordBytes ? given.untraced : given;
+    const bytes = recordSize(request);
+    if (bytes > limits.recordBytes) throw recordTooLarge(topic, bytes, limits.recordBytes);
+    if (this.records.length >= RECORDS_MAX) throw tooLarge(`more than ${RECORDS_MAX} records`);
+    if (this.bytes + bytes > BYTES_MAX) throw tooLarge(`${this.bytes + bytes} bytes, and the limit is ${BYTES_MAX}`);
+    this.records.push({ topic, request: withOwnBytes(request), bytes, partition: -1, offset: -1 });
+    this.bytes += bytes;
+  }
+
+  /** @internal */
+  end(): void {
+    this.#hasEnded = true;
+  }
+}
+
+const ownBytes = <Content>(content: Content): Content | Buffer => (content instanceof Uint8Array ? Buffer.from(content) : content);
+
+/** The program may reuse its buffers before the commit. */
+const withOwnBytes = ({ key, value, headers, timestampMs, partition, job }: WriteRequest): WriteRequest => ({
+  key: ownBytes(key),
+  value: ownBytes(value),
+  headers: headers.length === 0 ? headers : headers.map((header) => ({ key: header.key, value: ownBytes(header.value) })),
+  timestampMs,
+  partition,
+  job,
+});
+
+const usedAfterEnd = (topic: string): QuireError =>
+  new QuireError(
+    "INVALID_TRANSACTION",
+    `the record for topic ${topic} was not sent, because its transaction has ended; use tx only until its function returns, and await everything that uses it`,
+  );
+
+const tooLarge = (size: string): QuireError => new QuireError("TRANSACTION_TOO_LARGE", `the transaction would have ${size}; divide it into smaller ones`);
+
+/** @internal */
+export const notTransactional = (call: "consume" | "work"): QuireError =>
+  new QuireError("INVALID_TRANSACTION", `this handler has no transaction; pass { transactional: true } to ${call}`);

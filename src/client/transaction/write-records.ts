@@ -1,0 +1,100 @@
+import { QuireError } from "../../base/errors.js";
+import { limits } from "../../base/limits.js";
+import type { Clock } from "../../base/ports.js";
+import type { Metadata } from "../connection/metadata.js";
+import type { Completion } from "../produce/outgoing-batch.js";
+import type { PartitionProducer, TransactionOfPartition } from "../produce/partition-producer.js";
+import type { Producer } from "../produce/producer.js";
+import { batchBytesMaxOf } from "../produce/topic-writer.js";
+import type { CommitRequest } from "./commit-request.js";
+import type { RegisteredProducer } from "./registered-producers.js";
+import type { StagedRecord } from "./transaction.js";
+
+export interface WriteParts {
+  readonly producer: Producer;
+  readonly metadata: Metadata;
+  readonly clock: Clock;
+}
+
+/** The first failure of a write. */
+export interface WriteFailure {
+  readonly topic: string;
+  readonly partition: number;
+  readonly error: QuireError;
+}
+
+/**
+ * Writes placed records in the present transaction of a producer, sets their offsets, and adds their partitions to `participants`. Resolves when all are
+ * acknowledged, or at the first failure, after which nothing more is sent.
+ */
+export function writeRecords(
+  parts: WriteParts,
+  { producerId, epoch, timeoutMs }: RegisteredProducer,
+  requests: readonly CommitRequest[],
+  participants: Set<number>,
+): Promise<WriteFailure | undefined> {
+  const epochs = { producerId, firstEpoch: epoch, lastEpoch: epoch };
+  const lists = byPartition(requests);
+  const senders: PartitionProducer[] = [];
+  let unwritten = lists.length;
+  return new Promise((resolve) => {
+    const fail = ({ topic, partition }: StagedRecord, error: QuireError): void => {
+      resolve({ topic, partition, error });
+      // Not at once, because a partition reports failures in the middle of changing its queue.
+      for (const sender of senders.splice(0)) parts.clock.soon(() => sender.rejectWaiting(error));
+    };
+    if (unwritten === 0) resolve(undefined);
+    for (const records of lists) {
+      const [first] = records as [StagedRecord];
+      const completion = new PartitionCompletion(records, (error) => (error === undefined ? --unwritten === 0 && resolve(undefined) : fail(first, error)));
+      const transaction: TransactionOfPartition = { epochs, timeoutMs, onAccepted: (id) => participants.add(id), onGap: () => fail(first, gap(first)) };
+      const sender = parts.producer.partition(first.topic, first.partition, transaction);
+      senders.push(sender);
+      append(parts, sender, records, completion);
+    }
+  });
+}
+
+function byPartition(requests: readonly CommitRequest[]): StagedRecord[][] {
+  const topics = new Map<string, Map<number, StagedRecord[]>>();
+  for (const { records } of requests) {
+    for (const record of records) {
+      const partitions = topics.get(record.topic) ?? (topics.set(record.topic, new Map()).get(record.topic) as Map<number, StagedRecord[]>);
+      if (partitions.get(record.partition)?.push(record) === undefined) partitions.set(record.partition, [record]);
+    }
+  }
+  return [...topics.values()].flatMap((partitions) => [...partitions.values()]);
+}
+
+function append({ metadata, clock }: WriteParts, sender: PartitionProducer, records: readonly StagedRecord[], completion: Completion): void {
+  const route = metadata.cache.topic(sender.topic);
+  const batchBytesMax = route === undefined ? limits.batchBytes : batchBytesMaxOf(route);
+  const sentMs = clock.monotonicMs();
+  const last = records.at(-1);
+  for (const record of records)
+    sender.append(record.request, completion, { sentMs, bytesAtMost: record.bytes, batchBytesMax, lingerMs: 0, isLast: record === last });
+}
+
+/** Receives the outcomes of the batches of one partition, which are acknowledged in order. */
+class PartitionCompletion implements Completion {
+  readonly #records: readonly StagedRecord[];
+  readonly #done: (error: QuireError | undefined) => void;
+  #acknowledged = 0;
+
+  constructor(records: readonly StagedRecord[], done: (error: QuireError | undefined) => void) {
+    this.#records = records;
+    this.#done = done;
+  }
+
+  acknowledged(_partition: number, baseOffset: number, count: number): void {
+    for (let at = 0; at < count; at++) (this.#records[this.#acknowledged++] as StagedRecord).offset = baseOffset + at;
+    if (this.#acknowledged === this.#records.length) this.#done(undefined);
+  }
+
+  rejected(error: QuireError): void {
+    this.#done(error);
+  }
+}
+
+const gap = ({ topic, partition }: StagedRecord): QuireError =>
+  new QuireError("TRANSACTION_ABORTED", `${topic}/${partition} did not get the batches of the transaction in order`);

@@ -1,0 +1,67 @@
+import type { CallContext } from "../../base/call-context.js";
+import { QuireError, toQuireError } from "../../base/errors.js";
+import type { TransactionId } from "../../base/transaction-id.js";
+import type { Held, OffsetProgress, TransactionRequest } from "../../broker/transactions/transactions-port.js";
+import type { GroupInfo } from "../../cluster/group-info.js";
+import { groupNotEmpty } from "../../cluster/metadata/group-change.js";
+import type { TopicPartition } from "../../cluster/view.js";
+import { changeGroup } from "../change-group.js";
+import { findQueue } from "../queues/queue-groups.js";
+import type { Routing } from "../routing.js";
+import { checkReady, findTopic } from "../topics.js";
+import { askLeader, askLeaders } from "./peer-requests.js";
+
+export interface Progress {
+  readonly offsets: readonly (OffsetProgress & TopicPartition)[];
+  readonly jobs: readonly (TopicPartition & { readonly group: string; readonly lease: number; readonly offsets: readonly number[] })[];
+}
+
+type Hold = TransactionRequest<"hold-offset" | "hold-jobs">;
+
+/** A group without members counts as used again at this interval, so that it does not expire. */
+const REFRESH_MS = 600_000;
+
+/** Adds offsets and jobs to a transaction. Returns one outcome for each, the offsets first. */
+export async function addProgress(routing: Routing, id: TransactionId, { offsets, jobs }: Progress, context: CallContext): Promise<(Held | QuireError)[]> {
+  const { producerId, epoch } = id;
+  const holds: (Hold | QuireError)[] = [];
+  // One after the other, because several offsets may create the same group.
+  for (const item of offsets) {
+    const generation = item.memberId === "" ? await generationWithoutMember(routing, item, context).catch(toQuireError) : item.generation;
+    holds.push(generation instanceof QuireError ? generation : { kind: "hold-offset", producerId, epoch, ...item, generation });
+  }
+  for (const item of jobs) {
+    const group = await findQueue(routing, item.topic, item.group, context).catch(toQuireError);
+    holds.push(group instanceof QuireError ? group : { kind: "hold-jobs", producerId, epoch, ...item, group: group.id });
+  }
+  const asked = holds.filter((hold): hold is Hold => !(hold instanceof QuireError));
+  const answers = askLeaders<Hold["kind"]>(routing, asked, context).map(async (answer, at) => {
+    const first = await answer;
+    const isElsewhere =
+      first instanceof QuireError && (first.retry === "refresh" || first.reason === "TOPIC_NOT_FOUND" || first.reason === "PARTITION_NOT_FOUND");
+    return isElsewhere ? await askLeader<Hold["kind"]>(routing, asked[at] as Hold, context).catch(toQuireError) : first;
+  });
+  const outcomes = (await Promise.all(answers)).values();
+  return holds.map((hold) => (hold instanceof QuireError ? hold : (outcomes.next().value as Held | QuireError)));
+}
+
+/** Returns the generation in which a program commits offsets without joining the group. Creates the group if necessary. @throws QuireError GROUP_NOT_EMPTY */
+async function generationWithoutMember(routing: Routing, { group: name, topic }: Progress["offsets"][number], context: CallContext): Promise<number> {
+  checkReady(routing.view);
+  await findTopic(routing, topic, context);
+  const before = routing.groups.group(name);
+  if (before !== undefined && before.members.size > 0) throw groupNotEmpty(name, before.members.size);
+  if (before !== undefined && isUsable(before, topic, routing.time.now().earliestMs)) return before.generation;
+  return (await changeGroup(routing, { name, before }, { topics: [topic], newGeneration: true }, context)).generation;
+}
+
+const isUsable = ({ generation, begunAfter, topics, emptySinceMs }: GroupInfo, topic: string, nowMs: number): boolean =>
+  generation > begunAfter && topics.includes(topic) && emptySinceMs + REFRESH_MS > nowMs;
+
+/** Returns the error for jobs that their lease does not have. */
+export const jobsLost = ({ topic, partition, lease }: Progress["jobs"][number], lost: readonly number[]): QuireError =>
+  new QuireError(
+    "LEASE_LOST",
+    `lease ${lease} in ${topic}/${partition} does not have ${lost.length} of the jobs, for example that at offset ${lost[0]}; they are settled, or run elsewhere`,
+    { details: { partition, offset: lost[0] ?? 0 } },
+  );

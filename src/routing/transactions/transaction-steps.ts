@@ -1,0 +1,57 @@
+/** The steps of a transaction, through any broker. */
+import type { CallContext } from "../../base/call-context.js";
+import { COORDINATOR_TOPIC, coordinatorOf } from "../../base/coordinator-topic.js";
+import type { QuireError } from "../../base/errors.js";
+import type { Term } from "../../base/ids.js";
+import type { TransactionId } from "../../base/transaction-id.js";
+import type { NamedInstance, Registration } from "../../broker/transactions/transactions-port.js";
+import type { ProducerInfo } from "../../cluster/view.js";
+import type { Routing } from "../routing.js";
+import { ensureCoordinators } from "./coordinators.js";
+import { askLeader } from "./peer-requests.js";
+
+/** Provides unused producer ids. */
+export interface IdSource {
+  take(): Promise<ProducerInfo>;
+}
+
+/** Returns a new producer id for transactions. A producer with a name gets the coordinator of the name's id, where the next instance fences it. */
+export async function registerProducer(routing: Routing, ids: IdSource, wanted: Omit<Registration, "producerId">, context: CallContext): Promise<number> {
+  await ensureCoordinators(routing, context);
+  const { named } = wanted;
+  for (;;) {
+    const { producerId } = await ids.take();
+    const at = coordinatorOf(producerId);
+    if (named !== undefined && at.partition !== coordinatorOf(named.producerId).partition) continue;
+    await askLeader(routing, { kind: "register", ...at, ...wanted, producerId }, context);
+    return producerId;
+  }
+}
+
+/**
+ * Fences the transactions of the earlier instances of a name. Must be called on a broker whose cluster metadata contains the new instance. If that metadata has
+ * no coordinators, all later ones know the instance from the start.
+ */
+export async function fenceEarlier(routing: Routing, { producerId, epoch }: NamedInstance, context: CallContext): Promise<void> {
+  if (epoch === 0 || routing.view.topic(COORDINATOR_TOPIC) === undefined) return;
+  await askLeader(routing, { kind: "fence", ...coordinatorOf(producerId), producerId, epoch }, { ...context, forwarded: false });
+}
+
+export interface Ending extends TransactionId {
+  readonly commit: boolean;
+  readonly participants: readonly number[];
+}
+
+/** @throws QuireError as `Coordinator.end`. After other errors, the outcome is unknown */
+export async function endTransaction(routing: Routing, ending: Ending, context: CallContext): Promise<{ readonly committed: boolean; readonly term: Term }> {
+  await ensureCoordinators(routing, context);
+  const { producerId, epoch, commit } = ending;
+  return await askLeader(
+    routing,
+    { kind: "end", ...coordinatorOf(producerId), producerId, epoch, commit, participants: [...new Set(ending.participants)] },
+    context,
+  );
+}
+
+/** Whether an error of a commit proves that the transaction is aborted. */
+export const isCommitRefused = ({ reason }: QuireError): boolean => reason === "TRANSACTION_ABORTED" || reason === "PRODUCER_FENCED";

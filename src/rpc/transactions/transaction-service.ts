@@ -1,0 +1,72 @@
+import type { CallContext } from "../../base/call-context.js";
+import { coordinatorOf } from "../../base/coordinator-topic.js";
+import { QuireError } from "../../base/errors.js";
+import { limits, transactionLimits } from "../../base/limits.js";
+import type { TransactionId } from "../../base/transaction-id.js";
+import * as progress from "../../routing/transactions/add-progress.js";
+import * as list from "../../routing/transactions/list-transactions.js";
+import * as steps from "../../routing/transactions/transaction-steps.js";
+import type { Empty, Init } from "../../wire/messages.js";
+import { toStatus } from "../../wire/status.js";
+import type * as messages from "../../wire/transaction-messages.js";
+import { type Edge, leaderOf, partRefused } from "../edge.js";
+import { count, integer, integerOr, refuseField } from "../validate.js";
+import { parseProgress } from "./parse-progress.js";
+
+const DESCRIPTION_LENGTH_MAX = 249;
+
+export async function registerProducer(
+  edge: Edge,
+  ids: steps.IdSource,
+  request: messages.RegisterProducerRequest,
+  context: CallContext,
+): Promise<Init<messages.RegisterProducerResponse>> {
+  const { description, namedProducerId } = request;
+  const { timeoutMs: usualMs, timeoutMsMin, timeoutMsMax } = transactionLimits;
+  const timeoutMs = integerOr(request.timeoutMs, "timeout_ms", timeoutMsMin, timeoutMsMax, usualMs);
+  if (description.length > DESCRIPTION_LENGTH_MAX) refuseField("description", `has ${description.length} characters`, `the limit is ${DESCRIPTION_LENGTH_MAX}`);
+  const named =
+    namedProducerId === 0
+      ? undefined
+      : parseId({ producerId: namedProducerId, epoch: request.namedProducerEpoch }, "named_producer_id", "named_producer_epoch");
+  const producerId = await steps.registerProducer(edge, ids, { timeoutMs, description, named }, context);
+  return { producerId, coordinator: leaderOf(edge.view, coordinatorOf(producerId)) };
+}
+
+export async function addProgress(edge: Edge, request: messages.AddProgressRequest, context: CallContext): Promise<Init<messages.AddProgressResponse>> {
+  const id = parseId(request);
+  const parsed = parseProgress(request.progress, 1);
+  edge.transactions.checkEnabled();
+  const outcomes = await progress.addProgress(edge, id, parsed, context);
+  return {
+    results: outcomes.map((outcome, at) => {
+      if (outcome instanceof QuireError) return { error: toStatus(partRefused(outcome, edge)) };
+      const jobs = parsed.jobs[at - parsed.offsets.length];
+      if (jobs === undefined || outcome.lost.length === 0) return { participant: outcome.participant };
+      return { error: toStatus(partRefused(progress.jobsLost(jobs, outcome.lost), edge)), lostOffsets: outcome.lost };
+    }),
+  };
+}
+
+export async function endTransaction(
+  edge: Edge,
+  request: messages.EndTransactionRequest,
+  context: CallContext,
+): Promise<Init<messages.EndTransactionResponse>> {
+  const id = parseId(request);
+  const participants = [...new Set(request.participants)].map((participant) => integer(participant, "participants", 1, Number.MAX_SAFE_INTEGER));
+  // A commit without participants would report success, although none of its records counts.
+  count(participants, "participants", request.commit ? 1 : 0, transactionLimits.participants);
+  const { committed } = await steps.endTransaction(edge, { ...id, commit: request.commit, participants }, context);
+  return { committed, coordinator: leaderOf(edge.view, coordinatorOf(id.producerId)) };
+}
+
+export async function listTransactions(edge: Edge, _request: Empty, context: CallContext): Promise<Init<messages.ListTransactionsResponse>> {
+  const { open, ...figures } = await list.listTransactions(edge, context);
+  return { transactions: open, ...figures };
+}
+
+const parseId = ({ producerId, epoch }: TransactionId, idField = "producer_id", epochField = "epoch"): TransactionId => ({
+  producerId: integer(producerId, idField, 1, Number.MAX_SAFE_INTEGER),
+  epoch: integer(epoch, epochField, 0, limits.sequenceMax),
+});

@@ -1,0 +1,110 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Topic, Transaction } from "../../../src/client/index.js";
+import { GROUP, hang, numbers, Scenario } from "./scenario.js";
+import { readAll } from "./transaction-support.js";
+
+test("a transaction writes to several topics, and returns the positions", () =>
+  Scenario.run(async (_scenario, { quire, topic }) => {
+    const other = quire.topic<number>("other");
+    await other.create({ partitions: 3 });
+    const { value, records } = await quire.transaction(async (tx) => {
+      tx.send(topic, 1);
+      await Promise.resolve();
+      tx.send(other, 2, { partition: 2 });
+      tx.send(topic, 3);
+      return "done";
+    });
+    assert.equal(value, "done");
+    assert.deepEqual(
+      records.map(({ partition, offset }) => `${partition}@${offset}`),
+      ["0@0", "2@0", "0@1"],
+    );
+    assert.deepEqual([await readAll(topic), await readAll(other)], [[1, 3], [2]]);
+    assert.deepEqual(
+      (await quire.topics()).map(({ name }) => name),
+      ["jobs", "other"],
+    );
+  }));
+
+test("a function that throws, hangs or nests a transaction writes nothing, and its tx ends with it", () =>
+  Scenario.run(async (_scenario, { quire, topic }) => {
+    let kept: Transaction | undefined;
+    const failing = (after: () => unknown, timeoutMs = 1_000) =>
+      quire.transaction(
+        async (tx) => {
+          kept = tx;
+          tx.send(topic, 1);
+          await topic.describe();
+          await after();
+        },
+        { timeoutMs },
+      );
+    await assert.rejects(
+      failing(() => assert.fail("no")),
+      /no/,
+    );
+    await assert.rejects(failing(hang), { reason: "TRANSACTION_ABORTED", message: /1000 ms \(timeoutMs\)/ });
+    await assert.rejects(
+      failing(() => quire.transaction(() => {})),
+      { reason: "INVALID_TRANSACTION", message: /inside another/ },
+    );
+    assert.throws(() => kept?.send(topic, 2), { reason: "INVALID_TRANSACTION", message: /has ended/ });
+    assert.deepEqual(await readAll(topic, "uncommitted"), []);
+  }));
+
+test("a transaction that fails does not take along those that are committed at the same time", () =>
+  Scenario.run(async (_scenario, { quire, topic }) => {
+    const missing = quire.topic<number>("missing");
+    const send = (value: number, second: Topic<number>, partition = 0) =>
+      quire.transaction((tx) => {
+        tx.send(topic, value);
+        tx.send(second, value, { partition });
+      });
+    const outcomes = await Promise.allSettled([send(1, topic), send(2, missing), send(3, topic, 7), send(4, topic)]);
+    assert.deepEqual(
+      outcomes.map((outcome) => (outcome.status === "rejected" ? outcome.reason.reason : "committed")),
+      ["committed", "TOPIC_NOT_FOUND", "PARTITION_NOT_FOUND", "committed"],
+    );
+    assert.deepEqual(await readAll(topic), [1, 1, 4, 4]);
+  }));
+
+test("a transactional consumer commits its output with its progress, and discards that of failed attempts", () =>
+  Scenario.run(async (scenario, { quire, topic }) => {
+    const doubled = quire.topic<number>("doubled");
+    const dead = quire.topic<number>("dead");
+    await Promise.all([doubled.create(), dead.create(), topic.sendAll(numbers(10))]);
+    const consumer = await topic.consume(
+      GROUP,
+      ({ value }, { tx, attempt }) => {
+        tx.send(doubled, 2 * value);
+        assert.ok(value !== 7 && (value !== 3 || attempt > 1));
+      },
+      { transactional: true, onFailure: { deadLetter: "dead" } },
+    );
+    await scenario.until(() => consumer.assignment()[0]?.committed === 10);
+    assert.deepEqual([await readAll(doubled), await readAll(dead)], [[0, 2, 4, 6, 8, 10, 12, 16, 18], [7]]);
+    assert.equal((await quire.groups().describe(GROUP)).partitions[0]?.lag, 0);
+  }));
+
+test("a transactional worker finishes a job with its output", () =>
+  Scenario.run(async (scenario, { quire, topic, queue }) => {
+    const doubled = quire.topic<number>("doubled");
+    await doubled.create();
+    await topic.sendAll(numbers(100));
+    const worker = await topic.work(
+      GROUP,
+      (value, { tx, attempt }) => {
+        tx.send(doubled, 2 * value);
+        assert.ok(value % 10 > 0 || attempt > 1);
+      },
+      { transactional: true },
+    );
+    await scenario.until(async () => (await queue.describe()).totals.done === 100);
+    await worker.close();
+    assert.deepEqual(
+      (await readAll(doubled)).sort((a, b) => a - b),
+      numbers(100).map((value) => 2 * value),
+    );
+    assert.deepEqual(worker.results, { accepted: 110, late: 0, lost: 0, unknown: 0 });
+  }));
