@@ -84,7 +84,7 @@ export interface ModuleServices {
   readonly time: ClusterTime;
   readonly view: ClusterView;
   readonly groups: GroupsView;
-  /** Returns the first epoch of a named producer's newest instance, as far as this broker knows; undefined for a producer without a name. */
+  /** Returns the first epoch of a named producer's newest instance, as far as this broker knows; undefined without a name. Counts as a use of the name. */
   readonly producerEpoch: (producerId: number) => number | undefined;
   readonly settings: PartitionSettings;
 }

@@ -97,7 +97,7 @@ export const settings = {
     default: 7 * DAY_MS,
     min: SECOND_MS,
     max: 3650 * DAY_MS,
-    doc: "A partition forgets an idempotent producer that has written nothing for this long.",
+    doc: "A partition forgets an idempotent producer that has written nothing for this long. The cluster forgets a producer name that is unused for this long.",
   }),
   "producers.perPartitionMax": integer({
     default: limits.producersPerPartition,

@@ -21,6 +21,7 @@ import type { BrokerMessage, ChangeGroupResponse, PeerService, StreamKind } from
 export interface PeerAdmin extends Pick<ClusterAdmin, "registerBroker"> {
   changeGroup(change: GroupChange): Promise<GroupInfo>;
   deleteGroup(name: string, version?: number): Promise<void>;
+  recordProducerUse(producerIds: readonly number[]): Promise<void>;
 }
 
 /** Reports the statistics of this broker. */
@@ -65,6 +66,11 @@ export function createPeerHandlers(options: PeerHandlersOptions): Handlers<PeerS
       answer(done, async () => {
         const { group, version } = call.request;
         await adminOf(options).deleteGroup(group, version === 0 ? undefined : version);
+        return {};
+      }),
+    RecordProducerUse: (call, done) =>
+      answer(done, async () => {
+        await adminOf(options).recordProducerUse(call.request.producerIds);
         return {};
       }),
     ReportCompleteness: (call, done) =>

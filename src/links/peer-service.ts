@@ -53,6 +53,7 @@ export type PeerService = {
   readonly RegisterBroker: UnaryMethod<RegisterBrokerRequest, RegisterBrokerResponse>;
   readonly ChangeGroup: UnaryMethod<ChangeGroupRequest, ChangeGroupResponse>;
   readonly DeleteGroup: UnaryMethod<DeleteGroupRequest, Empty>;
+  readonly RecordProducerUse: UnaryMethod<{ readonly producerIds: readonly number[] }, Empty>;
   readonly ReportCompleteness: UnaryMethod<readonly ReplicaSetId[], CompletenessReport>;
   readonly ReportStatistics: UnaryMethod<Empty, BrokerReport>;
   readonly ReportPartitions: UnaryMethod<PartitionsQuery, { readonly partitions: readonly PartitionReport[] }>;

@@ -7,6 +7,9 @@ import { Registration } from "../cluster/formation/registration.js";
 import { GroupExpiry } from "../cluster/group-expiry.js";
 import { LeaderBalancer } from "../cluster/leader-balancer.js";
 import type { LocalView } from "../cluster/local-view.js";
+import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
+import { ProducerNameExpiry } from "../cluster/producer-name-expiry.js";
+import { reportProducerUse } from "../links/report-producer-use.js";
 import type { LocalReplicaManager } from "../replica/replica-manager.js";
 import type { Routing } from "../routing/routing.js";
 import { transferLeader } from "../routing/topics.js";
@@ -19,6 +22,7 @@ const TRANSFER_MS_MAX = 10_000;
 
 interface BackgroundJobsParts {
   readonly view: LocalView;
+  readonly metadata: MetadataMachine;
   readonly replicas: LocalReplicaManager;
   readonly dataPlane: LocalDataPlane;
   readonly controlPlane: ControlPlane;
@@ -66,11 +70,11 @@ function createLeaderBalancer({ ports, logger }: BrokerContext, { view, routing,
 }
 
 /**
- * Creates the jobs that delete expired records, producers and consumer groups, and the committed offsets of deleted groups. The jobs measure age in cluster
- * time.
+ * Creates the jobs that delete expired records, producers, producer names and consumer groups, and the committed offsets of deleted groups. The jobs measure
+ * age in cluster time.
  */
-function createExpiryJobs({ config, disk, ports, logger }: BrokerContext, parts: BackgroundJobsParts): readonly { stop(): void }[] {
-  const { view, replicas, dataPlane, controlPlane } = parts;
+function createExpiryJobs({ config, disk, peerClient, ports, logger }: BrokerContext, parts: BackgroundJobsParts): readonly { stop(): void }[] {
+  const { view, metadata, replicas, dataPlane, controlPlane } = parts;
   const { clock } = ports;
   const { time } = disk;
   const all = (): ReturnType<LocalReplicaManager["all"]> => replicas.all();
@@ -93,6 +97,17 @@ function createExpiryJobs({ config, disk, ports, logger }: BrokerContext, parts:
       time,
       logger,
       expireMs: config.groups.expireMs,
+    }),
+    new ProducerNameExpiry({
+      sections: () => metadata.state.sections,
+      uses: controlPlane.producerUses,
+      report: (producerIds) => reportProducerUse({ view, local: controlPlane.controller, peerClient }, producerIds),
+      admin: controlPlane.controller,
+      metadata: () => replicas.get(METADATA_REPLICA_SET),
+      clock,
+      time,
+      logger,
+      expireMs: config.producers.expireMs,
     }),
   ];
 }

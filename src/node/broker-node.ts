@@ -46,7 +46,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   const replicas = createReplicaManager(context, { metadata, view, network, ownLeaderships, reconciler: () => controlPlane.reconciler, observer });
   const controlPlane = createControlPlane(context, { view, metadata, replicas, ownLeaderships });
   const toCluster = { queueCluster: (): QueueCluster => queueCluster(routing, recordCodec), askLeaders: ownAskLeaders((): Routing => routing) };
-  const dataPlane = createDataPlane(context, { view, metadata, replicas, hasRoomAt, ...toCluster });
+  const dataPlane = createDataPlane(context, { view, metadata, producerUses: controlPlane.producerUses, replicas, hasRoomAt, ...toCluster });
   const groupsLogger = logger.child({ part: "groups" });
   const coordinator = new GroupCoordinator({ view, groups: view, admin: controlPlane.groups, clock, time: disk.time, logger: groupsLogger, metrics });
   const routing = createRequestRouting(context, { view, controlPlane, dataPlane, coordinator });

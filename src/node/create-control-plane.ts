@@ -2,6 +2,7 @@ import { type Controller, createController } from "../cluster/controller/control
 import type { LocalView } from "../cluster/local-view.js";
 import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
 import type { OwnLeaderships } from "../cluster/own-leaderships.js";
+import { ProducerUses } from "../cluster/producer-uses.js";
 import { Reconciler } from "../cluster/reconciler.js";
 import { ControllerGroups } from "../links/controller-groups.js";
 import type { LocalReplicaManager } from "../replica/replica-manager.js";
@@ -23,6 +24,8 @@ export interface ControlPlane {
   readonly controller: Controller;
   /** Changes the consumer groups in the cluster metadata. If another broker is the controller, forwards the change to it. */
   readonly groups: ControllerGroups;
+  /** The named producers that have used this broker. Their names do not expire. */
+  readonly producerUses: ProducerUses;
   readonly completeness: CompletenessReports;
 }
 
@@ -47,6 +50,7 @@ export function createControlPlane(context: BrokerContext, { view, metadata, rep
     reconciler,
     controller,
     groups: new ControllerGroups({ view, local: controller, peerClient }),
+    producerUses: new ProducerUses(() => metadata.state.sections.producers),
     completeness: new CompletenessReports({ view, machine: metadata, host: replicas, peerClient, clock }),
   };
 }

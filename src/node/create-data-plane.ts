@@ -4,6 +4,7 @@ import type { QueueCluster } from "../broker/queues/queues-port.js";
 import type { AskLeaders } from "../broker/transactions/transactions-port.js";
 import type { LocalView } from "../cluster/local-view.js";
 import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
+import type { ProducerUses } from "../cluster/producer-uses.js";
 import type { LocalReplicaManager } from "../replica/replica-manager.js";
 import type { BrokerContext } from "./broker-context.js";
 import { recordCodec } from "./record-codec.js";
@@ -11,6 +12,7 @@ import { recordCodec } from "./record-codec.js";
 interface DataPlaneParts {
   readonly view: LocalView;
   readonly metadata: MetadataMachine;
+  readonly producerUses: ProducerUses;
   readonly replicas: LocalReplicaManager;
   readonly hasRoomAt: (broker: NodeId) => boolean;
   readonly queueCluster: () => QueueCluster;
@@ -30,7 +32,7 @@ export function createDataPlane({ config, disk, ports, metrics, logger }: Broker
     batchBytesMax: config.produce.batchBytesMax,
     inflightBytesMax: config.produce.inflightBytesMax,
     fetchWaitersMax: config.streams.perBrokerMax,
-    producerEpoch: (producerId) => metadata.state.sections.producers.epochOf(producerId),
+    producerEpoch: (producerId) => parts.producerUses.note(producerId)?.epoch,
     groups: view,
     queues: () => metadata.state.sections.queues,
     queueCluster,

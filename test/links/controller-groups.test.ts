@@ -24,6 +24,7 @@ async function startPair(context: TestContext) {
   state.apply({ kind: "create-topic", topicId: "t", createdMs: 0, spec: spec("orders", 4), placements: Array(4).fill([1, 2, 3].map(node)) });
   const there = {
     registerBroker: (): never => assert.fail("nobody registers"),
+    recordProducerUse: (): never => assert.fail("no producer is used"),
     changeGroup: async (step: GroupChange) => state.apply({ kind: "change-group", change: step }).result as GroupInfo,
     deleteGroup: async (name: string, version?: number) => {
       state.apply({ kind: "delete-group", name, ...(version !== undefined && { expectedVersion: version }) });

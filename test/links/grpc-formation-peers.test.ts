@@ -40,7 +40,11 @@ async function withService(options: Partial<PeerHandlersOptions>, run: (address:
   }
 }
 
-const noGroups = { changeGroup: (): never => assert.fail("no group changes"), deleteGroup: (): never => assert.fail("no group is deleted") };
+const noOtherChanges = {
+  changeGroup: (): never => assert.fail("no group changes"),
+  deleteGroup: (): never => assert.fail("no group is deleted"),
+  recordProducerUse: (): never => assert.fail("no producer is used"),
+};
 const reasonIs = (reason: string) => (thrown: unknown) => thrown instanceof QuireError && thrown.reason === reason;
 const onFound = async (): Promise<void> => {};
 
@@ -73,14 +77,14 @@ test("a founding record arrives, and a refusal keeps its reason", async () => {
 
 test("a registration is forwarded to the controller and not further", async () => {
   const notLeader = {
-    ...noGroups,
+    ...noOtherChanges,
     registerBroker: async () => {
       throw new QuireError("NOT_LEADER", "elsewhere");
     },
   };
   const registered: [BrokerInfo, number][] = [];
   const controller = {
-    ...noGroups,
+    ...noOtherChanges,
     async registerBroker(info: BrokerInfo, featureLevel: number) {
       registered.push([info, featureLevel]);
       return { metadataReplicaId: replicaId(42) };
@@ -96,7 +100,7 @@ test("a registration is forwarded to the controller and not further", async () =
   // Each of two brokers takes the other one for the controller.
   let asked = 0;
   const confused = {
-    ...noGroups,
+    ...noOtherChanges,
     registerBroker: async () => {
       asked += 1;
       throw new QuireError("NOT_LEADER", "elsewhere");

@@ -22,8 +22,8 @@ import { SequenceCheck } from "./sequence-check.js";
  * A new epoch begins at sequence 0.
  *
  * Each broker reserves blocks of 1,000 producer ids in the cluster metadata, so ids are unique in the cluster. The metadata keeps the id of a named producer
- * permanently. Each new instance of that producer gets 8,192 epochs of its own, above those of earlier instances. After an instance has given up a batch, it
- * begins a new epoch in the partition of that batch. Its batches in other partitions are not affected.
+ * until the name expires (`ProducerNameExpiry`). Each new instance of that producer gets 8,192 epochs of its own, above those of earlier instances. After an
+ * instance has given up a batch, it begins a new epoch in the partition of that batch. Its batches in other partitions are not affected.
  */
 export const producersModule: PartitionModule = {
   entryKinds: [EntryKind.producers],

@@ -8,7 +8,7 @@ import type { ClusterAdmin, TopicPartition, TopicSettings } from "../view.js";
 import { brokersAdmin } from "./brokers-admin.js";
 import { groupsAdmin } from "./groups-admin.js";
 import { MetadataLeader } from "./metadata-leader.js";
-import { producersAdmin } from "./producers-admin.js";
+import { type ProducerNamesAdmin, producersAdmin } from "./producers-admin.js";
 import { queuesAdmin } from "./queues-admin.js";
 import { topicsAdmin } from "./topics-admin.js";
 import { transferLeader } from "./transfer-leader.js";
@@ -23,7 +23,7 @@ export interface ControllerOptions {
   readonly logger: Logger;
 }
 
-export type Controller = ClusterAdmin & QueuesAdmin & ReturnType<typeof groupsAdmin>;
+export type Controller = ClusterAdmin & QueuesAdmin & ProducerNamesAdmin & ReturnType<typeof groupsAdmin>;
 
 /**
  * Creates the interface through which a broker changes the cluster. Every broker has one, but only the metadata's leader accepts changes to the metadata. The

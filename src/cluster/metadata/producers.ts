@@ -1,8 +1,9 @@
 import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
+import { TRANSACTIONS_LEVEL } from "../../base/feature-level.js";
 import { limits } from "../../base/limits.js";
 import type { ProducerInfo } from "../view.js";
-import { type Applied, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
+import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
 
 /**
  * The number of epochs that a named producer gets when it is initialized. If the producer gives up a batch, it continues with the next of these epochs, without
@@ -21,17 +22,38 @@ interface InitProducer {
   readonly name: string;
 }
 
-interface NamedProducer {
+/** Dates the last use of named producers with the time of the command. Ids without a name are ignored. From feature level 4 on. */
+interface RecordProducerUse {
+  readonly kind: "record-producer-use";
+  readonly producerIds: readonly number[];
+}
+
+/** Forgets the names whose last use is dated before `usedBeforeMs`. From feature level 4 on. */
+interface ForgetProducerNames {
+  readonly kind: "forget-producer-names";
+  readonly usedBeforeMs: number;
+}
+
+export interface NamedProducer {
+  readonly name: string;
   readonly producerId: number;
   /** The first epoch of the newest initialization. */
   readonly epoch: number;
+  /** The last recorded use, in cluster time. Undefined until a use is recorded at feature level 4; the name is not forgotten before that. */
+  readonly usedMs: number | undefined;
 }
 
-/** The counter for producer ids, and the named producers. */
+/** A row has no `usedMs` below feature level 4, so that snapshots keep the bytes of earlier releases. */
+type NamedRow = readonly [name: string, producerId: number, epoch: number, usedMs?: number];
+
+/**
+ * The counter for producer ids, and the named producers. Names are part of the cluster metadata because every partition leader must know the newest epoch of
+ * each name, and the metadata already reaches all of them. `ProducerNameExpiry` removes unused names.
+ */
 export class Producers implements MetadataSection {
   #nextId = 1;
   readonly #byName = new Map<string, NamedProducer>();
-  readonly #epochs = new Map<number, number>();
+  readonly #byId = new Map<number, NamedProducer>();
 
   readonly commands = {
     "reserve-producer-ids": ({ count }: ReserveProducerIds): Applied<ProducerInfo> => ({
@@ -39,22 +61,50 @@ export class Producers implements MetadataSection {
       result: { producerId: this.#reserve(count), epoch: 0, epochs: limits.sequenceMax },
       change: NO_CHANGE,
     }),
-    "init-producer": ({ name }: InitProducer): Applied<ProducerInfo> => ({ result: this.#init(name), change: NO_CHANGE }),
+    "init-producer": ({ name }: InitProducer, { sections, acceptedTimeMs }: ApplyContext): Applied<ProducerInfo> => ({
+      result: this.#init(name, sections.featureLevel.level >= TRANSACTIONS_LEVEL ? acceptedTimeMs : undefined),
+      change: NO_CHANGE,
+    }),
+    "record-producer-use": ({ producerIds }: RecordProducerUse, { acceptedTimeMs }: ApplyContext): Applied<undefined> => {
+      for (const producerId of producerIds) {
+        const known = this.#byId.get(producerId);
+        if (known !== undefined) this.#set({ ...known, usedMs: dateOfUse(known, acceptedTimeMs) });
+      }
+      return { result: undefined, change: NO_CHANGE };
+    },
+    "forget-producer-names": ({ usedBeforeMs }: ForgetProducerNames): Applied<readonly string[]> => {
+      const unused = this.usedBefore(usedBeforeMs);
+      for (const { name, producerId } of unused) {
+        this.#byName.delete(name);
+        this.#byId.delete(producerId);
+      }
+      return { result: unused.map(({ name }) => name), change: NO_CHANGE };
+    },
   };
+
+  /** The named producers, by id. */
+  get named(): ReadonlyMap<number, NamedProducer> {
+    return this.#byId;
+  }
+
+  /** Returns the named producers whose last use is dated before this time. */
+  usedBefore(timeMs: number): readonly NamedProducer[] {
+    return [...this.#byId.values()].filter(({ usedMs }) => usedMs !== undefined && usedMs < timeMs);
+  }
 
   /** Returns the first epoch of a named producer's newest initialization; undefined for a producer without a name. */
   epochOf(producerId: number): number | undefined {
-    return this.#epochs.get(producerId);
+    return this.#byId.get(producerId)?.epoch;
   }
 
-  save(): { readonly producers?: readonly [nextId: number, named: readonly (readonly [name: string, producerId: number, epoch: number])[]] } {
-    return { producers: [this.#nextId, [...this.#byName].map(([name, { producerId, epoch }]) => [name, producerId, epoch])] };
+  save(): { readonly producers?: readonly [nextId: number, named: readonly NamedRow[]] } {
+    return { producers: [this.#nextId, [...this.#byName.values()].map(rowOf)] };
   }
 
   /** Also accepts a snapshot from before idempotent producers existed, which lacks the field `producers`. */
   restore({ producers: [nextId, named] = [1, []] }: ReturnType<Producers["save"]>): void {
     this.#nextId = nextId;
-    for (const [name, producerId, epoch] of named) this.#set(name, { producerId, epoch });
+    for (const [name, producerId, epoch, usedMs] of named) this.#set({ name, producerId, epoch, usedMs });
   }
 
   #reserve(count: number): number {
@@ -64,12 +114,12 @@ export class Producers implements MetadataSection {
     return first;
   }
 
-  #init(name: string): ProducerInfo {
+  #init(name: string, nowMs: number | undefined): ProducerInfo {
     const known = this.#byName.get(name);
     if (known === undefined && this.#byName.size >= limits.namedProducers) {
       throw new QuireError(
         "QUOTA_EXCEEDED",
-        `the cluster has ${this.#byName.size} named producers; the limit is ${limits.namedProducers}: use the same producer name in each run, or no name`,
+        `the cluster has ${this.#byName.size} named producers; the limit is ${limits.namedProducers}: use the same producer name in each run, or no name; from feature level ${TRANSACTIONS_LEVEL} on, the cluster forgets names that are unused for producers.expireMs`,
         { details: { limit: limits.namedProducers } },
       );
     }
@@ -80,12 +130,19 @@ export class Producers implements MetadataSection {
       });
     }
     const producer = { producerId: known?.producerId ?? this.#reserve(1), epoch };
-    this.#set(name, producer);
+    this.#set({ name, ...producer, usedMs: dateOfUse(known, nowMs) });
     return { ...producer, epochs: EPOCHS_PER_INIT };
   }
 
-  #set(name: string, producer: NamedProducer): void {
-    this.#byName.set(name, producer);
-    this.#epochs.set(producer.producerId, producer.epoch);
+  #set(producer: NamedProducer): void {
+    this.#byName.set(producer.name, producer);
+    this.#byId.set(producer.producerId, producer);
   }
 }
+
+/** The date never goes back, because a controller with a slow clock would otherwise let the name expire early. */
+const dateOfUse = (known: NamedProducer | undefined, nowMs: number | undefined): number | undefined =>
+  nowMs === undefined ? undefined : Math.max(known?.usedMs ?? 0, nowMs);
+
+const rowOf = ({ name, producerId, epoch, usedMs }: NamedProducer): NamedRow =>
+  usedMs === undefined ? [name, producerId, epoch] : [name, producerId, epoch, usedMs];

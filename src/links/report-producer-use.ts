@@ -1,0 +1,23 @@
+import type { ProducerNamesAdmin } from "../cluster/controller/producers-admin.js";
+import type { ClusterView } from "../cluster/view.js";
+import type { PeerClient } from "./peer-client.js";
+import { peerService } from "./peer-service.js";
+
+interface ReportProducerUseOptions {
+  readonly view: ClusterView;
+  /** The controller component of this broker. It refuses changes while this broker is not the controller. */
+  readonly local: Pick<ProducerNamesAdmin, "recordProducerUse">;
+  readonly peerClient: PeerClient;
+}
+
+const TIMEOUT_MS = 5_000;
+
+/**
+ * Records the use of named producers through the controller, which may be this broker. Requires feature level 4.
+ * @throws QuireError if the controller is unknown, refuses or does not answer. It is safe to repeat the report
+ */
+export async function reportProducerUse({ view, local, peerClient }: ReportProducerUseOptions, producerIds: readonly number[]): Promise<void> {
+  const other = view.controller === undefined || view.controller === view.self ? undefined : view.broker(view.controller);
+  if (other === undefined) await local.recordProducerUse(producerIds);
+  else await peerClient.call(other.peerAddress, peerService.RecordProducerUse, { producerIds }, { timeoutMs: TIMEOUT_MS });
+}
