@@ -1,16 +1,22 @@
-// `npm run model [-- --large] [--only TEXT] [--trace]`: checks the models in test/model with TLC, for every run in
-// scripts/model/runs.mjs. Skips them without Java, and without Maven or QUIRE_TLC_JAR, from which it gets TLC.
+// `npm run model [-- --large] [--only TEXT] [--trace] [--workers N]`: checks the models in test/model with TLC, for every run in
+// scripts/model/. Skips them without Java, and without Maven or QUIRE_TLC_JAR, from which it gets TLC.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { defaultRuns, largeRuns } from "./model/runs.mjs";
 import { findTlc, runTlc } from "./model/tlc.mjs";
+import { transactionRuns } from "./model/transaction-runs.mjs";
 
 const { values: options } = parseArgs({
-  options: { large: { type: "boolean", default: false }, only: { type: "string", default: "" }, trace: { type: "boolean", default: false } },
+  options: {
+    large: { type: "boolean", default: false },
+    only: { type: "string", default: "" },
+    trace: { type: "boolean", default: false },
+    workers: { type: "string", default: "2" },
+  },
 });
-const runs = [...defaultRuns, ...(options.large ? largeRuns : [])].filter((run) => run.name.includes(options.only));
+const runs = [...defaultRuns, ...transactionRuns, ...(options.large ? largeRuns : [])].filter((run) => run.name.includes(options.only));
 const folder = mkdtempSync(join(tmpdir(), "quire-model-"));
 process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
@@ -23,12 +29,12 @@ const rows = [["rules and bounds", "states", "depth", "seconds", "expected", "fo
 let unexpected = 0;
 for (const [at, run] of runs.entries()) {
   console.log(`${at + 1} of ${runs.length}: ${run.name}`);
-  const result = await runTlc({ jar: tlc.jar, folder }, run, (line) => console.log(`    ${line}`));
+  const result = await runTlc({ jar: tlc.jar, folder, workers: options.workers }, run, (line) => console.log(`    ${line}`));
   const expected = run.holds ? "holds" : "violated";
   const isUnexpected = result.verdict !== expected;
   if (isUnexpected) unexpected++;
   if (isUnexpected || options.trace) console.log(result.output);
-  const found = `${result.verdict}${result.invariant === undefined ? "" : `: ${result.invariant}`}`;
+  const found = `${result.verdict}${result.property === undefined ? "" : `: ${result.property}`}`;
   rows.push([run.name, result.states, result.depth, String(result.seconds), expected, isUnexpected ? `${found}  <- UNEXPECTED` : found]);
 }
 console.log(`\n${table(rows)}\n\n${runs.length} runs, ${unexpected} with an unexpected result`);

@@ -1,4 +1,4 @@
-// The runs of `npm run model`, with their bounds and expected results.
+// The runs of test/model/Quorum.tla and PreVote.tla, with their bounds and expected results.
 
 /**
  * @typedef {{ readonly voters: string, readonly w: number, readonly r: number }} QuorumSet One letter for each voter.

@@ -32,25 +32,26 @@ export function findTlc(folder) {
 const invariants = {
   Quorum: ["OneLeaderPerTerm", "LeaderCompleteness", "CommitsAgree", "LogsMatch", "ReadsAreCurrent", "OnEnoughDisks"],
   PreVote: ["LeaderIsNotDeposed", "ElectedCanCommit"],
+  Transactions: ["NoAbortedRead", "Atomicity", "AnswersAreTrue", "AtMostOnce", "OffsetMatchesOutput"],
 };
 
 /**
  * Checks every state of one run, or stops at the first violation.
- * @param {{ jar: string, folder: string }} tools `folder` is for temporary files
- * @param {import("./runs.mjs").Run} run
+ * @param {{ jar: string, folder: string, workers: string }} tools `folder` is for temporary files; `workers` is the number of threads
+ * @param {import("./runs.mjs").Run | import("./transaction-runs.mjs").TransactionRun} run
  * @param {(line: string) => void} onProgress
  */
-export async function runTlc({ jar, folder }, run, onProgress) {
+export async function runTlc({ jar, folder, workers }, run, onProgress) {
   copyFileSync(join(root, "test", "model", `${run.module}.tla`), join(folder, `${run.module}.tla`));
-  writeFileSync(join(folder, "Run.tla"), moduleOf(run));
-  writeFileSync(join(folder, "Run.cfg"), settingsOf(run));
+  writeFileSync(join(folder, "Run.tla"), run.module === "Transactions" ? "---- MODULE Run ----\nEXTENDS Transactions\n====" : moduleOf(run));
+  writeFileSync(join(folder, "Run.cfg"), run.module === "Transactions" ? transactionSettingsOf(run) : settingsOf(run));
   const begun = performance.now();
-  const output = await java(folder, ["-Xmx3g", "-XX:+UseParallelGC", "-cp", jar, "tlc2.TLC", ...flags], onProgress);
+  const output = await java(folder, ["-Xmx3g", "-XX:+UseParallelGC", "-cp", jar, "tlc2.TLC", "-workers", workers, ...flags], onProgress);
   rmSync(join(folder, "states"), { recursive: true, force: true });
-  return { ...read(output), seconds: Math.round((performance.now() - begun) / 1000), output };
+  return { ...read(output, run.shows), seconds: Math.round((performance.now() - begun) / 1000), output };
 }
 
-const flags = ["-workers", "2", "-nowarning", "-metadir", "states", "Run"];
+const flags = ["-nowarning", "-metadir", "states", "Run"];
 
 /** @param {string} folder @param {readonly string[]} args @param {(line: string) => void} onProgress */
 async function java(folder, args, onProgress) {
@@ -67,14 +68,16 @@ async function java(folder, args, onProgress) {
   return lines.join("\n");
 }
 
-/** @param {string} output */
-function read(output) {
-  const invariant = /Invariant (\w+) is violated/.exec(output)?.[1];
+/** @param {string} output @param {string | undefined} shows the only property that was checked, if there is one */
+function read(output, shows) {
+  // TLC does not name a violated liveness property.
+  const liveness = output.includes("Temporal properties were violated") ? (shows ?? "liveness") : undefined;
+  const property = /(?:Invariant|Action property) (\w+) is violated/.exec(output)?.[1] ?? liveness;
   const ended = output.includes("Model checking completed. No error has been found.");
   const steps = [...output.matchAll(/^State (\d+):/gm)].at(-1)?.[1];
   return {
-    invariant,
-    verdict: invariant !== undefined ? "violated" : ended ? "holds" : "no verdict",
+    property,
+    verdict: property !== undefined ? "violated" : ended ? "holds" : "no verdict",
     states: /(\d+) distinct states found/.exec(output.slice(output.lastIndexOf("states generated")))?.[1] ?? "?",
     depth: steps ?? /depth of the complete state graph search is (\d+)/.exec(output)?.[1] ?? "?",
   };
@@ -102,7 +105,6 @@ function moduleOf({ module, sets, replicas }) {
 
 /** @param {import("./runs.mjs").Run} run */
 function settingsOf({ module, replicas, sets, first, targets, terms, entries, changes, wipes, damages, torn, earlyVotes, dropped, shows }) {
-  const quoted = (/** @type {readonly string[]} */ texts) => `{${texts.map((text) => `"${text}"`).join(", ")}}`;
   const own =
     module === "PreVote"
       ? [`W = ${sets[first]?.w} R = ${sets[first]?.r}`]
@@ -118,4 +120,22 @@ function settingsOf({ module, replicas, sets, first, targets, terms, entries, ch
     "SPECIFICATION Spec SYMMETRY Alike CHECK_DEADLOCK FALSE",
     `INVARIANTS ${shows ?? invariants[module].join(" ")}`,
   ].join("\n");
+}
+
+/** @param {import("./transaction-runs.mjs").TransactionRun} run */
+function transactionSettingsOf({ producers, transactions, batches, outputs, strays, hasFirstOffset, faults, checksLiveness, dropped, shows }) {
+  const liveness = checksLiveness ? ["NothingStaysOpen", "CommitsTakeEffect"] : [];
+  const checked = shows === undefined ? [...invariants.Transactions, "FencedCommitsNothing", ...liveness] : [shows];
+  return [
+    `CONSTANTS MaxProducers = ${producers} MaxTransactions = ${transactions} MaxBatches = ${batches}`,
+    `Outputs = ${quoted(outputs)} Strays = ${quoted(strays)} HasFirstOffset = ${hasFirstOffset ? "TRUE" : "FALSE"}`,
+    `Faults = ${quoted(faults)} Dropped = ${quoted(dropped)}`,
+    `SPECIFICATION ${checksLiveness ? "FairSpec" : "Spec"} CHECK_DEADLOCK FALSE`,
+    ...checked.map((name) => `${invariants.Transactions.includes(name) ? "INVARIANT" : "PROPERTY"} ${name}`),
+  ].join("\n");
+}
+
+/** @param {readonly string[]} texts */
+function quoted(texts) {
+  return `{${texts.map((text) => `"${text}"`).join(", ")}}`;
 }
