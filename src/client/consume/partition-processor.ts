@@ -98,7 +98,7 @@ export class PartitionProcessor<Value> implements HandledPartition {
 
   /** Processes records until the processor is stopped. @throws an error that must end the consumer */
   run(): Promise<void> {
-    this.#ended ??= this.#transactions === undefined ? this.#run() : this.#run().finally(() => this.#endTransactions());
+    this.#ended ??= this.#transactions === undefined ? this.#run() : this.#runInTransactions();
     return this.#ended;
   }
 
@@ -142,9 +142,13 @@ export class PartitionProcessor<Value> implements HandledPartition {
     this.#wake();
   }
 
-  async #endTransactions(): Promise<void> {
-    this.#tx?.end();
-    await this.#transactions?.drain();
+  async #runInTransactions(): Promise<void> {
+    try {
+      await this.#run();
+    } finally {
+      this.#tx?.end();
+      await this.#transactions?.drain();
+    }
   }
 
   async #run(): Promise<void> {

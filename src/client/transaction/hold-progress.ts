@@ -62,7 +62,7 @@ interface Result {
 async function ask(calls: Calls, { producerId, epoch, timeoutMs }: RegisteredProducer, items: readonly Item[]): Promise<readonly Result[]> {
   const offsets = items.flatMap(([first]): OffsetProgress[] => (first?.offset === undefined ? [] : [first.offset]));
   const jobs = items.slice(offsets.length).map((item) => {
-    const { topic, group, partition, leaseId } = item[0]?.job as JobProgress;
+    const { topic, group, partition, leaseId } = (item[0] as CommitRequest).job as JobProgress;
     return { topic, group, partition, leaseId, offsets: item.map(({ job }) => (job as JobProgress).offset) };
   });
   try {
