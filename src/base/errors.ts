@@ -88,9 +88,9 @@ export const REASONS = {
   /** The batch was written before, and its offset is no longer known. */
   DUPLICATE_SEQUENCE: row("ALREADY_EXISTS", "never", "producerId producerEpoch baseSequence recordCount oldestSequence"),
   CONFLICT: row("ABORTED", "wait", "group version"),
+  EARLIER_BATCH_REFUSED: row("ABORTED", "refresh", "topic partition"),
   /** Nothing of the transaction counts. It can be repeated as a new one. */
   TRANSACTION_ABORTED: row("ABORTED", "never", "producerId producerEpoch"),
-  EARLIER_BATCH_REFUSED: row("ABORTED", "refresh", "topic partition"),
   // A limit is reached.
   THROTTLED: row("RESOURCE_EXHAUSTED", "wait", "limit waiters bytes priority"),
   QUOTA_EXCEEDED: row("RESOURCE_EXHAUSTED", "wait", "limit bytes group members"),

@@ -43,12 +43,12 @@ class UrgentReset implements ModuleLeadership {
   }
   tick(): void {
     if (this.partition.states.stateOf(UrgentCount).isEmpty) return;
-    this.partition.replica.propose({ kind: EntryKind.transaction, body: Buffer.alloc(0) }, () => {});
+    this.partition.replica.propose({ kind: EntryKind.command, body: Buffer.alloc(0) }, () => {});
   }
 }
 
 const urgentModule: PartitionModule = {
-  entryKinds: [EntryKind.transaction],
+  entryKinds: [EntryKind.command],
   isChangedBy: ({ batch }) => batch.priority > 0,
   section: { tag: 200, version: 1 },
   stateClass: UrgentCount,

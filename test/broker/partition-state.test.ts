@@ -82,7 +82,7 @@ test("a gap in offsets is a broken invariant", () => {
 });
 
 test("an entry of an unknown kind is refused", async () => {
-  await refusal("UNSUPPORTED", () => apply(stateWithFourRecords(), { kind: EntryKind.transaction }));
+  await refusal("UNSUPPORTED", () => apply(stateWithFourRecords(), { kind: EntryKind.command }));
 });
 
 test("a snapshot restores the offsets, and an empty one the state before the first entry", () => {

@@ -90,8 +90,10 @@ test("the Python example works next to Google's packages, which define google/rp
   skip: lacks("python3"),
 }, async (context) => {
   if ((await run(context, "python3 -m venv venv", folder)) === undefined || !(await followManual(context, "Python"))) return;
-  const [worker = ""] = commandsOf("Jobs").map((command) => command.replace(/127\.0\.0\.1:970\d/g, (address) => addresses.get(address) ?? address));
-  assert.match((await run(context, worker, join(folder, "proto", "examples", "python"))) ?? "", /^job 0, attempt 1: hello$/m);
+  for (const [section, output] of Object.entries({ Jobs: /^job 0, attempt 1: hello$/m, Transactions: /^committed HELLO at offset 0$/m })) {
+    const [example = ""] = commandsOf(section).map((command) => command.replace(/127\.0\.0\.1:970\d/g, (address) => addresses.get(address) ?? address));
+    assert.match((await run(context, example, join(folder, "proto", "examples", "python"))) ?? "", output);
+  }
   const theirs = `"$(python -c 'import os, google.rpc.status_pb2 as status; print(os.path.dirname(status.__file__))')"`;
   const copies = `mkdir -p theirs/google/rpc ours && cp ${theirs}/{status,error_details}.proto theirs/google/rpc && cp -r proto/google ours`;
   await run(context, `${copies} && ${buf} breaking theirs --against ours`, folder);

@@ -3,11 +3,20 @@ import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { status } from "@grpc/grpc-js";
-import { adminService, clusterService, fetchService, groupService, produceService, queueService, statisticsService } from "../../src/wire/services.js";
+import {
+  adminService,
+  clusterService,
+  fetchService,
+  groupService,
+  produceService,
+  queueService,
+  statisticsService,
+  transactionService,
+} from "../../src/wire/services.js";
 import { PlainClient } from "../system/plain-client.js";
 import { startEdge } from "./edge-fixture.js";
 
-const services = [produceService, fetchService, groupService, queueService, clusterService, adminService, statisticsService];
+const services = [produceService, fetchService, groupService, queueService, clusterService, adminService, statisticsService, transactionService];
 
 for (const version of ["grpc-v1", "grpc-v1alpha"])
   test(`buf curl finds and calls the methods of every service by reflection (${version})`, async (context) => {

@@ -74,6 +74,8 @@ const requests: Readonly<Record<string, object>> = {
   "QueueService.DeleteQueue": { ...queue, group: "none" },
   "QueueService.SetSchedule": { schedule: { topic: queue.topic, name: "yearly", cron: "0 0 29 2 *", time_zone: "UTC", value: Buffer.from("v") } },
   "QueueService.ListSchedules": { topic: queue.topic, page_size: 10, page_token: "" },
+  "TransactionService.RegisterProducer": { timeout_ms: 1_000, description: "" },
+  "TransactionService.Transact": { topics: [{ topic: TOPIC, partition: 0, records: [{ value: Buffer.from("v") }] }] },
   "StatisticsService.ListTopicStatistics": { page_size: 10, page_token: "", contains: "", order: 2 },
   "StatisticsService.ListPartitionStatistics": { topic: TOPIC, page_size: 10, page_token: "" },
   "StatisticsService.ListGroupStatistics": { page_size: 10, page_token: "", contains: "", topic: TOPIC, order: 2 },
@@ -104,8 +106,8 @@ const UNCHECKED = [
   /^batches\[0\]\.(correlation_id|run|batch\.(base_offset|term))$/,
   /^enter\.client_id$/,
   /\.(job_id|tenant|key_hash)$/,
-  /^job_id$/,
-  /^(name_prefix|contains|(records\[0\]|schedule)\.headers\[0\]\.key|schedule\.next_ms)$/,
+  /^(job_id|description)$/,
+  /^(name_prefix|contains|((topics\[0\]\.)?records\[0\]|schedule)\.headers\[0\]\.key|schedule\.next_ms)$/,
 ];
 
 const SET_BY_BROKER = /^topic\.partition_states/;

@@ -47,16 +47,40 @@ const jobs = fc.array(job, { maxLength: 3 });
 const duplicates = fc.array(record({ position: int32, originalOffset: int64 }), { maxLength: 3 });
 
 export const produceRequest = record({
-  batches: fc.array(record({ correlationId: int64, topic: text, partition: int32, acks: int32, timeoutMs: int32, batch: orNull(batch), run: int64, jobs }), {
-    maxLength: 4,
-  }),
+  batches: fc.array(
+    record({
+      correlationId: int64,
+      topic: text,
+      partition: int32,
+      acks: int32,
+      timeoutMs: int32,
+      batch: orNull(batch),
+      run: int64,
+      jobs,
+      transactional: fc.boolean(),
+    }),
+    {
+      maxLength: 4,
+    },
+  ),
 });
 export const produceResponse = record({
-  results: fc.array(record({ correlationId: int64, baseOffset: int64, replicasOnDisk: int32, leader: orNull(leader), error: orNull(status), duplicates }), {
-    maxLength: 4,
-  }),
+  results: fc.array(
+    record({ correlationId: int64, baseOffset: int64, replicasOnDisk: int32, leader: orNull(leader), error: orNull(status), duplicates, participant: int64 }),
+    {
+      maxLength: 4,
+    },
+  ),
 });
-export const fetchRequest = record({ topic: text, partition: int32, offset: int64, maxBytes: int32, minBytes: int32, maxWaitMs: int32 });
+export const fetchRequest = record({
+  topic: text,
+  partition: int32,
+  offset: int64,
+  maxBytes: int32,
+  minBytes: int32,
+  maxWaitMs: int32,
+  uncommitted: fc.boolean(),
+});
 export const fetchResponse = record({
   batches: fc.array(batch, { maxLength: 4 }),
   highWatermark: int64,
@@ -67,7 +91,7 @@ export const fetchResponse = record({
 const step = <Name extends string, T>(name: Name, arbitrary: fc.Arbitrary<T>) =>
   arbitrary.map((value) => ({ step: name, [name]: value }) as { step: Name } & Record<Name, T>);
 export const subscribeRequest = fc.oneof(
-  step("add", record({ subscriptionId: int64, topic: text, partition: int32, position: orNull(position) })),
+  step("add", record({ subscriptionId: int64, topic: text, partition: int32, position: orNull(position), uncommitted: fc.boolean() })),
   step("seek", record({ subscriptionId: int64, position: orNull(position) })),
   step("remove", record({ subscriptionId: int64 })),
   step("credit", record({ totalBytes: int64 })),

@@ -9,7 +9,7 @@ import { DONE, type ResultSender, type ResultSenderParts } from "./result-sender
 import { type JobVerdict, Verdicts } from "./verdicts.js";
 
 export interface JobCommitsParts extends Pick<ResultSenderParts, "onVerdict"> {
-  readonly group: string;
+  readonly queueId: number;
   readonly committer: Committer;
   readonly results: ResultSender;
   /** Called after each outcome. */
@@ -45,7 +45,7 @@ export class JobCommits {
   }
 
   add(lease: HeldLease, position: number, { records, bytes }: Transaction): void {
-    const { group, committer, onVerdict, onChange } = this.#parts;
+    const { queueId, committer, onVerdict, onChange } = this.#parts;
     const { topic, partition, id: leaseId } = lease;
     const verdicts = new Verdicts();
     lease.settle(position, verdicts);
@@ -60,7 +60,7 @@ export class JobCommits {
       onVerdict(lease, position, DONE, verdict);
       onChange();
     };
-    const job = { topic, group, partition, leaseId, offset: lease.offsets[position] as number };
+    const job = { topic, queueId, partition, leaseId, offset: lease.offsets[position] as number };
     committer.add({ records, bytes, job, deadlineMs: Number.POSITIVE_INFINITY, signal: this.#closed.signal, done });
   }
 

@@ -88,7 +88,7 @@ export class Worker implements AsyncDisposable {
       onRefused: (partition, leader) => leader !== null && metadata.hint(topic, partition, leader),
     });
     this.#commits = new JobCommits({
-      group: options.group,
+      queueId,
       committer: parts.committer,
       results: this.#results,
       onVerdict: (lease, position, result, verdict) => this.#judged(lease, position, result, verdict),

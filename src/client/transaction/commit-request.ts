@@ -15,7 +15,7 @@ export interface OffsetProgress {
 /** A job that is done. */
 export interface JobProgress {
   readonly topic: string;
-  readonly group: string;
+  readonly queueId: number;
   readonly partition: number;
   readonly leaseId: number;
   readonly offset: number;

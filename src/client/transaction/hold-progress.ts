@@ -44,8 +44,8 @@ function itemsOf(requests: readonly CommitRequest[]): Item[] {
   const full: Item[] = [];
   for (const request of requests) {
     if (request.job === undefined) continue;
-    const { topic, group, partition, leaseId } = request.job;
-    const key = `${topic} ${group} ${partition} ${leaseId}`;
+    const { queueId, partition, leaseId } = request.job;
+    const key = `${queueId} ${partition} ${leaseId}`;
     const item = leases.get(key) ?? [];
     leases.set(key, item);
     if (item.push(request) === queueLimits.jobsAtOnce && leases.delete(key)) full.push(item);
@@ -62,8 +62,8 @@ interface Result {
 async function ask(calls: Calls, { producerId, epoch, timeoutMs }: RegisteredProducer, items: readonly Item[]): Promise<readonly Result[]> {
   const offsets = items.flatMap(([first]): OffsetProgress[] => (first?.offset === undefined ? [] : [first.offset]));
   const jobs = items.slice(offsets.length).map((item) => {
-    const { topic, group, partition, leaseId } = (item[0] as CommitRequest).job as JobProgress;
-    return { topic, group, partition, leaseId, offsets: item.map(({ job }) => (job as JobProgress).offset) };
+    const { queueId, partition, leaseId } = (item[0] as CommitRequest).job as JobProgress;
+    return { queueId, partition, leaseId, offsets: item.map(({ job }) => (job as JobProgress).offset) };
   });
   try {
     const { results } = await calls.call(transactionService.AddProgress, { producerId, epoch, progress: { offsets, jobs } }, { timeoutMs });

@@ -1,19 +1,18 @@
 import type { CallContext } from "../../base/call-context.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import type { TransactionId } from "../../base/transaction-id.js";
-import type { Held, OffsetProgress, TransactionRequest } from "../../broker/transactions/transactions-port.js";
+import type { Held, JobsProgress, OffsetProgress, TransactionRequest } from "../../broker/transactions/transactions-port.js";
 import type { GroupInfo } from "../../cluster/group-info.js";
 import { groupNotEmpty } from "../../cluster/metadata/group-change.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import { changeGroup } from "../change-group.js";
-import { findQueue } from "../queues/queue-groups.js";
 import type { Routing } from "../routing.js";
 import { checkReady, findTopic } from "../topics.js";
 import { askLeader, askLeaders } from "./peer-requests.js";
 
 export interface Progress {
   readonly offsets: readonly (OffsetProgress & TopicPartition)[];
-  readonly jobs: readonly (TopicPartition & { readonly group: string; readonly lease: number; readonly offsets: readonly number[] })[];
+  readonly jobs: readonly (JobsProgress & { readonly partition: number })[];
 }
 
 type Hold = TransactionRequest<"hold-offset" | "hold-jobs">;
@@ -30,10 +29,7 @@ export async function addProgress(routing: Routing, id: TransactionId, { offsets
     const generation = item.memberId === "" ? await generationWithoutMember(routing, item, context).catch(toQuireError) : item.generation;
     holds.push(generation instanceof QuireError ? generation : { kind: "hold-offset", producerId, epoch, ...item, generation });
   }
-  for (const item of jobs) {
-    const group = await findQueue(routing, item.topic, item.group, context).catch(toQuireError);
-    holds.push(group instanceof QuireError ? group : { kind: "hold-jobs", producerId, epoch, ...item, group: group.id });
-  }
+  for (const item of jobs) holds.push(holdOfJobs(routing, id, item));
   const asked = holds.filter((hold): hold is Hold => !(hold instanceof QuireError));
   const answers = askLeaders<Hold["kind"]>(routing, asked, context).map(async (answer, at) => {
     const first = await answer;
@@ -43,6 +39,14 @@ export async function addProgress(routing: Routing, id: TransactionId, { offsets
   });
   const outcomes = (await Promise.all(answers)).values();
   return holds.map((hold) => (hold instanceof QuireError ? hold : (outcomes.next().value as Held | QuireError)));
+}
+
+function holdOfJobs({ queues }: Routing, { producerId, epoch }: TransactionId, jobs: Progress["jobs"][number]): Hold | QuireError {
+  try {
+    return { kind: "hold-jobs", producerId, epoch, topic: queues.queue(jobs.group).info.topic, ...jobs };
+  } catch (thrown) {
+    return toQuireError(thrown);
+  }
 }
 
 /** Returns the generation in which a program commits offsets without joining the group. Creates the group if necessary. @throws QuireError GROUP_NOT_EMPTY */
@@ -59,9 +63,9 @@ const isUsable = ({ generation, begunAfter, topics, emptySinceMs }: GroupInfo, t
   generation > begunAfter && topics.includes(topic) && emptySinceMs + REFRESH_MS > nowMs;
 
 /** Returns the error for jobs that their lease does not have. */
-export const jobsLost = ({ topic, partition, lease }: Progress["jobs"][number], lost: readonly number[]): QuireError =>
+export const jobsLost = ({ partition, lease }: Progress["jobs"][number], lost: readonly number[]): QuireError =>
   new QuireError(
     "LEASE_LOST",
-    `lease ${lease} in ${topic}/${partition} does not have ${lost.length} of the jobs, for example that at offset ${lost[0]}; they are settled, or run elsewhere`,
+    `lease ${lease} in partition ${partition} does not have ${lost.length} of the jobs, for example that at offset ${lost[0]}; they are settled, or run elsewhere`,
     { details: { partition, offset: lost[0] ?? 0 } },
   );

@@ -10,15 +10,14 @@ import type { JobMessage, SettleRequest, SettleResponse, TakeRequest, TakeRespon
 import { RecordsCursor } from "../../wire/records-codec.js";
 import { toStatus } from "../../wire/status.js";
 import { type Edge, partRefused } from "../edge.js";
-import { count, integer, integerOr, refuseField } from "../validate.js";
+import { count, integer, integerOr } from "../validate.js";
+import { jobToken, parseJobToken } from "./job-token.js";
 import { leaseMsField, queueNamed, resultFields } from "./queue-fields.js";
 
 const LEASE_MS = 30_000;
 const WAIT_MS_MAX = 60_000;
 /** The deadline of a call without one. It leaves room for the longest wait. */
 export const TAKE_DEADLINE_MS = 70_000;
-/** The id of the group, the partition, the id of the lease, and the offset. */
-const TOKEN = /^(\d{1,15})\.(\d{1,4})\.(\d{1,15})\.(\d{1,15})$/;
 
 export async function take(edge: Edge, request: TakeRequest, context: CallContext): Promise<Init<TakeResponse>> {
   const countMax = integerOr(request.maxJobs, "max_jobs", 1, queueLimits.jobsAtOnce, 1);
@@ -35,7 +34,7 @@ function jobsOf(group: number, lease: LeaseDelivery): Init<JobMessage>[] {
   return lease.offsets.map((offset, at) => {
     cursor.next();
     return {
-      token: [group, partition, leaseId, offset].join("."),
+      token: jobToken({ group, partition, leaseId, offset }),
       partition,
       offset,
       key: cursor.key,
@@ -52,8 +51,7 @@ function jobsOf(group: number, lease: LeaseDelivery): Init<JobMessage>[] {
 export async function settle(edge: Edge, { results }: SettleRequest, context: CallContext): Promise<Init<SettleResponse>> {
   count(results, "results", 1, Math.min(queueLimits.jobsAtOnce, limits.offsetsPerRequest));
   const requests = results.map((result, at): PartitionRequest<"settle"> => {
-    const [group, partition = 0, leaseId = 0, offset = 0] = TOKEN.exec(result.token)?.slice(1).map(Number) ?? [];
-    if (!group) refuseField(`results[${at}].token`, `is ${JSON.stringify(result.token.slice(0, 100))}`, "use the token of a job from Take");
+    const { group, partition, leaseId, offset } = parseJobToken(result.token, `results[${at}].token`);
     const fields = resultFields(result, `results[${at}]`);
     return { kind: "settle", topic: edge.queues.queue(group).info.topic, group, partition, leaseId, offsets: [offset], ...fields };
   });

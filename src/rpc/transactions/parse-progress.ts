@@ -1,12 +1,13 @@
 import { queueLimits, transactionLimits } from "../../base/limits.js";
 import type { Progress } from "../../routing/transactions/add-progress.js";
 import type { ProgressMessage } from "../../wire/transaction-messages.js";
+import { parseJobToken } from "../queues/job-token.js";
 import { count, groupName, integer, memberIdField, offsetField, partitionNumber, refuseField, topicName } from "../validate.js";
 
 /** @throws QuireError INVALID_FIELD, INVALID_NAME */
 export function parseProgress(message: ProgressMessage | null, countMin: number): Progress {
-  const { offsets = [], jobs = [] } = message ?? {};
-  count([...offsets, ...jobs], "progress", countMin, transactionLimits.progressPerRequest);
+  const { offsets = [], jobs = [], jobTokens = [] } = message ?? {};
+  count([...offsets, ...jobs, ...jobTokens], "progress", countMin, transactionLimits.progressPerRequest);
   const seen = new Set<string>();
   return {
     offsets: offsets.map((item, i) => {
@@ -16,7 +17,7 @@ export function parseProgress(message: ProgressMessage | null, countMin: number)
       seen.add(key);
       return parsed;
     }),
-    jobs: jobs.map((item, i) => parseJobs(item, `progress.jobs[${i}]`)),
+    jobs: [...jobs.map((item, i) => parseJobs(item, `progress.jobs[${i}]`)), ...jobTokens.map(parseToken)],
   };
 }
 
@@ -37,10 +38,14 @@ function parseOffset(item: ProgressMessage["offsets"][number], field: string): P
 function parseJobs(item: ProgressMessage["jobs"][number], field: string): Progress["jobs"][number] {
   count(item.offsets, `${field}.offsets`, 1, queueLimits.jobsAtOnce);
   return {
-    topic: topicName(item.topic, `${field}.topic`),
-    group: groupName(item.group, `${field}.group`),
+    group: integer(item.queueId, `${field}.queue_id`, 1, Number.MAX_SAFE_INTEGER),
     partition: partitionNumber(item.partition, `${field}.partition`),
     lease: integer(item.leaseId, `${field}.lease_id`, 1, Number.MAX_SAFE_INTEGER),
     offsets: [...new Set(item.offsets.map((offset) => offsetField(offset, `${field}.offsets`)))].sort((a, b) => a - b),
   };
+}
+
+function parseToken(token: string, i: number): Progress["jobs"][number] {
+  const { group, partition, leaseId, offset } = parseJobToken(token, `progress.job_tokens[${i}]`);
+  return { group, partition, lease: leaseId, offsets: [offset] };
 }

@@ -56,8 +56,8 @@ export const clientMutants: readonly Mutant[] = [
   mutant("all records of a batch get its first offset", ["client/produce/outgoing-batch.js", "baseOffset + first", "baseOffset"]),
   mutant("a reader skips a batch when it reconnects", [
     "client/read/partition-subscription.js",
-    "connection.subscribe(this, topic, this.partition, this.#position);",
-    "connection.subscribe(this, topic, this.partition, this.#failuresInRow > 0 && this.#next > 0 ? atOffset(this.#next + 1) : this.#position);",
+    "position: this.#position,",
+    "position: this.#failuresInRow > 0 && this.#next > 0 ? atOffset(this.#next + 1) : this.#position,",
   ]),
   mutant("a reader starts from the beginning when it reconnects", [
     "client/read/partition-subscription.js",

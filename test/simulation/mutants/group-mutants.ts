@@ -21,8 +21,8 @@ export const groupMutants: readonly Mutant[] = [
   ),
   mutant("a new owner starts without a claim", [
     "broker/group-offsets/local-group-offsets.js",
-    'known = (await this.#write(writer, query, [{ kind: "claim", group: query.group, generation, since: begunAfter }])).after;',
-    "known = { committedMs: 0, ...known, generation, offset: known?.offset };",
+    'await this.#write(writer, query, [{ kind: "claim", group: query.group, generation, since: begunAfter }]);',
+    "return { committedMs: 0, ...known, generation, offset: known?.offset };",
   ]),
   mutant("a snapshot does not contain the offsets of consumer groups", [
     "broker/group-offsets/group-offset-table.js",
