@@ -25,7 +25,8 @@ export async function registerProducer(
   const { timeoutMs: usualMs, timeoutMsMin, timeoutMsMax } = transactionLimits;
   const timeoutMs = integerOr(request.timeoutMs, "timeout_ms", timeoutMsMin, timeoutMsMax, usualMs);
   if (description.length > DESCRIPTION_LENGTH_MAX) refuseField("description", `has ${description.length} characters`, `the limit is ${DESCRIPTION_LENGTH_MAX}`);
-  if (namedProducerId === 0 && request.namedProducerEpoch !== 0) refuseField("named_producer_epoch", "is set without named_producer_id", "set both, or neither");
+  if (namedProducerId === 0 && request.namedProducerEpoch !== 0)
+    refuseField("named_producer_epoch", "is set without named_producer_id", "set both, or neither");
   const named =
     namedProducerId === 0
       ? undefined

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Topic, Transaction } from "../../../src/client/index.js";
-import { GROUP, hang, numbers, Scenario } from "./scenario.js";
+import { bytes, type Topic, type Transaction } from "../../../src/client/index.js";
+import { GROUP, hang, numbers, Scenario, SECOND_MS } from "./scenario.js";
 import { readAll } from "./transaction-support.js";
 
 test("a transaction writes to several topics, and returns the positions", () =>
@@ -107,4 +107,63 @@ test("a transactional worker finishes a job with its output", () =>
       numbers(100).map((value) => 2 * value),
     );
     assert.deepEqual(worker.results, { accepted: 110, late: 0, lost: 0, unknown: 0 });
+  }));
+
+test("tx.send refuses what a transaction cannot keep, and copies what the program may change", () =>
+  Scenario.run(async (_scenario, { quire, topic }) => {
+    const raw = quire.topic("jobs", { serializer: bytes });
+    const megabyte = Buffer.alloc(1_000_000);
+    const tooMuch = (tx: Transaction): void => numbers(68).forEach(() => tx.send(raw, megabyte));
+    await assert.rejects(quire.transaction(tooMuch), { reason: "TRANSACTION_TOO_LARGE", message: /the limit is 67108864/ });
+    await quire.transaction((tx) => {
+      assert.throws(() => tx.send(raw, Buffer.alloc(2_000_000)), { reason: "RECORD_TOO_LARGE" });
+      assert.throws(() => tx.send(topic, 1, { jobId: "a" } as object), { reason: "INVALID_SETTING", message: /jobId/ });
+      assert.throws(() => tx.send("jobs" as never, 1), { reason: "INVALID_SETTING", message: /quire\.topic/ });
+      const reused = Buffer.from("5");
+      tx.send(raw, reused);
+      reused.write("6");
+    });
+    assert.deepEqual(await readAll(topic, "uncommitted"), [5]);
+    await assert.rejects(
+      topic.consume(GROUP, () => {}, { transactional: true, commit: "manual" }),
+      { reason: "INVALID_SETTING" },
+    );
+  }));
+
+test("a transaction is committed once although a broker dies during its commit, and close waits for it", () =>
+  Scenario.run(
+    async (scenario, { quire, topic }) => {
+      const send = (value: number) => quire.transaction((tx) => numbers(3).forEach((partition) => tx.send(topic, value, { partition })));
+      await send(0);
+      for (const value of numbers(12).slice(1)) {
+        const sent = send(value);
+        await scenario.sleep(value / 2);
+        const broker = scenario.brokers[value % 3];
+        broker?.process?.die();
+        await sent;
+        broker?.start();
+        await scenario.sleep(3 * SECOND_MS);
+      }
+      const last = send(12);
+      await scenario.sleep(0);
+      await Promise.all([last, quire.close()]);
+      const values = await readAll((await scenario.connect()).topic);
+      assert.deepEqual(
+        values.sort((a, b) => a - b),
+        numbers(39).map((at) => Math.floor(at / 3)),
+      );
+    },
+    { partitions: 3 },
+  ));
+
+test("a record that can never be written ends a transactional consumer, and fails a job", () =>
+  Scenario.run(async (scenario, { quire, topic, queue }) => {
+    const missing = quire.topic<number>("missing");
+    await topic.send(1);
+    const consumer = await topic.consume("consumers", ({ value }, { tx }) => tx.send(missing, value), { transactional: true });
+    await assert.rejects(consumer.done, { reason: "TOPIC_NOT_FOUND" });
+    assert.equal((await quire.groups().describe("consumers")).partitions[0]?.lag, 1);
+    await topic.work(GROUP, (value, { tx }) => tx.send(missing, value), { transactional: true, retries: { attempts: 1 } });
+    await scenario.until(async () => (await queue.describe()).totals.deadLettered === 1);
+    assert.match((await queue.jobs("dead"))[0]?.error ?? "", /no topic "missing"/);
   }));

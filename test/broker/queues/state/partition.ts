@@ -29,28 +29,28 @@ export class Partition {
 
   append(records: number, jobs: readonly Partial<IndexedJob>[] = []): void {
     const bytes = encodeJobIndex({ occurrence: undefined, jobs: jobs.map((job) => ({ ...PLAIN, ...job })) });
-    this.#apply(EntryKind.records, Buffer.alloc(1), { offsetSpan: records, recordIndex: jobs.length === 0 ? undefined : { bytes, crc32: 0 } });
+    this.apply(EntryKind.records, Buffer.alloc(1), { offsetSpan: records, recordIndex: jobs.length === 0 ? undefined : { bytes, crc32: 0 } });
   }
 
   step(step: QueueStep): StepResult {
-    this.#apply(EntryKind.queueSteps, encodeSteps([step]));
+    this.apply(EntryKind.queueSteps, encodeSteps([step]));
     return this.state.results[0] as StepResult;
   }
 
   /** Returns the log index of the entry. */
   carry(from: number, to: number, offsets: readonly number[]): number {
     const records = offsets.map((each) => ({ offset: each, baseTimestampMs: 0, acceptedMs: 0, job: undefined, bytes: Buffer.alloc(1) }));
-    this.#apply(EntryKind.carriedRecords, encodeCarried({ from, to }, records));
+    this.apply(EntryKind.carriedRecords, encodeCarried({ from, to }, records));
     return this.#index;
   }
 
   /** Returns the new log start offset. */
   trim(before: number): number {
-    this.#apply(EntryKind.trim, encodeTrimEntry(offset(before)));
+    this.apply(EntryKind.trim, encodeTrimEntry(offset(before)));
     return this.machine.logStartOffset();
   }
 
-  #apply(kind: EntryKindCode, body: Buffer, more: Partial<Frame> = {}): void {
+  apply(kind: EntryKindCode, body: Buffer, more: Partial<Frame> = {}): void {
     const place = { index: logIndex(++this.#index), term: term(this.term), baseOffset: this.machine.nextOffset, offsetSpan: 0, acceptedTimeMs: 1_000 };
     this.machine.apply({ version: 2, kind, ...place, bodyFormat: 0, isTransactional: false, batch: plainHeader(body), recordIndex: undefined, body, ...more });
   }

@@ -1,0 +1,15 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MIB } from "../../../src/base/limits.js";
+import { AttemptTimeout } from "../../../src/client/transaction/attempt-timeout.js";
+
+test("the timeout grows with slow and large attempts, and returns to one second", () => {
+  const timeout = new AttemptTimeout();
+  assert.deepEqual([timeout.forBytes(0), timeout.forBytes(20 * MIB)], [1_000, 4_000]);
+  timeout.ended(1_000);
+  assert.equal(timeout.forBytes(0), 4_000);
+  timeout.ended(60_000);
+  assert.equal(timeout.forBytes(0), 8_000);
+  for (let attempt = 0; attempt < 20; attempt++) timeout.ended(5);
+  assert.equal(timeout.forBytes(0), 1_000);
+});
