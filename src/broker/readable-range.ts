@@ -13,7 +13,7 @@ export const earliestOffset = (replica: Replica): Offset => offset(Math.max(repl
  * checks whether an offset exists uses `highWatermark` itself.
  */
 export const readableOffset = (replica: Replica): Offset =>
-  Math.min(replica.highWatermark, findState(replica, OpenTransactions)?.firstNeededOffset() ?? Number.POSITIVE_INFINITY) as Offset;
+  Math.min(replica.highWatermark, findState(replica, OpenTransactions)?.firstUnreadableOffset() ?? Number.POSITIVE_INFINITY) as Offset;
 
 const NONE = new OffsetSet();
 

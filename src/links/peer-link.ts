@@ -34,6 +34,8 @@ export interface PeerNetworkEvents extends PeerEvents {
    * opens, then regularly. The first call can come before `onPeerUp`. Older releases do not send the time.
    */
   onClock(from: NodeId, wallMs: number): void;
+  /** Called with a request or an answer of `LinkCalls`. */
+  onNote(from: NodeId, note: string): void;
 }
 
 export interface PeerLinkOptions {
@@ -133,6 +135,13 @@ export class PeerLink {
     return true;
   }
 
+  /** Queues a note for the peer. Returns false if the link is not up or too many notes wait. */
+  sendNote(note: string): boolean {
+    if (this.#state !== "up" || this.#dialers.control.open?.outbox.pushNote(note) !== true) return false;
+    this.#flushSoon();
+    return true;
+  }
+
   announce(leaderships: readonly Leadership[]): void {
     const control = this.#dialers.control.open;
     if (control === undefined || leaderships.length === 0) return;
@@ -190,12 +199,13 @@ export class PeerLink {
     this.#goDown("closed");
   }
 
-  received(envelopes: readonly ReplicaEnvelope[], { leaderships, diskRoom, wallMs }: PeerStatus): void {
+  received(envelopes: readonly ReplicaEnvelope[], { leaderships, diskRoom, wallMs, notes }: PeerStatus): void {
     this.#noteReceived();
     if (diskRoom !== undefined) this.#peerDiskRoom = diskRoom;
     if (wallMs !== undefined) this.#options.events.onClock(this.nodeId, wallMs);
     if (leaderships !== undefined) this.#receivedLeaderships(leaderships);
     for (const envelope of envelopes) this.#options.events.onMessage(this.nodeId, envelope);
+    if (notes !== undefined) for (const note of notes) this.#options.events.onNote(this.nodeId, note);
   }
 
   #receivedLeaderships({ full, leaderships }: LeadershipsMessage): void {

@@ -51,6 +51,7 @@ export interface OutgoingMessage {
   readonly diskRoom?: DiskRoom;
   /** The time of this broker's clock, in milliseconds since 1970. */
   readonly wallMs?: number;
+  readonly notes?: readonly string[] | undefined;
 }
 export interface IncomingMessage {
   readonly hello: Hello | undefined;
@@ -60,6 +61,8 @@ export interface IncomingMessage {
   readonly diskRoom: DiskRoom | undefined;
   /** The time of the sender's clock, in milliseconds since 1970. */
   readonly wallMs: number | undefined;
+  /** The requests and answers of `LinkCalls`. */
+  readonly notes: readonly string[] | undefined;
 }
 
 /** The approximate size of an envelope without frames and snapshot state. */
@@ -87,7 +90,14 @@ export function parcelsOf(envelope: ReplicaEnvelope): Parcel[] {
   return parcels;
 }
 
-const Message = { hello: bytesField(1), envelopes: bytesField(2), leaderships: bytesField(3), diskRoom: varintField(4), wallMs: varintField(5) } as const;
+const Message = {
+  hello: bytesField(1),
+  envelopes: bytesField(2),
+  leaderships: bytesField(3),
+  diskRoom: varintField(4),
+  wallMs: varintField(5),
+  notes: bytesField(6),
+} as const;
 /** The values of `DiskRoom` in peer.proto, by number. 0 means unchanged. */
 const DISK_ROOMS: readonly (DiskRoom | undefined)[] = [undefined, "enough", "low", "none"];
 const HelloField = {
@@ -124,6 +134,7 @@ function writeMessage(sink: Sink, message: OutgoingMessage): void {
   if (message.leaderships !== undefined) writeLeaderships(sink, message.leaderships);
   if (message.diskRoom !== undefined) sink.integer(Message.diskRoom, DISK_ROOMS.indexOf(message.diskRoom));
   if (message.wallMs !== undefined) sink.integer(Message.wallMs, message.wallMs);
+  if (message.notes !== undefined) for (const note of message.notes) sink.string(Message.notes, note);
 }
 
 function writeLeaderships(sink: Sink, { full, leaderships }: LeadershipsMessage): void {
@@ -146,6 +157,7 @@ export function decodePeerMessage(bytes: Buffer): IncomingMessage {
   let leaderships: LeadershipsMessage | undefined;
   let diskRoom: DiskRoom | undefined;
   let wallMs: number | undefined;
+  let notes: string[] | undefined;
   const envelopes: (ReplicaEnvelope | SnapshotPart)[] = [];
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Message.envelopes) envelopes.push(readEnvelope(reader.message()));
@@ -153,9 +165,12 @@ export function decodePeerMessage(bytes: Buffer): IncomingMessage {
     else if (tag === Message.leaderships) leaderships = readLeaderships(reader.message());
     else if (tag === Message.diskRoom) diskRoom = DISK_ROOMS[reader.int32()];
     else if (tag === Message.wallMs) wallMs = reader.integer();
-    else reader.skip(tag);
+    else if (tag === Message.notes) {
+      notes ??= [];
+      notes.push(reader.string());
+    } else reader.skip(tag);
   }
-  return { hello, envelopes, leaderships, diskRoom, wallMs };
+  return { hello, envelopes, leaderships, diskRoom, wallMs, notes };
 }
 
 function readHello(reader: ProtoReader): Hello {

@@ -83,6 +83,10 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
     return this.#links.get(to)?.send(envelope) ?? false;
   }
 
+  sendNote(to: NodeId, note: string): boolean {
+    return this.#links.get(to)?.sendNote(note) ?? false;
+  }
+
   queuedBytes(to: NodeId): number {
     const link = this.#links.get(to);
     return link?.isUp === true ? link.queuedBytes : Number.POSITIVE_INFINITY;

@@ -26,6 +26,8 @@ export class PeerOutbox {
   #inFlightBytes = 0;
   readonly #leaderships: LeadershipsMessage[] = [];
   #status: Status | undefined;
+  readonly #notes: string[] = [];
+  #notesBytes = 0;
 
   constructor(bytesMax: number, write: WriteMessage) {
     this.#bytesMax = bytesMax;
@@ -59,6 +61,14 @@ export class PeerOutbox {
     this.#leaderships.push(leaderships);
   }
 
+  /** Queues a note for the next `flush`. Returns false if too many wait. */
+  pushNote(note: string): boolean {
+    if (this.#notesBytes + note.length > MESSAGE_BYTES) return false;
+    this.#notes.push(note);
+    this.#notesBytes += note.length;
+    return true;
+  }
+
   /** Queues a status, even if the queue is full. The queue keeps only one status, in which new values replace old ones. */
   pushStatus(status: Status): void {
     this.#status = { ...this.#status, ...status };
@@ -69,11 +79,16 @@ export class PeerOutbox {
    * them.
    */
   flush(): void {
-    while (this.#inFlightBytes < IN_FLIGHT_BYTES_MAX && (this.#parcels.length > 0 || this.#leaderships.length > 0 || this.#status !== undefined)) {
+    while (
+      this.#inFlightBytes < IN_FLIGHT_BYTES_MAX &&
+      (this.#parcels.length + this.#leaderships.length + this.#notes.length > 0 || this.#status !== undefined)
+    ) {
       const leaderships = this.#leaderships.shift();
       const status = this.#status;
       this.#status = undefined;
-      const message = encodePeerMessage({ parcels: this.#take(), ...(leaderships && { leaderships }), ...status });
+      const notes = this.#notes.length === 0 ? undefined : this.#notes.splice(0);
+      this.#notesBytes = 0;
+      const message = encodePeerMessage({ parcels: this.#take(), notes, ...(leaderships && { leaderships }), ...status });
       this.#inFlightBytes += message.length;
       this.#write(message, () => {
         this.#inFlightBytes -= message.length;

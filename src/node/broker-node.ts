@@ -1,13 +1,15 @@
 import { METADATA_REPLICA_SET, type NodeId } from "../base/ids.js";
 import { GroupCoordinator } from "../broker/groups/group-coordinator.js";
 import type { QueueCluster } from "../broker/queues/queues-port.js";
+import type { TransactionRequest } from "../broker/transactions/transactions-port.js";
 import { metadataInitial } from "../cluster/formation/cluster-membership.js";
 import { LocalView } from "../cluster/local-view.js";
 import { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
 import { OwnLeaderships } from "../cluster/own-leaderships.js";
+import { LinkCalls } from "../links/link-calls.js";
 import { queueCluster } from "../routing/queues/queue-cluster.js";
 import type { Routing } from "../routing/routing.js";
-import { ownAskLeaders } from "../routing/transactions/peer-requests.js";
+import { answerEach, type Outcome, ownAskLeaders } from "../routing/transactions/peer-requests.js";
 import type { PublicServer } from "../rpc/server.js";
 import type { LogSettings } from "../storage/log.js";
 import { announceDiskRoom } from "./announce-disk-room.js";
@@ -41,11 +43,17 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
 
   const metadata = new MetadataMachine(membership.founding);
   const view = new LocalView({ self: self.nodeId, incarnation: self.incarnation, machine: metadata, clock });
-  const network = createPeerNetwork(context, { view, replicas: () => replicas });
+  const network = createPeerNetwork(context, { view, replicas: () => replicas, onNote: (from, note) => linkCalls.received(from, note) });
+  const linkCalls: LinkCalls<readonly TransactionRequest[], readonly Outcome[]> = new LinkCalls({
+    send: (to, note) => network.sendNote(to, note),
+    answer: (requests) => answerEach(routing, requests),
+    clock,
+    random: ports.random,
+  });
   const ownLeaderships = new OwnLeaderships(clock, (changes) => network.announceLeaderships(changes));
   const replicas = createReplicaManager(context, { metadata, view, network, ownLeaderships, reconciler: () => controlPlane.reconciler, observer });
   const controlPlane = createControlPlane(context, { view, metadata, replicas, ownLeaderships });
-  const toCluster = { queueCluster: (): QueueCluster => queueCluster(routing, recordCodec), askLeaders: ownAskLeaders((): Routing => routing) };
+  const toCluster = { queueCluster: (): QueueCluster => queueCluster(routing, recordCodec), askLeaders: ownAskLeaders((): Routing => routing, linkCalls) };
   const dataPlane = createDataPlane(context, { view, metadata, producerUses: controlPlane.producerUses, replicas, hasRoomAt, ...toCluster });
   const groupsLogger = logger.child({ part: "groups" });
   const coordinator = new GroupCoordinator({ view, groups: view, admin: controlPlane.groups, clock, time: disk.time, logger: groupsLogger, metrics });

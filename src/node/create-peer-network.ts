@@ -1,5 +1,6 @@
 import { NEWEST_FEATURE_LEVEL } from "../base/feature-level.js";
 import type { LocalView } from "../cluster/local-view.js";
+import type { PeerNetworkEvents } from "../links/peer-link.js";
 import { PeerNetwork } from "../links/peer-network.js";
 import { peerTimingOf } from "../links/peer-timing.js";
 import type { LocalReplicaManager } from "../replica/replica-manager.js";
@@ -9,10 +10,11 @@ interface PeerNetworkParts {
   readonly view: LocalView;
   /** A function, because the replica manager depends on the network and is created after it. */
   readonly replicas: () => LocalReplicaManager;
+  readonly onNote: PeerNetworkEvents["onNote"];
 }
 
 /** Creates the `PeerNetwork` of a broker, and passes the events of the network to the cluster view, the replica manager and the cluster clock. */
-export function createPeerNetwork({ self, membership, config, disk, ports, logger }: BrokerContext, { view, replicas }: PeerNetworkParts): PeerNetwork {
+export function createPeerNetwork({ self, membership, config, disk, ports, logger }: BrokerContext, { view, replicas, onNote }: PeerNetworkParts): PeerNetwork {
   return new PeerNetwork({
     self: { ...self, clusterId: membership.founding.clusterId, featureLevel: NEWEST_FEATURE_LEVEL },
     events: {
@@ -30,6 +32,7 @@ export function createPeerNetwork({ self, membership, config, disk, ports, logge
         replicas().onLeadershipClaims(from, leaderships, full);
       },
       onClock: (from, wallMs) => disk.time.onPeerClock(from, wallMs),
+      onNote,
     },
     dial: ports.dial,
     clock: ports.clock,

@@ -123,6 +123,8 @@ export interface Replica {
    * at the last moment at which entries can be proposed before a transfer.
    */
   watch(changed: () => void, beforeTransfer?: () => void): () => void;
+  /** Calls the `changed` functions of `watch`, after a change to the readable records that no entry has caused. */
+  notifyWatchers(): void;
 }
 
 export interface ReplicaManager {

@@ -148,6 +148,10 @@ export class LocalReplica implements Replica, CoreRunnerListener {
     return () => this.#watchers?.delete(changed);
   }
 
+  notifyWatchers(): void {
+    this.onChange();
+  }
+
   step(event: Event<Payload>): void {
     this.#runner.step(event);
   }

@@ -225,6 +225,8 @@ export class FakeReplica implements Replica {
     return this.transferAnswer;
   }
 
+  notifyWatchers(): void {}
+
   watch(): () => void {
     return () => undefined;
   }

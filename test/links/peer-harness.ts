@@ -81,6 +81,7 @@ export async function startBroker(id: number, options: TestBrokerOptions = {}): 
       },
       onPeerDown: (peer, why) => links.push(`down ${peer} ${why}`),
       onLeaderships: (from, _incarnation, list, full) => leaderships.push({ from, full, list }),
+      onNote: () => {},
       onClock: (from, wallMs) => clocks.set(from, wallMs),
     },
     dial,

@@ -56,9 +56,9 @@ test("Hellos, leaderships, disk room and clocks arrive unchanged, also after gen
       fc.constantFrom("enough", "low", "none"),
       fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }),
       (first, second, diskRoom, wallMs) => {
-        const bytes = encodePeerMessage({ hello: first, leaderships: second, diskRoom, wallMs });
+        const bytes = encodePeerMessage({ hello: first, leaderships: second, diskRoom, wallMs, notes: ["1", "ä"] });
         for (const each of [bytes, rewritten(bytes)]) {
-          assert.deepEqual(decodePeerMessage(each), { hello: first, envelopes: [], leaderships: second, diskRoom, wallMs });
+          assert.deepEqual(decodePeerMessage(each), { hello: first, envelopes: [], leaderships: second, diskRoom, wallMs, notes: ["1", "ä"] });
         }
       },
     ),

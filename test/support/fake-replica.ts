@@ -165,6 +165,10 @@ export class FakeReplica implements Replica {
     return () => this.watchers.delete(changed);
   }
 
+  notifyWatchers(): void {
+    for (const changed of [...this.watchers]) changed();
+  }
+
   #offsetAfter(index: LogIndex): Offset {
     const last = this.frames[index - 1];
     return last === undefined ? offset(0) : last.kind === EntryKind.records ? endOffsetOf(last) : last.baseOffset;

@@ -1,6 +1,7 @@
 import type { EntryKindCode } from "../../base/entry-kind.js";
 import { QuireError } from "../../base/errors.js";
 import { KIB } from "../../base/limits.js";
+import type { Timer } from "../../base/ports.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import { encodeSteps } from "./steps-codec.js";
@@ -11,6 +12,8 @@ const ENTRY_BYTES = 256 * KIB;
 /** The maximum number of steps without an outcome. */
 const STEPS_MAX = 50_000;
 const CONFIRM_MS_MAX = 10_000;
+/** A step for which nobody waits is held back for this time, because a round of replication costs more than many steps. */
+const LINGER_MS = 100;
 
 interface Pending<Result> {
   readonly json: string;
@@ -31,6 +34,8 @@ export class CombiningWriter<Step, Result> {
   readonly #services: TransactionServices;
   readonly #pending: Pending<Result>[] = [];
   #unsettled = 0;
+  #isScheduled = false;
+  #lingering: Timer | undefined;
 
   constructor(log: WrittenLog<Result>, services: TransactionServices) {
     this.#log = log;
@@ -38,8 +43,8 @@ export class CombiningWriter<Step, Result> {
   }
 
   /** Resolves when the step is applied. @throws QuireError THROTTLED, WRITE_OUTCOME_UNKNOWN, and the errors of a partition that this broker does not lead */
-  write(step: Step): Promise<Result> {
-    const { clock, deadlines, partitions } = this.#services;
+  write(step: Step, { mayLinger = false } = {}): Promise<Result> {
+    const { deadlines, partitions } = this.#services;
     const { at } = this.#log;
     const name = (): string => `${at.topic}/${at.partition}`;
     const late = (): QuireError =>
@@ -54,11 +59,22 @@ export class CombiningWriter<Step, Result> {
         json: JSON.stringify(step),
         done: (outcome) => (outcome instanceof Error ? reject(partitions.explain(at, outcome)) : resolve(outcome)),
       });
-      if (this.#pending.length === 1) clock.soon(() => this.#flush());
+      this.#schedule(mayLinger);
     });
   }
 
+  #schedule(mayLinger: boolean): void {
+    const { clock } = this.#services;
+    if (this.#isScheduled) return;
+    this.#isScheduled = !mayLinger;
+    if (mayLinger) this.#lingering ??= clock.after(LINGER_MS, () => this.#flush());
+    else clock.soon(() => this.#flush());
+  }
+
   #flush(): void {
+    this.#isScheduled = false;
+    this.#lingering?.cancel();
+    this.#lingering = undefined;
     while (this.#pending.length > 0) {
       let count = 0;
       for (let bytes = 0; count < this.#pending.length && bytes < ENTRY_BYTES; count++) bytes += (this.#pending[count] as Pending<Result>).json.length;

@@ -49,7 +49,7 @@ export class LocalTransactions {
 
   /** Returns the participant of a replica that is serving. Must be called before a batch of a transaction is proposed. @throws QuireError as `checkEnabled` */
   participant(at: TopicPartition, replica: Replica): Participant {
-    if (this.#participants.get(replica)?.term !== replica.term) this.checkEnabled();
+    if (this.#participants.get(replica)?.term !== replica.term) this.#checkCoordinators();
     return this.#participantOf(at, replica);
   }
 
@@ -124,11 +124,18 @@ export class LocalTransactions {
   }
 
   #coordinator({ topic, partition }: TopicPartition): Coordinator {
-    const { view, partitions } = this.#services;
-    if (view.topic(COORDINATOR_TOPIC) === undefined) {
-      throw new QuireError("NOT_READY", `broker ${view.self} does not know the coordinators of transactions yet; try again in a moment`, { retryAfterMs: 50 });
-    }
-    return this.#coordinatorOf({ topic, partition }, partitions.serving({ topic, partition }).replica);
+    this.#checkCoordinators();
+    return this.#coordinatorOf({ topic, partition }, this.#services.partitions.serving({ topic, partition }).replica);
+  }
+
+  /** Without coordinators, nothing would end a transaction. @throws QuireError as `checkEnabled` */
+  #checkCoordinators(): void {
+    const { view } = this.#services;
+    if (view.topic(COORDINATOR_TOPIC) !== undefined) return;
+    this.checkEnabled();
+    throw new QuireError("NOT_READY", `broker ${view.self} knows no coordinators of transactions yet; call RegisterProducer first, or try again in a moment`, {
+      retryAfterMs: 50,
+    });
   }
 
   #coordinatorOf(at: TopicPartition, replica: Replica): Coordinator {

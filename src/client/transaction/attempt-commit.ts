@@ -1,6 +1,6 @@
 import { type QuireError, type Reason, toQuireError } from "../../base/errors.js";
 import type { CommitRequest, Fate } from "./commit-request.js";
-import { holdProgress } from "./hold-progress.js";
+import { holdJobs, holdOffsets, type Refusal } from "./hold-progress.js";
 import type { RegisteredProducer, RegisteredProducers } from "./registered-producers.js";
 import { type WriteParts, writeRecords } from "./write-records.js";
 
@@ -23,37 +23,11 @@ export async function attemptCommit(parts: AttemptParts, requests: readonly Comm
     return () => fateAfter(toQuireError(thrown));
   }
   const participants = new Set<number>();
-  // Progress comes first. Lost jobs can then be left out, and the readers of the records wait for one step less.
-  const { lost, refused } = await holdProgress(parts.metadata.calls, producer, requests, participants);
-  const kept = lost.size === 0 ? requests : requests.filter((request) => !lost.has(request));
-  const fates = await writeAndEnd(parts, producer, { requests: kept, participants, refused });
-  return (request) => {
-    const error = lost.get(request);
-    return error === undefined ? fates(request) : { kind: "failed", error };
-  };
-}
-
-interface Begun {
-  readonly requests: readonly CommitRequest[];
-  readonly participants: Set<number>;
-  readonly refused: ReadonlyMap<CommitRequest, QuireError>;
-}
-
-async function writeAndEnd(parts: AttemptParts, producer: RegisteredProducer, { requests, participants, refused }: Begun): Promise<Fates> {
-  const abort = async (fates: Fates): Promise<Fates> => {
+  const failed = await prepare(parts, producer, requests, participants);
+  // The other requests cannot go on: a refused one may have records or a hold in the transaction.
+  if (failed !== undefined) {
     await parts.producers.abort(producer, [...participants]);
-    return fates;
-  };
-  const [refusal] = refused.values();
-  if (refusal !== undefined) return await abort((request) => (refused.has(request) ? fateAfter(refused.get(request) as QuireError) : innocent(refusal)));
-  if (requests.length === 0) return await abort(() => COMMITTED);
-  const failure = await writeRecords(parts, producer, requests, participants);
-  if (failure !== undefined) {
-    const { error } = failure;
-    const fate: Fate = PASSING.has(error.reason) ? { kind: "again", error, isSuspect: true } : fateAfter(error);
-    return await abort(({ records }) =>
-      records.some(({ topic, partition }) => topic === failure.topic && partition === failure.partition) ? fate : innocent(error),
-    );
+    return failed;
   }
   try {
     await parts.producers.commit(producer, [...participants]);
@@ -63,6 +37,32 @@ async function writeAndEnd(parts: AttemptParts, producer: RegisteredProducer, { 
     return () => (error.reason === "TRANSACTION_ABORTED" ? innocent(error) : { kind: "failed", error });
   }
 }
+
+/** Adds everything to the transaction. Returns undefined if it may commit. */
+async function prepare(
+  parts: AttemptParts,
+  producer: RegisteredProducer,
+  requests: readonly CommitRequest[],
+  participants: Set<number>,
+): Promise<Fates | undefined> {
+  const { calls } = parts.metadata;
+  const [refusal, failure] = await Promise.all([holdOffsets(calls, producer, requests, participants), writeRecords(parts, producer, requests, participants)]);
+  if (failure === undefined) {
+    // Jobs come last, because an abort ends the leases of held jobs. After a refused record, its job can thus still fail, and the others can be repeated.
+    const first = refusal ?? (await holdJobs(calls, producer, requests, participants));
+    return first && afterRefusal(first);
+  }
+  const { error } = failure;
+  const fate: Fate = PASSING.has(error.reason) ? { kind: "again", error, isSuspect: true } : fateAfter(error);
+  return ({ records }) => (records.some(({ topic, partition }) => topic === failure.topic && partition === failure.partition) ? fate : innocent(error));
+}
+
+const afterRefusal =
+  ({ error, byRequest }: Refusal): Fates =>
+  (request) => {
+    const own = byRequest.get(request);
+    return own === undefined ? innocent(error) : fateAfter(own);
+  };
 
 const fateAfter = (error: QuireError): Fate => (error.retry === "never" ? { kind: "failed", error } : { kind: "again", error, isSuspect: true });
 

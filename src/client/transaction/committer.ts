@@ -114,12 +114,13 @@ export class Committer {
   #begin(kind: "usual" | "suspect", nowMs: number): { readonly lacksLeader: boolean } {
     const placer = new RecordPlacer(this.#parts.metadata, this.#parts.ports.random);
     const taken: Waiting[] = [];
+    const sources = new Set<string>();
     let bytes = 0;
     let lacksLeader = false;
     const mayBegin = this.#running[kind] < ATTEMPTS_MAX;
     for (const waiting of this.#waiting.splice(0)) {
       const hasRoom = mayBegin && bytes < ATTEMPT_BYTES && taken.length < ATTEMPT_REQUESTS;
-      const isDue = hasRoom && waiting.isSuspect === (kind === "suspect") && waiting.resumeMs <= nowMs;
+      const isDue = hasRoom && waiting.isSuspect === (kind === "suspect") && waiting.resumeMs <= nowMs && isFirstOfSource(waiting.request, sources);
       const state = this.#reasonToEnd(waiting, nowMs) ?? (isDue ? this.#place(waiting, placer) : "later");
       lacksLeader ||= state === "leaderless";
       if (state instanceof QuireError) this.#settle(waiting, state);
@@ -210,4 +211,9 @@ export class Committer {
     request.done(error);
     if (this.#unsettled === 0) for (const resolve of this.#whenIdle.splice(0)) resolve();
   }
+}
+
+/** A transaction has one offset for each group and partition. Two consumers of this client may both have one, if the former owner does not know its loss yet. */
+function isFirstOfSource({ offset }: CommitRequest, sources: Set<string>): boolean {
+  return offset === undefined || sources.size < sources.add(`${offset.group} ${offset.topic} ${offset.partition}`).size;
 }

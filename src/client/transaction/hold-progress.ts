@@ -1,81 +1,81 @@
+/** Adds the offsets and jobs of requests to the present transaction of a producer, and their partitions to `participants`. */
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { queueLimits, transactionLimits } from "../../base/limits.js";
+import type { Init } from "../../wire/messages.js";
 import { transactionService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
+import type { ProgressMessage } from "../../wire/transaction-messages.js";
 import type { Calls } from "../connection/calls.js";
 import type { CommitRequest, JobProgress, OffsetProgress } from "./commit-request.js";
 import type { RegisteredProducer } from "./registered-producers.js";
 
-/** One offset, or the jobs of one lease. */
-type Item = readonly CommitRequest[];
-
-export interface HeldProgress {
-  /** The requests whose jobs are lost. The transaction can go on without them. */
-  readonly lost: Map<CommitRequest, QuireError>;
-  /** The requests with any other failure. Their progress may be held all the same, so the transaction must be aborted. */
-  readonly refused: Map<CommitRequest, QuireError>;
+/** The first error, and the requests that have caused errors. */
+export interface Refusal {
+  readonly error: QuireError;
+  readonly byRequest: ReadonlyMap<CommitRequest, QuireError>;
 }
 
-/** Adds the offsets and jobs of requests to the present transaction of a producer, and their partitions to `participants`. */
-export async function holdProgress(
+/** The request with one offset, or the requests with the jobs of one lease. */
+type Item = readonly [CommitRequest, ...CommitRequest[]];
+
+interface Holding {
+  readonly items: Item[];
+  readonly toMessage: (items: readonly Item[]) => Init<ProgressMessage>;
+}
+
+export function holdOffsets(
   calls: Calls,
   producer: RegisteredProducer,
   requests: readonly CommitRequest[],
   participants: Set<number>,
-): Promise<HeldProgress> {
-  const held: HeldProgress = { lost: new Map(), refused: new Map() };
-  const items = itemsOf(requests);
-  while (items.length > 0 && held.refused.size === 0) {
-    const asked = items.splice(0, transactionLimits.progressPerRequest);
-    const answer = await ask(calls, producer, asked);
-    asked.forEach((item, at) => {
-      const { error, participant, lostOffsets } = answer[at] ?? { error: new QuireError("INTERNAL", "the broker did not answer for all progress") };
-      if (error === undefined) participants.add(participant ?? 0);
-      else if (error.reason !== "LEASE_LOST") for (const request of item) held.refused.set(request, error);
-      else items.push(...withoutLost(item, new Set(lostOffsets), (request) => held.lost.set(request, error)));
-    });
-  }
-  return held;
+): Promise<Refusal | undefined> {
+  const items = requests.filter(({ offset }) => offset !== undefined).map((request): Item => [request]);
+  return hold(calls, producer, { items, toMessage: (some) => ({ offsets: some.map(([{ offset }]) => offset as OffsetProgress) }) }, participants);
 }
 
-/** The offsets come first, like their results. */
-function itemsOf(requests: readonly CommitRequest[]): Item[] {
-  const leases = new Map<string, CommitRequest[]>();
-  const full: Item[] = [];
+export function holdJobs(
+  calls: Calls,
+  producer: RegisteredProducer,
+  requests: readonly CommitRequest[],
+  participants: Set<number>,
+): Promise<Refusal | undefined> {
+  const jobsOf = (item: Item): NonNullable<Init<ProgressMessage>["jobs"]>[number] => {
+    const { queueId, partition, leaseId } = item[0].job as JobProgress;
+    return { queueId, partition, leaseId, offsets: item.map(({ job }) => (job as JobProgress).offset) };
+  };
+  return hold(calls, producer, { items: byLease(requests), toMessage: (some) => ({ jobs: some.map(jobsOf) }) }, participants);
+}
+
+function byLease(requests: readonly CommitRequest[]): Item[] {
+  const open = new Map<string, [CommitRequest, ...CommitRequest[]]>();
+  const items: Item[] = [];
   for (const request of requests) {
     if (request.job === undefined) continue;
     const { queueId, partition, leaseId } = request.job;
     const key = `${queueId} ${partition} ${leaseId}`;
-    const item = leases.get(key) ?? [];
-    leases.set(key, item);
-    if (item.push(request) === queueLimits.jobsAtOnce && leases.delete(key)) full.push(item);
+    const item = open.get(key);
+    if (item !== undefined && item.length < queueLimits.jobsAtOnce) item.push(request);
+    else items.push(open.set(key, [request]).get(key) as Item);
   }
-  return [...requests.filter(({ offset }) => offset !== undefined).map((request) => [request]), ...full, ...leases.values()];
+  return items;
 }
 
-interface Result {
-  readonly error: QuireError | undefined;
-  readonly participant?: number;
-  readonly lostOffsets?: readonly number[];
-}
-
-async function ask(calls: Calls, { producerId, epoch, timeoutMs }: RegisteredProducer, items: readonly Item[]): Promise<readonly Result[]> {
-  const offsets = items.flatMap(([first]): OffsetProgress[] => (first?.offset === undefined ? [] : [first.offset]));
-  const jobs = items.slice(offsets.length).map((item) => {
-    const { queueId, partition, leaseId } = (item[0] as CommitRequest).job as JobProgress;
-    return { queueId, partition, leaseId, offsets: item.map(({ job }) => (job as JobProgress).offset) };
-  });
-  try {
-    const { results } = await calls.call(transactionService.AddProgress, { producerId, epoch, progress: { offsets, jobs } }, { timeoutMs });
-    return results.map(({ error, participant, lostOffsets }) => ({ error: error === null ? undefined : fromStatus(error), participant, lostOffsets }));
-  } catch (thrown) {
-    return items.map(() => ({ error: toQuireError(thrown) }));
+async function hold(calls: Calls, producer: RegisteredProducer, { items, toMessage }: Holding, participants: Set<number>): Promise<Refusal | undefined> {
+  const { producerId, epoch, timeoutMs } = producer;
+  const byRequest = new Map<CommitRequest, QuireError>();
+  while (items.length > 0) {
+    const asked = items.splice(0, transactionLimits.progressPerRequest);
+    const answer = await calls.call(transactionService.AddProgress, { producerId, epoch, progress: toMessage(asked) }, { timeoutMs }).catch(toQuireError);
+    let first: QuireError | undefined;
+    asked.forEach((item, at) => {
+      const result = answer instanceof QuireError ? undefined : answer.results[at];
+      if (result?.error === null) return void participants.add(result.participant);
+      const error = result?.error ? fromStatus(result.error) : toQuireError(answer);
+      const lost = new Set(result?.lostOffsets);
+      first ??= error;
+      for (const request of item) if (lost.size === 0 || lost.has((request.job as JobProgress).offset)) byRequest.set(request, error);
+    });
+    if (first !== undefined) return { error: first, byRequest };
   }
-}
-
-function withoutLost(item: Item, lost: ReadonlySet<number>, onLost: (request: CommitRequest) => void): Item[] {
-  const isLost = ({ job }: CommitRequest): boolean => lost.size === 0 || lost.has((job as JobProgress).offset);
-  for (const request of item.filter(isLost)) onLost(request);
-  const kept = item.filter((request) => !isLost(request));
-  return kept.length === 0 ? [] : [kept];
+  return undefined;
 }

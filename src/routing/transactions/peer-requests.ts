@@ -1,6 +1,6 @@
 /** Brings requests about transactions to the broker in charge. Between brokers, they travel as JSON. */
 import { unreachable } from "../../base/assert.js";
-import { type CallContext, countdown, ownCall } from "../../base/call-context.js";
+import type { CallContext } from "../../base/call-context.js";
 import { QuireError, type Reason, toQuireError } from "../../base/errors.js";
 import type { NodeId } from "../../base/ids.js";
 import { leaderUnknown } from "../../base/refusals.js";
@@ -16,11 +16,12 @@ export type TransactionPeerRequest =
   /** For any broker, about the partitions that it leads. */
   | { readonly kind: "report" };
 
-type Outcome =
+export type Outcome =
   | { readonly answer: unknown }
   | { readonly error: { readonly reason: Reason; readonly message: string; readonly details: QuireError["details"] } };
 
 type Asked<Kind extends RequestKind> = TransactionRequest<Kind> & { readonly kind: Kind };
+type Answers<Kind extends RequestKind> = Promise<TransactionAnswer<Kind> | QuireError>[];
 
 /** The number of requests in one call. With 1,000 jobs in each, they still fit into a message between brokers. */
 const REQUESTS_PER_CALL = 250;
@@ -31,7 +32,7 @@ const OWN_CALL_MS = 1_000;
 export async function answerTransactionPeer(routing: Routing, request: TransactionPeerRequest): Promise<readonly Outcome[] | TransactionReport | null> {
   switch (request.kind) {
     case "partitions":
-      return await Promise.all(request.requests.map((each) => routing.transactions.answer(each).then((answer) => ({ answer }), toOutcome)));
+      return await answerEach(routing, request.requests);
     case "create-coordinators":
       return await createCoordinators(routing);
     case "report":
@@ -40,6 +41,9 @@ export async function answerTransactionPeer(routing: Routing, request: Transacti
       return unreachable(request);
   }
 }
+
+export const answerEach = ({ transactions }: Routing, requests: readonly TransactionRequest[]): Promise<readonly Outcome[]> =>
+  Promise.all(requests.map((each) => transactions.answer(each).then((answer) => ({ answer }), toOutcome)));
 
 /** Sends a request to the leader of its partition, and waits briefly for a leader if there is none. */
 export function askLeader<Kind extends RequestKind>(routing: Routing, request: Asked<Kind>, context: CallContext): Promise<TransactionAnswer<Kind>> {
@@ -58,12 +62,25 @@ export function askLeader<Kind extends RequestKind>(routing: Routing, request: A
 }
 
 /** See `AskLeaders`. */
-export function askLeaders<Kind extends RequestKind>(
-  routing: Routing,
+export function askLeaders<Kind extends RequestKind>(routing: Routing, requests: readonly Asked<Kind>[], context: CallContext): Answers<Kind> {
+  return askThrough(routing, requests, async (leader, some) => {
+    const broker = routing.forwarder.broker(leader, context);
+    if (broker === undefined) throw leaderUnknown(routing.view.self, "a partition of the transaction");
+    return (await broker.askTransactions({ kind: "partitions", requests: some })) as readonly Outcome[];
+  });
+}
+
+/** Lets the participants and coordinators of this broker reach each other, and those of other brokers through `links`. Their requests are small. */
+export const ownAskLeaders =
+  (routing: () => Routing, links: { call(to: NodeId, requests: readonly TransactionRequest[], timeoutMs: number): Promise<readonly Outcome[]> }): AskLeaders =>
+  (requests) =>
+    askThrough(routing(), requests, (leader, some) => links.call(leader, some, OWN_CALL_MS));
+
+function askThrough<Kind extends RequestKind>(
+  { view, transactions }: Routing,
   requests: readonly Asked<Kind>[],
-  context: CallContext,
-): Promise<TransactionAnswer<Kind> | QuireError>[] {
-  const { view, forwarder, transactions } = routing;
+  send: (leader: NodeId, some: readonly TransactionRequest[]) => Promise<readonly Outcome[]>,
+): Answers<Kind> {
   const answers: Promise<unknown>[] = [];
   const remote = new Map<NodeId, number[]>();
   requests.forEach((request, at) => {
@@ -75,22 +92,17 @@ export function askLeaders<Kind extends RequestKind>(
   for (const [leader, positions] of remote) {
     while (positions.length > 0) {
       const some = positions.splice(0, REQUESTS_PER_CALL);
-      const asked = some.map((at) => requests[at] as TransactionRequest);
-      const call = forwarder.broker(leader, context)?.askTransactions({ kind: "partitions", requests: asked });
-      const outcomes = (call ?? Promise.reject(leaderUnknown(view.self, "a partition of the transaction"))) as Promise<readonly Outcome[]>;
+      const outcomes = send(
+        leader,
+        some.map((at) => requests[at] as TransactionRequest),
+      );
       some.forEach((at, n) => {
         answers[at] = outcomes.then((all) => fromOutcome(all[n] as Outcome), toQuireError);
       });
     }
   }
-  return answers as Promise<TransactionAnswer<Kind> | QuireError>[];
+  return answers as Answers<Kind>;
 }
-
-/** Lets the participants and coordinators of this broker reach each other and those of other brokers. */
-export const ownAskLeaders =
-  (routing: () => Routing): AskLeaders =>
-  (requests) =>
-    requests.length === 0 ? [] : askLeaders(routing(), requests, ownCall(countdown(routing().clock, OWN_CALL_MS)));
 
 function toRefusal(thrown: unknown): QuireError {
   if (thrown instanceof QuireError) return thrown;

@@ -41,6 +41,8 @@ export class OpenTransactions implements ModuleState {
   readonly #states: ModuleStates;
   /** The transactions with records, sorted by their first offsets. */
   readonly #withRecords = new Set<OpenTransaction>();
+  /** Those of them that the leader does not know to be committed. Not part of the state: without that knowledge, readers only wait longer. */
+  readonly #unreadable = new Set<OpenTransaction>();
   /** The transaction that holds an offset of each group. */
   readonly #holders = new Map<string, OpenTransaction>();
 
@@ -52,10 +54,19 @@ export class OpenTransactions implements ModuleState {
     return this.all.size === 0;
   }
 
-  /** Returns the first offset of the open transactions, or infinity. Readers and `trim` entries stop there. */
+  /** Returns the first offset of the open transactions, or infinity. `trim` entries stop there. */
   firstNeededOffset(): number {
-    for (const transaction of this.#withRecords) return firstOffsetOf(transaction);
-    return Number.POSITIVE_INFINITY;
+    return firstOffsetOf(this.#withRecords.values().next().value);
+  }
+
+  /** Returns the offset at which readers stop, or infinity. */
+  firstUnreadableOffset(): number {
+    return this.#unreadable.size === 0 ? Number.POSITIVE_INFINITY : firstOffsetOf(this.#unreadable.values().next().value);
+  }
+
+  /** Lets readers pass a transaction that its coordinator has committed, before the marker is in the log. */
+  reveal(transaction: OpenTransaction): void {
+    this.#unreadable.delete(transaction);
   }
 
   /** Returns the transaction that holds an offset of a consumer group. */
@@ -81,12 +92,13 @@ export class OpenTransactions implements ModuleState {
       for (const jobs of transaction.jobs) this.#states.stateOf(QueueState).hold(jobs);
     }
     for (const transaction of saved.filter(({ ranges }) => ranges.length > 0).sort((a, b) => firstOffsetOf(a) - firstOffsetOf(b)))
-      this.#withRecords.add(transaction);
+      this.#noteRecords(transaction);
   }
 
   clear(): void {
     this.all.clear();
     this.#withRecords.clear();
+    this.#unreadable.clear();
     this.#holders.clear();
   }
 
@@ -95,7 +107,12 @@ export class OpenTransactions implements ModuleState {
     const last = transaction.ranges.at(-1);
     if (last?.[1] === entry.baseOffset) last[1] = endOffsetOf(entry);
     else transaction.ranges.push([entry.baseOffset, endOffsetOf(entry)]);
+    if (last === undefined) this.#noteRecords(transaction);
+  }
+
+  #noteRecords(transaction: OpenTransaction): void {
     this.#withRecords.add(transaction);
+    this.#unreadable.add(transaction);
   }
 
   #open({ producerId, epoch }: TransactionId, { acceptedTimeMs }: Frame): OpenTransaction {
@@ -158,6 +175,7 @@ export class OpenTransactions implements ModuleState {
   #end(transaction: OpenTransaction, isCommitted: boolean, entry: Frame, logStartOffset: number): void {
     this.all.delete(transactionName(transaction));
     this.#withRecords.delete(transaction);
+    this.#unreadable.delete(transaction);
     for (const held of transaction.offsets) {
       this.#holders.delete(held.group);
       if (isCommitted) this.#commitOffset(held, entry);
@@ -187,4 +205,4 @@ export class OpenTransactions implements ModuleState {
   }
 }
 
-const firstOffsetOf = ({ ranges }: OpenTransaction): number => ranges[0]?.[0] ?? Number.POSITIVE_INFINITY;
+const firstOffsetOf = (transaction: OpenTransaction | undefined): number => transaction?.ranges[0]?.[0] ?? Number.POSITIVE_INFINITY;

@@ -35,6 +35,7 @@ export class Participant implements ParticipantObserver {
   /** The monotonic time at which each open transaction has begun here. */
   readonly open = new Map<OpenTransaction, number>();
   readonly #services: ParticipantServices;
+  readonly #state: OpenTransactions;
   readonly #writer: CombiningWriter<ParticipantStep, ParticipantResult>;
 
   constructor({ topic, partition }: TopicPartition, replica: Replica, services: ParticipantServices) {
@@ -44,6 +45,7 @@ export class Participant implements ParticipantObserver {
     this.replica = replica;
     this.term = replica.term;
     this.#services = services;
+    this.#state = state;
     this.#writer = new CombiningWriter({ at: this.at, replica, kind: EntryKind.transaction, state }, services);
     state.observer = this;
     // The timeout of a transaction does not begin again with each leader.
@@ -69,9 +71,21 @@ export class Participant implements ParticipantObserver {
     for (const { group } of transaction.offsets) this.#services.groupOffsets.offsetMoved(this.replica, group);
   }
 
-  /** Writes a marker even if the transaction does not seem to be open, because this leader may have been replaced. */
+  /**
+   * Writes a marker even if the transaction does not seem to be open, because this leader may have been replaced. Committed records become readable at once:
+   * the coordinator keeps its decision until the marker is written. If the transaction holds nothing, nobody waits for the marker, so it lingers.
+   */
   async mark({ producerId, epoch }: TransactionId, commit: boolean): Promise<void> {
-    await this.#writer.write({ kind: "marker", producerId, epoch, commit });
+    const transaction = commit ? this.#state.all.get(transactionName({ producerId, epoch })) : undefined;
+    const mayLinger = transaction !== undefined && transaction.offsets.length + transaction.jobs.length === 0;
+    if (transaction !== undefined) this.#reveal(transaction, mayLinger);
+    await this.#writer.write({ kind: "marker", producerId, epoch, commit }, { mayLinger });
+  }
+
+  #reveal(transaction: OpenTransaction, hasEnded: boolean): void {
+    this.#state.reveal(transaction);
+    if (hasEnded) this.ended(transaction);
+    this.replica.notifyWatchers();
   }
 
   /** @throws QuireError ALREADY_PROCESSED, NOT_READY, and the errors of a commit of the offset */
