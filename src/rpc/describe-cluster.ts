@@ -45,7 +45,7 @@ export function describeCluster(view: ClusterView, { incomplete, remainingMs }: 
       }),
     ),
     topics: view.topics().length,
-    partitions: partitions.length,
+    partitions: view.topics().reduce((sum, topic) => sum + topic.assignments.length, 0),
     leaderlessPartitions: leaderless,
     // Replicas whose condition is unknown do not count, because tools of release 0.1.0 wait until this number is 0. During a rolling upgrade, the condition of
     // a complete replica is unknown if its own broker or the leader of its partition runs release 0.1.0.

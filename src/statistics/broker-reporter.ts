@@ -1,3 +1,4 @@
+import { COORDINATOR_TOPIC } from "../base/coordinator-topic.js";
 import { QuireError } from "../base/errors.js";
 import type { NodeId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
@@ -131,7 +132,8 @@ export class BrokerReporter {
       logBytes: sum("logBytes"),
       streams: streams(),
       refusesRecords: refusesRecords(),
-      topics,
+      // The coordinators count in the sums above, but metrics and advice must not name their topic, which no command accepts.
+      topics: topics.filter(({ topic }) => topic !== COORDINATOR_TOPIC),
       groups: measured.reported,
       queues: queues.map((queue) => queue.report),
       followers,

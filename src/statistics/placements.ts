@@ -1,5 +1,6 @@
 import type { NodeId } from "../base/ids.js";
 import type { Sliced } from "../broker/groups/sliced.js";
+import { allTopics } from "../cluster/all-topics.js";
 import type { ClusterView, PartitionInfo, TopicInfo } from "../cluster/view.js";
 
 /** Where the partitions of a topic are, and how many of them lack brokers, according to the cluster view. */
@@ -48,12 +49,12 @@ export class Placements {
     this.#view = view;
   }
 
-  /** Returns the placements by topic name, sorted by name. */
+  /** Returns the placements by topic name, sorted by name. The internal topic of the coordinators comes last. */
   *all(): Sliced<ReadonlyMap<string, Placement>> {
     const { version } = this.#view;
     if (version === this.#version) return this.#all;
     const all = new Map<string, Placement>();
-    for (const topic of this.#view.topics()) {
+    for (const topic of allTopics(this.#view)) {
       const placement: MutablePlacement = {
         topic,
         leaders: new Set(),

@@ -1,3 +1,4 @@
+import { COORDINATOR_TOPIC } from "../base/coordinator-topic.js";
 import type { NodeId } from "../base/ids.js";
 import type { Sliced } from "../broker/groups/sliced.js";
 import type { GroupInfo } from "../cluster/group-info.js";
@@ -55,6 +56,8 @@ export interface Snapshot {
   readonly brokers: readonly BrokerState[];
   /** All topics by name, sorted. */
   readonly topics: ReadonlyMap<string, TopicState>;
+  /** The partitions that coordinate transactions, which are not in `topics`. Undefined before the first transaction. */
+  readonly coordinators: Placement | undefined;
   /** All consumer groups by name, sorted. */
   readonly groups: ReadonlyMap<string, GroupState>;
   /** All queue groups, sorted by topic and name. */
@@ -87,6 +90,7 @@ export function* combine({ measuredMs, self, controller, brokers, placements, gr
   const topics = new Map<string, TopicState>();
   const leaders = new Set<NodeId>();
   for (const [name, placement] of placements) {
+    if (name === COORDINATOR_TOPIC) continue;
     for (const leader of placement.leaders) leaders.add(leader);
     topics.set(name, topicState(placement, reports.get(name) ?? [], reported));
     yield;
@@ -112,6 +116,7 @@ export function* combine({ measuredMs, self, controller, brokers, placements, gr
     controller,
     brokers: states,
     topics,
+    coordinators: placements.get(COORDINATOR_TOPIC),
     groups: groupStates,
     queues: yield* combineQueues(queues, states, placements),
     traffic: [...leaders].every((leader) => reported.has(leader)) ? sum(states.flatMap(({ traffic }) => traffic ?? [])) : undefined,

@@ -1,4 +1,5 @@
 /** Describes incomplete replicas, with one line for each broker that has any. */
+import { COORDINATOR_TOPIC } from "../../base/coordinator-topic.js";
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { formatBytes, formatDuration } from "../../base/format.js";
 import { MIB } from "../../base/limits.js";
@@ -64,10 +65,14 @@ export function missingInCluster(cluster: ClusterDescription): string[] {
  * `PLACES_MAX` partitions, or if the description of the cluster does not list all incomplete replicas.
  */
 function placesOn(nodeId: number, { incomplete, incompleteReplicas = 0 }: ClusterDescription): string {
-  const places = incomplete
-    .filter((replica) => replica.nodeId === nodeId)
-    .map(({ topic, partition }) => (topic === "" ? "cluster metadata" : `${topic}/${partition}`));
+  const places = incomplete.filter((replica) => replica.nodeId === nodeId).map(placeOf);
   return places.length > PLACES_MAX || incompleteReplicas > incomplete.length ? "" : `: ${places.join(", ")}`;
+}
+
+/** The internal topic is not shown by its name, because no command accepts that name. */
+function placeOf({ topic, partition }: { readonly topic: string; readonly partition: number }): string {
+  if (topic === "") return "cluster metadata";
+  return topic === COORDINATOR_TOPIC ? `transaction coordinator ${partition}` : `${topic}/${partition}`;
 }
 
 /** Returns the reasons why replicas of a topic are not complete. */

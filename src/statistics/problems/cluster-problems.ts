@@ -20,7 +20,13 @@ export function* brokersDown({ now, seen }: Findings): Iterable<Problem> {
   const down = now.brokers.filter(({ isAlive }) => !isAlive);
   const isControlled = now.controller !== undefined || seen.lasting("no controller", ELECTION_MS) === undefined;
   for (const { info } of down) {
-    const effect = [effectOf(lossOf(now, info.nodeId)), isControlled ? "" : "the cluster has no controller"].filter((text) => text !== "").join(", and ");
+    const stopsCommits = (now.coordinators?.losses.get(info.nodeId)?.stopped ?? 0) > 0 && seen.lasting("a coordinator is stopped", ELECTION_MS) !== undefined;
+    const effects = [
+      effectOf(lossOf(now, info.nodeId)),
+      stopsCommits ? "some transactions cannot end" : "",
+      isControlled ? "" : "the cluster has no controller",
+    ];
+    const effect = listOf(effects.filter((text) => text !== ""));
     yield {
       kind: "BROKER_DOWN",
       summary: `Broker ${info.nodeId} is down or unreachable${effect === "" ? "" : `: ${effect}`}`,
@@ -30,6 +36,9 @@ export function* brokersDown({ now, seen }: Findings): Iterable<Problem> {
     };
   }
 }
+
+/** `a`, `a, and b`, `a, b, and c` */
+const listOf = (clauses: readonly string[]): string => (clauses.length < 2 ? clauses.join("") : `${clauses.slice(0, -1).join(", ")}, and ${clauses.at(-1)}`);
 
 function lossOf({ topics }: Snapshot, nodeId: BrokerState["info"]["nodeId"]): Loss {
   const sum = { partitions: 0, stopped: 0, atLimit: 0 };
@@ -58,6 +67,19 @@ export function* controllerMissing({ now, seen }: Findings): Iterable<Problem> {
     kind: "CONTROLLER_MISSING",
     summary: "The cluster has no controller, so topics cannot be changed and consumers cannot join their groups",
     remedy: "Run `quire cluster status` on several brokers, and look for errors in the logs of the brokers",
+    sinceMs,
+  };
+}
+
+/** Finds coordinators of transactions without a leader that no dead broker explains. */
+export function* coordinatorsLeaderless({ now, seen }: Findings): Iterable<Problem> {
+  const count = now.coordinators?.unexplained ?? 0;
+  const sinceMs = count > 0 ? seen.lasting("a coordinator has no leader", ELECTION_MS) : undefined;
+  if (sinceMs === undefined) return;
+  yield {
+    kind: "PARTITIONS_LEADERLESS",
+    summary: `${plural(count, "transaction coordinator")} ${count === 1 ? "has" : "have"} no leader, although all brokers are up; some transactions cannot end, and their readers wait`,
+    remedy: "Run `quire cluster status`, and look for errors in the logs of the brokers that it names",
     sinceMs,
   };
 }

@@ -1,4 +1,4 @@
-import { brokersDown, controllerMissing, partitionsLeaderless } from "./cluster-problems.js";
+import { brokersDown, controllerMissing, coordinatorsLeaderless, partitionsLeaderless } from "./cluster-problems.js";
 import { diskProblems } from "./disk-problems.js";
 import type { Findings } from "./findings.js";
 import { groupProblems } from "./group-problems.js";
@@ -16,6 +16,7 @@ export function findProblems(findings: Findings): readonly Problem[] {
   const all = [
     ...controllerMissing(findings),
     ...partitionsLeaderless(findings),
+    ...coordinatorsLeaderless(findings),
     ...ofBrokers,
     ...replicasIncomplete(findings, explained),
     ...groupProblems(findings),

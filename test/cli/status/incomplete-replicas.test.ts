@@ -36,6 +36,8 @@ test("each broker with incomplete replicas has one line, with the remaining time
   const behind = { incompleteReplicas: 1, missingRecords: 3, missingBytes: 300, conditions: ["behind"] as const };
   const where = [{ topic: "orders", partition: 2, nodeId: 1, condition: "behind" as const }];
   assert.deepEqual(missingInCluster(clusterOf([behind], { incomplete: where })), ["Broker 1: 1 replica incomplete, 3 records missing (behind): orders/2"]);
+  const internal = where.map((replica) => ({ ...replica, topic: "$transactions" }));
+  assert.match(missingInCluster(clusterOf([behind], { incomplete: internal })).join(), /: transaction coordinator 2$/);
 });
 
 test("the incomplete replicas of a topic are added up for each broker, and unknown ones are not called incomplete", () => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { COORDINATOR_TOPIC } from "../../../src/base/coordinator-topic.js";
 import { ObservedCluster, sized } from "./observed-cluster.js";
 
 const GB = 1e9;
@@ -76,6 +77,19 @@ const cases: readonly Case[] = [
     name: "partitions without a leader although all brokers are up",
     given: (cluster) => cluster.lead(4, 0),
     problems: [["PARTITIONS_LEADERLESS", /1 partition of topic orders has no leader/]],
+  },
+  {
+    name: "coordinators of transactions without a leader although all brokers are up",
+    given: (cluster) => cluster.view.topic(COORDINATOR_TOPIC) ?? cluster.view.addTopic(COORDINATOR_TOPIC, 2),
+    problems: [["PARTITIONS_LEADERLESS", /^2 transaction coordinators have no leader[^$]*quire cluster status/]],
+  },
+  {
+    name: "a dead broker that stops a coordinator of transactions",
+    given: (cluster) => {
+      if (cluster.view.topic(COORDINATOR_TOPIC) === undefined) cluster.view.addTopic(COORDINATOR_TOPIC, 1);
+      cluster.kill(2);
+    },
+    problems: [["BROKER_DOWN", /Broker 2 .*: 6 partitions will accept no records if another broker fails, and some transactions cannot end/]],
   },
   { name: "an election", given: (cluster) => cluster.lead(4, 0), seconds: 4 },
   {
