@@ -19,6 +19,7 @@ import { findRoute, type Route } from "./routes.js";
 import { searchRoute } from "./search/search-route.js";
 import { SharedClient } from "./shared-client.js";
 import { SharedReads } from "./shared-reads.js";
+import { transactionRoutes } from "./transaction-routes.js";
 
 export interface ConsoleApiOptions {
   /** Addresses of brokers (`host:port`). */
@@ -71,6 +72,7 @@ class ClusterConsoleApi implements ConsoleApi {
       ...recordRoutes(clock),
       ...changeRoutes,
       ...queueRoutes,
+      ...transactionRoutes,
       ...(options.playground === undefined ? [] : playgroundRoutes(options.playground, clock)),
     ];
   }

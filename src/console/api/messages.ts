@@ -12,6 +12,7 @@
  * | `GET /queues/:topic/:group` | `QueueDescription` of the client |
  * | `GET /queues/:topic/:group/jobs?state=&limit=` | `JobsAnswer` |
  * | `GET /topics/:topic/schedules` | `SchedulesAnswer` |
+ * | `GET /transactions` | `TransactionList` of the client |
  * | `GET /history?cluster=true` or `?nodeId=` or `?topic=` or `?group=` or `?topic=&queue=`, with `&durationMs=` | `History` |
  * | `GET /topics/:topic/records?…` (the fields of `RecordQuery`) | lines of `SearchLine`, as the search goes on; ends when the browser cancels the request |
  * | `GET /topics/:topic/records/:partition/:offset` | `WholeRecord` |
@@ -26,6 +27,7 @@
  * | `POST /queues/:topic/:group/drain` | `CountAnswer` |
  * | `POST /queues/:topic/:group/cancel` with `{ job }`: a job id, or `{ partition, offset }` | `CancelAnswer` |
  * | `POST /queues/:topic/:group/retry-dead` (also `/discard-dead`) with `{ job }`: `"all"`, or `{ partition, offset }` | `CountAnswer` |
+ * | `POST /transactions/:transaction/abort` | `AbortAnswer` |
  * | `GET /playground`, `POST /playground/brokers/:nodeId` with `{ action }` | `PlaygroundAnswer`; 404 unless `quire dev` serves the console |
  * | `POST /playground/acknowledgements` | lines of `Acknowledgement`, while the request is open |
  *
@@ -181,6 +183,11 @@ export interface SchedulesAnswer {
   /** The first 100 schedules of the topic. */
   readonly schedules: readonly ListedSchedule[];
   readonly total: number;
+}
+
+export interface AbortAnswer {
+  /** `committed` if the commit came before the abort. */
+  readonly outcome: "aborted" | "committed";
 }
 
 export interface PlaygroundAnswer {

@@ -4,6 +4,7 @@ import type { Clock } from "../../base/ports.js";
 import { bytes, type Quire, QuireError, type ReceivedRecord, type Serializer } from "../../client/index.js";
 import { HttpError } from "./api-error.js";
 import { dataOf, recordOf, WHOLE_PREVIEW_BYTES } from "./data.js";
+import { explainWait } from "./explain-wait.js";
 import { Fields } from "./fields.js";
 import type { Data, NewData, WholeRecord } from "./messages.js";
 import type { ApiRequest, PathValues, Route } from "./routes.js";
@@ -50,19 +51,22 @@ export function recordRoutes(clock: Clock): readonly Route[] {
   ];
 }
 
-/** @throws QuireError OFFSET_OUT_OF_RANGE if the record was deleted or is not written yet */
+/** @throws QuireError OFFSET_OUT_OF_RANGE if the record was deleted, was aborted, or is not written yet */
 async function readRecord(quire: Quire, at: PathValues, clock: Clock, signal: AbortSignal): Promise<ReceivedRecord<unknown>> {
   const { topic: name, partition, offset } = at;
   const topic = quire.topic(name, { serializer: bytes });
   const latest = (await topic.offsets("latest", { partitions: [partition], signal, timeoutMs: TIMEOUT_MS })).get(partition) ?? 0;
-  const missing = (): QuireError =>
-    new QuireError("OFFSET_OUT_OF_RANGE", `${name}/${partition} has no record at offset ${offset}; its next record will have offset ${latest}`);
-  if (offset >= latest) throw missing();
+  const missing = (why: string): QuireError => new QuireError("OFFSET_OUT_OF_RANGE", `${name}/${partition} has no record at offset ${offset}; ${why}`);
+  if (offset >= latest) throw missing(`its next record will have offset ${latest}`);
   const only = { partitions: [partition], from: { offset }, to: { offset: offset + 1 }, signal };
-  for await (const batch of timelyBatches(topic, only, clock)) {
-    for (const record of batch) return record;
+  try {
+    for await (const batch of timelyBatches(topic, only, clock)) {
+      for (const record of batch) return record;
+    }
+  } catch (thrown) {
+    throw await explainWait(quire, { topic: name, partitions: [partition] }, thrown);
   }
-  throw missing();
+  throw missing("the transaction that wrote it was aborted");
 }
 
 /** Sends bytes as a file, which no browser opens as a page. Names of topics have no characters that end the name of a file. */

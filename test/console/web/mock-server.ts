@@ -3,7 +3,7 @@ import { createReadStream, existsSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { extname, join } from "node:path";
-import type { BrokerStatistics } from "../../../src/client/index.js";
+import type { BrokerStatistics, TransactionList } from "../../../src/client/index.js";
 import type { Acknowledgement, ClusterAnswer, PlaygroundAnswer, ResetAnswer, SearchLine } from "../../../src/console/api/messages.js";
 import { SECURITY_HEADERS } from "../../../src/console/server/security-headers.js";
 import { MockCluster, type Scenario } from "./mock-cluster.js";
@@ -22,6 +22,8 @@ export interface MockOptions {
   readonly endlessSearch?: boolean;
   /** Replaces values of the brokers, in the order of their ids. */
   readonly brokers?: readonly Partial<BrokerStatistics>[];
+  /** Default: the cluster has feature level 3. */
+  readonly transactions?: TransactionList;
 }
 
 export interface MockServer {
@@ -57,6 +59,7 @@ export async function startMockServer(options: MockOptions = {}): Promise<MockSe
       response.once("close", () => searches.delete(response));
       return search(cluster, url.searchParams, response, options.endlessSearch ?? false);
     }
+    if (path[0] === "transactions") return listTransactions(response, options);
     const answer = readQueues(path, url.searchParams, now()) ?? read(cluster, path, url.searchParams, options);
     if (answer === undefined) json(response, { reason: "NOT_FOUND", message: `${path.at(-1)} does not exist; look into the list` }, 404);
     else json(response, answer);
@@ -89,6 +92,11 @@ function serveFile(path: string, response: ServerResponse): void {
 const json = (response: ServerResponse, answer: unknown, status = 200): void => {
   response.writeHead(status, { "Content-Type": "application/json" }).end(JSON.stringify(answer));
 };
+
+function listTransactions(response: ServerResponse, { transactions }: MockOptions): void {
+  if (transactions === undefined) json(response, { reason: "FEATURE_LEVEL_UNSUPPORTED", message: "transactions need feature level 4" }, 409);
+  else json(response, transactions);
+}
 
 async function bodyOf(request: IncomingMessage): Promise<unknown> {
   let text = "";
@@ -179,6 +187,7 @@ function acknowledge(response: ServerResponse): void {
 
 function answerChange(path: readonly string[], _body: unknown): unknown {
   if (path[0] === "queues") return path[3] === "cancel" ? { cancelled: (_body as { job: unknown }).job !== "unknown", wasRunning: false } : { count: 1 };
+  if (path[0] === "transactions") return { outcome: "aborted" };
   if (path[2] === "reset") {
     const partitions = Array.from({ length: 12 }, (_, partition) => ({
       topic: "orders",

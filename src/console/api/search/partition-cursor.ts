@@ -119,7 +119,14 @@ export class PartitionCursor {
     return this.#block?.isCut === true;
   }
 
-  finish(): void {
+  /** Whether a search backward has missed the first records of the current block. They were deleted, or their transaction was aborted. */
+  get lacksFirst(): boolean {
+    const block = this.#block;
+    return this.#isBackward && block !== undefined && !block.isCut && block.firstOffset !== block.from;
+  }
+
+  /** @param earliest the earliest offset of the partition, which is needed if `lacksFirst` */
+  finish(earliest = 0): void {
     const block = this.#block;
     if (block === undefined) return;
     this.#block = undefined;
@@ -127,9 +134,9 @@ export class PartitionCursor {
     const last = found.at(-1)?.offset;
     if (block.isCut && last !== undefined) this.#at = this.#isBackward ? last : last + 1;
     else this.#at = this.#isBackward ? block.from : block.to;
-    // If the block lacks its first records, they were deleted, and so were all earlier ones.
-    if (this.#isBackward && !block.isCut && block.firstOffset !== block.from) {
-      this.#at = block.firstOffset ?? block.to;
+    // If the first records of the block were deleted, so were all earlier ones.
+    if (this.#isBackward && !block.isCut && earliest > block.from) {
+      this.#at = Math.min(earliest, block.firstOffset ?? block.to);
       this.#end = this.#at;
     }
     if (block.scanned > 0) this.#place = block.lowestPlace;

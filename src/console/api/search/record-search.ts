@@ -5,6 +5,7 @@ import { timelyBatches } from "../timely-batches.js";
 import type { PartitionCursor } from "./partition-cursor.js";
 import type { RecordMatcher } from "./record-matcher.js";
 import { SearchPace } from "./search-pace.js";
+import { OFFSETS_TIMEOUT_MS } from "./search-plan.js";
 
 /** The maximum number of matches that wait for older or newer ones of other partitions, unless there are more partitions. */
 const WAITING_MATCHES_MAX = 2_000;
@@ -88,7 +89,9 @@ export class RecordSearch {
       }
     }
     const isCut = cursors.some((cursor) => cursor.isCut);
-    for (const cursor of cursors) cursor.finish();
+    const partitions = cursors.filter((cursor) => cursor.lacksFirst).map((cursor) => cursor.partition);
+    const earliest = partitions.length === 0 ? undefined : await topic.offsets("earliest", { partitions, signal, timeoutMs: OFFSETS_TIMEOUT_MS });
+    for (const cursor of cursors) cursor.finish(earliest?.get(cursor.partition));
     return { isCut };
   }
 }

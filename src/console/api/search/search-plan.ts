@@ -6,7 +6,7 @@ import { type ResumePoint, resumeToken } from "./resume-token.js";
 import { partitionsOf, type SearchRequest, type SearchStart } from "./search-request.js";
 
 /** The time limit for the offsets of all partitions, also for those of a time. */
-const OFFSETS_TIMEOUT_MS = 10_000;
+export const OFFSETS_TIMEOUT_MS = 10_000;
 /** The time that a search waits for partitions without a leader. An election is usually shorter. */
 const LEADERS_TIMEOUT_MS = 3_000;
 const LEADERS_RETRY_MS = 200;

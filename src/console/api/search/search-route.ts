@@ -2,6 +2,7 @@ import { MIB } from "../../../base/limits.js";
 import type { Clock } from "../../../base/ports.js";
 import { bytes, type Quire, type ReceivedRecord, type Topic } from "../../../client/index.js";
 import { errorAnswer } from "../api-error.js";
+import { explainWait } from "../explain-wait.js";
 import { LineWriter } from "../line-writer.js";
 import type { SearchLine } from "../messages.js";
 import { OneAtATime } from "../one-at-a-time.js";
@@ -34,12 +35,13 @@ async function answerSearch(quire: Quire, request: StreamRequest, search: Search
   const topic = quire.topic(request.topic, { serializer: bytes });
   // What fails before the answer begins has another HTTP status.
   const run = search.start === "live" ? await liveSearch(topic, search, parts) : await plannedSearch(topic, search, parts);
+  const read = { topic: topic.name, partitions: search.partition === undefined ? undefined : [search.partition] };
   const writer = new LineWriter<SearchLine>(request.response, signal);
   try {
     await run((line) => writer.write(line));
   } catch (thrown) {
     signal.throwIfAborted();
-    const { error, isUnexpected } = errorAnswer(thrown);
+    const { error, isUnexpected } = errorAnswer(await explainWait(quire, read, thrown));
     if (isUnexpected) throw thrown;
     await writer.write({ kind: "error", error });
   }

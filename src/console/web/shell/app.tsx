@@ -11,6 +11,7 @@ import { Queues } from "../pages/queues.js";
 import { Records } from "../pages/records.js";
 import { TopicPage } from "../pages/topic.js";
 import { Topics } from "../pages/topics.js";
+import { Transactions } from "../pages/transactions.js";
 import { DialogPlace } from "../parts/dialog.js";
 import { Page } from "../parts/page.js";
 import { ToastPlace } from "../parts/toast.js";
@@ -54,6 +55,7 @@ function View({ route: { segments } }: { readonly route: Route }) {
   if (view === "topics") return <Topics />;
   if (view === "groups") return <Groups />;
   if (view === "queues") return <Queues />;
+  if (view === "transactions") return <Transactions />;
   if (view === "brokers") return <Brokers />;
   if (view === "playground") return <Playground />;
   return (
