@@ -55,6 +55,11 @@ const scheduleCommands: Commands = {
   delete: async () => (await import("../commands/schedule-delete.js")).scheduleDeleteCommand,
 };
 
+const transactionCommands: Commands = {
+  list: async () => (await import("../commands/transaction-list.js")).transactionListCommand,
+  abort: async () => (await import("../commands/transaction-abort.js")).transactionAbortCommand,
+};
+
 const clusterCommands: Commands = {
   status: async () => (await import("../commands/cluster-status.js")).clusterStatusCommand,
   upgrade: async () => (await import("../commands/cluster-upgrade.js")).clusterUpgradeCommand,
@@ -74,6 +79,7 @@ const commands: Commands = {
   group: async (args) => commandGroup("group", "Show, reset and delete consumer groups", await load("group", groupCommands, args)),
   queue: async (args) => commandGroup("queue", "Show and change queue groups, their jobs and dead letters", await load("queue", queueCommands, args)),
   schedule: async (args) => commandGroup("schedule", "Show, set and delete repeating jobs", await load("schedule", scheduleCommands, args)),
+  transaction: async (args) => commandGroup("transaction", "Show and abort open transactions", await load("transaction", transactionCommands, args)),
   cluster: async (args) => commandGroup("cluster", "Show the state of the cluster, and finish an upgrade", await load("cluster", clusterCommands, args)),
   top: async () => (await import("../commands/top.js")).topCommand,
   config: async () => (await import("../commands/config.js")).configCommand,

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { QuireError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-ports.js";
-import type { Consumer, ReceivedRecord } from "../../client/index.js";
+import type { Consumer, Quire, ReceivedRecord } from "../../client/index.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { interruption } from "../command-line/signals.js";
@@ -11,6 +11,7 @@ import { connectionOptions, withQuire } from "../options/connection.js";
 import { OFFSET_VALUES, type OffsetOption, parseOffsetOption } from "../options/offset-option.js";
 import { partitionsOption, topicArgument } from "../options/shared-options.js";
 import { ScanCounter } from "../output/scan-counter.js";
+import { HoldUpNotice } from "../status/hold-up-notice.js";
 
 export const consumeCommand = command({
   usage: "consume <topic>",
@@ -26,6 +27,7 @@ export const consumeCommand = command({
     count: { type: "number", alias: "n", requiresArg: true, describe: "Stop after this many records; with --filter, after this many found ones" },
     follow: { type: "boolean", alias: "f", default: false, describe: "Wait for new records after the last one. This is the default without --to-end" },
     "to-end": { type: "boolean", default: false, describe: "Stop at the record that is the last one when the command starts" },
+    uncommitted: { type: "boolean", default: false, describe: "Do not wait for open transactions; also print their records, and those of aborted ones" },
     ...partitionsOption,
     group: {
       type: "string",
@@ -69,6 +71,7 @@ interface Job {
   readonly partition: readonly number[] | undefined;
   readonly filter: string | undefined;
   readonly "to-end": boolean;
+  readonly uncommitted: boolean;
   readonly signal: AbortSignal;
   readonly print: (record: ReceivedRecord<unknown>) => Promise<void>;
 }
@@ -81,12 +84,15 @@ async function consumeTopic({ topic, from, countMax, partition, filter, signal, 
     const records = quire.topic(topic).read({
       from,
       signal,
+      ...isolationOf(args),
       ...(args["to-end"] && { to: "latest" }),
       ...(partition !== undefined && { partitions: partition }),
     });
+    const notice = noticeOf(quire, { ...args, topic, partition, countMax });
     let count = 0;
     try {
       for await (const record of records) {
+        notice?.received();
         const isWanted = isFound?.(record) ?? true;
         scan?.count(isWanted);
         if (!isWanted) continue;
@@ -97,6 +103,7 @@ async function consumeTopic({ topic, from, countMax, partition, filter, signal, 
     } catch (thrown) {
       if (!signal.aborted) throw thrown;
     } finally {
+      notice?.end();
       scan?.end();
     }
   });
@@ -119,20 +126,34 @@ async function consumeInGroup(group: string, { topic, from, countMax, partition,
   await withQuire(args, async (quire) => {
     let count = 0;
     let consumer: Consumer | undefined;
+    const notice = noticeOf(quire, { ...args, topic, partition, countMax });
     const handler = async (record: ReceivedRecord<unknown>): Promise<void> => {
+      notice?.received();
       await print(record);
       count += 1;
       // After `close`, the consumer still commits this record when the handler returns, but processes no other record.
       if (count >= countMax) void consumer?.close();
     };
     try {
-      consumer = await quire.topic(topic).consume(group, handler, { from, signal, concurrency: 1, clientId: `quire consume (${process.pid})` });
+      consumer = await quire
+        .topic(topic)
+        .consume(group, handler, { from, signal, ...isolationOf(args), concurrency: 1, clientId: `quire consume (${process.pid})` });
       if (count >= countMax) void consumer.close();
       await consumer.done;
     } catch (thrown) {
       if (!signal.aborted) throw thrown;
+    } finally {
+      notice?.end();
     }
   });
+}
+
+const isolationOf = ({ uncommitted }: Pick<Job, "uncommitted">) => ({ isolation: uncommitted ? "uncommitted" : "committed" }) as const;
+
+/** A command without an end gets no notice: it is often idle for hours, and each check asks all brokers. */
+function noticeOf(quire: Quire, job: Pick<Job, "topic" | "partition" | "countMax" | "to-end" | "uncommitted">): HoldUpNotice | undefined {
+  const hasEnd = job["to-end"] || Number.isFinite(job.countMax);
+  return hasEnd && !job.uncommitted ? new HoldUpNotice(quire, { topic: job.topic, partitions: job.partition }) : undefined;
 }
 
 async function write(line: Buffer | string): Promise<void> {

@@ -92,7 +92,21 @@ test("the help of the program and of each group of commands lists all their comm
     const { stdout } = await ran(context, [...group, "--help"]);
     return [...stdout.matchAll(new RegExp(`^  ${["quire", ...group].join(" ")} ([a-z-]+)`, "gm"))].map(([, name = ""]) => name);
   };
-  assert.deepEqual(await listed(), ["dev", "server", "topic", "produce", "consume", "group", "queue", "schedule", "cluster", "top", "config", "bench"]);
+  assert.deepEqual(await listed(), [
+    "dev",
+    "server",
+    "topic",
+    "produce",
+    "consume",
+    "group",
+    "queue",
+    "schedule",
+    "transaction",
+    "cluster",
+    "top",
+    "config",
+    "bench",
+  ]);
   assert.deepEqual(await listed("group"), ["list", "describe", "reset", "delete"]);
 });
 
