@@ -350,6 +350,20 @@ groups:
           effect: Only jobs that have failed before run in these partitions, until some of them are finished.
           first_step: Read the errors with `quire queue jobs {{ $labels.group }} --topic {{ $labels.topic }} --state retrying`, and repair their cause.
 
+  - name: quire-transactions
+    interval: 5s
+    rules:
+      # With the default timeout, the cluster aborts a transaction after 15 seconds.
+      - alert: QuireTransactionOpenLong
+        expr: max by (cluster) (quire_transaction_oldest_open_seconds) > 60
+        labels:
+          severity: warning
+        annotations:
+          summary: A transaction has been open for {{ $value | humanizeDuration }} and holds up readers
+          cause: A program with a long transaction timeout hangs or has died, or the coordinator of the transaction has no leader.
+          effect: Consumers and workers get no later records of its partitions until it ends.
+          first_step: Run `quire transaction list`, which names the program and the partitions, then `quire transaction abort ID`. If that fails, run `quire cluster status`.
+
   - name: quire-summary
     interval: 1s
     rules:

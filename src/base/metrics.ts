@@ -246,12 +246,6 @@ export const metrics = {
     labels: ["group", "topic"],
     help: "Attempts whose lease ended without a result while this broker led their partition, usually because the worker had died.",
   },
-  quire_disk_size_bytes: {
-    type: "gauge",
-    unit: "bytes",
-    labels: [],
-    help: "Size of the disk with the data folder of this broker.",
-  },
   quire_transactions_total: {
     type: "counter",
     labels: ["outcome"],
@@ -260,13 +254,13 @@ export const metrics = {
   quire_transactions_open: {
     type: "gauge",
     labels: [],
-    help: "Transactions that are open in the partitions that this broker leads.",
+    help: "Transactions that are open in the partitions that this broker leads. A transaction can count on several brokers.",
   },
   quire_transaction_oldest_open_seconds: {
     type: "gauge",
     unit: "seconds",
     labels: [],
-    help: "Age of the oldest transaction that is open in a partition that this broker leads. 0 if there is none.",
+    help: "Age of the oldest transaction that is open in a partition that this broker leads. 0 if there is none. Use the maximum, not the sum.",
   },
   quire_transaction_hold_duration_seconds: {
     type: "histogram",
@@ -274,6 +268,12 @@ export const metrics = {
     labels: [],
     buckets: REQUEST_SECONDS,
     help: "Time for which a transaction has held up the readers of a partition: from its first record until its end.",
+  },
+  quire_disk_size_bytes: {
+    type: "gauge",
+    unit: "bytes",
+    labels: [],
+    help: "Size of the disk with the data folder of this broker.",
   },
   quire_disk_free_bytes: {
     type: "gauge",

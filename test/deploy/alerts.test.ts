@@ -251,7 +251,20 @@ const queueCases: readonly Case[] = [
   },
 ];
 
-const cases = [...clusterCases, ...brokerCases, ...groupCases, ...queueCases];
+const transactionCases: readonly Case[] = [
+  {
+    claim: "a transaction that is open for a minute is one alert, on however many brokers it is open",
+    series: {
+      'quire_transaction_oldest_open_seconds{instance="b1"}': from(20, 15, 90),
+      'quire_transaction_oldest_open_seconds{instance="b2"}': from(20, 0, 80),
+    },
+    notAfter: 18,
+    after: 26,
+    alerts: [{ alert: "QuireTransactionOpenLong", summary: "A transaction has been open for 1m 30s and holds up readers" }],
+  },
+];
+
+const cases = [...clusterCases, ...brokerCases, ...groupCases, ...queueCases, ...transactionCases];
 for (const { claim, series, after, notAfter, alerts } of cases) {
   test(claim, { skip }, () => {
     const before: [number, ExpectedAlert[]][] = notAfter === undefined ? [] : [[notAfter, []]];
