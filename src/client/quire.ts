@@ -76,7 +76,7 @@ export class Quire implements AsyncDisposable {
     this.#groups = new Groups(this.#metadata, options.adminTimeoutMs);
     this.#statistics = new Statistics(this.#metadata);
     const { signal: closing } = this.#closing;
-    const committer = new Committer({ options, ports, metadata: this.#metadata, producer: this.#producer, closing });
+    const committer = new Committer({ options, ports, metadata: this.#metadata, connections: this.#connections, producer: this.#producer, closing });
     this.#committer = committer;
     this.#transactionRunner = new TransactionRunner(committer, ports.clock, options);
     this.#schedules = new Schedules(this.#metadata, options.adminTimeoutMs);

@@ -47,6 +47,7 @@ import {
   listTopicStatistics,
 } from "./statistics-service.js";
 import { type SubscribeMemory, SubscribeStream } from "./subscribe-stream.js";
+import { EndStream } from "./transactions/end-stream.js";
 import { transact } from "./transactions/transact.js";
 import * as transactions from "./transactions/transaction-service.js";
 
@@ -111,6 +112,7 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
     RegisterProducer: reads(APPEND_MS, (_edge, request, context) => transactions.registerProducer(edge, producerIds, request, context)),
     AddProgress: writes(APPEND_MS, transactions.addProgress),
     EndTransaction: writes(APPEND_MS, transactions.endTransaction),
+    EndTransactions: calls.bidi((stream) => new EndStream(edge, stream)),
     ListTransactions: reads(LOOKUP_MS, transactions.listTransactions),
   });
   add(queueService, {

@@ -103,6 +103,7 @@ export type TransactionService = {
   readonly RegisterProducer: UnaryMethod<transaction.RegisterProducerRequest, transaction.RegisterProducerResponse>;
   readonly AddProgress: UnaryMethod<transaction.AddProgressRequest, transaction.AddProgressResponse>;
   readonly EndTransaction: UnaryMethod<transaction.EndTransactionRequest, transaction.EndTransactionResponse>;
+  readonly EndTransactions: BidiMethod<transaction.EndTransactionsRequest, transaction.EndTransactionsResponse>;
   readonly ListTransactions: UnaryMethod<messages.Empty, transaction.ListTransactionsResponse>;
 };
 export const transactionService = service<TransactionService>("quire.v1.TransactionService");

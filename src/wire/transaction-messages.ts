@@ -11,3 +11,5 @@ export type AddProgressResponse = GeneratedMessage<"AddProgressResponse">;
 export type EndTransactionRequest = GeneratedMessage<"EndTransactionRequest">;
 export type EndTransactionResponse = GeneratedMessage<"EndTransactionResponse">;
 export type ListTransactionsResponse = GeneratedMessage<"ListTransactionsResponse">;
+export type EndTransactionsRequest = GeneratedMessage<"EndTransactionsRequest">;
+export type EndTransactionsResponse = GeneratedMessage<"EndTransactionsResponse">;

@@ -64,20 +64,6 @@ export class Calls {
     return this.#call(method, request, limits, { older: new Set() });
   }
 
-  /** Sends a request once, to the given broker or, if `address` is empty, to any. @throws QuireError the error of this attempt */
-  async callOnce<Request, Response>(address: string, method: UnaryMethod<Request, Response>, request: Init<Request>, timeoutMs: number): Promise<Response> {
-    const { clock } = this.#ports;
-    const deadline = clock.wallMs() + timeoutMs;
-    const client = await this.#connections.ready(address || this.#choose(this.#addresses(), 1), "control", timeoutMs);
-    return await callUnary(client, method, request, { deadline, signal: this.#closing });
-  }
-
-  /** Returns the address of the broker to try after one that has failed. */
-  addressAfter(address: string): string {
-    const addresses = this.#addresses();
-    return addresses[(addresses.indexOf(address || this.#choose(addresses, 1)) + 1) % addresses.length] as string;
-  }
-
   /** @param older collects the addresses of brokers that do not know the method; without it, the first such broker ends the call */
   async #call<Request, Response>(
     method: UnaryMethod<Request, Response>,

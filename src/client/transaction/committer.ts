@@ -6,13 +6,14 @@ import { partitionNotFound } from "../../base/refusals.js";
 import type { ClientPorts } from "../client-ports.js";
 import { ConditionTimer } from "../condition-timer.js";
 import type { ClientOptions } from "../connect-options.js";
-import { closedError } from "../connection/connections.js";
+import { type Connections, closedError } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
 import { retryDelayMs } from "../connection/retry.js";
 import type { Producer } from "../produce/producer.js";
 import { type AttemptParts, attemptCommit } from "./attempt-commit.js";
 import { AttemptTimeout } from "./attempt-timeout.js";
 import type { CommitRequest, Fate } from "./commit-request.js";
+import { EndStreams } from "./end-streams.js";
 import { RecordPlacer } from "./record-placer.js";
 import { RegisteredProducers } from "./registered-producers.js";
 import type { StagedRecord } from "./transaction.js";
@@ -21,6 +22,7 @@ export interface CommitterParts {
   readonly options: ClientOptions;
   readonly ports: ClientPorts;
   readonly metadata: Metadata;
+  readonly connections: Connections;
   readonly producer: Producer;
   readonly closing: AbortSignal;
 }
@@ -48,6 +50,7 @@ const TICK_MS = 50;
 export class Committer {
   readonly #parts: CommitterParts;
   readonly #attemptParts: AttemptParts;
+  readonly #streams: EndStreams;
   readonly #timeout = new AttemptTimeout();
   readonly #leaderless = new ConditionTimer();
   /** The lookups in progress, by topic and partition. */
@@ -62,7 +65,8 @@ export class Committer {
 
   constructor(parts: CommitterParts) {
     const { ports, metadata, producer } = parts;
-    const producers = new RegisteredProducers({ ...parts, calls: metadata.calls, named: () => producer.namedInstance() });
+    this.#streams = new EndStreams(parts.connections, ports.clock);
+    const producers = new RegisteredProducers({ ...parts, streams: this.#streams, named: () => producer.namedInstance() });
     this.#parts = parts;
     this.#attemptParts = { producer, metadata, producers, clock: ports.clock };
     metadata.onChange(() => this.#waiting.length > 0 && this.#schedule());
@@ -81,9 +85,10 @@ export class Committer {
     return this.#unsettled === 0 ? Promise.resolve() : new Promise((resolve) => this.#whenIdle.push(resolve));
   }
 
-  /** Rejects the waiting requests. Call this after `closing` was aborted, which ends the running attempts. */
+  /** Rejects the waiting requests. Running attempts end too. Call this after `closing` was aborted. */
   close(): void {
     this.#timer?.cancel();
+    this.#streams.close();
     for (const waiting of this.#waiting.splice(0)) this.#settle(waiting, closedError());
   }
 

@@ -4,9 +4,10 @@ import { transactionService } from "../../wire/services.js";
 import { pause } from "../abortable.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";
-import type { Calls } from "../connection/calls.js";
+import type { Metadata } from "../connection/metadata.js";
 import { retryDelayMs } from "../connection/retry.js";
 import type { ProducerEpochs } from "../produce/sequence-counter.js";
+import type { EndStreams } from "./end-streams.js";
 
 /** A producer id for transactions, with which one transaction runs at a time. */
 export interface RegisteredProducer {
@@ -24,7 +25,8 @@ export interface RegisteredProducer {
 export interface RegisteredProducersParts {
   readonly options: ClientOptions;
   readonly ports: ClientPorts;
-  readonly calls: Calls;
+  readonly metadata: Metadata;
+  readonly streams: EndStreams;
   readonly closing: AbortSignal;
   /** Returns the present instance of the client's name; undefined if the client has none. */
   readonly named: () => Promise<ProducerEpochs | undefined>;
@@ -45,7 +47,7 @@ export class RegisteredProducers {
 
   /** Returns a producer whose transactions have this timeout. @throws QuireError the error of the registration */
   async take(timeoutMs: number): Promise<RegisteredProducer> {
-    const { ports, calls, options } = this.#parts;
+    const { ports, metadata, options } = this.#parts;
     const usedMs = ports.clock.monotonicMs();
     const named = await this.#parts.named();
     this.#idle = this.#idle.filter((idle) => usedMs - idle.usedMs < IDLE_MS_MAX && idle.named === named);
@@ -53,7 +55,7 @@ export class RegisteredProducers {
     if (at >= 0) return this.#idle.splice(at, 1)[0] as RegisteredProducer;
     const description = (options.producer === "" ? ports.processName() : `${options.producer} on ${ports.processName()}`).slice(0, limits.topicNameLength);
     const request = { timeoutMs, description, namedProducerId: named?.producerId, namedProducerEpoch: named?.firstEpoch };
-    const { producerId, coordinator } = await calls.callUpgraded(transactionService.RegisterProducer, request, { timeoutMs: 3 * timeoutMs });
+    const { producerId, coordinator } = await metadata.calls.callUpgraded(transactionService.RegisterProducer, request, { timeoutMs: 3 * timeoutMs });
     return { producerId, timeoutMs, named, epoch: 0, coordinator: coordinator?.address ?? "", usedMs };
   }
 
@@ -70,8 +72,9 @@ export class RegisteredProducers {
       if (error === undefined) return;
       if (error.reason === "PRODUCER_FENCED") throw (await this.#parts.named()) === producer.named ? error : aborted(error);
       if (error.reason === "TRANSACTION_ABORTED" || error.reason === "INVALID_FIELD") throw error;
-      // This includes PRODUCER_NOT_FOUND: a coordinator that has forgotten the producer no longer knows whether a copy of the request has committed.
-      if (error.retry === "never" || ports.clock.monotonicMs() >= deadlineMs) throw outcomeUnknown(error);
+      // A coordinator that has forgotten the producer no longer knows whether a copy of the request has committed.
+      const isFinal = error.reason === "PRODUCER_NOT_FOUND" || closing.aborted;
+      if (isFinal || ports.clock.monotonicMs() >= deadlineMs) throw outcomeUnknown(error);
       await pause(ports.clock, attempt === 1 ? 0 : retryDelayMs(attempt - 1, options, ports.random, error), closing);
     }
   }
@@ -83,16 +86,19 @@ export class RegisteredProducers {
 
   /** Returns the error of the request. A producer whose transaction is known to be decided is used again. */
   async #end(producer: RegisteredProducer, commit: boolean, participants: readonly number[], timeoutMs: number): Promise<QuireError | undefined> {
-    const { calls, ports } = this.#parts;
+    const { metadata, streams, ports } = this.#parts;
     const { producerId, epoch } = producer;
+    // Every broker forwards the request.
+    const address = producer.coordinator || (metadata.addresses()[0] as string);
     let error: QuireError | undefined;
     try {
-      const answer = await calls.callOnce(producer.coordinator, transactionService.EndTransaction, { producerId, epoch, commit, participants }, timeoutMs);
+      const answer = await streams.end(address, { producerId, epoch, commit, participants }, timeoutMs);
       producer.coordinator = answer.coordinator?.address ?? "";
     } catch (thrown) {
       error = toQuireError(thrown);
       if (error.reason !== "TRANSACTION_ABORTED") {
-        producer.coordinator = calls.addressAfter(producer.coordinator);
+        const addresses = metadata.addresses();
+        producer.coordinator = addresses[(addresses.indexOf(address) + 1) % addresses.length] as string;
         return error;
       }
     }

@@ -1,0 +1,72 @@
+import type * as grpc from "@grpc/grpc-js";
+import { QuireError } from "../../base/errors.js";
+import type { Clock } from "../../base/ports.js";
+import { openBidi } from "../../wire/call.js";
+import type { Init } from "../../wire/messages.js";
+import { transactionService } from "../../wire/services.js";
+import { fromGrpcError, fromStatus } from "../../wire/status.js";
+import type { EndTransactionRequest, EndTransactionResponse, EndTransactionsRequest, EndTransactionsResponse } from "../../wire/transaction-messages.js";
+import { type Connections, closedError } from "../connection/connections.js";
+
+interface Stream {
+  readonly call: grpc.ClientDuplexStream<Init<EndTransactionsRequest>, EndTransactionsResponse>;
+  /** By correlation id. */
+  readonly unanswered: Map<number, (outcome: EndTransactionResponse | QuireError) => void>;
+}
+
+/** Ends transactions on one stream for each broker. A unary call would cost as much as the replication of the commit. */
+export class EndStreams {
+  readonly #connections: Connections;
+  readonly #clock: Clock;
+  /** By address. */
+  readonly #streams = new Map<string, Stream>();
+  #nextId = 1;
+
+  constructor(connections: Connections, clock: Clock) {
+    this.#connections = connections;
+    this.#clock = clock;
+  }
+
+  /** Sends a request once. A stream that does not answer in time is closed, because its connection may be broken. @throws QuireError */
+  async end(address: string, request: EndTransactionRequest, timeoutMs: number): Promise<EndTransactionResponse> {
+    const stream = this.#streams.get(address) ?? (await this.#open(address, timeoutMs));
+    const correlationId = this.#nextId++;
+    return await new Promise((resolve, reject) => {
+      const late = (): void => this.#end(address, stream, new QuireError("DEADLINE", `broker at ${address} did not answer within ${timeoutMs} ms`));
+      const timer = this.#clock.after(timeoutMs, late);
+      stream.unanswered.set(correlationId, (outcome) => {
+        timer.cancel();
+        stream.unanswered.delete(correlationId);
+        if (outcome instanceof QuireError) reject(outcome);
+        else resolve(outcome);
+      });
+      stream.call.write({ correlationId, request });
+    });
+  }
+
+  close(): void {
+    for (const [address, stream] of this.#streams) this.#end(address, stream, closedError());
+  }
+
+  async #open(address: string, timeoutMs: number): Promise<Stream> {
+    const channel = await this.#connections.ready(address, "control", timeoutMs);
+    const known = this.#streams.get(address);
+    if (known !== undefined) return known;
+    const stream: Stream = { call: openBidi(channel, transactionService.EndTransactions), unanswered: new Map() };
+    this.#streams.set(address, stream);
+    stream.call.on("data", ({ correlationId, response, error }: EndTransactionsResponse) => {
+      stream.unanswered.get(correlationId)?.(error === null ? (response as EndTransactionResponse) : fromStatus(error));
+    });
+    stream.call.on("error", (error: grpc.ServiceError) => this.#end(address, stream, fromGrpcError(error)));
+    stream.call.on("end", () => this.#end(address, stream, new QuireError("SHUTTING_DOWN", `broker at ${address} ended the stream for commits`)));
+    return stream;
+  }
+
+  #end(address: string, stream: Stream, error: QuireError): void {
+    if (this.#streams.get(address) === stream) {
+      this.#streams.delete(address);
+      stream.call.cancel();
+    }
+    for (const settle of stream.unanswered.values()) settle(error);
+  }
+}

@@ -1,0 +1,59 @@
+import { countdown } from "../../base/call-context.js";
+import type { Init } from "../../wire/messages.js";
+import { toStatus } from "../../wire/status.js";
+import type { EndTransactionsRequest, EndTransactionsResponse } from "../../wire/transaction-messages.js";
+import { type Edge, partRefused } from "../edge.js";
+import type { BidiHandler, BidiStream } from "../server-stream.js";
+import { required } from "../validate.js";
+import { endTransaction } from "./transaction-service.js";
+
+/** With this many requests in progress, the stream reads no further ones. */
+const REQUESTS_MAX = 64;
+const REQUEST_MS_MAX = 10_000;
+const WAITING_BYTES_MAX = 65_536;
+/** The approximate size of a response. */
+const RESPONSE_BYTES = 256;
+
+/** An EndTransactions stream. Each message is answered like a call of EndTransaction, in any order. */
+export class EndStream implements BidiHandler<EndTransactionsRequest> {
+  readonly #edge: Edge;
+  readonly #stream: BidiStream<EndTransactionsRequest, Init<EndTransactionsResponse>>;
+  #inProgress = 0;
+  #isHalfClosed = false;
+
+  constructor(edge: Edge, stream: BidiStream<EndTransactionsRequest, Init<EndTransactionsResponse>>) {
+    this.#edge = edge;
+    this.#stream = stream;
+    stream.serve(this, WAITING_BYTES_MAX);
+  }
+
+  receive(message: EndTransactionsRequest): void {
+    this.#inProgress += 1;
+    this.writable();
+    void this.#answer(message);
+  }
+
+  writable(): void {
+    this.#stream.read(this.#inProgress < REQUESTS_MAX && this.#stream.writable);
+  }
+
+  halfClosed(): void {
+    this.#isHalfClosed = true;
+    if (this.#inProgress === 0) this.#stream.end();
+  }
+
+  closed(): void {}
+
+  async #answer({ correlationId, request }: EndTransactionsRequest): Promise<void> {
+    const { caller, signal } = this.#stream.context;
+    const context = { caller, signal, forwarded: false, remainingMs: countdown(this.#edge.clock, REQUEST_MS_MAX) };
+    try {
+      this.#stream.write({ correlationId, response: await endTransaction(this.#edge, required(request, "request"), context) }, RESPONSE_BYTES);
+    } catch (thrown) {
+      this.#stream.write({ correlationId, error: toStatus(partRefused(thrown, this.#edge)) }, RESPONSE_BYTES);
+    }
+    this.#inProgress -= 1;
+    if (this.#isHalfClosed) this.halfClosed();
+    else this.writable();
+  }
+}
