@@ -2,22 +2,26 @@
  * Measures the rows of the matrix, baseline and brokers in turn. Writes the results after each row, so that an
  * interrupted run keeps them.
  */
-import { type ChildProcess, execFile } from "node:child_process";
+import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { parseArgs, promisify } from "node:util";
 import type { BenchResult } from "../../src/cli/bench/result.js";
 import { type Figures, type QueueRow, queueRows } from "./queues/rows.js";
 import { figureOutcome, outcomeOf, page, type RowOutcome } from "./results-page.js";
 import { type BaselineResult, type Row, type Run, rows, type Scale } from "./rows.js";
+import { type MeasuredRow, transactionRows } from "./transactions/rows.js";
 
 const HERE = join("scripts", "bench");
 const RESULTS = join(HERE, "results.json");
 const PAGE = join(HERE, "RESULTS.md");
 const QUIRE = fileURLToPath(new URL("../../src/cli/quire.js", import.meta.url));
 const QUEUE_BENCH = join("dist", HERE, "queues", "main.js");
-const ALL_ROWS = [...rows, ...queueRows];
+const TRANSACTION_BENCH = join("dist", HERE, "transactions", "main.js");
+const ALL_ROWS = [...rows, ...queueRows, ...transactionRows];
 const QUICK_SHARE = 0.1;
 const OUTPUT_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -25,6 +29,7 @@ const { values: options } = parseArgs({
   options: { rows: { type: "string" }, rounds: { type: "string" }, quick: { type: "boolean", default: false } },
 });
 const rounds = Number(options.rounds ?? (options.quick ? 1 : 3));
+const share = options.quick ? QUICK_SHARE : 1;
 const printMessage = (text: string): void => {
   process.stderr.write(`${text}\n`);
 };
@@ -70,15 +75,21 @@ async function measureRow(row: Row, scale: Scale): Promise<RowOutcome | undefine
   return outcomeOf(row, runs, `quire bench ${args.join(" ")}`);
 }
 
-async function measureQueueRow({ name, title, figures }: QueueRow, { share }: Scale): Promise<RowOutcome | undefined> {
+async function measureQueueRow(row: QueueRow): Promise<RowOutcome | undefined> {
+  const { name } = row;
   const runs: { readonly conditions: RowOutcome["conditions"]; readonly figures: Figures }[] = [];
   for (let round = 1; round <= rounds; round++) {
     printMessage(`${name}, ${round} of ${rounds}`);
     runs.push(await run([QUEUE_BENCH, name, String(share)]));
   }
-  const valuesOf = (figure: string): number[] => runs.flatMap((each) => each.figures[figure] ?? []);
+  return runs[0] && namedOutcome(row, QUEUE_BENCH, { name, conditions: runs[0].conditions, rounds: runs.map(({ figures }) => figures) });
+}
+
+/** The outcome of a row whose program prints figures by their names. */
+function namedOutcome({ name, title, figures }: QueueRow, program: string, measured: MeasuredRow): RowOutcome {
+  const valuesOf = (figure: string): number[] => measured.rounds.flatMap((each) => each[figure] ?? []);
   const outcomes = Object.entries(figures).map(([figure, shown]) => figureOutcome(shown, valuesOf(figure)));
-  return runs[0] && { name, title, command: `node ${QUEUE_BENCH} ${name}`, runs: rounds, conditions: runs[0].conditions, figures: outcomes, processes: [] };
+  return { name, title, command: `node ${program} ${name}`, runs: rounds, conditions: measured.conditions, figures: outcomes, processes: [] };
 }
 
 function chosenRows(): readonly (Row | QueueRow)[] {
@@ -99,26 +110,42 @@ const halfRate = ({ halfOf }: Row): number => {
   return Math.round(peak / 2);
 };
 
-function keep(outcomes: readonly RowOutcome[]): void {
-  writeFileSync(RESULTS, `${JSON.stringify(outcomes, null, 2)}\n`);
-  writeFileSync(PAGE, page(outcomes));
-}
-
 const outcomes = (): RowOutcome[] => ALL_ROWS.flatMap(({ name }) => known.get(name) ?? []);
+
+function keep(outcome: RowOutcome): void {
+  known.set(outcome.name, outcome);
+  if (options.quick) return;
+  writeFileSync(RESULTS, `${JSON.stringify(outcomes(), null, 2)}\n`);
+  writeFileSync(PAGE, page(outcomes()));
+}
 
 async function measureAndKeep(row: Row | QueueRow): Promise<void> {
   const scale: Scale = {
-    share: options.quick ? QUICK_SHARE : 1,
+    share,
     halfRate: "bench" in row ? halfRate(row) : 0,
     mayDropCaches: process.platform === "linux" && process.getuid?.() === 0,
   };
-  const outcome = await ("bench" in row ? measureRow(row, scale) : measureQueueRow(row, scale));
-  if (outcome === undefined) return;
-  known.set(row.name, outcome);
-  if (!options.quick) keep(outcomes());
+  const outcome = await ("bench" in row ? measureRow(row, scale) : measureQueueRow(row));
+  if (outcome !== undefined) keep(outcome);
 }
 
-for (const row of chosenRows()) {
+/** One process measures all chosen rows of transactions with all their rounds, because they share Kafka. */
+async function measureAndKeepTransactions(chosen: readonly QueueRow[]): Promise<void> {
+  const args = [TRANSACTION_BENCH, chosen.map(({ name }) => name).join(","), String(share), String(rounds)];
+  const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] });
+  const ended = once(child, "exit");
+  running = child;
+  for await (const line of createInterface(child.stdout)) {
+    const measured = JSON.parse(line) as MeasuredRow;
+    const row = chosen.find(({ name }) => name === measured.name);
+    if (row !== undefined) keep(namedOutcome(row, TRANSACTION_BENCH, measured));
+  }
+  const [code] = await ended;
+  if (code !== 0) process.exitCode = 1;
+}
+
+const chosenTransactions = transactionRows.filter((row) => chosenRows().includes(row));
+for (const row of chosenRows().filter((each) => !chosenTransactions.some(({ name }) => name === each.name))) {
   try {
     const peakRow = "bench" in row && halfRate(row) === 0 ? rows.find(({ name }) => name === row.halfOf) : undefined;
     if (peakRow !== undefined) await measureAndKeep(peakRow);
@@ -130,5 +157,6 @@ for (const row of chosenRows()) {
     printMessage(`${row.name} failed: ${thrown instanceof Error ? thrown.message : String(thrown)}`);
   }
 }
+if (chosenTransactions.length > 0 && !isInterrupted) await measureAndKeepTransactions(chosenTransactions);
 if (options.quick) process.stdout.write(page(outcomes()));
 else printMessage(`The results are in ${PAGE}`);

@@ -20,17 +20,17 @@ interface ClusterOptions {
 }
 
 /** Runs a measurement with a new cluster of three brokers, and removes the cluster afterwards. */
-export async function withCluster(
-  run: (measured: MeasuredCluster) => Promise<void>,
+export async function withCluster<Result>(
+  run: (measured: MeasuredCluster) => Promise<Result>,
   { http = false, start = LocalCluster.start }: ClusterOptions = {},
-): Promise<void> {
+): Promise<Result> {
   const folder = mkdtempSync(join(tmpdir(), "quire-measure-"));
   const cluster = await start({ folder, brokers: BROKERS, http });
   try {
     await untilComplete(cluster);
     const quire = await connect({ brokers: cluster.addresses, deliveryTimeoutMs: 60_000 });
     try {
-      await run({ cluster, quire });
+      return await run({ cluster, quire });
     } finally {
       await quire.close();
     }

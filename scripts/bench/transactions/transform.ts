@@ -1,0 +1,89 @@
+/** Consume, transform and produce: each run copies the same input to a new topic, as a new consumer group. */
+import { randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { bytes, type Consumer, type Quire, type ReceivedRecord, type Topic } from "../../../src/client/index.js";
+import { withCluster } from "../../measure/with-cluster.js";
+import type { Figures } from "../queues/rows.js";
+import { repeatFor, type Session } from "./session.js";
+
+const PARTITIONS = 6;
+const RECORD_BYTES = 1_024;
+const RECORDS_PER_PARTITION = 50_000;
+const WARM_UP_MS = 30_000;
+const KAFKA_WARM_UP_MS = 45_000;
+/** Without transactions, a partition has one to two times this many records in flight. Those of all partitions fit into the send buffer. */
+const WINDOW_RECORDS = 2_000;
+/** The brokers remove the files of a deleted topic within this time. */
+const DELETE_MS = 700;
+
+interface Copy {
+  readonly input: Topic<Uint8Array>;
+  readonly output: Topic<Uint8Array>;
+  readonly transform: (record: ReceivedRecord<Uint8Array>) => Uint8Array;
+}
+
+const inTransactions = ({ input, output, transform }: Copy): Promise<Consumer> =>
+  input.consume(output.name, (record, { tx }) => tx.send(output, transform(record), { partition: record.partition }), {
+    transactional: true,
+    commitIntervalMs: 100,
+  });
+
+/** The fastest loop without transactions. It commits offsets before their output is acknowledged, so a crash could even lose records. */
+function withoutTransactions({ input, output, transform }: Copy): Promise<Consumer> {
+  const windowEnds: Promise<unknown>[] = [];
+  return input.consume(output.name, (record) => {
+    const { partition, offset } = record;
+    const sent = output.send(transform(record), { partition });
+    if (offset % WINDOW_RECORDS !== 0) return undefined;
+    const previous = windowEnds[partition];
+    windowEnds[partition] = sent;
+    return previous;
+  });
+}
+
+/** Returns the records per second, from the first record to the last commit and acknowledgement. */
+async function copyRate(quire: Quire, recordsPerPartition: number, start: (copy: Copy) => Promise<Consumer>): Promise<number> {
+  const output = quire.topic(`output-${randomUUID()}`, { serializer: bytes });
+  await output.create({ partitions: PARTITIONS });
+  const unfinished = new Set(Array(PARTITIONS).keys());
+  let startMs: number | undefined;
+  let finish = (): void => {};
+  const finished = new Promise<void>((resolve) => {
+    finish = resolve;
+  });
+  const transform: Copy["transform"] = ({ partition, offset, value }) => {
+    startMs ??= performance.now();
+    if (offset === recordsPerPartition - 1 && unfinished.delete(partition) && unfinished.size === 0) finish();
+    value[0] = (value[0] ?? 0) ^ 1;
+    return value;
+  };
+  const consumer = await start({ input: quire.topic("input", { serializer: bytes }), output, transform });
+  await Promise.race([finished, consumer.done]);
+  await Promise.all([consumer.close(), quire.flush()]);
+  const tookMs = performance.now() - (startMs ?? Number.NaN);
+  await output.delete();
+  await sleep(DELETE_MS);
+  return (1_000 * PARTITIONS * recordsPerPartition) / tookMs;
+}
+
+export async function measureTransform(session: Session): Promise<Figures[]> {
+  const { share } = session;
+  const records = Math.ceil(RECORDS_PER_PARTITION * share);
+  const kafka = await session.kafka();
+  if (kafka !== undefined) {
+    await kafka.run(`fill ${records}`);
+    await repeatFor(KAFKA_WARM_UP_MS * share, () => kafka.run(`transform ${records}`));
+  }
+  return await withCluster(async ({ quire }) => {
+    const input = quire.topic("input", { serializer: bytes });
+    await input.create({ partitions: PARTITIONS });
+    const values = Array<Uint8Array>(records).fill(Buffer.alloc(RECORD_BYTES));
+    await Promise.all(Array.from({ length: PARTITIONS }, (_, partition) => input.sendAll(values, { partition })));
+    const pair = async () => ({ plain: await copyRate(quire, records, withoutTransactions), rate: await copyRate(quire, records, inTransactions) });
+    await repeatFor(WARM_UP_MS * share, pair);
+    return await session.rounds(async () => {
+      const { rate, plain } = await pair();
+      return { rate, plain, share: rate / plain, ...(await kafka?.compare(`transform ${records}`, rate)) };
+    });
+  });
+}
