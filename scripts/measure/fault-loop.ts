@@ -12,7 +12,7 @@ export type FaultyCluster = Pick<LocalCluster, "addresses" | "brokers" | "broker
 export interface FaultLoopOptions<Action> {
   readonly cluster: FaultyCluster;
   /** What a member is called in the names of faults. */
-  readonly noun: "consumer" | "worker";
+  readonly noun: "consumer" | "worker" | "client";
   /** Starts the member with this number, from 0. `file` is a new file for its output. */
   readonly start: (number: number, file: string) => MemberProcess<Action>;
 }

@@ -1,7 +1,7 @@
 /**
  * `npm run measure`: measures times and memory with real processes on this machine, and prints one line for each
- * figure. Machines are noisy, so a person has to judge the figures. Only `consumers` and `queues` check their results,
- * and set the exit code.
+ * figure. Machines are noisy, so a person has to judge the figures. Only `consumers`, `queues`, `transfers` and
+ * `word-count` check their results, and set the exit code.
  */
 import { parseArgs } from "node:util";
 import { measureCommits } from "./commits.js";
@@ -13,7 +13,9 @@ import { measureMemory, measureMemoryOfPartitions } from "./memory.js";
 import { measureMonitoringCost } from "./monitoring-cost.js";
 import { measureQueueFaults } from "./queue-faults.js";
 import { measureScrapes } from "./scrapes.js";
+import { measureTransfers } from "./transfers.js";
 import { withCluster } from "./with-cluster.js";
+import { measureWordCount } from "./word-count.js";
 
 const MIB = 1024 * 1024;
 
@@ -39,21 +41,23 @@ const MEASUREMENTS: Readonly<Record<string, () => Promise<void>>> = {
   monitoring: () => measureMonitoringCost(options.against),
 };
 
-/** They run only if they are named, because they take as long as `--minutes` says. */
-const FAULT_LOOPS = { consumers: measureConsumerFaults, queues: measureQueueFaults };
+/** They run only if they are named, because they take as long as `--minutes` or `--kills` says. */
+const FAULT_LOOPS = { consumers: measureConsumerFaults, queues: measureQueueFaults, transfers: measureTransfers, "word-count": measureWordCount };
 
 const { values: options, positionals: names } = parseArgs({
   allowPositionals: true,
-  options: { minutes: { type: "string", default: "5" }, against: { type: "string" } },
+  options: { minutes: { type: "string", default: "5" }, kills: { type: "string", default: "50" }, against: { type: "string" } },
 });
 const minutes = Number(options.minutes);
 if (!(minutes > 0)) throw new Error(`--minutes is ${options.minutes}; use a number above 0`);
+const kills = Number(options.kills);
+if (!Number.isInteger(kills) || kills < 1) throw new Error(`--kills is ${options.kills}; use a whole number above 0`);
 const known = Object.keys({ ...MEASUREMENTS, ...FAULT_LOOPS });
 const unknown = names.find((name) => !known.includes(name));
 if (unknown !== undefined) throw new Error(`there is no measurement ${unknown}; use ${known.join(", ")}`);
 for (const [, measure] of Object.entries(FAULT_LOOPS).filter(([name]) => names.includes(name))) {
   await withCluster(async ({ cluster, quire }) => {
-    if (!(await measure(cluster, quire, { minutes, printFigure }))) process.exitCode = 1;
+    if (!(await measure(cluster, quire, { minutes, kills, printFigure }))) process.exitCode = 1;
   });
 }
 for (const [name, measure] of Object.entries(MEASUREMENTS)) if (names.length === 0 || names.includes(name)) await measure();
