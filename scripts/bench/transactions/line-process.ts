@@ -3,13 +3,14 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 
-/** A program that answers each line of its input with one line of JSON. It must end when its input ends. */
+/** A program that answers each line of its input with one line of JSON. It ends with this process at the latest. */
 export class LineProcess implements AsyncDisposable {
   readonly #child: ChildProcessByStdio<Writable, Readable, null>;
   readonly #answers: AsyncIterator<string>;
 
   constructor(program: string, args: readonly string[]) {
     this.#child = spawn(program, args, { stdio: ["pipe", "pipe", "inherit"] });
+    process.once("exit", () => this.#child.kill("SIGKILL"));
     this.#answers = createInterface(this.#child.stdout)[Symbol.asyncIterator]();
   }
 

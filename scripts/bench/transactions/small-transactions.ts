@@ -67,7 +67,7 @@ export async function measureSmall(session: Session): Promise<Figures[]> {
   });
 }
 
-/** Transactions and plain records take turns of 250 ms. Within one turn, the markers of a transaction would delay the next plain record. */
+/** Transactions and plain records take turns of 250 ms. If they alternated one by one, the markers of each transaction would delay the next plain record. */
 export function measureOneAtATime({ share, rounds }: Session): Promise<Figures[]> {
   return withCluster(async ({ quire }) => {
     const commit = await prepareSmall(quire);
