@@ -124,6 +124,20 @@ test("the timeout ends an abandoned transaction, and a batch that arrives after 
   assert.deepEqual(await read("late"), []);
 });
 
+test("the next transaction of a producer is aborted when its stream has ended", async () => {
+  await create("orphaned");
+  const { producerId, coordinator } = await ask("TransactionService.RegisterProducer", { timeoutMs: MINUTES_MS });
+  const stream = (brokers[coordinator.nodeId - 1] as Stubs).open("TransactionService.EndTransactions");
+  stream.send({ correlationId: 7 });
+  assert.match((await stream.next()).error.message, /request is missing/);
+  stream.send({ correlationId: 8, request: { producerId }, abortAfterStream: true });
+  const { correlationId, response } = await stream.next();
+  assert.deepEqual([correlationId, response.committed], [8, false]);
+  await ask("ProduceService.Append", { topic: "orphaned", partition: 0, records: recordsOf(1), producerId, producerEpoch: 1, transactional: true });
+  stream.call.cancel();
+  assert.deepEqual(await read("orphaned"), []);
+});
+
 test("a new instance of a name fences the transactions of the earlier one", async () => {
   await create("fenced");
   const { producerId: namedProducerId, epoch: namedProducerEpoch } = await ask("ProduceService.InitProducer", { name: "billing" });

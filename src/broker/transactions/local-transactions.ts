@@ -1,5 +1,5 @@
 import { unreachable } from "../../base/assert.js";
-import { COORDINATOR_TOPIC } from "../../base/coordinator-topic.js";
+import { COORDINATOR_TOPIC, coordinatorOf } from "../../base/coordinator-topic.js";
 import { QuireError } from "../../base/errors.js";
 import { TRANSACTIONS_LEVEL } from "../../base/feature-level.js";
 import type { ReplicaSetId } from "../../base/ids.js";
@@ -85,6 +85,14 @@ export class LocalTransactions {
       default:
         return unreachable(request);
     }
+  }
+
+  /** Notes that the connection of a producer has ended. Has no effect unless this broker is its coordinator. */
+  producerLost(producerId: number): void {
+    const { view, replicaOf } = this.#services;
+    const id = view.partition(coordinatorOf(producerId))?.replicaSetId;
+    const replica = id === undefined ? undefined : replicaOf(id);
+    if (replica !== undefined) this.#coordinators.get(replica)?.lost(producerId);
   }
 
   report(): TransactionReport {

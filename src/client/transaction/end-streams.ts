@@ -40,7 +40,7 @@ export class EndStreams {
         if (outcome instanceof QuireError) reject(outcome);
         else resolve(outcome);
       });
-      stream.call.write({ correlationId, request });
+      stream.call.write({ correlationId, request, abortAfterStream: true });
     });
   }
 

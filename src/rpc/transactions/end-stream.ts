@@ -1,4 +1,5 @@
 import { countdown } from "../../base/call-context.js";
+import type { QuireError } from "../../base/errors.js";
 import type { Init } from "../../wire/messages.js";
 import { toStatus } from "../../wire/status.js";
 import type { EndTransactionsRequest, EndTransactionsResponse } from "../../wire/transaction-messages.js";
@@ -9,6 +10,7 @@ import { endTransaction } from "./transaction-service.js";
 
 /** With this many requests in progress, the stream reads no further ones. */
 const REQUESTS_MAX = 64;
+const PRODUCERS_MAX = 100;
 const REQUEST_MS_MAX = 10_000;
 const WAITING_BYTES_MAX = 65_536;
 /** The approximate size of a response. */
@@ -18,6 +20,8 @@ const RESPONSE_BYTES = 256;
 export class EndStream implements BidiHandler<EndTransactionsRequest> {
   readonly #edge: Edge;
   readonly #stream: BidiStream<EndTransactionsRequest, Init<EndTransactionsResponse>>;
+  /** The producers that depend on this stream, the most recent last. */
+  readonly #producers = new Set<number>();
   #inProgress = 0;
   #isHalfClosed = false;
 
@@ -28,6 +32,7 @@ export class EndStream implements BidiHandler<EndTransactionsRequest> {
   }
 
   receive(message: EndTransactionsRequest): void {
+    if (message.abortAfterStream && message.request !== null) this.#watch(message.request.producerId);
     this.#inProgress += 1;
     this.writable();
     void this.#answer(message);
@@ -42,7 +47,20 @@ export class EndStream implements BidiHandler<EndTransactionsRequest> {
     if (this.#inProgress === 0) this.#stream.end();
   }
 
-  closed(): void {}
+  shutdown(reason: QuireError): void {
+    this.#producers.clear();
+    this.#stream.fail(reason);
+  }
+
+  closed(): void {
+    for (const producerId of this.#producers) this.#edge.transactions.producerLost(producerId);
+  }
+
+  #watch(producerId: number): void {
+    this.#producers.delete(producerId);
+    this.#producers.add(producerId);
+    if (this.#producers.size > PRODUCERS_MAX) this.#producers.delete(this.#producers.values().next().value as number);
+  }
 
   async #answer({ correlationId, request }: EndTransactionsRequest): Promise<void> {
     const { caller, signal } = this.#stream.context;

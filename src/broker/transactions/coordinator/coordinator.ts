@@ -10,7 +10,7 @@ import { PartitionState } from "../../partition-state.js";
 import { CombiningWriter } from "../combining-writer.js";
 import type { TransactionServices } from "../transaction-services.js";
 import type { NamedInstance, Registration, TransactionAnswer, TransactionRequest } from "../transactions-port.js";
-import { CoordinatorState, type CoordinatorStep, type Decision } from "./coordinator-state.js";
+import { CoordinatorState, type CoordinatorStep, type Decision, type RegisteredProducer } from "./coordinator-state.js";
 import { fenced, refusalOf } from "./decision-errors.js";
 import type { MarkerSender } from "./marker-sender.js";
 
@@ -28,6 +28,8 @@ export class Coordinator {
   readonly #writer: CombiningWriter<CoordinatorStep, Decision>;
   /** The names of the committed transactions whose markers are being sent, or were sent and are not forgotten yet. */
   readonly #delivering = new Set<string>();
+  /** The producers whose connection has ended, each with the epoch that it would have used next. */
+  readonly #lost = new WeakMap<RegisteredProducer, number>();
   readonly #completed: string[] = [];
 
   constructor(at: TopicPartition, replica: Replica, services: TransactionServices, markers: MarkerSender) {
@@ -56,6 +58,11 @@ export class Coordinator {
     await this.#writer.write({ kind: "fence", producerId, epoch });
   }
 
+  lost(producerId: number): void {
+    const producer = this.#state.producers.get(producerId);
+    if (producer !== undefined) this.#lost.set(producer, producer.nextEpoch);
+  }
+
   describe(producerId: number): TransactionAnswer<"describe"> {
     const producer = this.#state.producers.get(producerId);
     return producer === undefined ? null : { description: producer.description, timeoutMs: producer.timeoutMs };
@@ -81,7 +88,8 @@ export class Coordinator {
     const name = transactionName({ producerId, epoch });
     const producer = this.#state.producers.get(producerId);
     const isDecided = this.#state.committing.has(name) || epoch < (producer?.nextEpoch ?? 0);
-    if (!isDecided && producer?.isFenced === false && openMs < producer.timeoutMs) return "open";
+    const mayCommit = producer?.isFenced === false && openMs < producer.timeoutMs && this.#lost.get(producer) !== epoch;
+    if (!isDecided && mayCommit) return "open";
     if (!isDecided) await this.#decide({ kind: "abort", producerId, epoch }, "timed_out");
     return this.#state.committing.get(name)?.participants.includes(participant) === true ? "commit" : "abort";
   }
