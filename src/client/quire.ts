@@ -91,9 +91,10 @@ export class Quire implements AsyncDisposable {
       committer,
       closing,
     };
-    this.#workers = new Workers(shared);
+    this.#workers = new Workers({ ...shared, transactions: this.#transactionRunner });
     this.#consumers = new Consumers({
       ...shared,
+      transactions: this.#transactionRunner,
       topicOfBytes: (topic) => this.topic(topic, { serializer: unchanged }),
     });
     this.#releaseProcess = ports.hold();
@@ -253,7 +254,7 @@ export class Quire implements AsyncDisposable {
     if (this.#consumers.hasAny || this.#workers.hasAny) await handlersEnded;
     this.#members.close();
     this.#producer.stop();
-    const flushed = Promise.all([this.flush(), this.#committer.stop()]);
+    const flushed = Promise.all([this.flush(), this.#transactionRunner.stop()]);
     if (timeoutMs === undefined) await flushed;
     else await Promise.race([flushed, pause(this.#ports.clock, timeoutMs, this.#closing.signal)]);
     this.#producer.close();

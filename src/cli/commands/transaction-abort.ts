@@ -41,7 +41,7 @@ function questionOf(id: string, found: OpenTransaction | undefined): string {
 }
 
 const OUTCOMES = {
-  aborted: { exitCode: ExitCode.ok, text: "is aborted. The readers of its partitions continue in a moment." },
+  aborted: { exitCode: ExitCode.ok, text: "is aborted. The readers of its partitions continue in a moment. A client that still runs may repeat it." },
   committed: { exitCode: ExitCode.failed, text: "was committed before the abort arrived" },
   "not-open": { exitCode: ExitCode.notFound, text: "is not open; see quire transaction list" },
 } as const;

@@ -3,6 +3,7 @@ import { closedError } from "../connection/connections.js";
 import type { Serializer } from "../serializers.js";
 import type { Topic } from "../topic.js";
 import { checkTransactionsEnabled } from "../transaction/check-transactions-enabled.js";
+import type { TransactionRunner } from "../transaction/transaction-runner.js";
 import type { ResolvedConsumeOptions } from "./consume-options.js";
 import { Consumer, type ConsumerParts } from "./consumer.js";
 import { sendDeadLetter } from "./dead-letters.js";
@@ -10,6 +11,7 @@ import type { Handler } from "./handler.js";
 
 export interface ConsumersParts extends Omit<ConsumerParts, "sendDeadLetter" | "onEnd"> {
   readonly closing: AbortSignal;
+  readonly transactions: Pick<TransactionRunner, "guard">;
   /** Returns a topic that writes values without serializing them. */
   readonly topicOfBytes: (name: string) => Topic<Uint8Array | undefined>;
 }
@@ -41,7 +43,8 @@ export class Consumers {
         tracing.sendFailed(record, (replaced) => sendDeadLetter(topicOfBytes(deadLetterTopic), record, failure, { group, replaced, tx })),
       onEnd: (consumer) => void this.#consumers.delete(consumer),
     };
-    const consumer = new Consumer(options, parts, serializer as Serializer<unknown>, handler as Handler<unknown>);
+    const guarded = options.isTransactional ? this.#parts.transactions.guard(handler) : handler;
+    const consumer = new Consumer(options, parts, serializer as Serializer<unknown>, guarded as Handler<unknown>);
     this.#consumers.add(consumer);
     await consumer.joined();
     return consumer;

@@ -29,6 +29,7 @@ export class RecordContext implements TransactionalContext {
   }
 
   async commit(): Promise<void> {
+    if (this.#tx !== undefined) throw new QuireError("UNSUPPORTED", "a transactional consumer commits by itself; do not call commit");
     if (this.#commits === undefined) throw new QuireError("UNSUPPORTED", 'commits are automatic; use consume with commit: "manual" to commit yourself');
     await this.#commits.commit(this.#offset + 1);
   }

@@ -1,4 +1,4 @@
-import type { QuireError, Reason } from "../../base/errors.js";
+import { QuireError, type Reason } from "../../base/errors.js";
 import { MIB } from "../../base/limits.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Clock, Timer } from "../../base/ports.js";
@@ -14,6 +14,11 @@ export interface TransactionalCommitsParts {
   readonly committer: Committer;
   /** Called with an error that must end the consumer. */
   readonly onFailure: (error: QuireError) => void;
+}
+
+interface Range {
+  readonly firstOffset: number;
+  offset: number;
 }
 
 /** With this many uncommitted bytes in one partition, or in all together, the consumer commits before the interval has passed, and waits if it cannot. */
@@ -65,7 +70,7 @@ export class PartitionTransactions {
   #records: StagedRecord[] = [];
   #bytes = 0;
   /** The offsets that are processed and in no commit yet. */
-  #range: { readonly firstOffset: number; offset: number } | undefined;
+  #range: Range | undefined;
   #committing: Promise<void> | undefined;
   /** Set when a commit has failed. No later one may follow, because it would skip the records of that one. */
   #isBroken = false;
@@ -112,7 +117,7 @@ export class PartitionTransactions {
     this.#range = undefined;
     this.#committing = new Promise<QuireError | undefined>((done) => {
       committer.add({ ...request, deadlineMs: Number.POSITIVE_INFINITY, signal: this.#signal, done });
-    }).then((error) => this.#committed(request.bytes, range.offset, error));
+    }).then((error) => this.#committed(request.bytes, range, error));
   }
 
   async #commitNow(awaitsResult: boolean): Promise<void> {
@@ -130,7 +135,7 @@ export class PartitionTransactions {
     });
   }
 
-  #committed(bytes: number, offset: number, error: QuireError | undefined): void {
+  #committed(bytes: number, { firstOffset, offset }: Range, error: QuireError | undefined): void {
     this.#committing = undefined;
     this.#all.bytes -= bytes;
     if (error === undefined) {
@@ -143,8 +148,12 @@ export class PartitionTransactions {
     this.#records = [];
     this.#bytes = 0;
     this.#range = undefined;
-    const isSourceDeleted = error.reason === "TOPIC_NOT_FOUND" && error.details["topic"] === this.#commits.owned.topic;
-    if (!LOSES_PARTITION.has(error.reason) && !isSourceDeleted) this.#all.parts.onFailure(error);
+    const { topic, partition } = this.#commits.owned;
+    const isSourceDeleted = error.reason === "TOPIC_NOT_FOUND" && error.details["topic"] === topic;
+    if (!LOSES_PARTITION.has(error.reason) && !isSourceDeleted) {
+      const message = `the output of offsets ${firstOffset} to ${offset - 1} of ${topic}/${partition} cannot be committed: ${error.message}`;
+      this.#all.parts.onFailure(new QuireError(error.reason, message, { details: error.details, cause: error }));
+    }
     this.#commits.onRefused(error);
   }
 }

@@ -168,7 +168,10 @@ export class JobRunner {
   }
 }
 
-const success = (job: Job<unknown>): JobResult => job.chosen ?? (job.isInterrupted ? INTERRUPTED : DONE);
+/** The records of a job that was cancelled or lost are not sent, even if its handler has ignored the signal. */
+const isDiscarded = ({ abortedBy, usedTx }: Job<unknown>): boolean => abortedBy !== undefined && usedTx !== undefined;
+
+const success = (job: Job<unknown>): JobResult => job.chosen ?? (job.isInterrupted || isDiscarded(job) ? INTERRUPTED : DONE);
 
 const failure = (job: Job<unknown>, thrown: unknown): JobResult =>
   job.chosen ?? (job.isInterrupted ? INTERRUPTED : { outcome: "fail", error: errorText(thrown) });

@@ -7,6 +7,7 @@ import type { MemberHandles } from "../consume/member-handles.js";
 import type { Serializer } from "../serializers.js";
 import type { Tracing } from "../tracing/tracing.js";
 import { checkTransactionsEnabled } from "../transaction/check-transactions-enabled.js";
+import type { TransactionRunner } from "../transaction/transaction-runner.js";
 import type { Job, JobHandler } from "./job.js";
 import { TICK_MS } from "./job-window.js";
 import { type ResolvedWorkOptions, rethrowWithOptionName } from "./work-options.js";
@@ -15,6 +16,7 @@ import { Worker, type WorkerParts } from "./worker.js";
 export interface WorkersParts extends Pick<WorkerParts, "options" | "ports" | "metadata" | "connections" | "committer"> {
   readonly members: MemberHandles;
   readonly tracing: Tracing;
+  readonly transactions: Pick<TransactionRunner, "guard">;
   readonly closing: AbortSignal;
 }
 
@@ -57,7 +59,8 @@ export class Workers {
       renewal.stop();
       throw thrown;
     }
-    const call = (job: Job<unknown>): unknown => handler(job.value as Value, job as Job<Value>);
+    const guarded = options.isTransactional ? this.#parts.transactions.guard(handler) : handler;
+    const call = (job: Job<unknown>): unknown => guarded(job.value as Value, job as Job<Value>);
     const worker: Worker = new Worker(options, {
       ...this.#parts,
       id,

@@ -28,6 +28,7 @@ export class RecordPlacer {
     const { cache } = this.#metadata;
     const source = offset ?? job;
     let isReady = source === undefined || cache.topic(source.topic) === undefined || cache.leader(source.topic, source.partition) !== undefined;
+    let previous: StagedRecord | undefined;
     for (const record of records) {
       const { topic, request, bytes } = record;
       const route = cache.topic(topic);
@@ -38,7 +39,8 @@ export class RecordPlacer {
       if (partition !== undefined && partition >= partitions) return record;
       if (bytes > recordBytesMaxOf(cache, route)) throw recordTooLarge(topic, bytes, recordBytesMaxOf(cache, route));
       record.partition = partition ?? (key === undefined ? this.#anyPartition(topic, partitions) : partitionOfKey(key, partitions));
-      isReady &&= cache.leader(topic, record.partition) !== undefined;
+      if (previous?.partition !== record.partition || previous.topic !== topic) isReady &&= cache.leader(topic, record.partition) !== undefined;
+      previous = record;
     }
     return isReady ? "ready" : "leaderless";
   }

@@ -55,7 +55,11 @@ export class RegisteredProducers {
     if (at >= 0) return this.#idle.splice(at, 1)[0] as RegisteredProducer;
     const description = (options.producer === "" ? ports.processName() : `${options.producer} on ${ports.processName()}`).slice(0, limits.topicNameLength);
     const request = { timeoutMs, description, namedProducerId: named?.producerId, namedProducerEpoch: named?.firstEpoch };
-    const { producerId, coordinator } = await metadata.calls.callUpgraded(transactionService.RegisterProducer, request, { timeoutMs: 3 * timeoutMs });
+    const { producerId, coordinator } = await metadata.calls
+      .callUpgraded(transactionService.RegisterProducer, request, { timeoutMs: 3 * timeoutMs })
+      .catch((thrown: unknown) => {
+        throw toQuireError(thrown).reason === "PRODUCER_FENCED" ? fenced(options.producer, thrown) : thrown;
+      });
     return { producerId, timeoutMs, named, epoch: 0, coordinator: coordinator?.address ?? "", usedMs };
   }
 
@@ -70,7 +74,7 @@ export class RegisteredProducers {
     for (let attempt = 1; ; attempt++) {
       const error = await this.#end(producer, true, participants, Math.min(options.requestTimeoutMs, CALL_MS_MIN * 2 ** (attempt - 1)));
       if (error === undefined) return;
-      if (error.reason === "PRODUCER_FENCED") throw (await this.#parts.named()) === producer.named ? error : aborted(error);
+      if (error.reason === "PRODUCER_FENCED") throw (await this.#parts.named()) === producer.named ? fenced(options.producer, error) : aborted(error);
       if (error.reason === "TRANSACTION_ABORTED" || error.reason === "INVALID_FIELD") throw error;
       // A coordinator that has forgotten the producer no longer knows whether a copy of the request has committed.
       const isFinal = error.reason === "PRODUCER_NOT_FOUND" || closing.aborted;
@@ -108,6 +112,15 @@ export class RegisteredProducers {
     return error;
   }
 }
+
+const fenced = (name: string, cause: unknown): QuireError =>
+  new QuireError(
+    "PRODUCER_FENCED",
+    `the transaction has no effect, because another client has taken over the producer name ${name}; connect again to take it back`,
+    {
+      cause,
+    },
+  );
 
 const aborted = (cause: QuireError): QuireError => new QuireError("TRANSACTION_ABORTED", cause.message, { cause });
 

@@ -4,6 +4,7 @@ import { transactionLimits } from "../../base/limits.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Clock } from "../../base/ports.js";
 import type { ClientOptions } from "../connect-options.js";
+import { closedError } from "../connection/connections.js";
 import { isThenable } from "../consume/handler.js";
 import { checkNames, checkNumber, refuse } from "../option-checks.js";
 import type { SendResult } from "../produce/send-options.js";
@@ -35,11 +36,38 @@ export class TransactionRunner {
   /** Finds nested transactions. It is enabled only while a function runs, because it slows down all promises of the process in Node 20. */
   readonly #enclosing = new AsyncLocalStorage<Transaction>();
   readonly #running = new Set<Transaction>();
+  /** Whether the handler of a transactional consumer or worker is being called. Following it beyond its first `await` would cost too much for each record. */
+  #isInHandler = false;
+  #isStopped = false;
+  #whenIdle: (() => void) | undefined;
 
   constructor(committer: Committer, clock: Clock, options: ClientOptions) {
     this.#committer = committer;
     this.#clock = clock;
     this.#options = options;
+  }
+
+  /** Returns a handler that refuses transactions of its own, because they would be repeated with each call. */
+  guard<First, Second>(handler: (first: First, second: Second) => unknown): (first: First, second: Second) => unknown {
+    return (first, second) => {
+      const wasInHandler = this.#isInHandler;
+      this.#isInHandler = true;
+      try {
+        return handler(first, second);
+      } finally {
+        this.#isInHandler = wasInHandler;
+      }
+    };
+  }
+
+  /** Refuses further transactions. Resolves when the running functions have ended, and all commits are settled. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await new Promise<void>((resolve) => {
+      this.#whenIdle = resolve;
+      if (this.#running.size === 0) resolve();
+    });
+    await this.#committer.stop();
   }
 
   async run<Returned>(run: (tx: Transaction) => Returned | PromiseLike<Returned>, options: TransactionOptions): Promise<TransactionResult<Returned>> {
@@ -49,7 +77,8 @@ export class TransactionRunner {
     const { signal } = options;
     signal?.throwIfAborted();
     const outer = this.#enclosing.getStore();
-    if (outer !== undefined && this.#running.has(outer)) throw nested();
+    if (this.#isInHandler || (outer !== undefined && this.#running.has(outer))) throw nested();
+    if (this.#isStopped) throw closedError();
     const tx = new Transaction();
     let value: Returned;
     this.#running.add(tx);
@@ -59,7 +88,10 @@ export class TransactionRunner {
     } finally {
       tx.end();
       this.#running.delete(tx);
-      if (this.#running.size === 0) this.#enclosing.disable();
+      if (this.#running.size === 0) {
+        this.#enclosing.disable();
+        this.#whenIdle?.();
+      }
     }
     if (tx.records.length > 0) await this.#commit(tx, signal);
     return { value, records: tx.records.map(({ partition, offset, request }) => ({ partition, offset, timestampMs: request.timestampMs })) };
@@ -92,7 +124,10 @@ export class TransactionRunner {
 }
 
 const nested = (): QuireError =>
-  new QuireError("INVALID_TRANSACTION", "a transaction cannot begin inside another one, because they would commit separately; pass the outer tx on instead");
+  new QuireError(
+    "INVALID_TRANSACTION",
+    "a transaction cannot begin inside another one or a transactional handler, because they would commit separately; use the outer tx instead",
+  );
 
 const abandoned = (timeoutMs: number): QuireError =>
   new QuireError("TRANSACTION_ABORTED", `the function of the transaction did not end within ${timeoutMs} ms (timeoutMs); none of its records was sent`);

@@ -10,6 +10,9 @@ import type { Topic } from "../topic.js";
 /** The options of `Topic.send`, except those that a transaction cannot keep. */
 export type TransactionSendOptions = Omit<SendOptions, "signal" | "jobId" | "deduplicateMs">;
 
+/** Keeps the compiler from widening `Value` to fit a wrong value, like `NoInfer` of TypeScript 5.4. */
+type Exactly<Value> = [Value][Value extends unknown ? 0 : never];
+
 /** A record that waits for the commit of its transaction. @internal */
 export interface StagedRecord {
   readonly topic: string;
@@ -38,7 +41,7 @@ export class Transaction {
    *
    * @throws QuireError INVALID_TRANSACTION after the end of the transaction, TRANSACTION_TOO_LARGE, RECORD_TOO_LARGE, INVALID_SETTING, INVALID_FIELD
    */
-  send<Value>(topic: Topic<Value>, value: Value, options: TransactionSendOptions = {}): void {
+  send<Value>(topic: Topic<Value>, value: Exactly<Value>, options: TransactionSendOptions = {}): void {
     if (typeof topic?.prepare !== "function") refuse("topic", `the topic must be the result of quire.topic(name), not ${JSON.stringify(topic)}`);
     if ((options as SendOptions | null)?.jobId !== undefined)
       refuse("jobId", "a record of a transaction cannot have a jobId; send it without the id, or outside of the transaction");

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bytes, type Topic, type Transaction } from "../../../src/client/index.js";
+import { bytes, type JobHandler, type Topic, type Transaction } from "../../../src/client/index.js";
 import { GROUP, hang, numbers, Scenario, SECOND_MS } from "./scenario.js";
 import { readAll } from "./transaction-support.js";
 
@@ -166,4 +166,38 @@ test("a record that can never be written ends a transactional consumer, and fail
     await topic.work(GROUP, (value, { tx }) => tx.send(missing, value), { transactional: true, retries: { attempts: 1 } });
     await scenario.until(async () => (await queue.describe()).totals.deadLettered === 1);
     assert.match((await queue.jobs("dead"))[0]?.error ?? "", /no topic "missing"/);
+  }));
+
+test("close waits for a transaction whose function still runs, and refuses later ones", () =>
+  Scenario.run(async (scenario, { quire, topic }) => {
+    const running = quire.transaction(async (tx) => {
+      await scenario.sleep(SECOND_MS);
+      tx.send(topic, 1);
+    });
+    const closed = quire.close();
+    await assert.rejects(
+      quire.transaction((tx) => tx.send(topic, 2)),
+      { reason: "CANCELLED" },
+    );
+    await Promise.all([running, closed]);
+    assert.deepEqual(await readAll((await scenario.connect()).topic), [1]);
+  }));
+
+test("a transactional handler cannot begin a transaction, and a cancelled job sends nothing", () =>
+  Scenario.run(async (scenario, { quire, topic, queue }) => {
+    const output = quire.topic<number>("output");
+    await Promise.all([output.create(), topic.send(1, { jobId: "a" })]);
+    const nesting = () => quire.transaction((tx) => tx.send(output, 1));
+    const consumer = await topic.consume("consumers", nesting, { transactional: true });
+    await assert.rejects(consumer.done, /transactional handler/);
+    const cancelling: JobHandler<number> = async (value, { tx }) => {
+      // @ts-expect-error: the value must have the type of the topic.
+      assert.throws(() => tx.send(output, undefined, { partition: 0, unknown: 1 } as object));
+      tx.send(output, value);
+      await queue.cancel("a");
+      await scenario.sleep(SECOND_MS);
+    };
+    await topic.work(GROUP, cancelling, { transactional: true });
+    await scenario.until(async () => (await queue.describe()).totals.cancelled === 1);
+    assert.deepEqual(await readAll(output, "uncommitted"), []);
   }));

@@ -13,7 +13,7 @@ export function refusalOf(decision: Decision, id: TransactionId, timeoutMs: numb
   const name = transactionName(id);
   if (decision === "fenced") return fenced(producerId);
   if (decision === "unknown") {
-    const message = `producer ${producerId} is not registered for transactions, or was idle for too long; call RegisterProducer, and use the new id`;
+    const message = `producer ${producerId} is not registered for transactions, or was idle for too long; check the id, or get a new one from RegisterProducer`;
     return new QuireError("PRODUCER_NOT_FOUND", message, { details: { producerId } });
   }
   if (decision === "superseded") {
