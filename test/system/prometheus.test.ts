@@ -10,7 +10,7 @@ import { TestCluster, until } from "./test-cluster.js";
 /** Exists only while the free space shrinks, over at least a minute. */
 const FORECAST = "quire_disk_full_seconds";
 
-/** Sends and consumes records until it is stopped. One request is refused, because refusals have no time series before the first. */
+/** Sends records, some in transactions, and consumes them until it is stopped. One request is refused, because refusals have no time series before the first. */
 async function load(cluster: TestCluster): Promise<() => Promise<void>> {
   const quire = await cluster.connect();
   const orders = quire.topic<string>("orders");
@@ -20,7 +20,10 @@ async function load(cluster: TestCluster): Promise<() => Promise<void>> {
   await assert.rejects(orders.create());
   const stop = new AbortController();
   const sent = (async () => {
-    while (!stop.signal.aborted) await orders.sendAll(Array.from({ length: 100 }, () => "x".repeat(1_000)));
+    while (!stop.signal.aborted) {
+      await orders.sendAll(Array.from({ length: 100 }, () => "x".repeat(1_000)));
+      await quire.transaction((tx) => tx.send(orders, "x"));
+    }
   })();
   return async () => {
     stop.abort();
