@@ -15,6 +15,7 @@ export interface SeedsOptions {
   readonly pace?: number | undefined;
   readonly brokers?: number | undefined;
   readonly queues?: boolean | undefined;
+  readonly transactions?: boolean | undefined;
   /** Whether to start no more seeds after a violation. */
   readonly stopAtFirst?: boolean;
   /** Path of the program that runs the seeds. Default: `worker.js` of this build. */
@@ -23,7 +24,7 @@ export interface SeedsOptions {
 
 /** Runs seeds in `jobs` processes. Calls `onFailure` for each violation. */
 export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failure) => void): Promise<Total> {
-  const { range, jobs, minutes, mode, pace, brokers, queues, stopAtFirst = false, worker = WORKER } = options;
+  const { range, jobs, minutes, mode, pace, brokers, queues, transactions, stopAtFirst = false, worker = WORKER } = options;
   const startMs = performance.now();
   const tally = emptyTally();
   const progress = showProgressBar("seeds");
@@ -34,7 +35,7 @@ export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failu
     try {
       while (!isOver()) {
         const seed = next++;
-        const task: Task = { seed, mode: mode(seed), minutes, pace, brokers, queues };
+        const task: Task = { seed, mode: mode(seed), minutes, pace, brokers, queues, transactions };
         const answer = await child.call("run", task);
         done += 1;
         addTally(tally, answer.tally);

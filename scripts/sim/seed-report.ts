@@ -34,9 +34,10 @@ export function summaryOf({ seeds, violations, tally, realMs }: Total): string {
   const pace = realMs === undefined ? "" : ` in ${figure(realMs / 1_000)} s`;
   const { jobCalls, repeatedCalls, lostLeases, deadLetters, carried } = tally;
   const jobs = `${figure(jobCalls)} calls for jobs (${figure(repeatedCalls)} repeated, ${figure(lostLeases)} lost leases, ${figure(deadLetters)} dead letters, ${figure(carried)} entries carried forward), `;
+  const transactions = `${figure(tally.transactions)} transactions (${figure(tally.committedRecords)} records committed, ${figure(tally.abortedRecords)} aborted), `;
   return (
     `${figure(seeds)} seeds, ${hours.toFixed(2)} simulated hours${pace}, ${figure(tally.events)} events, ${figure(tally.elections)} elections, ` +
-    `${figure(injected)} faults (${byKind}), ${figure(tally.acknowledged)} acknowledgements checked, ${figure(tally.read)} records read, ${figure(tally.handled)} handled in groups with ${figure(tally.commits)} commits, ${jobCalls === 0 ? "" : jobs}${figure(tally.halted)} halted in doubt, ${figure(violations)} violations`
+    `${figure(injected)} faults (${byKind}), ${figure(tally.acknowledged)} acknowledgements checked, ${figure(tally.read)} records read, ${figure(tally.handled)} handled in groups with ${figure(tally.commits)} commits, ${jobCalls === 0 ? "" : jobs}${tally.transactions === 0 ? "" : transactions}${figure(tally.halted)} halted in doubt, ${figure(violations)} violations`
   );
 }
 
@@ -45,7 +46,7 @@ export interface Failure extends PlanOptions {
   readonly report: string;
 }
 
-export function reportOf({ seed, mode, minutes, pace, brokers, queues, report }: Failure): string {
-  const fixed = `${pace === undefined ? "" : ` --pace ${pace}`}${brokers === undefined ? "" : ` --brokers ${brokers}`}${queues === true ? " --queues" : ""}`;
+export function reportOf({ seed, mode, minutes, pace, brokers, queues, transactions, report }: Failure): string {
+  const fixed = `${pace === undefined ? "" : ` --pace ${pace}`}${brokers === undefined ? "" : ` --brokers ${brokers}`}${queues === true ? " --queues" : ""}${transactions === true ? " --transactions" : ""}`;
   return `VIOLATION in seed ${seed}\nto repeat it: npm run sim -- --seed ${seed} --mode ${mode} --minutes ${minutes}${fixed}\n${report}`;
 }

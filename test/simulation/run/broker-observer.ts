@@ -90,7 +90,7 @@ export class BrokerObserver implements ReplicaManagerObserver {
   }
 
   #observeMachine(id: ReplicaSetId, machine: StateMachine): void {
-    const { names, groups, queues, trims, producers } = this.#options.cluster.options;
+    const { names, groups, queues, transactions, trims, producers } = this.#options.cluster.options;
     if (machine instanceof MetadataMachine) {
       names.watch(machine);
       groups?.observeMetadata(machine);
@@ -102,16 +102,18 @@ export class BrokerObserver implements ReplicaManagerObserver {
     producers.observe(id, machine);
     groups?.observePartition(id, machine);
     queues?.observePartition(id, machine);
+    transactions?.observePartition(id, machine, this.#options.process);
   }
 
   #observeProposals(replica: LocalReplica, checker: ReplicaSetChecker): void {
     const { cluster, process } = this.#options;
-    const { world, queues } = cluster.options;
+    const { world, queues, transactions } = cluster.options;
     this.#observed.add(replica);
     const propose = replica.propose.bind(replica);
     replica.propose = (proposal, done, options) => {
       const atMs = world.nowMs;
       const refused = queues?.proposed(replica.replicaSetId, replica.term, proposal);
+      transactions?.proposed(replica.replicaSetId, proposal);
       propose(
         proposal,
         (outcome) => {

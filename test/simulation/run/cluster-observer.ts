@@ -17,6 +17,7 @@ import type { GroupObserver } from "./group-observer.js";
 import type { PartitionNames } from "./partition-names.js";
 import type { ProducerObserver } from "./producer-observer.js";
 import type { QueueObserver } from "./queues/queue-observer.js";
+import type { TransactionObserver } from "./transactions/transaction-observer.js";
 import type { TrimObserver } from "./trim-observer.js";
 
 export interface ClusterObserverOptions {
@@ -28,6 +29,8 @@ export interface ClusterObserverOptions {
   readonly groups: GroupObserver | undefined;
   /** Undefined in a run without queue groups. */
   readonly queues: QueueObserver | undefined;
+  /** Undefined in a run without transactions. */
+  readonly transactions: TransactionObserver | undefined;
 }
 
 /** Reports everything that happens in the brokers to the checkers of their replica sets. */

@@ -33,3 +33,12 @@ test("a run with queue groups repeats too, and has repeated calls, dead letters 
   const { repeatedCalls, deadLetters, carried } = first.tally;
   assert.ok(repeatedCalls > 0 && deadLetters > 0 && carried > 0, JSON.stringify(first.tally));
 });
+
+test("a run with transactions repeats too, and has committed and aborted records", async () => {
+  const run = { ...RUN, seed: 1, minutes: 0.15, transactions: true };
+  const [first, again] = [await new ClusterSimulation(run).run(), await new ClusterSimulation({ ...run, linesMax: 100 }).run()];
+
+  assert.equal(first.violation, undefined);
+  assert.equal(again.hash, first.hash);
+  assert.ok(first.tally.committedRecords > 0 && first.tally.abortedRecords > 0, JSON.stringify(first.tally));
+});

@@ -23,6 +23,9 @@ import { withQueues } from "./queues/queue-plan.js";
 import { SimBroker } from "./sim-broker.js";
 import { type SimClient, timingOptions } from "./sim-client.js";
 import { emptyTally, type Tally } from "./tally.js";
+import { TransactionClients } from "./transactions/transaction-clients.js";
+import { TransactionObserver } from "./transactions/transaction-observer.js";
+import { withTransactions } from "./transactions/transaction-plan.js";
 import { TrimObserver } from "./trim-observer.js";
 
 export interface ClusterSimulationOptions extends PlanOptions {
@@ -64,15 +67,14 @@ export class ClusterSimulation {
   readonly clients: readonly SimClient[];
   readonly groups: GroupClients;
   readonly queues: QueueClients | undefined;
+  readonly transactions: TransactionClients | undefined;
   readonly tally = emptyTally();
   readonly #faults: FaultInjector;
 
   constructor({ seed, linesMax = 0, ...options }: ClusterSimulationOptions) {
     const world = new World({ seed, trace: { linesMax } });
     this.world = world;
-    // The timers of queue groups have no settings, so a slower pace would only add idle events.
-    const drawn = drawPlan(world.random("plan"), options.queues === true ? { ...options, pace: 1 } : options);
-    this.plan = options.queues === true ? withQueues(drawn, world.random("queue plan")) : drawn;
+    this.plan = planOf(world, options);
     this.network = new SimNetwork(world, world.random("network"));
     this.recorder = new HistoryRecorder(world);
     const { plan, network, recorder } = this;
@@ -84,6 +86,7 @@ export class ClusterSimulation {
     const names = new PartitionNames();
     const groupObserver = new GroupObserver(now, onViolation);
     const queueObserver = plan.queues && new QueueObserver({ world, plan, names, recorder, onViolation });
+    const transactionObserver = plan.transactions && new TransactionObserver({ world, plan: plan.transactions, names, recorder, onViolation });
     this.observer = new ClusterObserver({
       world,
       names,
@@ -91,6 +94,7 @@ export class ClusterSimulation {
       producers: new ProducerObserver(names, onViolation),
       groups: plan.groups.length > 0 ? groupObserver : undefined,
       queues: queueObserver,
+      transactions: transactionObserver,
     });
     this.brokers = this.#createBrokers();
     const brokers = this.addresses;
@@ -98,7 +102,13 @@ export class ClusterSimulation {
     const connect = { ...timingOptions(plan.pace, 30_000), readAheadBytes: 64 * KIB, adminTimeoutMs: 15_000 };
     this.groups = new GroupClients({ world, network, plans: plan.groups, pace: plan.pace, brokers, connect, recorder, observer: groupObserver });
     this.queues = plan.queues && queueObserver && new QueueClients({ world, network, plan: plan.queues, brokers, connect, recorder, observer: queueObserver });
-    this.clients = [...createWorkload({ world, network, plan, brokers, recorder }), ...(this.queues?.senders ?? []), ...this.#finishers];
+    const isReady = (): boolean => this.operator.isReady;
+    this.transactions =
+      plan.transactions &&
+      transactionObserver &&
+      new TransactionClients({ world, network, plan: plan.transactions, brokers, connect, observer: transactionObserver, isReady });
+    const others = [...(this.queues?.senders ?? []), ...(this.transactions?.others ?? [])];
+    this.clients = [...createWorkload({ world, network, plan, brokers, recorder }), ...others, ...this.#finishers];
     this.#faults = new FaultInjector(this);
     world.afterEvent = (actor) => this.observer.afterEvent(actor);
   }
@@ -117,6 +127,7 @@ export class ClusterSimulation {
     tally.handled = groups.observer.processedRecords;
     tally.commits = groups.observer.commits;
     this.queues?.observer.addTo(tally);
+    this.transactions?.observer.addTo(tally);
     return { hash: world.trace.hash, tally, violation, lines: world.trace.lines() };
   }
 
@@ -126,7 +137,7 @@ export class ClusterSimulation {
 
   /** The clients that go on after the faults, until they have processed all records. */
   get #finishers(): SimClient[] {
-    return [...this.groups.clients, ...(this.queues?.finishers ?? [])];
+    return [...this.groups.clients, ...(this.queues?.finishers ?? []), ...(this.transactions?.finishers ?? [])];
   }
 
   async #run(): Promise<void> {
@@ -144,6 +155,7 @@ export class ClusterSimulation {
     this.tally.read = verdict.read;
     const first = verdict.violations.find(({ invariant }) => !this.observer.isDeceived || NEVER_ALLOWED.has(invariant));
     if (first !== undefined) throw first;
+    if (!this.observer.isDeceived) this.transactions?.observer.check();
   }
 
   /**
@@ -154,22 +166,24 @@ export class ClusterSimulation {
     const mustServe = this.plan.mode === "within";
     this.groups.faultsEnded();
     this.queues?.faultsEnded();
+    this.transactions?.faultsEnded();
     for (const client of clients) client.end();
     const isAnswered = await this.#until(() => clients.every(({ isDone }) => isDone));
     if (mustServe && !isAnswered && !mayHaveHalted(this.#managers())) throw this.#timeout("every request is answered or refused");
     if (this.plan.groups.length > 0) await this.#settleGroups(mustServe);
     if (this.queues !== undefined) await this.#settleQueues(this.queues, mustServe);
+    if (this.transactions !== undefined) await this.#settleTransactions(this.transactions, mustServe);
     for (const client of [...clients, ...this.#finishers]) client.crash();
     finalReads.start();
-    const isRead = await this.#until(() => finalReads.isDone);
+    const isRead = await this.#until(() => finalReads.isDone, mustServe || this.transactions === undefined ? SETTLE_MS : SETTLE_MS / 8);
     if (!mustServe) return;
     if (!isRead && mayHaveHalted(this.#managers())) {
       this.tally.halted += 1;
       return;
     }
     if (!isRead) throw this.#timeout("every partition has a leader and can be read");
-    // This wait would be a third of a run with queue groups, and the other runs check what happens in it.
-    if (this.queues === undefined) await this.world.run(this.world.nowMs + LAST_TIME_ENTRY_MS * this.plan.pace);
+    // This wait would be a third of a run with queue groups or transactions, and the other runs check what happens in it.
+    if (this.queues === undefined && this.transactions === undefined) await this.world.run(this.world.nowMs + LAST_TIME_ENTRY_MS * this.plan.pace);
     while (!(await this.#compareReplicas()));
   }
 
@@ -194,6 +208,17 @@ export class ClusterSimulation {
     const haveClosed = await this.#until(() => queues.finishers.every(({ isDone, process }) => isDone || process === undefined));
     if (!haveClosed && !mayBeHalted()) throw this.#timeout("all workers close");
     if (isSettled && haveClosed) queues.observer.checkAtEnd();
+  }
+
+  /** Waits until the groups have processed all records, then until their clients have closed. No transaction may stay open or committing. */
+  async #settleTransactions({ observer, finishers }: TransactionClients, mustServe: boolean): Promise<void> {
+    const waitFor = async (why: () => string | undefined): Promise<void> => {
+      const isSettled = await this.#until(() => why() === undefined, mustServe ? SETTLE_MS : SETTLE_MS / 8);
+      if (!isSettled && mustServe && !mayHaveHalted(this.#managers())) throw this.#timeout(`transactions end (${why()})`);
+    };
+    await waitFor(() => observer.whyUnsettled());
+    for (const client of finishers) client.end();
+    await waitFor(() => (finishers.every(({ isDone, process }) => isDone || process === undefined) ? observer.whyUnsettled() : "a client has not closed"));
   }
 
   /**
@@ -262,12 +287,24 @@ export class ClusterSimulation {
           pace,
           journalBytesMax,
           inflightBytesMax,
+          // A group that expired would process its records again.
+          keepsGroups: plan.transactions !== undefined,
           observer,
           onDeath: (broker) => this.#faults.keeper.startSoon(broker),
           onEnd: (broker, reason) => this.#faults.keeper.ended(broker, reason),
         }),
     );
   }
+}
+
+function planOf(world: World, options: PlanOptions): Plan {
+  if (options.queues !== true && options.transactions !== true) return drawPlan(world.random("plan"), options);
+  // The timers of queue groups and transactions have no settings, so a slower pace would only add idle events.
+  if (options.queues === true) return withQueues(drawPlan(world.random("plan"), { ...options, pace: 1 }), world.random("queue plan"));
+  const random = world.random("transaction plan");
+  // Large clusters are rare, because the six coordinators make them slow to simulate.
+  const brokers = options.brokers ?? (random.oneIn(8) ? 4 + random.below(2) : 3);
+  return withTransactions(drawPlan(world.random("plan"), { ...options, pace: 1, brokers }), random);
 }
 
 const unexpectedError = (thrown: unknown): Violation => {

@@ -3,6 +3,7 @@ import { BrokerKeeper } from "./broker-keeper.js";
 import type { ClusterSimulation } from "./cluster-simulation.js";
 import { createFaultActions } from "./fault-actions.js";
 import { FAULT_KINDS, type FaultKind, isDeceptive } from "./fault-kinds.js";
+import { AimedFaults } from "./transactions/aimed-faults.js";
 
 const DAY_MS = 86_400_000;
 /** The free space on every disk after the faults. */
@@ -14,6 +15,7 @@ export class FaultInjector {
   readonly #simulation: ClusterSimulation;
   readonly #random: RandomStream;
   readonly #actions: Readonly<Record<FaultKind, () => unknown>>;
+  readonly #aimed: AimedFaults | undefined;
   #isOver = false;
 
   constructor(simulation: ClusterSimulation) {
@@ -22,6 +24,8 @@ export class FaultInjector {
     this.#random = simulation.world.random("nemesis");
     this.keeper = new BrokerKeeper(simulation, this.#random);
     this.#actions = createFaultActions({ simulation, random: this.#random, keeper: this.keeper });
+    this.#aimed = simulation.plan.transactions && new AimedFaults(simulation, simulation.plan.transactions.aimedMs);
+    if (simulation.transactions !== undefined) simulation.transactions.observer.onStep = (step, process) => this.#aimed?.applied(step, process);
   }
 
   start(): void {
@@ -33,12 +37,14 @@ export class FaultInjector {
       if (seconds !== undefined && !(isClockFault && wrongClock !== undefined)) this.#repeat(kind, seconds * 1_000);
     }
     this.#disturbClock();
+    this.#aimed?.start();
     this.keeper.restartFailed();
   }
 
   /** Ends all faults, makes room on the disks, and starts all dead brokers. */
   end(): void {
     this.#isOver = true;
+    this.#aimed?.end();
     const { network, brokers, clients, world } = this.#simulation;
     world.note("faults", "all faults end");
     network.faults.endAll();

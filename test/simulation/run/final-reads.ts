@@ -3,6 +3,7 @@ import type { FinalRead } from "../checkers/client-history.js";
 import { recordsOf } from "./client-workload.js";
 import type { ClusterSimulation } from "./cluster-simulation.js";
 import { SimClient } from "./sim-client.js";
+import { readToEnd } from "./transactions/committed-readers.js";
 
 type Growing<T> = { -readonly [K in keyof T]: T[K] extends readonly (infer Item)[] ? Item[] : T[K] };
 
@@ -58,8 +59,12 @@ export class FinalReads {
     try {
       const logStart = (await topic.offsets("earliest")).get(partition) ?? 0;
       const read: Growing<FinalRead> = { partition: `${name}/${partition}`, logStart, records: [] };
-      for await (const batch of topic.read({ from: { offset: logStart }, to: "latest", partitions: [partition] }).batches())
+      const { transactions } = this.#simulation;
+      // Aborted records would be holes in the history of plain records.
+      const isolation = transactions === undefined ? "committed" : "uncommitted";
+      for await (const batch of topic.read({ from: { offset: logStart }, to: "latest", partitions: [partition], isolation }).batches())
         read.records.push(...recordsOf(batch));
+      if (transactions !== undefined) await readToEnd(quire, transactions.observer.recorder, { topic: name, partition, offset: logStart });
       this.#reads.set(read.partition, read);
       return true;
     } catch (thrown) {

@@ -4,6 +4,7 @@ import type { RandomStream } from "../kernel/random-stream.js";
 import { FAULT_KINDS, type FaultKind, isDeceptive, isDestructive } from "./fault-kinds.js";
 import { drawGroups, type GroupPlan } from "./group-plan.js";
 import type { QueuesPlan } from "./queues/queue-plan.js";
+import type { TransactionsPlan } from "./transactions/transaction-plan.js";
 
 /**
  * `within`: the faults damage only as many disks as every replica set can lose. The cluster must be safe, and serve
@@ -65,6 +66,8 @@ export interface Plan {
   readonly groups: readonly GroupPlan[];
   /** Set only in a run with `PlanOptions.queues`. */
   readonly queues?: QueuesPlan;
+  /** Set only in a run with `PlanOptions.transactions`. */
+  readonly transactions?: TransactionsPlan;
   /** The mean time between two faults of each kind. Kinds without a time do not happen. */
   readonly faultSeconds: FaultSeconds;
   /**
@@ -92,6 +95,8 @@ export interface PlanOptions {
   readonly brokers?: number | undefined;
   /** Whether the clients use queue groups, instead of producers and consumer groups. */
   readonly queues?: boolean | undefined;
+  /** Whether the clients use transactions. */
+  readonly transactions?: boolean | undefined;
 }
 
 /** Draws what happens in a run: the size of the cluster, its topics, clients and faults. */

@@ -28,6 +28,8 @@ export interface SimBrokerOptions {
   readonly pace: number;
   readonly journalBytesMax: number;
   readonly inflightBytesMax: number;
+  /** Whether consumer groups without members are kept for the whole run. */
+  readonly keepsGroups?: boolean;
   readonly observer: { observe(...parts: Parameters<ClusterObserver["observe"]>): ReplicaManagerObserver };
   /** Called after the process has died, for any reason. */
   readonly onDeath: (broker: SimBroker) => void;
@@ -118,7 +120,7 @@ export class SimBroker {
   }
 }
 
-function configOf({ nodeId, founders, racks, pace, journalBytesMax, inflightBytesMax }: SimBrokerOptions): Config {
+function configOf({ nodeId, founders, racks, pace, journalBytesMax, inflightBytesMax, keepsGroups }: SimBrokerOptions): Config {
   const peers = Array.from({ length: founders }, (_, at) => `${at + 1}@b${at + 1}:${PEER_PORT}`).join(",");
   const { config } = resolve({
     flags: {
@@ -136,7 +138,7 @@ function configOf({ nodeId, founders, racks, pace, journalBytesMax, inflightByte
       // Longer than any retry, so that no broker forgets a producer that may return.
       "producers-expire-ms": `${600_000 * pace}`,
       // Short, so that groups without members are deleted during a run.
-      "groups-expire-ms": `${15_000 * pace}`,
+      "groups-expire-ms": `${keepsGroups === true ? 3_600_000 : 15_000 * pace}`,
       "disk-reserve-bytes": "1MiB",
       "journal-append-bytes-max": `${journalBytesMax}B`,
       "replication-inflight-bytes-max": `${inflightBytesMax}B`,

@@ -13,6 +13,10 @@ export interface Tally {
   lostLeases: number;
   deadLetters: number;
   carried: number;
+  /** The transactions of programs, and the records of transactions that markers have committed and aborted. */
+  transactions: number;
+  committedRecords: number;
+  abortedRecords: number;
   elections: number;
   /** The runs in the mode `within` in which a partition halted because its logs were in doubt. */
   halted: number;
@@ -31,6 +35,9 @@ export const emptyTally = (): Tally => ({
   lostLeases: 0,
   deadLetters: 0,
   carried: 0,
+  transactions: 0,
+  committedRecords: 0,
+  abortedRecords: 0,
   elections: 0,
   halted: 0,
   faults: {},

@@ -1,0 +1,13 @@
+import type { RandomStream } from "../../kernel/random-stream.js";
+import type { TopicPlan } from "../plan.js";
+import type { TransactionRecorder } from "./transaction-recorder.js";
+
+/** What every client of a run with transactions needs. */
+export interface ClientContext {
+  readonly client: string;
+  readonly random: RandomStream;
+  readonly recorder: TransactionRecorder;
+  readonly topics: readonly TopicPlan[];
+  /** After the faults, consumers and workers stay, and their handlers succeed. */
+  readonly areFaultsOver: () => boolean;
+}

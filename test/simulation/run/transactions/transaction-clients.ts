@@ -1,0 +1,83 @@
+import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.js";
+import type { World } from "../../kernel/world.js";
+import type { SimNetwork } from "../../network/sim-network.js";
+import { type ClientLife, SimClient, type SimClientOptions } from "../sim-client.js";
+import type { ClientContext } from "./client-context.js";
+import { fetchAll, subscribe } from "./committed-readers.js";
+import { RawCalls } from "./raw-calls.js";
+import { RawClient } from "./raw-client.js";
+import type { TransactionObserver } from "./transaction-observer.js";
+import type { TransactionsPlan } from "./transaction-plan.js";
+import { TRANSACTIONS_NAME } from "./transaction-recorder.js";
+import { runConsumer, runWorker } from "./transactional-handlers.js";
+import { writeTransactions } from "./write-transactions.js";
+
+export interface TransactionClientsOptions {
+  readonly world: World;
+  readonly network: SimNetwork;
+  readonly plan: TransactionsPlan;
+  readonly brokers: readonly string[];
+  readonly connect: NonNullable<SimClientOptions["connect"]>;
+  readonly observer: TransactionObserver;
+  /** The clients wait until the topics exist. */
+  readonly isReady: () => boolean;
+}
+
+/** The longest time until a dead client is started again. */
+const RESTART_MS_MAX = 2_000;
+const READY_CHECK_MS = 200;
+/** Shorter than some faults, so that transactions end with an unknown outcome. */
+const DELIVERY_TIMEOUT_MS = 4_000;
+
+/** All clients that write or read transactions in a run. */
+export class TransactionClients {
+  /** The clients that end with the faults. */
+  readonly others: readonly SimClient[];
+  /** The consumers and the workers. They go on after the faults, until they have processed all records. */
+  readonly finishers: readonly SimClient[];
+  readonly observer: TransactionObserver;
+  readonly #options: TransactionClientsOptions;
+  #areFaultsOver = false;
+
+  constructor(options: TransactionClientsOptions) {
+    this.#options = options;
+    const { plan, observer } = options;
+    const callsOf = ({ process }: ClientLife, context: ClientContext): RawCalls => new RawCalls(process, context, options);
+    this.observer = observer;
+    this.others = [
+      ...plan.writers.map((writer, at) => this.#create(`writer${at + 1}`, (life, context) => writeTransactions(life, context, writer), writer.isNamed)),
+      ...plan.rawClients.map((raw, at) => this.#create(`raw${at + 1}`, (life, context) => new RawClient(life, context, raw, callsOf(life, context)).run())),
+      this.#create("subscriber", subscribe),
+      this.#create("fetcher", (life, context) => fetchAll(life, context, callsOf(life, context))),
+    ];
+    this.finishers = [
+      ...plan.members.map((member, at) => this.#create(`member${at + 1}`, (life, context) => runConsumer(life, context, member))),
+      ...plan.workers.map((worker, at) => this.#create(`worker${at + 1}`, (life, context) => runWorker(life, context, worker))),
+    ];
+  }
+
+  faultsEnded(): void {
+    this.#areFaultsOver = true;
+    for (const client of this.finishers) client.start();
+  }
+
+  #create(name: string, work: (life: ClientLife, context: ClientContext) => Promise<void>, isNamed = false): SimClient {
+    const { world, network, brokers, plan, observer, isReady } = this.#options;
+    const random = world.random(`client ${name}`);
+    const context = { client: name, random, recorder: observer.recorder, topics: plan.topics, areFaultsOver: () => this.#areFaultsOver };
+    const client: SimClient = new SimClient({
+      world,
+      network,
+      name,
+      brokers,
+      connect: { ...this.#options.connect, deliveryTimeoutMs: DELIVERY_TIMEOUT_MS, ...(isNamed && { producer: TRANSACTIONS_NAME }) },
+      startMemberHost: startLocalMemberHost,
+      work: async (life) => {
+        life.process.onDeath(() => void world.after(random.between(0, RESTART_MS_MAX), "client restart", () => client.start()));
+        while (life.isOn() && !isReady()) await life.pause(READY_CHECK_MS);
+        await work(life, context);
+      },
+    });
+    return client;
+  }
+}

@@ -1,0 +1,111 @@
+import { EntryKind } from "../../../../src/base/entry-kind.js";
+import type { ReplicaSetId } from "../../../../src/base/ids.js";
+import type { PartitionState } from "../../../../src/broker/partition-state.js";
+import type { Proposal } from "../../../../src/replica/replica-ports.js";
+import { checkTransactions } from "../../checkers/transactions/check-transactions.js";
+import type { GroupProgress } from "../../checkers/transactions/transaction-history.js";
+import { Violation } from "../../checkers/violation.js";
+import type { SimProcess } from "../../kernel/sim-process.js";
+import type { World } from "../../kernel/world.js";
+import type { HistoryRecorder } from "../history-recorder.js";
+import type { PartitionNames } from "../partition-names.js";
+import type { Tally } from "../tally.js";
+import { ObservedPartition, type PartitionEvents, type ProtocolStep } from "./observed-partition.js";
+import { MEMBERS_GROUP, QUEUE_GROUP, RAW_GROUP, SOURCE, type TransactionsPlan } from "./transaction-plan.js";
+import { TransactionRecorder } from "./transaction-recorder.js";
+
+export interface TransactionObserverOptions {
+  readonly world: World;
+  readonly plan: TransactionsPlan;
+  readonly names: PartitionNames;
+  readonly recorder: HistoryRecorder;
+  readonly onViolation: (violation: Violation) => void;
+}
+
+/** Collects the history of a run with transactions, from its clients and from the entries that its brokers apply. */
+export class TransactionObserver {
+  readonly recorder: TransactionRecorder;
+  /** Called when a broker is the first to apply a step, which usually makes it the leader. */
+  onStep: (step: ProtocolStep, process: SimProcess) => void = () => {};
+  readonly #options: TransactionObserverOptions;
+  readonly #partitions = new Map<ReplicaSetId, ObservedPartition>();
+  /** The groups that must process every record after the faults. */
+  readonly #finishingGroups: readonly string[];
+
+  constructor(options: TransactionObserverOptions) {
+    const { world, recorder, plan } = options;
+    this.#options = options;
+    this.recorder = new TransactionRecorder(world, recorder);
+    this.#finishingGroups = [...(plan.members.length > 0 ? [MEMBERS_GROUP] : []), ...(plan.workers.length > 0 ? [QUEUE_GROUP] : [])];
+  }
+
+  proposed(id: ReplicaSetId, { kind, body }: Proposal): void {
+    if (kind === EntryKind.records) this.#partitionOf(id).proposed(body);
+  }
+
+  observePartition(id: ReplicaSetId, machine: PartitionState, process: SimProcess): void {
+    const { world, names, recorder, onViolation } = this.#options;
+    const partition = this.#partitionOf(id);
+    const events: PartitionEvents = {
+      now: () => world.nowMs,
+      requestedTrim: () => recorder.requestedTrim(names.get(id) ?? ""),
+      onStep: (step, text) => {
+        world.log(process.name, () => `${names.describe(id)} applies ${text()}`);
+        this.onStep(step, process);
+      },
+      onProblem: (problem) => problem && onViolation(new Violation({ ...problem, subject: `${names.describe(id)} on ${process.name}`, evidence: [] })),
+    };
+    const apply = machine.apply.bind(machine);
+    machine.apply = (frame) => {
+      apply(frame);
+      partition.applied(frame, machine, events);
+    };
+  }
+
+  /** Returns why transactions or groups have not come to an end; undefined if they have. */
+  whyUnsettled(): string | undefined {
+    for (const [name, { pending, ledger, processedBefore }] of this.#named()) {
+      if (pending.length > 0) return `transaction ${pending[0]} has not ended in ${name}`;
+      const last = ledger.records.findLastIndex(({ fate }) => fate === "committed");
+      for (const group of name.startsWith(`${SOURCE}/`) ? this.#finishingGroups : []) {
+        const next = Math.max(processedBefore.get(group) ?? 0, group === QUEUE_GROUP && processedBefore.has(group) ? 0 : ledger.logStart);
+        if (next <= last) return `group ${group} is at offset ${next} of ${name}, whose last committed record is at ${last}`;
+      }
+    }
+    return undefined;
+  }
+
+  /** Checks the whole history. If the cluster has not settled, markers may be missing. @throws Violation */
+  check(): void {
+    const partitions = this.#named();
+    const progress = partitions
+      .filter(([name]) => name.startsWith(`${SOURCE}/`))
+      .flatMap(([partition, { processedBefore, excused }]) =>
+        [RAW_GROUP, ...this.#finishingGroups].map(
+          (group): GroupProgress => ({ group, partition, processedBefore: processedBefore.get(group) ?? 0, excused: excused.get(group) ?? new Set() }),
+        ),
+      );
+    const { transactions, reads, instances } = this.recorder;
+    const logs = new Map(partitions.map(([name, { ledger }]) => [name, ledger.records]));
+    const commits = new Map(partitions.flatMap(([, partition]) => [...partition.commits]));
+    const violation = checkTransactions({ logs, commits, transactions, reads, instances, progress: this.whyUnsettled() === undefined ? progress : undefined });
+    if (violation !== undefined) throw violation;
+  }
+
+  addTo(tally: Tally): void {
+    const records = [...this.#partitions.values()].flatMap(({ ledger }) => ledger.records.filter(({ transaction }) => transaction !== undefined));
+    tally.transactions = this.recorder.transactions.length;
+    tally.committedRecords = records.filter(({ fate }) => fate === "committed").length;
+    tally.abortedRecords = records.filter(({ fate }) => fate === "aborted").length;
+  }
+
+  #named(): [name: string, partition: ObservedPartition][] {
+    return [...this.#partitions].map(([id, partition]) => [this.#options.names.get(id) ?? `replica set ${id}`, partition]);
+  }
+
+  #partitionOf(id: ReplicaSetId): ObservedPartition {
+    const partition = this.#partitions.get(id) ?? new ObservedPartition();
+    this.#partitions.set(id, partition);
+    return partition;
+  }
+}
