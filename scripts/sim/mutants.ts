@@ -27,6 +27,9 @@ const options = await yargs(hideBin(process.argv))
   .version(false)
   .parseAsync();
 
+/** The option of `npm run sim` that selects the clients. */
+type Workload = "queues" | "transactions" | undefined;
+
 interface Finding {
   readonly mutant: Mutant;
   /** The violated invariant, or the tests that failed. Undefined if the mistake was not found. */
@@ -56,11 +59,11 @@ async function find(mutant: Mutant): Promise<Finding> {
   try {
     const { leftTo } = mutant;
     if (leftTo !== undefined) return { mutant, foundBy: (await failsTests(build.folder, leftTo)) ? leftTo : undefined };
-    const queues = mutant.part === "queues";
+    const workload = mutant.part === "queues" || mutant.part === "transactions" ? mutant.part : undefined;
     for (let first = 1; first <= seeds; ) {
-      const failure = await firstFailure({ first, count: seeds - first + 1 }, queues, build.worker);
+      const failure = await firstFailure({ first, count: seeds - first + 1 }, workload, build.worker);
       if (failure === undefined) break;
-      if (await isSound(failure.seed, queues)) return { mutant, foundBy: failure.report.split(":")[0] ?? "", seed: failure.seed };
+      if (await isSound(failure.seed, workload)) return { mutant, foundBy: failure.report.split(":")[0] ?? "", seed: failure.seed };
       first = failure.seed + 1;
     }
     return { mutant, foundBy: undefined };
@@ -70,19 +73,20 @@ async function find(mutant: Mutant): Promise<Finding> {
 }
 
 /** Whether the seed finds nothing in the correct code. */
-async function isSound(seed: number, queues: boolean): Promise<boolean> {
-  const run = `seed ${seed}${queues ? " with --queues" : ""}`;
-  const known = soundSeeds.get(run) ?? (await firstFailure({ first: seed, count: 1 }, queues)) === undefined;
+async function isSound(seed: number, workload: Workload): Promise<boolean> {
+  const run = `seed ${seed}${workload === undefined ? "" : ` with --${workload}`}`;
+  const known = soundSeeds.get(run) ?? (await firstFailure({ first: seed, count: 1 }, workload)) === undefined;
   if (!known && !soundSeeds.has(run)) console.error(`${run} finds a violation in the correct code too, so it is skipped`);
   soundSeeds.set(run, known);
   return known;
 }
 
 /** The failure of the lowest seed. Seeds start in order, and every seed that has started is finished. */
-async function firstFailure(range: SeedRange, queues: boolean, worker?: string): Promise<Failure | undefined> {
+async function firstFailure(range: SeedRange, workload: Workload, worker?: string): Promise<Failure | undefined> {
   const failures: Failure[] = [];
-  await runSeeds({ range, jobs, minutes, queues, mode: () => "within", stopAtFirst: true, ...(worker !== undefined && { worker }) }, (failure) =>
-    failures.push(failure),
+  await runSeeds(
+    { range, jobs, minutes, ...(workload && { [workload]: true }), mode: () => "within", stopAtFirst: true, ...(worker !== undefined && { worker }) },
+    (failure) => failures.push(failure),
   );
   return failures.sort((a, b) => a.seed - b.seed)[0];
 }

@@ -7,6 +7,7 @@ import type { Mutant } from "./mutant.js";
 import { queueMutants } from "./queue-mutants.js";
 import { replicaMutants } from "./replica-mutants.js";
 import { storageMutants } from "./storage-mutants.js";
+import { transactionMutants } from "./transaction-mutants.js";
 
 /**
  * All deliberate mistakes, at least one for each safety rule. Those in consensus come last, because its own simulation
@@ -20,5 +21,6 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...clientMutants,
   ...groupMutants,
   ...queueMutants,
+  ...transactionMutants,
   ...consensusMutants,
 ];
