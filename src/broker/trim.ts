@@ -1,12 +1,14 @@
 import { QuireError } from "../base/errors.js";
-import type { Offset } from "../base/ids.js";
+import { type Offset, offset as toOffset } from "../base/ids.js";
 import { encodeTrimEntry } from "../base/trim-entry.js";
 import type { TopicPartition } from "../cluster/view.js";
 import { EntryKind } from "../replica/replica-ports.js";
 import type { Deadlines } from "./deadlines.js";
+import { findState } from "./partition-state.js";
 import type { LocalQueues } from "./queues/local-queues.js";
 import { earliestOffset } from "./readable-range.js";
 import type { ServedPartitions } from "./served-partitions.js";
+import { OpenTransactions } from "./transactions/participant/open-transactions.js";
 
 export interface TrimOptions {
   readonly partitions: ServedPartitions;
@@ -31,11 +33,14 @@ export async function trim({ partitions, deadlines, timeoutMs, queues }: TrimOpt
     new QuireError("WRITE_OUTCOME_UNKNOWN", `the trim of ${at.topic}/${at.partition} was not confirmed within ${timeoutMs} ms; repeating it does no harm`, {
       details,
     });
-  const purged = queues?.beforeTrim(replica, before);
+  // The trim stops at an open transaction, so the jobs from there on must stay too.
+  const firstOpen = findState(replica, OpenTransactions)?.firstNeededOffset() ?? before;
+  const end = toOffset(Math.min(before, firstOpen));
+  const purged = queues?.beforeTrim(replica, end);
   if (purged !== undefined) await deadlines.within<unknown>(timeoutMs, late, (resolve, reject) => void purged.then(resolve, reject));
-  if (before <= earliestOffset(replica)) return earliestOffset(replica);
+  if (end <= earliestOffset(replica)) return earliestOffset(replica);
   await deadlines.within<void>(timeoutMs, late, (resolve, reject) => {
-    replica.propose({ kind: EntryKind.trim, body: encodeTrimEntry(before) }, (outcome) => {
+    replica.propose({ kind: EntryKind.trim, body: encodeTrimEntry(end) }, (outcome) => {
       if (outcome instanceof Error) reject(partitions.explain(at, outcome));
       else resolve();
     });

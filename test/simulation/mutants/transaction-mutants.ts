@@ -64,7 +64,10 @@ export const transactionMutants: readonly Mutant[] = [
     "return firstOffsetOf(this.#withRecords.values().next().value);",
     "return Number.POSITIVE_INFINITY;",
   ]),
-  mutant("rule 8: a trim discards the jobs of an open transaction", ["broker/trim.js", "beforeTrim(replica, end)", "beforeTrim(replica, before)"]),
+  leftTo(
+    "test/simulation/scenarios/transaction-trim.test.ts",
+    mutant("rule 8: a trim discards the jobs of an open transaction", ["broker/trim.js", "beforeTrim(replica, end)", "beforeTrim(replica, before)"]),
+  ),
   mutant("rule 8: an abort leaves its records in the queue groups", [QUEUE_STATE, "group.omit(from, to);", ";"]),
   leftTo(
     STATE_TESTS,
