@@ -68,7 +68,7 @@ const inLeases: readonly Mutant[] = [
   ]),
   leftTo(LEASE_SCENARIOS, mutant("jobs are handed out while their late success is written", [DISPATCHER, " || this.leases.hasLateResults", ""])),
   leftTo(LEASE_SCENARIOS, mutant("a repeated failure is reported as lost", ["client/queue/result-sender.js", 'settlement.result.outcome !== "done"', "false"])),
-  mutant("a handler that was interrupted counts as done", ["client/queue/job-runner.js", "(job.isInterrupted ? INTERRUPTED : DONE)", "DONE"]),
+  mutant("a handler that was interrupted counts as done", ["client/queue/job-runner.js", "job.isInterrupted || isDiscarded(job)", "isDiscarded(job)"]),
   mutant(
     "a paused worker begins jobs whose lease has ended",
     ["client/queue/job-runner.js", "!lease.source.isConfirmed(nowMs) || ", ""],
