@@ -163,7 +163,7 @@ export class JobRunner {
     this.#running -= 1;
     this.#counts.ended += 1;
     if (this.#alone === lease) this.#alone = undefined;
-    this.#parts.report(lease, job.position, result);
+    this.#parts.report(lease, job.position, isDiscarded(job) && result !== job.chosen ? { ...result, discards: true } : result);
     this.start();
   }
 }

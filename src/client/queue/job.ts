@@ -15,6 +15,8 @@ export interface JobResult {
   readonly error?: string;
   readonly delayMs?: number;
   readonly progress?: number;
+  /** The worker has discarded the records that the handler has sent, so the job is `lost` whatever the broker answers. */
+  readonly discards?: true;
 }
 
 /** A record that a worker has leased. */

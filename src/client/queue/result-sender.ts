@@ -35,6 +35,7 @@ export interface ResultSenderParts {
 export const DONE: JobResult = { outcome: "done" };
 export const RELEASE: JobResult = { outcome: "release" };
 const ACCEPTED = (): JobVerdict => "accepted";
+const LOST = (): JobVerdict => "lost";
 
 /** Sends the results of a worker's jobs to the leaders of their partitions, again and again until each is answered. */
 export class ResultSender {
@@ -133,7 +134,8 @@ export class ResultSender {
     this.#unanswered.clear();
   }
 
-  #judge({ jobs, offsets, result }: Settlement, verdictOf: (offset: number) => JobVerdict): void {
+  #judge({ jobs, offsets, result }: Settlement, answerFor: (offset: number) => JobVerdict): void {
+    const verdictOf = result.discards === true ? LOST : answerFor;
     jobs?.verdicts.set(verdictOf);
     jobs?.positions.forEach((position, at) => {
       jobs.lease.end(position);

@@ -201,3 +201,24 @@ test("a transactional handler cannot begin a transaction, and a cancelled job se
     await scenario.until(async () => (await queue.describe()).totals.cancelled === 1);
     assert.deepEqual(await readAll(output, "uncommitted"), []);
   }));
+
+test("a job whose records a closing worker has discarded is lost, and runs again", () =>
+  Scenario.run(async (scenario, { quire, topic, queue }) => {
+    const output = quire.topic<number>("output");
+    await Promise.all([output.create(), topic.send(1)]);
+    let settled: Promise<string> | undefined;
+    const slow: JobHandler<number> = async (value, job) => {
+      job.tx.send(output, value);
+      settled = job.settled;
+      await scenario.sleep(SECOND_MS);
+    };
+    const worker = await topic.work(GROUP, slow, { transactional: true });
+    await scenario.until(() => worker.running === 1);
+    await worker.close({ timeoutMs: 0 });
+    assert.equal(await settled, "lost");
+    assert.deepEqual(worker.results, { accepted: 0, late: 0, lost: 1, unknown: 0 });
+
+    await topic.work(GROUP, slow, { transactional: true });
+    await scenario.until(async () => (await queue.describe()).totals.done === 1);
+    assert.deepEqual(await readAll(output, "uncommitted"), [1]);
+  }));
