@@ -38,4 +38,8 @@ factor of 2.5 within minutes: the three peaks that the row for half of the peak 
 the peak was measured, jobs queue up. At 50,000 jobs/s, the p99 of single seconds was 24 to 118 ms.`,
   "jobs-delayed": `Brokers, sender and worker share two cores, and a job that is due waits for the turns of its broker and its worker.`,
   "jobs-million": `The failover without jobs takes most of the limit on this machine. With running jobs, the new leaders also list a third of a million of them to their workers, in slices between other work.`,
+  "transactions-transform": `Quire syncs every batch, and the loop is slower than Kafka without fsync even when it has no transactions; three brokers and the client
+share two cores. The share varies more between rounds than it misses its goal. The loop has not been profiled.`,
+  "transactions-held": `Readers wait for two rounds of replication and the delivery of the decision. At this load, five processes share two cores, and the p99 of a single acknowledged record, which
+waits for no transaction, is already above the goal.`,
 };

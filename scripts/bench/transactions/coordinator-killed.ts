@@ -1,6 +1,9 @@
 /** Kills the broker of a client's coordinator, and measures the pause in its commits. */
+import type { EventEmitter } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connectWith, systemClientPorts } from "../../../src/client/connect.js";
+import { transactionService } from "../../../src/wire/services.js";
+import type { EndTransactionsResponse } from "../../../src/wire/transaction-messages.js";
 import type { Dial } from "../../../src/wire/transport.js";
 import { untilComplete, withCluster } from "../../measure/with-cluster.js";
 import type { Figures } from "../queues/rows.js";
@@ -12,22 +15,15 @@ const WARM_UP_MS = 8_000;
 const BEFORE_KILL_MS = 1_000;
 const AFTER_KILL_MS = 2_000;
 
-interface Answer {
-  readonly coordinator?: { readonly address: string };
-}
-
-/** The client does not tell its coordinator, but the answers to its calls do. */
+/** The client does not tell its coordinator, but the answers to its commits do. */
 function watchingDial(onCoordinator: (address: string) => void): Dial {
   return (address, options) => {
     const channel = systemClientPorts.dial(address, options);
-    const call = channel.makeUnaryRequest;
-    Reflect.set(channel, "makeUnaryRequest", (path: string, ...values: unknown[]): unknown => {
-      const callback = values.pop() as (error: unknown, answer?: Answer) => void;
-      const watching: typeof callback = (error, answer) => {
-        if (path.endsWith("/EndTransaction") && answer?.coordinator) onCoordinator(answer.coordinator.address);
-        callback(error, answer);
-      };
-      return Reflect.apply(call, channel, [path, ...values, watching]);
+    const open = channel.makeBidiStreamRequest;
+    Reflect.set(channel, "makeBidiStreamRequest", (path: string, ...values: unknown[]): unknown => {
+      const stream: EventEmitter = Reflect.apply(open, channel, [path, ...values]);
+      if (path !== transactionService.EndTransactions.path) return stream;
+      return stream.on("data", ({ response }: EndTransactionsResponse) => response?.coordinator && onCoordinator(response.coordinator.address));
     });
     return channel;
   };
