@@ -1,9 +1,14 @@
+import type { CredentialKind } from "./access.js";
 import type { Clock } from "./ports.js";
 
 /** The client that made a call, or the broker itself for its own calls. */
 export interface Caller {
   /** The authenticated name of the caller; undefined for an anonymous caller. */
   readonly principal: string | undefined;
+  /** The kind of credentials with which the caller has logged in. Absent for an anonymous caller. */
+  readonly credential?: CredentialKind;
+  /** The roles that the caller's JWT names. The roles of stored users are in the cluster metadata. */
+  readonly roles?: readonly string[];
   /** The caller's `host:port`, as seen by the broker that received the call first. Empty for a broker's own calls. */
   readonly address: string;
 }

@@ -21,6 +21,7 @@ export const GrpcStatus = {
   INTERNAL: 13,
   UNAVAILABLE: 14,
   DATA_LOSS: 15,
+  UNAUTHENTICATED: 16,
 } as const;
 export type GrpcStatusName = keyof typeof GrpcStatus;
 
@@ -67,6 +68,15 @@ export const REASONS = {
   INVALID_TRANSACTION: row("FAILED_PRECONDITION", "never"),
   CLUSTER_MISMATCH: row("FAILED_PRECONDITION", "never"),
   RECONFIGURATION_IN_PROGRESS: row("FAILED_PRECONDITION", "wait"),
+  // The caller is not known, or lacks a permission.
+  CREDENTIALS_REQUIRED: row("UNAUTHENTICATED", "never"),
+  CREDENTIALS_REFUSED: row("UNAUTHENTICATED", "never"),
+  CREDENTIALS_EXPIRED: row("UNAUTHENTICATED", "never"),
+  /** The call carries a secret on a connection without TLS. */
+  ENCRYPTION_REQUIRED: row("UNAUTHENTICATED", "never"),
+  /** The client and the broker could not establish TLS. `details.problem` says why. Only the client reports this error. */
+  TLS_FAILED: row("UNAUTHENTICATED", "never", "address problem"),
+  PERMISSION_DENIED: row("PERMISSION_DENIED", "never", "user operation resource name"),
   // The cluster cannot carry out the request at the moment.
   LEADER_UNKNOWN: row("UNAVAILABLE", "refresh", "topic partition"),
   QUORUM_UNAVAILABLE: row("UNAVAILABLE", "wait", "topic partition"),
@@ -105,6 +115,9 @@ export const REASONS = {
   GROUP_NOT_FOUND: row("NOT_FOUND", "never", "topic partition group memberId generation"),
   PRODUCER_NOT_FOUND: row("NOT_FOUND", "never", "producerId"),
   SCHEDULE_NOT_FOUND: row("NOT_FOUND", "never", "topic schedule"),
+  USER_NOT_FOUND: row("NOT_FOUND", "never", "user"),
+  TOKEN_NOT_FOUND: row("NOT_FOUND", "never", "user id"),
+  USER_ALREADY_EXISTS: row("ALREADY_EXISTS", "never", "user"),
   TOPIC_ALREADY_EXISTS: row("ALREADY_EXISTS", "never", "topic topicId partitions replicas writeQuorum readQuorum asRequested"),
   SUBSCRIPTION_ALREADY_EXISTS: row("ALREADY_EXISTS", "never", "subscriptionId"),
   SUBSCRIPTION_NOT_FOUND: row("NOT_FOUND", "never", "subscriptionId"),

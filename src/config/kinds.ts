@@ -153,47 +153,45 @@ export function founders(options: { doc: string }): Setting<readonly Founder[]> 
   };
 }
 
-/** Returns a setting for a list of addresses, such as `host:9801,host:9802`. */
-export const addresses = (options: { doc: string }): Setting<readonly string[]> => {
-  const list = listOf<{ address: string }>({
-    doc: options.doc,
-    accepts: "host:port, …",
-    parseItem: (item) => addressProblem(item, { portMin: 1 }) ?? { address: item },
-    show: (item) => item.address,
-  });
+/** Returns a setting for a list of texts. `problemOf` returns what is wrong with an item. */
+function textList(options: {
+  doc: string;
+  accepts: string;
+  problemOf: (item: string) => string | undefined;
+  normalize?: (item: string) => string;
+}): Setting<readonly string[]> {
+  const { doc, accepts, problemOf, normalize = (item) => item } = options;
+  const list = listOf<{ text: string }>({ doc, accepts, parseItem: (item) => problemOf(item) ?? { text: normalize(item) }, show: (item) => item.text });
   return {
-    accepts: list.accepts,
+    accepts,
     default: [],
-    doc: list.doc,
+    doc,
     parse(raw) {
       const parsed = list.parse(raw);
-      return "problem" in parsed ? parsed : { value: parsed.value.map((item) => item.address) };
+      return "problem" in parsed ? parsed : { value: parsed.value.map((item) => item.text) };
     },
     show: (value) => value.join(","),
   };
-};
+}
+
+/** Returns a setting for a list of addresses, such as `host:9801,host:9802`. */
+export const addresses = ({ doc }: { doc: string }): Setting<readonly string[]> =>
+  textList({ doc, accepts: "host:port, …", problemOf: (item) => addressProblem(item, { portMin: 1 }) });
 
 /** Matches a host name without a port. */
 const HOST_NAME = /^[a-z0-9](?:[a-z0-9._-]*[a-z0-9])?$/i;
 
 /** Returns a setting for a list of host names, such as `quire.example,broker-1`. */
-export const hostNames = (options: { doc: string }): Setting<readonly string[]> => {
-  const list = listOf<{ name: string }>({
-    doc: options.doc,
+export const hostNames = ({ doc }: { doc: string }): Setting<readonly string[]> =>
+  textList({
+    doc,
     accepts: "host, …",
-    parseItem: (item) => (HOST_NAME.test(item) ? { name: item.toLowerCase() } : "is not a host name without a port"),
-    show: (item) => item.name,
+    problemOf: (item) => (HOST_NAME.test(item) ? undefined : "is not a host name without a port"),
+    normalize: (item) => item.toLowerCase(),
   });
-  return {
-    accepts: list.accepts,
-    default: [],
-    doc: list.doc,
-    parse(raw) {
-      const parsed = list.parse(raw);
-      return "problem" in parsed ? parsed : { value: parsed.value.map((item) => item.name) };
-    },
-    show: (value) => value.join(","),
-  };
-};
+
+/** Returns a setting for a list of user names, such as `admin,oidc:ada`. */
+export const userNames = ({ doc }: { doc: string }): Setting<readonly string[]> =>
+  textList({ doc, accepts: "user, …", problemOf: (item) => (/^[^\s*]+$/.test(item) ? undefined : "is not the name of a user") });
 
 const firstDuplicate = (items: readonly string[]): string | undefined => items.find((item, at) => items.indexOf(item) !== at);

@@ -4,11 +4,13 @@
  */
 import { KIB, limits, MIB, timing } from "../base/limits.js";
 import { topicBounds } from "../base/number-bounds.js";
-import { address, addresses, bytes, choice, duration, founders, hostNames, integer, type Setting, text, yesOrNo } from "./kinds.js";
+import { address, addresses, bytes, choice, duration, founders, hostNames, integer, type Setting, text, userNames, yesOrNo } from "./kinds.js";
 
 const SECOND_MS = 1000;
 const DAY_MS = 86_400_000;
 const GIB = 1024 * MIB;
+
+const file = (doc: string): Setting<string> => text({ default: "", lengthMax: 4_096, doc });
 
 export const settings = {
   nodeId: integer({ default: 1, min: 1, max: limits.nodeIdMax, doc: "Number of this broker. It is unique in the cluster and never changes." }),
@@ -43,6 +45,32 @@ export const settings = {
     doc: "Further host names by which browsers may open the console. IP addresses, `localhost` and the hosts in `http.listen` and `advertise` always work.",
   }),
   "http.readOnly": yesOrNo({ default: false, doc: "Whether the console only shows the cluster, and changes nothing." }),
+  "http.openMetrics": yesOrNo({ default: false, doc: "Whether `/metrics` needs no credentials although `auth.mode` is required." }),
+
+  "tls.certFile": file("PEM file with this broker's certificate. With it, all ports use TLS. The files are reloaded when they change."),
+  "tls.keyFile": file("PEM file with the private key of `tls.certFile`."),
+  "tls.caFile": file("PEM file with the authorities that issue the certificates of brokers."),
+  "tls.clientCaFile": file("PEM file with the authorities that issue the certificates of users. Without it, no user can log in with a certificate."),
+  "tls.mode": choice({
+    default: "require",
+    of: ["allow", "prefer", "require"],
+    doc: "For the change to TLS. allow: accept connections with and without TLS, and connect to brokers without it. prefer: accept both, and connect with TLS. require: accept only TLS.",
+  }),
+
+  "auth.mode": choice({
+    default: "off",
+    of: ["off", "optional", "required"],
+    doc: "off: everybody may do everything. optional: rules apply to callers with credentials, and all others may do everything. required: every caller must log in.",
+  }),
+  "auth.administrators": userNames({ doc: "Users who may do everything, regardless of rules. They can log in with a certificate before any user is stored." }),
+  "auth.allowPlaintext": yesOrNo({ default: false, doc: "Whether passwords and tokens are accepted on connections without TLS." }),
+  "jwt.issuer": text({ default: "", lengthMax: 2_048, doc: "URL of the OpenID Connect provider whose JWTs are accepted." }),
+  "jwt.audience": text({ default: "", lengthMax: 2_048, doc: "Audience that a JWT must name." }),
+  "jwt.keysUrl": text({ default: "", lengthMax: 2_048, doc: "URL of the provider's keys (JWKS), if it is not the one in the provider's discovery document." }),
+  "jwt.userClaim": text({ default: "sub", lengthMin: 1, lengthMax: 255, doc: "Claim with the user's name. Rules name this user as `user:oidc:NAME`." }),
+  "jwt.rolesClaim": text({ default: "groups", lengthMax: 255, doc: "Claim with the user's roles. Rules name such a role as `role:oidc:NAME`." }),
+  "audit.file": file("File to which the audit log is appended. Without it, the lines are part of the broker's log while `auth.mode` is not off."),
+  "security.required": yesOrNo({ default: false, doc: "Whether the broker refuses to start without required TLS and required logins." }),
 
   "log.level": choice({ default: "info", of: ["debug", "info", "warn", "error"], doc: "Lowest level that is logged." }),
   "log.format": choice({

@@ -5,6 +5,7 @@ import { QuireError } from "../base/errors.js";
 
 export interface ActiveCallOptions {
   readonly isStream: boolean;
+  readonly request?: unknown;
   readonly remainingMs: () => number;
 }
 
@@ -14,15 +15,18 @@ export class ActiveCall {
   readonly method: string;
   readonly isStream: boolean;
   readonly headers: Metadata;
+  /** The request of a unary call or a server stream. Undefined for a bidirectional stream. */
+  readonly request: unknown;
   /** The context for the handler. A step may replace it, for example to add the caller's identity. */
   context: CallContext;
   readonly #abort = new AbortController();
   readonly #endListeners: ((error: QuireError | undefined) => void)[] = [];
   #hasEnded = false;
 
-  constructor(call: Pick<ServerUnaryCall<unknown, unknown>, "getPath" | "getPeer" | "metadata">, { isStream, remainingMs }: ActiveCallOptions) {
+  constructor(call: Pick<ServerUnaryCall<unknown, unknown>, "getPath" | "getPeer" | "metadata">, { isStream, request, remainingMs }: ActiveCallOptions) {
     this.method = call.getPath();
     this.isStream = isStream;
+    this.request = request;
     this.headers = call.metadata;
     const { signal } = this.#abort;
     // Without this, Node would warn of a memory leak, because every partition of a request may add a listener.

@@ -52,7 +52,7 @@ export class CallPipeline {
       const { clock } = this.#edge;
       const clientMs = Number(call.getDeadline()) - clock.wallMs();
       const remainingMs = countdown(clock, Number.isFinite(clientMs) ? clientMs : deadlineMs);
-      const active = new ActiveCall(call, { isStream: false, remainingMs });
+      const active = new ActiveCall(call, { isStream: false, request: call.request, remainingMs });
       const timer = clock.after(remainingMs() + OVERTIME_MS, () => active.end(overdue(writes)));
       active.onEnd((error) => {
         timer.cancel();
@@ -74,7 +74,7 @@ export class CallPipeline {
 
   serverStream<Request, Response>(open: (stream: ServerStream<Response>, request: Request) => void): handleServerStreamingCall<Request, Response> {
     return (call) => {
-      const active = new ActiveCall(call, STREAM);
+      const active = new ActiveCall(call, { ...STREAM, request: call.request });
       this.#open(active, new ServerStream(call, active, this.#edge), (stream) => open(stream, call.request));
     };
   }

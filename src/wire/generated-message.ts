@@ -5,10 +5,19 @@ import type { ProtoGrpcType as FetchProto } from "./generated/fetch.js";
 import type { ProtoGrpcType as GroupProto } from "./generated/group.js";
 import type { ProtoGrpcType as ProduceProto } from "./generated/produce.js";
 import type { ProtoGrpcType as QueueProto } from "./generated/queue.js";
+import type { ProtoGrpcType as SecurityProto } from "./generated/security.js";
 import type { ProtoGrpcType as StatisticsProto } from "./generated/statistics.js";
 import type { ProtoGrpcType as TransactionProto } from "./generated/transaction.js";
 
-type Definitions = (AdminProto & ClusterProto & FetchProto & GroupProto & ProduceProto & QueueProto & StatisticsProto & TransactionProto)["quire"]["v1"];
+type Definitions = (AdminProto &
+  ClusterProto &
+  FetchProto &
+  GroupProto &
+  ProduceProto &
+  QueueProto &
+  SecurityProto &
+  StatisticsProto &
+  TransactionProto)["quire"]["v1"];
 
 /**
  * A message of the public protocol, as a deserializer returns it (see `messages.ts`). `proto-loader-gen-types` generates its fields and their descriptions from

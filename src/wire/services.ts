@@ -7,6 +7,7 @@ import type * as messages from "./messages.js";
 import { type BidiMethod, type ServerStreamMethod, serializedOnce, service, type UnaryMethod } from "./method.js";
 import { produceRequestCodec, produceResponseCodec } from "./produce-codec.js";
 import type * as queue from "./queue-messages.js";
+import type * as security from "./security-messages.js";
 import type * as statistics from "./statistics-messages.js";
 import { subscribeRequestCodec, subscribeResponseCodec } from "./subscribe-codec.js";
 import type * as transaction from "./transaction-messages.js";
@@ -107,6 +108,20 @@ export type TransactionService = {
   readonly ListTransactions: UnaryMethod<messages.Empty, transaction.ListTransactionsResponse>;
 };
 export const transactionService = service<TransactionService>("quire.v1.TransactionService");
+
+export type SecurityService = {
+  readonly GetCaller: UnaryMethod<messages.Empty, security.GetCallerResponse>;
+  readonly SetUser: UnaryMethod<security.SetUserRequest, security.SetUserResponse>;
+  readonly DeleteUser: UnaryMethod<security.DeleteUserRequest, messages.Empty>;
+  readonly ListUsers: UnaryMethod<security.ListUsersRequest, security.ListUsersResponse>;
+  readonly CreateToken: UnaryMethod<security.CreateTokenRequest, security.CreateTokenResponse>;
+  readonly DeleteToken: UnaryMethod<security.DeleteTokenRequest, messages.Empty>;
+  readonly ChangeRules: UnaryMethod<security.ChangeRulesRequest, security.ChangeRulesResponse>;
+  readonly ListRules: UnaryMethod<security.ListRulesRequest, security.ListRulesResponse>;
+  readonly SetQuota: UnaryMethod<security.SetQuotaRequest, messages.Empty>;
+  readonly ListQuotas: UnaryMethod<security.ListQuotasRequest, security.ListQuotasResponse>;
+};
+export const securityService = service<SecurityService>("quire.v1.SecurityService");
 
 /** Served only to other brokers, beside the requests that they forward. */
 export type QueuePeerService = { readonly Ask: UnaryMethod<{ readonly json: string }, { readonly json: string }> };

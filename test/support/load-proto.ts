@@ -11,6 +11,7 @@ export const publicProtoFiles = [
   "quire/v1/group.proto",
   "quire/v1/queue.proto",
   "quire/v1/transaction.proto",
+  "quire/v1/security.proto",
   "quire/v1/cluster.proto",
   "quire/v1/admin.proto",
   "quire/v1/statistics.proto",

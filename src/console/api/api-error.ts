@@ -4,6 +4,7 @@ import type { ApiError } from "./messages.js";
 /** The HTTP status for each gRPC status of a `QuireError`. */
 const HTTP_STATUS: Readonly<Record<QuireError["status"], number>> = {
   INVALID_ARGUMENT: 400,
+  UNAUTHENTICATED: 401,
   PERMISSION_DENIED: 403,
   NOT_FOUND: 404,
   OUT_OF_RANGE: 404,
