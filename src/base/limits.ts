@@ -129,6 +129,32 @@ export const transactionLimits = {
   listed: 100,
 } as const;
 
+/** The limits of users, rules and quotas. They are part of the cluster metadata, which every broker keeps in memory. */
+export const accessLimits = {
+  users: 50_000,
+  /** Maximum size of all users together, with their roles and tokens, in a snapshot of the cluster metadata. */
+  usersBytes: 32 * MIB,
+  /** Maximum length of the name of a stored user or of its role. */
+  nameLength: 128,
+  /** Maximum size of the name of a user or role in a JWT. */
+  jwtNameBytes: 255,
+  rolesPerUser: 64,
+  rolesPerJwt: 256,
+  passwordLengthMin: 8,
+  passwordBytes: 1_024,
+  /** 30 days. */
+  keepOldPasswordMs: 2_592_000_000,
+  tokensPerUser: 100,
+  tokenDescriptionLength: 200,
+  /** 100 years. */
+  tokenLifetimeMs: 3_155_760_000_000,
+  rules: 50_000,
+  /** Maximum number of rules that one request can add, and that it can remove. */
+  rulesPerRequest: 1_000,
+  quotas: 20_000,
+  clientIdLength: 128,
+} as const;
+
 /** Defaults of the `timing` settings. Consensus counts time in ticks. */
 export const timing = {
   tickMs: 50,

@@ -14,3 +14,125 @@ export interface AccessView {
   /** Calls `changed` after each change. The returned function ends the calls. */
   watch(changed: () => void): () => void;
 }
+
+/** The SCRAM verifiers of one password, each in the text format of RFC 5803. */
+export interface PasswordVerifiers {
+  readonly sha256: string;
+  readonly sha512: string;
+}
+
+export interface StoredPassword extends PasswordVerifiers {
+  /** A later password has a higher id. */
+  readonly id: number;
+}
+
+export interface StoredToken {
+  readonly id: string;
+  /** The SHA-256 hash of the token, in Base64. */
+  readonly hash: string;
+  readonly description: string;
+  readonly createdMs: number;
+  /** In cluster time. 0: never. */
+  readonly expiresMs: number;
+}
+
+/** A change replaces the object, so an unchanged user stays the same object. */
+export interface StoredUser {
+  /** Unique. Unlike the name, the id is not used again after the user is deleted. */
+  readonly id: number;
+  readonly name: string;
+  readonly roles: readonly string[];
+  readonly password: StoredPassword | undefined;
+  /** The password before a rotation. It is valid for new calls until `untilMs`, in cluster time. */
+  readonly formerPassword: (StoredPassword & { readonly untilMs: number }) | undefined;
+  /** Passwords with a lower id are revoked, which ends their streams. A rotation revokes no password. */
+  readonly passwordIdMin: number;
+  readonly tokens: readonly StoredToken[];
+}
+
+/** An `AccessView` that also shows credentials, and lists its content in no particular order. */
+export interface IdentityView extends AccessView {
+  user(name: string): StoredUser | undefined;
+  userOfToken(id: string): StoredUser | undefined;
+  users(): Iterable<StoredUser>;
+  rules(): Iterable<AccessRule>;
+  quotas(): Iterable<Quota>;
+}
+
+export interface SetUser {
+  readonly kind: "set-user";
+  readonly user: string;
+  /** Absent: no change. Null: the user has no password. */
+  readonly password?: PasswordVerifiers | null;
+  /** How long the present password stays valid beside the new one. Absent or 0: it is revoked. */
+  readonly keepOldPasswordMs?: number;
+  /** Absent: no change. */
+  readonly roles?: readonly string[];
+  readonly must?: "be-new" | "exist";
+}
+
+export interface DeleteUser {
+  readonly kind: "delete-user";
+  readonly user: string;
+}
+
+export interface CreateToken extends Pick<StoredToken, "id" | "hash" | "description"> {
+  readonly kind: "create-token";
+  readonly user: string;
+  /** 0: unlimited. */
+  readonly lifetimeMs: number;
+}
+
+export interface DeleteToken {
+  readonly kind: "delete-token";
+  readonly user: string;
+  readonly id: string;
+}
+
+/** Removes rules, and then adds rules. */
+export interface ChangeRules {
+  readonly kind: "change-rules";
+  readonly add: readonly AccessRule[];
+  readonly remove: readonly AccessRule[];
+}
+
+export interface SetQuota {
+  readonly kind: "set-quota";
+  readonly quota: Quota;
+}
+
+/** From feature level 5 on. No command contains a password or a token. */
+export type AccessCommand = SetUser | DeleteUser | CreateToken | DeleteToken | ChangeRules | SetQuota;
+
+/** A user without its verifiers and hashes. */
+export interface UserDescription {
+  readonly name: string;
+  readonly roles: readonly string[];
+  readonly hasPassword: boolean;
+  readonly tokens: readonly Omit<StoredToken, "hash">[];
+}
+
+export const describeUser = ({ name, roles, password, tokens }: StoredUser): UserDescription => ({
+  name,
+  roles,
+  hasPassword: password !== undefined,
+  tokens: tokens.map(({ id, description, createdMs, expiresMs }) => ({ id, description, createdMs, expiresMs })),
+});
+
+export interface AccessChange {
+  /** The `AccessView.version` that includes the change. */
+  readonly version: number;
+  /** The user after a change of its password, roles or tokens. */
+  readonly user?: UserDescription;
+  /** The numbers of rules that `change-rules` has added and removed. */
+  readonly added?: number;
+  readonly removed?: number;
+}
+
+/** Changes users, rules and quotas. Only the controller accepts these requests, like those of `ClusterAdmin`. */
+export interface AccessAdmin {
+  /** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, USER_NOT_FOUND, USER_ALREADY_EXISTS, TOKEN_NOT_FOUND, QUOTA_EXCEEDED */
+  changeAccess(command: AccessCommand): Promise<AccessChange>;
+  /** Returns an `AccessView.version` that includes every change that was acknowledged before the call. */
+  newestAccessVersion(): Promise<number>;
+}

@@ -6,6 +6,7 @@ import { placeOf } from "../base/sorted-names.js";
 import type { Replica } from "../replica/replica-ports.js";
 import type { GroupInfo, GroupsView } from "./group-info.js";
 import { LeaderTable } from "./leader-table.js";
+import { LocalAccess } from "./local-access.js";
 import type { StoredBroker } from "./metadata/brokers.js";
 import type { MetadataMachine } from "./metadata/metadata-machine.js";
 import type { MetadataChange } from "./metadata/metadata-section.js";
@@ -49,6 +50,7 @@ interface Link {
  */
 export class LocalView implements ClusterView, GroupsView {
   readonly self: NodeId;
+  readonly access: LocalAccess;
   readonly #incarnation: string;
   readonly #machine: MetadataMachine;
   readonly #clock: Clock;
@@ -71,6 +73,7 @@ export class LocalView implements ClusterView, GroupsView {
     this.#incarnation = incarnation;
     this.#machine = machine;
     this.#clock = clock;
+    this.access = new LocalAccess(machine);
     machine.watch((change) => this.#metadataChanged(change));
   }
 

@@ -3,6 +3,7 @@
  * replicated metadata. Leaders are soft state that the leaders themselves announce; the highest term wins.
  */
 import type { NodeId, ReplicaId, ReplicaSetId, Term } from "../base/ids.js";
+import type { IdentityView } from "./access-info.js";
 
 export interface BrokerInfo {
   readonly nodeId: NodeId;
@@ -102,6 +103,8 @@ export interface ClusterView {
   readonly ready: boolean;
   /** The cluster's feature level, which every broker supports. It never decreases. */
   readonly featureLevel: number;
+  /** The users, rules and quotas. They may be out of date while the view is not ready. */
+  readonly access: IdentityView;
   /** Returns the newest feature level that a broker supports; undefined while that broker is not connected. */
   featureLevelOf(nodeId: NodeId): number | undefined;
   brokers(): readonly BrokerInfo[];

@@ -2,6 +2,7 @@ import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../src/base/featu
 import { type NodeId, nodeId, type ReplicaSetId, replicaId, replicaSetId, term } from "../../src/base/ids.js";
 import { MIB } from "../../src/base/limits.js";
 import type { BrokerInfo, ClusterView, PartitionInfo, PartitionLeader, TopicInfo, TopicPartition, ViewChange } from "../../src/cluster/view.js";
+import { FakeAccess } from "./fake-access.js";
 
 export const brokerAt = (id: number, address: string): BrokerInfo => ({
   nodeId: nodeId(id),
@@ -19,6 +20,7 @@ export class FakeView implements ClusterView {
   ready = true;
   featureLevel = OLDEST_FEATURE_LEVEL;
   version = 1;
+  readonly access = new FakeAccess();
   readonly #brokers = new Map<number, BrokerInfo>();
   readonly #dead = new Set<number>();
   readonly #topics = new Map<string, TopicInfo>();

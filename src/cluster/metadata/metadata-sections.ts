@@ -1,4 +1,5 @@
 import type { FoundingRecord } from "../formation/cluster-membership.js";
+import { Access } from "./access.js";
 import { Brokers } from "./brokers.js";
 import { ClusterFeatureLevel } from "./cluster-feature-level.js";
 import { ConsumerGroups } from "./consumer-groups.js";
@@ -17,6 +18,7 @@ export const createSections = (founding: FoundingRecord) => ({
   producers: new Producers(),
   groups: new ConsumerGroups(),
   queues: new Queues(),
+  access: new Access(),
 });
 export type MetadataSections = ReturnType<typeof createSections>;
 

@@ -1,0 +1,31 @@
+import type { AccessAdmin, AccessChange, AccessCommand } from "../../src/cluster/access-info.js";
+import { LocalAccess } from "../../src/cluster/local-access.js";
+import { Access } from "../../src/cluster/metadata/access.js";
+
+/** Users, rules and quotas that a test changes with `apply`, without a replicated log. Watchers are called at once. */
+export class FakeAccess extends LocalAccess implements AccessAdmin {
+  readonly #access: Access;
+  readonly #listeners: readonly (() => void)[];
+
+  constructor() {
+    const access = new Access();
+    const listeners: (() => void)[] = [];
+    super({ state: { sections: { access } }, watch: (changed) => listeners.push(changed) });
+    this.#access = access;
+    this.#listeners = listeners;
+  }
+
+  apply(command: AccessCommand, acceptedTimeMs = 0): AccessChange {
+    const { result } = this.#access.commands[command.kind](command as never, { acceptedTimeMs });
+    for (const changed of this.#listeners) changed();
+    return result;
+  }
+
+  async changeAccess(command: AccessCommand): Promise<AccessChange> {
+    return this.apply(command);
+  }
+
+  async newestAccessVersion(): Promise<number> {
+    return this.version;
+  }
+}
