@@ -2,6 +2,8 @@ import { setMaxListeners } from "node:events";
 import type { Metadata, ServerUnaryCall } from "@grpc/grpc-js";
 import type { CallContext } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
+import type { ConnectionSecurity } from "../tls/connection-security.js";
+import { connectionOf } from "../wire/call-connection.js";
 
 export interface ActiveCallOptions {
   readonly isStream: boolean;
@@ -32,6 +34,11 @@ export class ActiveCall {
     // Without this, Node would warn of a memory leak, because every partition of a request may add a listener.
     setMaxListeners(0, signal);
     this.context = { caller: { principal: undefined, address: call.getPeer() }, forwarded: false, signal, remainingMs };
+  }
+
+  /** The connection on which the call has arrived. For a forwarded request, this is the connection of the broker that forwards it. */
+  get connection(): ConnectionSecurity {
+    return connectionOf(this.headers);
   }
 
   get hasEnded(): boolean {
