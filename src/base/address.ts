@@ -9,3 +9,9 @@ export function addressProblem(address: string, { portMin }: { portMin: 0 | 1 })
   if (port === undefined) return "is not host:port (an IPv6 host needs brackets: [::1]:9701)";
   return Number(port) < portMin || Number(port) > 65_535 ? `has a port outside ${portMin} to 65535` : undefined;
 }
+
+/** Returns the host of `host:port`. An IPv6 host keeps its brackets. */
+export const hostOf = (address: string): string => address.slice(0, address.lastIndexOf(":"));
+
+/** Whether only this machine reaches `host`. Other names than `localhost` do not count, because their addresses can change. */
+export const isLoopbackHost = (host: string): boolean => /^(localhost|127(\.\d{1,3}){3}|\[[0:]*:0*1\])$/i.test(host);

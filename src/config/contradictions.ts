@@ -1,12 +1,20 @@
 /** Finds problems that the parser of each setting does not find, such as settings that contradict each other. */
+import { hostOf } from "../base/address.js";
 import { timing } from "../base/limits.js";
+import { securityContradictions } from "./security-contradictions.js";
 import type { Config, Resolved } from "./settings.js";
 import { formatBytes, formatDuration } from "./units.js";
 
 /** An upper bound for the difference, in bytes, between the size of a batch with one record and the size of that record. */
 const BATCH_OVERHEAD_BYTES = 1024;
 
-export const contradictions = (resolved: Resolved): string[] => [...times(resolved), ...sizes(resolved), ...addressing(resolved), ...membership(resolved)];
+export const contradictions = (resolved: Resolved): string[] => [
+  ...times(resolved),
+  ...sizes(resolved),
+  ...addressing(resolved),
+  ...membership(resolved),
+  ...securityContradictions(resolved),
+];
 
 function times({ config: { timing: times } }: Resolved): string[] {
   const problems: string[] = [];
@@ -39,7 +47,6 @@ function sizes({ config: { produce } }: Resolved): string[] {
   return problems;
 }
 
-const hostOf = (address: string): string => address.slice(0, address.lastIndexOf(":"));
 const portOf = (address: string): number => Number(address.slice(address.lastIndexOf(":") + 1));
 const isWildcard = (address: string): boolean => ["0.0.0.0", "[::]"].includes(hostOf(address));
 /** Whether servers at the two addresses would need the same port of the same interface. */

@@ -57,7 +57,8 @@ test("a section in the file may be nested or dotted", () => {
 
 test("every setting can come from the file, the environment and a flag", () => {
   for (const name of settingNames) {
-    const raw = show(resolve({}).config, name);
+    // To require TLS explicitly needs a certificate.
+    const raw = name === "tls.mode" ? "allow" : show(resolve({}).config, name);
     const given = resolve({ ...file({ [name]: raw }), environment: { [variableOf(name)]: raw }, flags: { [flagOf(name)]: raw } });
     assert.equal(given.origins[name], `flag --${flagOf(name)}`);
   }

@@ -21,10 +21,11 @@ interface Dev {
 }
 
 /** Starts `quire dev` and waits until it is ready. */
-async function startDev(folder: string, portBase: number, ...flags: readonly string[]): Promise<Dev> {
+async function startDev(folder: string, portBase: number, flags: readonly string[] = [], environment: Readonly<Record<string, string>> = {}): Promise<Dev> {
   let ended: Promise<QuireResult> | undefined;
   const ready = new Promise<{ child: ChildProcess; output: string }>((resolve, reject) => {
     ended = runQuire(["dev", "--data", folder, "--port-base", String(portBase), ...flags], {
+      environment,
       onOutput: (child, output) => {
         if (/Ctrl-C stops the cluster\.|^}$/m.test(output)) resolve({ child, output });
       },
@@ -98,7 +99,10 @@ test("a user can start a local cluster, use it, lose a broker, stop the cluster,
   assert.match(stopped.stderr, /Broker 1 ended unexpectedly \(SIGKILL\)\. Still running: 2 brokers/);
   assert.match(stopped.stderr, /Stopped\. The data stays in/);
 
-  dev = await startDev(folder, portBase);
+  // Settings for production in the environment change nothing: the brokers still serve callers without TLS and credentials, on loopback.
+  const production = join(folder, "production.yaml");
+  writeFileSync(production, JSON.stringify({ tls: { certFile: "a", keyFile: "b", caFile: "c", mode: "require" }, security: { required: true } }));
+  dev = await startDev(folder, portBase, [], { QUIRE_CONFIG: production, QUIRE_AUTH_MODE: "required", QUIRE_ADVERTISE: "127.0.0.1:1" });
   assert.deepEqual((await succeed(["consume", "orders", "--to-end"])).trim().split("\n").sort(), ["four", "one", "three", "two"]);
   assert.equal(await succeed(["topic", "delete", "orders"]), "Topic orders and its records are deleted.\n");
   assert.equal((await quire(["topic", "describe", "orders"])).code, 4);
@@ -113,7 +117,7 @@ test("the console of quire dev kills a broker and starts it again, and a paused 
   // The usual port of the console. It then takes another one.
   const other = createServer().listen(portBase - 101, "127.0.0.1");
   await once(other, "listening");
-  const dev = await startDev(folder, portBase, "--json");
+  const dev = await startDev(folder, portBase, ["--json"]);
   const { consoleUrl: url, brokers } = JSON.parse(dev.output) as { consoleUrl: string; brokers: { pid: number }[] };
   const pids = brokers.map(({ pid }) => pid);
   t.after(() => {

@@ -6,6 +6,7 @@ import { onStopSignal, surviveClosedOutput } from "../command-line/signals.js";
 import type { BrokerProcess } from "../local/broker-process.js";
 import { type DevConsole, startDevConsole } from "../local/dev-console.js";
 import { LocalCluster } from "../local/local-cluster.js";
+import { openFlags } from "../local/open-settings.js";
 import { warningText } from "../local/warning-text.js";
 import { plural, print, printJson, printMessage, table } from "../output/print.js";
 import { untilClusterComplete } from "../status/until-complete.js";
@@ -48,6 +49,7 @@ export const devCommand = command({
       brokers: BROKERS,
       portBase,
       http: true,
+      flags: openFlags(process.env),
       onLine: (nodeId, line) => {
         const text = args.verbose ? line : warningText(line);
         if (text !== undefined) printMessage(`broker ${nodeId}: ${text}`);

@@ -1,0 +1,18 @@
+/** Keeps the brokers of `quire dev` open and on loopback, although the environment or QUIRE_CONFIG holds settings for production. */
+import { flagOf, type SettingName, settingNames, settings, variableOf } from "../../config/settings.js";
+
+/** `LocalCluster` itself sets the addresses on which the brokers listen. */
+const OVERRIDDEN = /^((tls|auth|jwt|audit|security)\.|(advertise|peerAdvertise|join)$)/;
+
+/** Returns flags that undo the settings of security and of advertised addresses that `environment` may contain. */
+export function openFlags(environment: NodeJS.ProcessEnv): string[] {
+  const mayBeSet = (name: SettingName): boolean => environment["QUIRE_CONFIG"] !== undefined || environment[variableOf(name)] !== undefined;
+  return settingNames.filter((name) => OVERRIDDEN.test(name) && mayBeSet(name)).map((name) => `--${flagOf(name)}=${openValue(name)}`);
+}
+
+function openValue(name: SettingName): string {
+  // The default of `tls.mode` is refused if it is given without a certificate.
+  if (name === "tls.mode") return "allow";
+  const showAny = settings[name].show as (value: unknown) => string;
+  return showAny(settings[name].default);
+}

@@ -1,0 +1,54 @@
+/** Finds settings of security that cannot work together, or that promise a protection which the broker would not have. */
+import { isLoopbackHost } from "../base/address.js";
+import type { Resolved } from "./settings.js";
+
+const SET_TLS = "set tls.certFile, tls.keyFile and tls.caFile (`quire certs --help` says how to make them)";
+
+export const securityContradictions = (resolved: Resolved): string[] => [...tls(resolved), ...logins(resolved), ...jwt(resolved), ...required(resolved)];
+
+function tls({ config: { tls: files }, origins }: Resolved): string[] {
+  const missing = (["certFile", "keyFile", "caFile"] as const).filter((name) => files[name] === "").map((name) => `tls.${name}`);
+  if (missing.length === 0) return [];
+  if (missing.length < 3) return [`TLS needs a certificate, its key and the authority of the brokers; also set ${missing.join(" and ")}`];
+  const problems: string[] = [];
+  if (files.clientCaFile !== "") problems.push(`tls.clientCaFile is set, but users can show certificates only with TLS; ${SET_TLS}`);
+  if (origins["tls.mode"] !== "default" && files.mode !== "allow") problems.push(`tls.mode is ${files.mode}, but this broker has no certificate; ${SET_TLS}`);
+  return problems;
+}
+
+function logins({ config }: Resolved): string[] {
+  const { mode, allowPlaintext } = config.auth;
+  if (mode === "off" || allowPlaintext || config.tls.certFile !== "") return [];
+  return [`auth.mode is ${mode}, but nobody can log in, because credentials need TLS; ${SET_TLS}, or auth.allowPlaintext to true if the network encrypts`];
+}
+
+function jwt({ config }: Resolved): string[] {
+  const { issuer, audience, keysUrl } = config.jwt;
+  if (issuer === "") {
+    const needless = (["audience", "keysUrl"] as const).filter((name) => config.jwt[name] !== "");
+    return needless.map((name) => `jwt.${name} is set, but no JWT is accepted without jwt.issuer; set it to the URL of the provider`);
+  }
+  return [
+    ...(audience === ""
+      ? ["jwt.issuer is set without jwt.audience, so JWTs for any other program would log in; set jwt.audience to Quire's name at the provider"]
+      : []),
+    ...urlProblems("jwt.issuer", issuer),
+    ...(keysUrl === "" ? [] : urlProblems("jwt.keysUrl", keysUrl)),
+  ];
+}
+
+function urlProblems(name: string, text: string): string[] {
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  if (url?.protocol === "https:") return [];
+  if (url?.protocol !== "http:") return [`${name} is ${JSON.stringify(text)}, which is not a URL such as https://login.example`];
+  return isLoopbackHost(url.hostname) ? [] : [`${name} is ${text}, so the provider's keys could be replaced on their way; use https:`];
+}
+
+function required({ config: { security, tls: files, auth } }: Resolved): string[] {
+  if (!security.required) return [];
+  const problems: string[] = [];
+  if (files.certFile === "") problems.push(`this broker has no certificate; ${SET_TLS}`);
+  else if (files.mode !== "require") problems.push(`tls.mode is ${files.mode}; set it to require`);
+  if (auth.mode !== "required") problems.push(`auth.mode is ${auth.mode}; set it to required`);
+  return problems.map((problem) => `security.required is true, but ${problem}`);
+}
