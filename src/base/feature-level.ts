@@ -8,9 +8,10 @@
  * | 2 | Entries, partition snapshots, metadata commands and data folders of version 2. All brokers accept forwarded requests at their peer address. |
  * | 3 | Queue groups and schedules, their entries and snapshot section, and record indexes in frames. |
  * | 4 | Transactions, their entries and snapshot sections, and the expiry of producer names. |
+ * | 5 | Users, tokens, access rules and quotas in the cluster metadata. |
  */
 export const OLDEST_FEATURE_LEVEL = 1;
-export const NEWEST_FEATURE_LEVEL = 4;
+export const NEWEST_FEATURE_LEVEL = 5;
 
 /** A broker that supports this feature level accepts forwarded requests at its peer address. */
 export const PEER_FORWARDING_LEVEL = 2;
@@ -18,3 +19,5 @@ export const PEER_FORWARDING_LEVEL = 2;
 export const QUEUES_LEVEL = 3;
 
 export const TRANSACTIONS_LEVEL = 4;
+
+export const SECURITY_LEVEL = 5;

@@ -1,5 +1,5 @@
 /** Implements the ports `Clock`, `Random` and `ProcessUsage` (`ports.ts`) with functions of Node. */
-import { randomInt, randomUUID } from "node:crypto";
+import { randomBytes, randomInt, randomUUID } from "node:crypto";
 import { hostname } from "node:os";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import type { Clock, EventLoopWatch, ProcessUsage, Random, Timer } from "./ports.js";
@@ -29,6 +29,9 @@ export const systemRandom: Random = {
   below: (bound) => randomInt(bound),
   uuid: () => randomUUID(),
 };
+
+/** Returns bytes from the cryptographic generator, for tokens and salts. This is not part of `Random`, whose values a seed may determine. */
+export const secretBytes = (count: number): Buffer => randomBytes(count);
 
 /** Returns the host name and the id of this process, for example `worker-7 pid 4711`. */
 export const processName = (): string => `${hostname()} pid ${process.pid}`;

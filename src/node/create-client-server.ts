@@ -1,5 +1,6 @@
 import { limits } from "../base/limits.js";
 import type { Routing } from "../routing/routing.js";
+import { refusePlaintextSecrets } from "../rpc/security/refuse-plaintext-secrets.js";
 import { PublicServer } from "../rpc/server.js";
 import type { BrokerContext } from "./broker-context.js";
 import type { ControlPlane } from "./create-control-plane.js";
@@ -24,6 +25,7 @@ export function createClientServer(
     listen,
     createServer: ports.createServer,
     metrics,
+    steps: config.auth.allowPlaintext ? [] : [refusePlaintextSecrets],
     limits: {
       recordBytesMax: config.produce.recordBytesMax,
       batchBytesMax: config.produce.batchBytesMax,

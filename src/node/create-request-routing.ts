@@ -33,6 +33,7 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics 
       queues: dataPlane.queues,
       queuesAdmin: controlPlane.controller,
       transactions: dataPlane.transactions,
+      accessAdmin: controlPlane.controller,
       clock,
       time: disk.time,
       random,

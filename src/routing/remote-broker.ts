@@ -3,6 +3,7 @@ import type { QuireError } from "../base/errors.js";
 import type { NodeId, Offset } from "../base/ids.js";
 import type { FetchRequest } from "../broker/data-plane-port.js";
 import type { CommittedOffsetQuery, OffsetCommit } from "../broker/group-offsets/group-offsets-port.js";
+import type { AccessChange, AccessCommand } from "../cluster/access-info.js";
 import type { BrokerInfo, ClusterView, ProducerInfo, TopicChange, TopicInfo, TopicPartition, TopicRequest } from "../cluster/view.js";
 import type { PartitionAppend, WrittenRecords } from "./append.js";
 import type { GroupDescription, GroupPlace, GroupState } from "./describe-group.js";
@@ -52,6 +53,10 @@ export interface RemoteBroker {
   askQueues(request: PeerRequest): Promise<unknown>;
   /** Requires feature level 4. */
   askTransactions(request: TransactionPeerRequest): Promise<unknown>;
+
+  /** These two are the requests of `AccessAdmin`. They require feature level 5. */
+  changeAccess(command: AccessCommand): Promise<AccessChange>;
+  newestAccessVersion(): Promise<number>;
 }
 
 /** Prepares requests to another broker on behalf of one call. Sends nothing yet. */

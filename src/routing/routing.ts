@@ -4,9 +4,11 @@ import type { GroupCoordinator } from "../broker/groups/group-coordinator.js";
 import { InflightBytes } from "../broker/inflight-bytes.js";
 import type { LocalQueues } from "../broker/queues/local-queues.js";
 import type { LocalTransactions } from "../broker/transactions/local-transactions.js";
+import type { AccessAdmin } from "../cluster/access-info.js";
 import type { GroupsAdmin, GroupsView } from "../cluster/group-info.js";
 import type { QueuesAdmin } from "../cluster/queue-info.js";
 import type { ClusterAdmin, ClusterView } from "../cluster/view.js";
+import { AccessCatchUp } from "./access-catch-up.js";
 import { Forwarder } from "./forwarder.js";
 import type { ConnectBroker } from "./remote-broker.js";
 import { TopicLookup } from "./topic-lookup.js";
@@ -22,6 +24,7 @@ export interface LocalBroker {
   readonly queues: LocalQueues;
   readonly queuesAdmin: QueuesAdmin;
   readonly transactions: LocalTransactions;
+  readonly accessAdmin: AccessAdmin;
   readonly clock: Clock;
   readonly time: ClusterTime;
   readonly random: Random;
@@ -31,6 +34,7 @@ export interface LocalBroker {
 export interface Routing extends LocalBroker {
   readonly forwarder: Forwarder;
   readonly topicLookup: TopicLookup;
+  readonly accessCatchUp: AccessCatchUp;
   /** Limits the total size of the batches in forwarded requests that are still unanswered. */
   readonly forwardedBytes: InflightBytes;
 }
@@ -43,8 +47,9 @@ export interface RoutingOptions {
 }
 
 export function createRouting(broker: LocalBroker, { connect, leaderWaitMsMax, forwardedBytesMax }: RoutingOptions): Routing {
-  const { view, admin, dataPlane, groups, groupsAdmin, coordinator, queues, queuesAdmin, transactions, clock, time, random } = broker;
+  const { view, admin, dataPlane, groups, groupsAdmin, coordinator, queues, queuesAdmin, transactions, accessAdmin, clock, time, random } = broker;
   const topicLookup = new TopicLookup({ view, clock, connect });
+  const forwarder = new Forwarder({ view, clock, connect, topicLookup, leaderWaitMsMax });
   return {
     view,
     admin,
@@ -55,11 +60,13 @@ export function createRouting(broker: LocalBroker, { connect, leaderWaitMsMax, f
     queues,
     queuesAdmin,
     transactions,
+    accessAdmin,
     clock,
     time,
     random,
     topicLookup,
-    forwarder: new Forwarder({ view, clock, connect, topicLookup, leaderWaitMsMax }),
+    accessCatchUp: new AccessCatchUp({ view, clock, accessAdmin, forwarder }),
+    forwarder,
     forwardedBytes: new InflightBytes(forwardedBytesMax, clock),
   };
 }

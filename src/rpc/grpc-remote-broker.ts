@@ -4,6 +4,7 @@ import { type NodeId, type Offset, offset } from "../base/ids.js";
 import { Acks } from "../base/record-batch.js";
 import type { FetchRequest } from "../broker/data-plane-port.js";
 import type { CommittedOffsetQuery, OffsetCommit } from "../broker/group-offsets/group-offsets-port.js";
+import type { AccessChange, AccessCommand } from "../cluster/access-info.js";
 import type { BrokerInfo, ProducerInfo, TopicChange, TopicInfo, TopicPartition, TopicRequest } from "../cluster/view.js";
 import type { PartitionAppend, WrittenRecords } from "../routing/append.js";
 import type { GroupDescription, GroupPlace, GroupState } from "../routing/describe-group.js";
@@ -18,7 +19,16 @@ import type { TransactionPeerRequest } from "../routing/transactions/peer-reques
 import type { AppendResponse } from "../wire/data-messages.js";
 import type { Init } from "../wire/messages.js";
 import type { UnaryMethod } from "../wire/method.js";
-import { adminService, clusterService, fetchService, groupService, produceService, queuePeerService, transactionPeerService } from "../wire/services.js";
+import {
+  accessPeerService,
+  adminService,
+  clusterService,
+  fetchService,
+  groupService,
+  produceService,
+  queuePeerService,
+  transactionPeerService,
+} from "../wire/services.js";
 import { fromStatus } from "../wire/status.js";
 import type { BrokerCalls } from "./broker-calls.js";
 import { groupDescriptionFrom, groupPlaceToken, stateFrom } from "./group-messages.js";
@@ -89,6 +99,14 @@ export class GrpcRemoteBroker implements RemoteBroker {
 
   async askTransactions(request: TransactionPeerRequest): Promise<unknown> {
     return JSON.parse((await this.#call(transactionPeerService.AskTransactions, { json: JSON.stringify(request) })).json);
+  }
+
+  async changeAccess(command: AccessCommand): Promise<AccessChange> {
+    return JSON.parse((await this.#call(accessPeerService.ChangeAccess, { json: JSON.stringify(command) })).json);
+  }
+
+  async newestAccessVersion(): Promise<number> {
+    return (await this.#call(accessPeerService.GetAccessVersion, {})).version;
   }
 
   initProducer(name: string): Promise<ProducerInfo> {

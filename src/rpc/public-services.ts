@@ -7,6 +7,7 @@ import { answerTransactionPeer } from "../routing/transactions/peer-requests.js"
 import { WholeTransactions } from "../routing/transactions/whole-transactions.js";
 import type { Handlers } from "../wire/method.js";
 import {
+  accessPeerService,
   adminService,
   clusterService,
   fetchService,
@@ -14,6 +15,7 @@ import {
   produceService,
   queuePeerService,
   queueService,
+  securityService,
   statisticsService,
   transactionPeerService,
   transactionService,
@@ -38,6 +40,9 @@ import { deleteSchedule, listSchedules, setSchedule } from "./queues/schedule-ad
 import { settle, TAKE_DEADLINE_MS, take } from "./queues/take-and-settle.js";
 import { watchJobs } from "./queues/watch-jobs.js";
 import { WorkStream } from "./queues/work-stream.js";
+import { listQuotas, listRules, listUsers } from "./security/access-lists.js";
+import { changeRules, setQuota } from "./security/rule-admin.js";
+import { createToken, deleteToken, deleteUser, setUser } from "./security/user-admin.js";
 import {
   getClusterStatistics,
   getHistory,
@@ -68,14 +73,18 @@ function registry(server: Pick<RpcServer, "addService">, edge: Edge, calls: Call
   return { reads, writes, add };
 }
 
-/** Adds the services with which brokers ask each other about queue groups and transactions. Clients must not reach them. */
+/** Adds the services with which brokers ask each other about queue groups, transactions and users. Clients must not reach them. */
 export function addPeerServices(server: Pick<RpcServer, "addService">, edge: Edge, calls: CallPipeline): void {
-  const { writes, add } = registry(server, edge, calls);
+  const { reads, writes, add } = registry(server, edge, calls);
   add(queuePeerService, {
     Ask: writes(ADMIN_MS, async (_edge, { json }, context) => ({ json: JSON.stringify(await answerPeer(edge, JSON.parse(json), context)) })),
   });
   add(transactionPeerService, {
     AskTransactions: writes(ADMIN_MS, async (_edge, { json }) => ({ json: JSON.stringify(await answerTransactionPeer(edge, JSON.parse(json))) })),
+  });
+  add(accessPeerService, {
+    ChangeAccess: writes(ADMIN_MS, async (_edge, { json }) => ({ json: JSON.stringify(await edge.accessAdmin.changeAccess(JSON.parse(json))) })),
+    GetAccessVersion: reads(LOOKUP_MS, async () => ({ version: await edge.accessAdmin.newestAccessVersion() })),
   });
 }
 
@@ -155,5 +164,22 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
     ListGroupStatistics: reads(LOOKUP_MS, listGroupStatistics),
     ListQueueStatistics: reads(LOOKUP_MS, listQueueStatistics),
     GetHistory: reads(LOOKUP_MS, getHistory),
+  });
+}
+
+/** Adds SecurityService, which only the server for clients has: brokers forward its changes as commands without secrets. */
+export function addSecurityService(server: Pick<RpcServer, "addService">, edge: Edge, calls: CallPipeline): void {
+  const { reads, writes, add } = registry(server, edge, calls);
+  add(securityService, {
+    GetCaller: reads(LOOKUP_MS, async (_edge, _request, { caller }) => ({ user: caller.principal ?? "", credential: caller.credential ?? "" })),
+    SetUser: writes(ADMIN_MS, setUser),
+    DeleteUser: writes(ADMIN_MS, deleteUser),
+    ListUsers: reads(LOOKUP_MS, listUsers),
+    CreateToken: writes(ADMIN_MS, createToken),
+    DeleteToken: writes(ADMIN_MS, deleteToken),
+    ChangeRules: writes(ADMIN_MS, changeRules),
+    ListRules: reads(LOOKUP_MS, listRules),
+    SetQuota: writes(ADMIN_MS, setQuota),
+    ListQuotas: reads(LOOKUP_MS, listQuotas),
   });
 }

@@ -10,7 +10,7 @@ import { countRefusedCalls, EdgeMetrics } from "./edge-metrics.js";
 import { acceptForwarded, acceptForwardedFromOldBrokers, ForwardedRequestDrain } from "./forwarded-requests.js";
 import { Health, type Readiness } from "./health.js";
 import { limitCalls } from "./limit-calls.js";
-import { addPeerServices, addPublicServices } from "./public-services.js";
+import { addPeerServices, addPublicServices, addSecurityService } from "./public-services.js";
 import { addReflection } from "./reflection.js";
 import { SubscribeMemory } from "./subscribe-stream.js";
 
@@ -51,6 +51,7 @@ export class PublicServer {
     const allSteps = [countRefusedCalls(edgeMetrics), this.#limitCalls, acceptForwardedFromOldBrokers(routing.view), ...steps];
     this.#calls = new CallPipeline(this.#edge, allSteps);
     addPublicServices(this.#server, this.#edge, this.#calls, this.#subscribeMemory);
+    addSecurityService(this.#server, this.#edge, this.#calls);
     metrics.gauge("quire_client_streams", (report) => {
       for (const [method, count] of streams) report(count, { method });
     });
@@ -117,4 +118,5 @@ const SERVICE_NAMES = [
   "quire.v1.ClusterService",
   "quire.v1.AdminService",
   "quire.v1.StatisticsService",
+  "quire.v1.SecurityService",
 ] as const;

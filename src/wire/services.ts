@@ -129,3 +129,9 @@ export const queuePeerService = service<QueuePeerService>("quire.internal.v1.Que
 
 export type TransactionPeerService = { readonly AskTransactions: QueuePeerService["Ask"] };
 export const transactionPeerService = service<TransactionPeerService>("quire.internal.v1.TransactionPeerService");
+
+export type AccessPeerService = {
+  readonly ChangeAccess: QueuePeerService["Ask"];
+  readonly GetAccessVersion: UnaryMethod<messages.Empty, { readonly version: number }>;
+};
+export const accessPeerService = service<AccessPeerService>("quire.internal.v1.AccessPeerService");

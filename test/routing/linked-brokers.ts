@@ -49,6 +49,8 @@ function remoteBroker(routing: Routing, { caller, signal, remainingMs }: CallCon
     describeGroup: (name, after) => describeGroup(routing, name, after, context),
     askQueues: (request) => answerPeer(routing, request, context),
     askTransactions: (request) => answerTransactionPeer(routing, request),
+    changeAccess: (command) => routing.accessAdmin.changeAccess(command),
+    newestAccessVersion: () => routing.accessAdmin.newestAccessVersion(),
   };
 }
 

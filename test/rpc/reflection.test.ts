@@ -10,13 +10,24 @@ import {
   groupService,
   produceService,
   queueService,
+  securityService,
   statisticsService,
   transactionService,
 } from "../../src/wire/services.js";
 import { PlainClient } from "../system/plain-client.js";
 import { startEdge } from "./edge-fixture.js";
 
-const services = [produceService, fetchService, groupService, queueService, clusterService, adminService, statisticsService, transactionService];
+const services = [
+  produceService,
+  fetchService,
+  groupService,
+  queueService,
+  clusterService,
+  adminService,
+  statisticsService,
+  transactionService,
+  securityService,
+];
 
 for (const version of ["grpc-v1", "grpc-v1alpha"])
   test(`buf curl finds and calls the methods of every service by reflection (${version})`, async (context) => {

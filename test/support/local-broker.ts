@@ -104,6 +104,7 @@ export function createLocalBroker(context: TestContext, { nodeId = 1, inflightBy
     queues: dataPlane.queues,
     transactions: dataPlane.transactions,
     queuesAdmin: noQueuesAdmin,
+    accessAdmin: view.access,
     coordinator,
     clock: systemClock,
     time,

@@ -7,7 +7,16 @@ import { QuireError } from "../../src/base/errors.js";
 import { callUnary, openBidi } from "../../src/wire/call.js";
 import { type Handlers, MalformedRequest } from "../../src/wire/method.js";
 import { refuseMalformed } from "../../src/wire/refuse-malformed.js";
-import { adminService, clusterService, type FetchService, fetchService, groupService, produceService, statisticsService } from "../../src/wire/services.js";
+import {
+  adminService,
+  clusterService,
+  type FetchService,
+  fetchService,
+  groupService,
+  produceService,
+  securityService,
+  statisticsService,
+} from "../../src/wire/services.js";
 import { fromGrpcError, toServiceError } from "../../src/wire/status.js";
 import { loadProto, publicProtoFiles } from "../support/load-proto.js";
 
@@ -20,6 +29,7 @@ test("every method of the .proto files has a definition", () => {
     ClusterService: clusterService,
     AdminService: adminService,
     StatisticsService: statisticsService,
+    SecurityService: securityService,
   };
   for (const [name, service] of Object.entries(ours)) {
     assert.deepEqual(Object.keys(service).sort(), Object.keys(definitions[`quire.v1.${name}`] ?? {}).sort());

@@ -1,10 +1,12 @@
 import type { NodeId } from "../../base/ids.js";
 import type { Clock, Logger, Random } from "../../base/ports.js";
 import type { ReplicaManager } from "../../replica/replica-ports.js";
+import type { AccessAdmin } from "../access-info.js";
 import type { LocalView } from "../local-view.js";
 import type { MetadataMachine } from "../metadata/metadata-machine.js";
 import type { QueuesAdmin } from "../queue-info.js";
 import type { ClusterAdmin, TopicPartition, TopicSettings } from "../view.js";
+import { accessAdmin } from "./access-admin.js";
 import { brokersAdmin } from "./brokers-admin.js";
 import { groupsAdmin } from "./groups-admin.js";
 import { MetadataLeader } from "./metadata-leader.js";
@@ -23,7 +25,7 @@ export interface ControllerOptions {
   readonly logger: Logger;
 }
 
-export type Controller = ClusterAdmin & QueuesAdmin & ProducerNamesAdmin & ReturnType<typeof groupsAdmin>;
+export type Controller = ClusterAdmin & QueuesAdmin & AccessAdmin & ProducerNamesAdmin & ReturnType<typeof groupsAdmin>;
 
 /**
  * Creates the interface through which a broker changes the cluster. Every broker has one, but only the metadata's leader accepts changes to the metadata. The
@@ -37,6 +39,7 @@ export function createController(options: ControllerOptions): Controller {
     ...producersAdmin(leader, options),
     ...groupsAdmin(leader, options),
     ...queuesAdmin(leader, options),
+    ...accessAdmin(leader, options),
     transferLeader: (at: TopicPartition, to: NodeId) => transferLeader(options, at, to),
   };
 }

@@ -1,0 +1,33 @@
+/** Changes users, rules and quotas through any broker. */
+import type { CallContext } from "../base/call-context.js";
+import { SECURITY_LEVEL } from "../base/feature-level.js";
+import { usersNotEnabled } from "../base/refusals.js";
+import type { AccessChange, AccessCommand } from "../cluster/access-info.js";
+import type { ClusterView } from "../cluster/view.js";
+import { awaitView } from "./await-view.js";
+import type { Routing } from "./routing.js";
+import { checkReady } from "./topics.js";
+
+/** The maximum time that an answer waits for this broker to apply the change. */
+const VISIBLE_MS_MAX = 10_000;
+
+/** @throws QuireError NOT_READY, FEATURE_LEVEL_UNSUPPORTED */
+export function checkUsersEnabled(view: ClusterView): void {
+  checkReady(view);
+  if (view.featureLevel < SECURITY_LEVEL) throw usersNotEnabled(view.featureLevel);
+}
+
+/** Sends the command to the controller, and waits until this broker has applied it. @throws QuireError see `AccessAdmin.changeAccess` */
+export async function changeAccess(routing: Routing, command: AccessCommand, context: CallContext): Promise<AccessChange> {
+  const { view, accessAdmin, forwarder } = routing;
+  checkUsersEnabled(view);
+  const change = await forwarder.run(context, {
+    to: "controller",
+    writes: true,
+    local: () => accessAdmin.changeAccess(command),
+    remote: (broker) => broker.changeAccess(command),
+  });
+  const isVisible = (): boolean => view.access.version >= change.version;
+  if (!isVisible()) await awaitView(routing, Math.min(VISIBLE_MS_MAX, context.remainingMs() * 0.9), context.signal, isVisible);
+  return change;
+}

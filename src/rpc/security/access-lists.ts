@@ -1,0 +1,55 @@
+/** The RPCs that list users, rules and quotas. */
+import { accessLimits } from "../../base/limits.js";
+import { describeUser, type IdentityView } from "../../cluster/access-info.js";
+import { ruleKey } from "../../cluster/metadata/rule-table.js";
+import { checkReady } from "../../routing/topics.js";
+import type * as messages from "../../wire/security-messages.js";
+import type { Edge } from "../edge.js";
+import { ListPage } from "../list-page.js";
+import { refuseField } from "../validate.js";
+import { principalField } from "./access-fields.js";
+
+/** A page token names at most this much of the selection, so that the token stays within its limit. */
+const SELECTION_LENGTH_MAX = 100;
+
+export async function listUsers(edge: Edge, request: messages.ListUsersRequest): Promise<messages.ListUsersResponse> {
+  const { namePrefix } = request;
+  if (namePrefix.length > accessLimits.nameLength) {
+    refuseField("name_prefix", `has ${namePrefix.length} characters`, `use at most ${accessLimits.nameLength}`);
+  }
+  const page = new ListPage(request, namePrefix);
+  const users = [...(await newestAccess(edge)).users()].filter(({ name }) => name.startsWith(namePrefix));
+  const { items, nextPageToken } = pageOf(page, users, ({ name }) => name);
+  return { users: items.map(describeUser), nextPageToken };
+}
+
+export async function listRules(edge: Edge, request: messages.ListRulesRequest): Promise<messages.ListRulesResponse> {
+  const principal = request.principal && principalField(request.principal, "principal");
+  const page = new ListPage(request, principal.slice(0, SELECTION_LENGTH_MAX));
+  const access = await newestAccess(edge);
+  const { items, nextPageToken } = pageOf(page, [...(principal === "" ? access.rules() : access.rulesOf(principal))], ruleKey);
+  return { rules: items, nextPageToken };
+}
+
+export async function listQuotas(edge: Edge, request: messages.ListQuotasRequest): Promise<messages.ListQuotasResponse> {
+  const page = new ListPage(request, "");
+  const { items, nextPageToken } = pageOf(page, [...(await newestAccess(edge)).quotas()], ({ user, clientId }) => `${user}\n${clientId}`);
+  return { quotas: items, nextPageToken };
+}
+
+/** Shows the changes that were made through other brokers. Without a controller, shows what this broker knows. */
+async function newestAccess({ view, accessCatchUp }: Edge): Promise<IdentityView> {
+  checkReady(view);
+  if (view.controller !== undefined) await accessCatchUp.run();
+  return view.access;
+}
+
+function pageOf<Item>(page: ListPage, all: readonly Item[], keyOf: (item: Item) => string): { items: Item[]; nextPageToken: string } {
+  const sorted = all.map((item) => ({ key: keyOf(item), item })).sort((a, b) => (a.key < b.key ? -1 : 1));
+  const { items, nextPageToken } = page.ofNames(
+    sorted,
+    ({ key }) => key,
+    ({ item }) => Buffer.byteLength(JSON.stringify(item)),
+  );
+  return { items: items.map(({ item }) => item), nextPageToken };
+}
