@@ -3,6 +3,7 @@ import { KIB, limits, MIB } from "../base/limits.js";
 import { checkProducerName } from "../base/names.js";
 import { type Logger, silentLogger } from "../base/ports.js";
 import { Acks, type AcksName, Compression, type CompressionName } from "../base/record-batch.js";
+import { type ResolvedSecurity, resolveSecurity, SECURITY_NAMES, type SecurityOptions } from "./access/security-options.js";
 import { checkNames, checkNumber, type NumberOption, refuse } from "./option-checks.js";
 
 /**
@@ -68,7 +69,7 @@ const NUMBERS = {
 type NumberOptions = { readonly [Name in keyof typeof NUMBERS]: number };
 
 /** The options of `connect`. Only `brokers` is required. */
-export interface ConnectOptions extends Partial<NumberOptions> {
+export interface ConnectOptions extends Partial<NumberOptions>, SecurityOptions {
   /** The addresses (`host:port`) of 1 to 100 brokers. The client learns the addresses of all other brokers from these. */
   readonly brokers: readonly string[];
   /**
@@ -111,11 +112,23 @@ export interface ConnectOptions extends Partial<NumberOptions> {
 }
 
 /** The options of `connect` after `resolveOptions` has added the defaults. */
-export type ClientOptions = Required<Omit<ConnectOptions, "signal">>;
+export type ClientOptions = Required<Omit<ConnectOptions, "signal" | keyof SecurityOptions>> & ResolvedSecurity;
 
-const CONNECT_NAMES = ["brokers", "acks", "compression", "idempotence", "producer", "retryUnknown", "tracing", "logger", "signal", ...Object.keys(NUMBERS)];
+const CONNECT_NAMES = [
+  "brokers",
+  "acks",
+  "compression",
+  "idempotence",
+  "producer",
+  "retryUnknown",
+  "tracing",
+  "logger",
+  "signal",
+  ...SECURITY_NAMES,
+  ...Object.keys(NUMBERS),
+];
 
-/** Checks the options and adds the defaults. @throws QuireError INVALID_SETTING, or INVALID_NAME for the name of the producer */
+/** Checks the options and adds the defaults. @throws QuireError INVALID_SETTING, ENCRYPTION_REQUIRED, or INVALID_NAME for the name of the producer */
 export function resolveOptions(given: ConnectOptions): ClientOptions {
   checkNames("connect", given, CONNECT_NAMES);
   const numbers: Record<string, number> = {};
@@ -123,6 +136,7 @@ export function resolveOptions(given: ConnectOptions): ClientOptions {
   const resolved: ClientOptions = {
     ...(numbers as NumberOptions),
     brokers: checkBrokers(given.brokers),
+    ...resolveSecurity(given),
     acks: given.acks ?? "quorum",
     compression: given.compression ?? "none",
     idempotence: given.idempotence ?? given.acks !== "none",
@@ -167,6 +181,8 @@ function checkBrokers(brokers: unknown): readonly string[] {
     return refuse("brokers", "brokers must be a list of 1 to 100 addresses in the form host:port");
   for (const address of brokers) {
     const port = typeof address === "string" ? Number(ADDRESS.exec(address)?.[2] ?? 0) : 0;
+    if (typeof address === "string" && address.includes("@"))
+      refuse("brokers", "a broker address is host:port, without credentials; use the options user and password");
     if (port < 1 || port > 65_535) refuse("brokers", `broker address ${JSON.stringify(address)} is not host:port`);
   }
   return [...new Set(brokers as string[])];

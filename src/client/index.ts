@@ -1,7 +1,11 @@
 /** The public interface of the TypeScript client. Programs cannot import any other module of the package. */
+export type { AccessRule, CredentialKind, Operation, Quota, Resource } from "../base/access.js";
 export { QuireError, type Reason } from "../base/errors.js";
 export type { AcksName, CompressionName } from "../base/record-batch.js";
 export type { ReplicaCondition } from "../base/replica-condition.js";
+export type { CreateTokenOptions, CreateUserOptions, RuleOptions, Security, UpdateUserOptions } from "./access/security.js";
+export type { Caller, CreatedToken, TokenDescription, UserDescription } from "./access/security-description.js";
+export type { Secret, SecurityOptions, TlsOptions } from "./access/security-options.js";
 export type { ClusterDescription, IncompleteReplica, ReplicaDescription } from "./admin/cluster-description.js";
 export type { GroupDescription, GroupMemberDescription, GroupPartitionDescription, GroupState, GroupSummary } from "./admin/group-description.js";
 export type { Groups, ResetGroupOptions, ResetPartition } from "./admin/groups.js";

@@ -1,5 +1,6 @@
 import { checkTopicName } from "../base/names.js";
 import { pause } from "./abortable.js";
+import { Security } from "./access/security.js";
 import { Admin } from "./admin/admin.js";
 import type { ClusterDescription } from "./admin/cluster-description.js";
 import { Groups } from "./admin/groups.js";
@@ -57,6 +58,7 @@ export class Quire implements AsyncDisposable {
   readonly #schedules: Schedules;
   readonly #groups: Groups;
   readonly #statistics: Statistics;
+  readonly #security: Security;
   readonly #tracing: Tracing;
   readonly #closing = new AbortController();
   readonly #releaseProcess: () => void;
@@ -65,22 +67,24 @@ export class Quire implements AsyncDisposable {
   /** @internal */
   constructor(options: ClientOptions, givenPorts: ClientPorts, compressor?: BatchCompressor) {
     this.#tracing = new Tracing(options);
-    const ports = { ...givenPorts, dial: this.#tracing.dial(givenPorts.dial) };
+    const processName = (): string => options.clientId || givenPorts.processName();
+    const ports = { ...givenPorts, processName, dial: this.#tracing.dial(givenPorts.dial) };
     this.#options = options;
     this.#ports = ports;
-    this.#connections = new Connections(options, ports);
+    this.#connections = new Connections({ ...options, clientId: processName().replace(/[^!-~]+/g, "-") }, ports);
     this.#metadata = new Metadata(options, ports, this.#connections, this.#closing.signal);
     this.#producer = new Producer(options, ports, this.#metadata, this.#connections, compressor);
     this.#admin = new Admin(this.#metadata, options.adminTimeoutMs);
     this.#offsets = new OffsetLookup(this.#metadata, options, ports);
     this.#groups = new Groups(this.#metadata, options.adminTimeoutMs);
     this.#statistics = new Statistics(this.#metadata);
+    this.#security = new Security(this.#metadata.calls, options);
     const { signal: closing } = this.#closing;
     const committer = new Committer({ options, ports, metadata: this.#metadata, connections: this.#connections, producer: this.#producer, closing });
     this.#committer = committer;
     this.#transactionRunner = new TransactionRunner(committer, ports.clock, options);
     this.#schedules = new Schedules(this.#metadata, options.adminTimeoutMs);
-    this.#members = new MemberHandles(options, ports, this.#metadata);
+    this.#members = new MemberHandles(options, ports, this.#metadata, this.#connections);
     const shared = {
       options,
       ports,
@@ -107,6 +111,11 @@ export class Quire implements AsyncDisposable {
 
   get clusterId(): string {
     return this.#metadata.cache.clusterId;
+  }
+
+  /** The object that administers users, API tokens, access rules and quotas, and tells as which user this client is logged in. */
+  get security(): Security {
+    return this.#security;
   }
 
   /**

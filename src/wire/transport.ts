@@ -3,6 +3,8 @@
  * The simulated network of the tests has its own adapters, which carry the same serialized messages.
  */
 import type { ChannelOptions, Client, Server } from "@grpc/grpc-js";
+import type { QuireError } from "../base/errors.js";
+import type { ClientTls } from "./client-tls.js";
 
 export type RpcClient = Pick<Client, "makeUnaryRequest" | "makeServerStreamRequest" | "makeBidiStreamRequest">;
 
@@ -13,13 +15,22 @@ export interface Channel extends RpcClient, Pick<Client, "close"> {
    * sent. After a failed attempt, the channel tries again in the background.
    *
    * @param deadline milliseconds since 1970, by the system clock
-   * @throws QuireError BROKER_UNREACHABLE if an attempt to connect fails or the deadline passes, CANCELLED if the channel is closed
+   * @throws QuireError BROKER_UNREACHABLE if an attempt to connect fails or the deadline passes, TLS_FAILED, CANCELLED if the channel is closed
    */
   ready(deadline: number): Promise<void>;
+  /** Only for a client's channel with TLS. */
+  readonly tls?: ChannelTls | undefined;
 }
 
-/** Creates a channel to `address`, a `host:port`. */
-export type Dial = (address: string, options: ChannelOptions) => Channel;
+export interface ChannelTls {
+  /** Closes the connection if its client certificate has been replaced in the file. Returns whether the next connection presents another certificate. */
+  renewCertificate(): boolean;
+  /** Returns the error for a broker that does not accept the client certificate. Undefined if the client has none. */
+  certificateRefusal(): QuireError | undefined;
+}
+
+/** Creates a channel to `address`, a `host:port`. Only clients pass `tls`. */
+export type Dial = (address: string, options: ChannelOptions, tls?: ClientTls) => Channel;
 
 export interface RpcServer extends Pick<Server, "addService" | "bindAsync" | "tryShutdown" | "forceShutdown"> {
   /** The number of open connections. */

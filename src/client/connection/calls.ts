@@ -4,6 +4,7 @@ import type { Init } from "../../wire/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import { isGrpcLimit } from "../../wire/status.js";
 import { abortable, pause } from "../abortable.js";
+import { isUnreachable } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";
 import { type Connections, closedError } from "./connections.js";
@@ -99,7 +100,7 @@ export class Calls {
         }
         // If a broker is unreachable, there is no pause before the next attempt, which usually goes to another broker. After as many attempts as there are
         // brokers, every retry follows a pause.
-        const delayMs = error.reason === "BROKER_UNREACHABLE" && attempt < addresses.length ? 0 : retryDelayMs(attempt, this.#options, random, error);
+        const delayMs = isUnreachable(error) && attempt < addresses.length ? 0 : retryDelayMs(attempt, this.#options, random, error);
         const clearest = onOutcomeUnknown === undefined && error.reason === "DEADLINE" ? (previousError ?? error) : error;
         if (!mayRetryRead(error) || clock.monotonicMs() + delayMs >= deadlineMs) {
           throw onOutcomeUnknown !== undefined && isSent && isGrpcLimit(error) ? outcomeUnknown(error) : clearest;

@@ -1,7 +1,13 @@
 import type { ChannelOptions } from "@grpc/grpc-js";
-import { QuireError } from "../../base/errors.js";
+import { QuireError, toQuireError } from "../../base/errors.js";
+import { silentLogger } from "../../base/ports.js";
+import { callUnary } from "../../wire/call.js";
 import { clientChannelOptions } from "../../wire/channel-options.js";
-import type { Channel } from "../../wire/transport.js";
+import { securityService } from "../../wire/services.js";
+import type { Channel, RpcClient } from "../../wire/transport.js";
+import { Credentials } from "../access/credentials.js";
+import { identifiedChannel } from "../access/identified-channel.js";
+import { PassingError } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";
 
@@ -10,65 +16,137 @@ export type Purpose = "control" | "write" | "read";
 /** The maximum time that `ready` waits for a connection. It is shorter for control requests, because any other broker can answer them. */
 const CONNECT_MS_MAX: Readonly<Record<Purpose, number>> = { control: 2_000, write: 5_000, read: 5_000 };
 
-export type ConnectionOptions = Pick<ClientOptions, "keepaliveTimeMs" | "keepaliveTimeoutMs">;
+export type ConnectionOptions = Pick<ClientOptions, "keepaliveTimeMs" | "keepaliveTimeoutMs"> &
+  Partial<Pick<ClientOptions, "brokers" | "tls" | "login" | "clientId" | "logger">>;
+
+interface Connection {
+  readonly channel: Channel;
+  readonly client: RpcClient;
+  /** Whether a failure of TLS has been logged since the last success. */
+  hasWarned: boolean;
+}
 
 /**
  * The channels of a client or of its member host: one for each broker and purpose, created on first use. They have separate connections, so
  * that reads, writes and control requests do not delay each other.
  */
 export class Connections {
+  readonly credentials: Credentials;
+  readonly clientId: string;
   readonly #options: ConnectionOptions;
   readonly #ports: Pick<ClientPorts, "clock" | "dial">;
   /** The keys are the purpose and the address, separated by a space. */
-  readonly #channels = new Map<string, Channel>();
+  readonly #connections = new Map<string, Connection>();
+  #addresses: ReadonlySet<string>;
   #isClosed = false;
 
   constructor(options: ConnectionOptions, ports: Pick<ClientPorts, "clock" | "dial">) {
     this.#options = options;
     this.#ports = ports;
+    this.clientId = options.clientId ?? "";
+    this.#addresses = new Set(options.brokers);
+    this.credentials = new Credentials(options.login, ports.clock, options.logger ?? silentLogger);
   }
 
   /**
-   * Connects to a broker if necessary, and returns the channel. After a failure, the channel continues to retry in the background.
+   * Connects to a broker if necessary, and returns the channel, whose calls carry the client's credentials. After a failure, the channel continues to retry in
+   * the background.
    *
-   * @throws QuireError BROKER_UNREACHABLE if a connection attempt fails or takes too long, or if `retain` closes the channel; CANCELLED if the client is closed
+   * @throws QuireError BROKER_UNREACHABLE if a connection attempt fails or takes too long, or if `retain` closes the channel; CANCELLED if the client is closed;
+   * TLS_FAILED, which is a `PassingError` unless TLS fails with every broker; CREDENTIALS_REQUIRED if the program's function for the secret fails; for the
+   * purpose `write`, also the refusal of the credential
    */
-  async ready(address: string, purpose: Purpose, timeoutMs: number = Number.POSITIVE_INFINITY): Promise<Channel> {
-    const channel = this.#channel(address, purpose);
+  async ready(address: string, purpose: Purpose, timeoutMs: number = Number.POSITIVE_INFINITY): Promise<RpcClient> {
+    if (this.credentials.isDue && !this.#isClosed) await this.#renewCredentials(timeoutMs);
+    const connection = this.#connection(address, purpose);
+    const deadline = this.#ports.clock.wallMs() + Math.min(timeoutMs, CONNECT_MS_MAX[purpose]);
     try {
-      await channel.ready(this.#ports.clock.wallMs() + Math.min(timeoutMs, CONNECT_MS_MAX[purpose]));
+      await connection.channel.ready(deadline);
     } catch (thrown) {
-      if (this.#isClosed) throw closedError();
-      if (this.#channels.get(keyOf(address, purpose)) === channel) throw thrown;
-      throw new QuireError("BROKER_UNREACHABLE", `no broker of the cluster has the address ${address} any more`, { details: { address } });
+      this.#checkOpen(address, purpose, connection);
+      if (!isTlsFailure(thrown)) throw thrown;
+      if (!connection.hasWarned) this.#options.logger?.warn({ address, error: thrown }, "TLS with a broker has failed");
+      connection.hasWarned = true;
+      throw (await this.#failsEverywhere(purpose, deadline)) ? thrown : new PassingError(toQuireError(thrown));
     }
-    return channel;
+    connection.hasWarned = false;
+    if (purpose === "write" && this.#isDoubtful) {
+      await this.#checkCredential(connection, deadline);
+      this.#checkOpen(address, purpose, connection);
+    }
+    return connection.client;
   }
 
   /** Closes the channels to all addresses that are not in `addresses`. */
   retain(addresses: ReadonlySet<string>): void {
-    for (const [key, channel] of this.#channels) {
+    this.#addresses = addresses;
+    for (const [key, { channel }] of this.#connections) {
       if (addresses.has(key.slice(key.indexOf(" ") + 1))) continue;
       channel.close();
-      this.#channels.delete(key);
+      this.#connections.delete(key);
     }
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const channel of this.#channels.values()) channel.close();
-    this.#channels.clear();
+    this.credentials.close();
+    for (const { channel } of this.#connections.values()) channel.close();
+    this.#connections.clear();
   }
 
-  #channel(address: string, purpose: Purpose): Channel {
+  #checkOpen(address: string, purpose: Purpose, connection: Connection): void {
+    if (this.#isClosed) throw closedError();
+    if (this.#connections.get(keyOf(address, purpose)) === connection) return;
+    throw new QuireError("BROKER_UNREACHABLE", `no broker of the cluster has the address ${address} any more`, { details: { address } });
+  }
+
+  get #isDoubtful(): boolean {
+    const { state, header } = this.credentials.current;
+    return state === "refused" || (state === "untried" && header !== "");
+  }
+
+  #renewCredentials(timeoutMs: number): Promise<void> {
+    const renewing = this.credentials.renew();
+    if (timeoutMs === Number.POSITIVE_INFINITY) return renewing;
+    return new Promise((resolve, reject) => {
+      const late = new QuireError("CREDENTIALS_REQUIRED", "the function for the password, token or JWT has not returned in time");
+      const timer = this.#ports.clock.after(timeoutMs, () => reject(new PassingError(late)));
+      renewing.then(resolve, reject).finally(() => timer.cancel());
+    });
+  }
+
+  /**
+   * Finds out whether the broker refuses the credential, before records are sent with it. The refusal of a stream does not show whether its first records were
+   * written, because it may also come from a revocation.
+   */
+  async #checkCredential({ client }: Connection, deadline: number): Promise<void> {
+    const failure = await callUnary(client, securityService.GetCaller, {}, { deadline }).catch(toQuireError);
+    // A broker of an older release does not know the method.
+    if (failure instanceof QuireError && failure.reason !== "UNSUPPORTED") throw failure;
+  }
+
+  /** Whether TLS fails with every known broker. Resolves as soon as one of them has another outcome. */
+  async #failsEverywhere(purpose: Purpose, deadline: number): Promise<boolean> {
+    const outcomes = [...this.#addresses].map(async (address) => {
+      const failure = await this.#connection(address, purpose).channel.ready(deadline).catch(toQuireError);
+      if (isTlsFailure(failure)) throw failure;
+    });
+    return await Promise.any(outcomes).then(
+      () => false,
+      () => true,
+    );
+  }
+
+  #connection(address: string, purpose: Purpose): Connection {
     if (this.#isClosed) throw closedError();
     const key = keyOf(address, purpose);
-    let channel = this.#channels.get(key);
-    if (channel === undefined) {
-      channel = this.#ports.dial(address, this.#channelOptions());
-      this.#channels.set(key, channel);
+    let connection = this.#connections.get(key);
+    if (connection === undefined) {
+      const channel = this.#ports.dial(address, this.#channelOptions(), this.#options.tls?.());
+      connection = { channel, client: identifiedChannel(channel, this.credentials, this.clientId), hasWarned: false };
+      this.#connections.set(key, connection);
     }
-    return channel;
+    return connection;
   }
 
   #channelOptions(): ChannelOptions {
@@ -76,12 +154,15 @@ export class Connections {
       ...clientChannelOptions,
       "grpc.keepalive_time_ms": this.#options.keepaliveTimeMs,
       "grpc.keepalive_timeout_ms": this.#options.keepaliveTimeoutMs,
-      // Gives each channel its own connection. By default, channels to the same address with equal options share one.
+      // Gives each channel its own connection. By default, channels to the same address with equal options share one, also those of clients with different
+      // credentials.
       "grpc.use_local_subchannel_pool": 1,
     };
   }
 }
 
 const keyOf = (address: string, purpose: Purpose): string => `${purpose} ${address}`;
+
+const isTlsFailure = (thrown: unknown): boolean => thrown instanceof QuireError && thrown.reason === "TLS_FAILED";
 
 export const closedError = (): QuireError => new QuireError("CANCELLED", "the client was closed; connect again");

@@ -5,11 +5,11 @@ import type { WatchMetadataRequest, WatchMetadataResponse } from "../../wire/adm
 import { openServerStream } from "../../wire/call.js";
 import { clusterService } from "../../wire/services.js";
 import { fromGrpcError } from "../../wire/status.js";
-import type { Channel } from "../../wire/transport.js";
+import type { RpcClient } from "../../wire/transport.js";
 
 export interface MetadataStreamParts {
   readonly address: string;
-  readonly client: Channel;
+  readonly client: RpcClient;
   readonly clock: Clock;
   /** The stream ends if the broker sends nothing for this time. */
   readonly silenceMs: number;

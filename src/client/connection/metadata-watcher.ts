@@ -2,6 +2,7 @@ import { QuireError, toQuireError } from "../../base/errors.js";
 import type { Timer } from "../../base/ports.js";
 import type { WatchMetadataRequest, WatchMetadataResponse } from "../../wire/admin-messages.js";
 import { pause } from "../abortable.js";
+import { isRefusal } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";
 import { type Connections, closedError } from "./connections.js";
@@ -19,6 +20,8 @@ const REQUEST_DELAY_MS = 20;
 const TOPICS_PER_DELAY_MS = 10;
 /** The factor by which the search for a leader slows down after all brokers were tried. */
 const SLOW_SEARCH_FACTOR = 10;
+/** The pause after a broker has refused the client. Brokers slow down the logins of a user and an address after failures, also those of other programs. */
+const REFUSED_PAUSE_MS = 5_000;
 
 export interface MetadataWatcherParts {
   readonly options: ClientOptions;
@@ -41,6 +44,7 @@ export class MetadataWatcher {
   readonly #topics = new Set<string>();
   #requestTimer: Timer | undefined;
   #isForAllTopics = false;
+  #isRefused = false;
   #nextBroker: number;
   /** The number of switches to another broker in the current search for a leader, and the monotonic time of the last switch. */
   #leaderSearch = { steps: 0, atMs: Number.NEGATIVE_INFINITY };
@@ -49,6 +53,11 @@ export class MetadataWatcher {
     this.#parts = parts;
     this.#nextBroker = parts.ports.random.below(parts.options.brokers.length);
     parts.closing.addEventListener("abort", () => this.#requestTimer?.cancel(), { once: true });
+  }
+
+  /** Whether the cache gets no changes, because the cluster refuses the client. */
+  get isRefused(): boolean {
+    return this.#isRefused;
   }
 
   /** Watches one broker after another until the client is closed. @param onFailure called when the stream from a broker has ended or could not be opened */
@@ -60,6 +69,7 @@ export class MetadataWatcher {
       try {
         await this.#watch(address, () => {
           failures = 0;
+          this.#isRefused = false;
           onSnapshot();
         });
       } catch (thrown) {
@@ -67,6 +77,11 @@ export class MetadataWatcher {
         const error = toQuireError(thrown);
         onFailure(error);
         options.logger.debug({ address, error }, "the metadata stream ended");
+        if (isRefusal(error)) {
+          if (!this.#isRefused) options.logger.warn({ address, error }, "the cluster refuses this client");
+          this.#isRefused = true;
+          await pause(ports.clock, REFUSED_PAUSE_MS, closing);
+        }
       }
       this.#nextBroker += 1;
       failures += 1;

@@ -1,9 +1,10 @@
-import { QuireError } from "../../base/errors.js";
+import { QuireError, toQuireError } from "../../base/errors.js";
 import { topicNotFound } from "../../base/refusals.js";
 import type { TopicMetadata } from "../../wire/admin-messages.js";
 import type { PartitionLeaderMessage } from "../../wire/messages.js";
 import { clusterService } from "../../wire/services.js";
 import { abortable, pause } from "../abortable.js";
+import { isRefusal } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";
 import { type CallLimits, Calls } from "./calls.js";
@@ -28,6 +29,8 @@ export class Metadata {
   readonly #closing: AbortSignal;
   readonly #listeners = new Set<() => void>();
   readonly #watcher: MetadataWatcher;
+  /** The running and recent requests of `checkAccess`, by topic. */
+  readonly #accessChecks = new Map<string, Set<(error: QuireError) => void>>();
 
   constructor(options: ClientOptions, ports: ClientPorts, connections: Connections, closing: AbortSignal) {
     this.#options = options;
@@ -42,13 +45,15 @@ export class Metadata {
   /**
    * Begins to watch the metadata. Resolves after the first snapshot.
    *
-   * @throws QuireError if no snapshot arrives within `connectTimeoutMs`
+   * @throws QuireError if no snapshot arrives within `connectTimeoutMs`; immediately if the client is refused, or the function for its secret fails
    */
   async start(signal?: AbortSignal): Promise<void> {
     let failure: QuireError | undefined;
-    const snapshot = new Promise<void>((resolve) => {
+    const snapshot = new Promise<void>((resolve, reject) => {
       void this.#watcher.run(resolve, (error) => {
-        failure = error;
+        if (isRefusal(error) || error.reason === "CREDENTIALS_REQUIRED") reject(error);
+        // A broker that is down must not hide why another one cannot be used.
+        if (failure?.reason !== "TLS_FAILED") failure = error;
       });
     });
     const { connectTimeoutMs, brokers } = this.#options;
@@ -62,7 +67,7 @@ export class Metadata {
       throw new QuireError(
         failure?.reason ?? "BROKER_UNREACHABLE",
         `no broker of ${brokers.join(", ")} answered within ${connectTimeoutMs} ms (connectTimeoutMs): ${why}`,
-        { cause: failure, details: { brokers: brokers.join(","), connectTimeoutMs } },
+        { cause: failure, details: { ...(failure?.reason === "TLS_FAILED" && failure.details), brokers: brokers.join(","), connectTimeoutMs } },
       );
     } finally {
       stopTimer.abort();
@@ -101,10 +106,29 @@ export class Metadata {
   }
 
   /**
+   * Calls `onRefused` if the client lacks the leaders of a topic because it may no longer see them. The metadata stream does not tell: it leaves out a forbidden
+   * topic like a deleted one. Called repeatedly, with the same function, while no leader serves a partition.
+   */
+  checkAccess(topic: string, onRefused: (error: QuireError) => void): void {
+    const hasIdentity = this.#options.login !== undefined || this.#options.tls !== undefined;
+    if (!this.#watcher.isRefused && !(hasIdentity && this.cache.topic(topic) === undefined)) return;
+    if (this.#accessChecks.get(topic)?.add(onRefused) !== undefined) return;
+    const listeners = new Set([onRefused]);
+    this.#accessChecks.set(topic, listeners);
+    void this.#fetch(topic, {})
+      .catch((thrown: unknown) => {
+        const error = toQuireError(thrown);
+        if (isRefusal(error)) for (const listener of listeners) listener(error);
+      })
+      .then(() => pause(this.#ports.clock, this.#options.stallMs, this.#closing))
+      .then(() => this.#accessChecks.delete(topic));
+  }
+
+  /**
    * Begins to follow a topic, and returns it with the leaders of its partitions. While the topic or `partition` is unknown, repeats the lookup for one second,
    * because another client may have just created it. After this second, returns the topic even if `partition` is still unknown.
    *
-   * @throws QuireError TOPIC_NOT_FOUND
+   * @throws QuireError TOPIC_NOT_FOUND; PERMISSION_DENIED if the user may not describe the topic
    */
   async topic(name: string, limits: CallLimits = {}, partition = 0): Promise<TopicRoute> {
     const { clock } = this.#ports;

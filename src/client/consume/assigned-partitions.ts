@@ -1,5 +1,6 @@
 import type { QuireError } from "../../base/errors.js";
 import { pause } from "../abortable.js";
+import { isRefusal } from "../access/refusal.js";
 import { closedError } from "../connection/connections.js";
 import { type ClaimParts, claimPartitions, type StartOffset } from "./claim-partitions.js";
 import type { OffsetCommitter } from "./offset-committer.js";
@@ -118,7 +119,7 @@ export class AssignedPartitions {
         if (previous === undefined) this.#start(owned, start);
         else void previous.ended().then(() => isNeeded(owned) && this.#start(owned, start));
       },
-      onLost: (owned: Owned, error: QuireError): void => this.#lose(owned, error),
+      onLost: (owned: Owned, error: QuireError): void => this.#refused(owned, error),
     };
     for (const group of this.#byLeader(claimed)) {
       claimPartitions(this.#parts, group, isNeeded, events, this.#closed.signal).catch((error: unknown) => this.#parts.onFailure(error));
@@ -140,7 +141,7 @@ export class AssignedPartitions {
   #start(owned: Owned, start: StartOffset): void {
     const { committer, startProcessor, onFailure } = this.#parts;
     const { topic, partition, generation } = owned;
-    const commits = committer.track({ topic, partition, generation }, start.committed, (error) => this.#lose(owned, error));
+    const commits = committer.track({ topic, partition, generation }, start.committed, (error) => this.#refused(owned, error));
     owned.commits = commits;
     if (start.commitFirst >= 0) commits.markProcessed(start.commitFirst);
     owned.processor = startProcessor(commits, start, (error) => {
@@ -161,6 +162,12 @@ export class AssignedPartitions {
       await Promise.race([owned.commits.settled().catch(() => {}), pause(ports.clock, options.deliveryTimeoutMs, this.#closed.signal)]);
     }
     this.#remove(owned);
+  }
+
+  /** Handles a refused claim or commit. Claiming the partition again does not help a consumer that lacks the permission. */
+  #refused(owned: Owned, error: QuireError): void {
+    this.#lose(owned, error);
+    if (isRefusal(error)) this.#parts.onFailure(error);
   }
 
   #lose(owned: Owned, error: QuireError): void {

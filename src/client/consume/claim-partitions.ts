@@ -5,6 +5,7 @@ import type { PositionMessage } from "../../wire/messages.js";
 import { groupService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
 import { pause } from "../abortable.js";
+import { isRefusal } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";
 import type { Metadata } from "../connection/metadata.js";
@@ -45,6 +46,8 @@ export interface ClaimEvents<Partition> {
 /**
  * Claims assigned partitions at their leaders, and determines the position at which the consumer begins in each of them. After the claim, the leaders refuse
  * commits of former owners. Retries until each partition has a result or is no longer needed, or `signal` is aborted.
+ *
+ * @throws QuireError if the cluster refuses the client
  */
 export async function claimPartitions<Partition extends OwnedPartition>(
   parts: ClaimParts,
@@ -69,6 +72,7 @@ export async function claimPartitions<Partition extends OwnedPartition>(
       }
     } catch (thrown) {
       failure = toQuireError(thrown);
+      if (isRefusal(failure)) throw failure;
       failed.push(...request);
     }
     remaining = [...remaining.slice(request.length), ...failed].filter(isNeeded);

@@ -74,6 +74,7 @@ export class Consumer implements AsyncDisposable {
    * - a `HandlerFailure` if a record failed in every attempt and `onFailure` is `stop`
    * - a QuireError DEADLINE if a handler call takes longer than `progressTimeoutMs`
    * - a QuireError MEMBER_FENCED if another consumer uses the same `instance`
+   * - a QuireError PERMISSION_DENIED, CREDENTIALS_REFUSED or CREDENTIALS_EXPIRED if the client loses its access
    * - another error that no retry can resolve
    */
   readonly done: Promise<void>;

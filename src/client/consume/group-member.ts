@@ -7,6 +7,7 @@ import type { Init } from "../../wire/messages.js";
 import { groupService } from "../../wire/services.js";
 import { fromGrpcError } from "../../wire/status.js";
 import { abortable, pause } from "../abortable.js";
+import { isUnreachable } from "../access/refusal.js";
 import type { Connections } from "../connection/connections.js";
 import { retryDelayMs } from "../connection/retry.js";
 import { HangDetector } from "./handler-activity.js";
@@ -229,7 +230,7 @@ export class GroupMember {
       this.#onEvent({ type: "disconnected", address, error: toErrorMessage(error) });
     }
     // If a broker is unreachable, the next broker is tried without a pause, until all brokers were tried.
-    if (error.reason === "BROKER_UNREACHABLE" && this.#failuresInRow < this.#parts.addresses().length) return;
+    if (isUnreachable(error) && this.#failuresInRow < this.#parts.addresses().length) return;
     await pause(clock, retryDelayMs(this.#failuresInRow, options, random, error), this.#ended.signal);
   }
 

@@ -3,7 +3,7 @@ import type { ClientPorts } from "../client-ports.js";
 import { Connections } from "../connection/connections.js";
 import { GroupMember } from "./group-member.js";
 import { LeaseRenewer } from "./lease-renewer.js";
-import type { HostEvent, MemberHost, MemberHostMessage, MemberOptions, StartMemberHost } from "./member-messages.js";
+import type { HostEvent, MemberHost, MemberHostMessage, MemberOptions, MemberSecurity, StartMemberHost } from "./member-messages.js";
 
 export type MemberHostPorts = Pick<ClientPorts, "clock" | "random" | "dial">;
 
@@ -16,6 +16,8 @@ export class LocalMemberHost implements MemberHost {
   #shared: { readonly options: MemberOptions; readonly connections: Connections } | undefined;
   #renewer: LeaseRenewer | undefined;
   #addresses: readonly string[] = [];
+  /** The unanswered request for a credential. */
+  #asking: { resolve(header: string): void; reject(error: Error): void } | undefined;
 
   constructor(ports: MemberHostPorts, onEvent: (event: HostEvent) => void) {
     this.#ports = ports;
@@ -25,8 +27,15 @@ export class LocalMemberHost implements MemberHost {
   post(message: MemberHostMessage): void {
     switch (message.type) {
       case "start":
-        this.#shared = { options: message.options, connections: new Connections(message.options, this.#ports) };
+        this.#shared = { options: message.options, connections: this.#connect(message.options, message.security) };
         this.#renewer = new LeaseRenewer({ clock: this.#ports.clock, connections: this.#shared.connections, addresses: () => this.#addresses });
+        break;
+      case "credential":
+        this.#shared?.connections.credentials.replace(message.header);
+        this.#asking?.resolve(message.header);
+        break;
+      case "credential-failed":
+        this.#asking?.reject(new Error(message.message));
         break;
       case "addresses":
         this.#addresses = message.addresses;
@@ -61,6 +70,15 @@ export class LocalMemberHost implements MemberHost {
     this.#members.clear();
     this.#renewer?.close();
     this.#shared?.connections.close();
+  }
+
+  #connect(options: MemberOptions, { tls, login, clientId = "" }: Partial<MemberSecurity> = {}): Connections {
+    const header = (refused?: string): Promise<string> =>
+      new Promise((resolve, reject) => {
+        this.#asking = { resolve, reject };
+        this.#onEvent({ type: "credential-needed", refused });
+      });
+    return new Connections({ ...options, clientId, tls: tls && (() => tls), login: login && { ...login, header } }, this.#ports);
   }
 
   #join({ id, plan, owned, activity }: Extract<MemberHostMessage, { type: "join" }>): void {

@@ -1,6 +1,7 @@
 import type { OwnedPartitionMessage } from "../../wire/group-messages.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";
+import type { Connections } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
 import type { HandlerActivity } from "./handler-activity.js";
 import { startLocalMemberHost } from "./local-member-host.js";
@@ -27,6 +28,7 @@ export class MemberHandles {
   readonly #options: ClientOptions;
   readonly #ports: ClientPorts;
   readonly #metadata: Metadata;
+  readonly #connections: Connections;
   readonly #members = new Map<number, Member>();
   /** By the id of the worker. */
   readonly #renewals = new Map<string, { readonly plan: RenewalPlan; readonly onStarted: () => void }>();
@@ -36,10 +38,12 @@ export class MemberHandles {
   /** The addresses that were last sent to the host, separated by spaces. */
   #sentAddresses = "";
 
-  constructor(options: ClientOptions, ports: ClientPorts, metadata: Metadata) {
+  constructor(options: ClientOptions, ports: ClientPorts, metadata: Metadata, connections: Connections) {
     this.#options = options;
     this.#ports = ports;
     this.#metadata = metadata;
+    this.#connections = connections;
+    connections.credentials.onChange((header) => this.#host?.post({ type: "credential", header }));
   }
 
   join(plan: MemberPlan, activity: HandlerActivity, onEvent: (event: MemberEvent) => void): MemberHandle {
@@ -86,8 +90,11 @@ export class MemberHandles {
       (event) => this.#onEvent(event),
       (error) => this.#continueLocally(error),
     );
-    const { keepaliveTimeMs, keepaliveTimeoutMs, retryDelayMsMin, retryDelayMsMax, silenceMs } = this.#options;
-    this.#host.post({ type: "start", options: { keepaliveTimeMs, keepaliveTimeoutMs, retryDelayMsMin, retryDelayMsMax, silenceMs } });
+    const { keepaliveTimeMs, keepaliveTimeoutMs, retryDelayMsMin, retryDelayMsMax, silenceMs, tls, login } = this.#options;
+    const { clientId, credentials } = this.#connections;
+    const security = { tls: tls?.(), login: login && { isRenewable: login.isRenewable }, clientId };
+    this.#host.post({ type: "start", options: { keepaliveTimeMs, keepaliveTimeoutMs, retryDelayMsMin, retryDelayMsMax, silenceMs }, security });
+    if (login !== undefined) this.#host.post({ type: "credential", header: credentials.current.header });
     this.#sentAddresses = "";
     this.#sendAddresses();
     this.#stopWatching();
@@ -118,7 +125,19 @@ export class MemberHandles {
     this.#host?.post({ type: "addresses", addresses });
   }
 
+  async #sendCredential(refused: string | undefined): Promise<void> {
+    const { credentials } = this.#connections;
+    if (credentials.current.header === refused) credentials.current.state = "refused";
+    try {
+      if (credentials.isDue) await credentials.renew();
+      this.#host?.post({ type: "credential", header: credentials.current.header });
+    } catch (thrown) {
+      this.#host?.post({ type: "credential-failed", message: String((thrown as Error).cause) });
+    }
+  }
+
   #onEvent(event: HostEvent): void {
+    if (event.type === "credential-needed") return void this.#sendCredential(event.refused);
     if (event.type === "renewing") return this.#renewals.get(event.workerId)?.onStarted();
     const member = this.#members.get(event.id);
     if (event.type === "ended") this.#members.delete(event.id);

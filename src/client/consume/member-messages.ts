@@ -2,11 +2,21 @@
  * The messages between consumers and the host of their group members. The host may run in another thread, so the messages are plain data that structured
  * cloning can copy.
  */
+
 import { isReason, QuireError } from "../../base/errors.js";
+import type { ClientTls } from "../../wire/client-tls.js";
 import type { JoinEnter, OwnedPartitionMessage } from "../../wire/group-messages.js";
 import type { ClientOptions } from "../connect-options.js";
 
 export type MemberOptions = Pick<ClientOptions, "keepaliveTimeMs" | "keepaliveTimeoutMs" | "retryDelayMsMin" | "retryDelayMsMax" | "silenceMs">;
+
+/** The host cannot call the program's function for a secret. It gets the values from the client's thread. */
+export interface MemberSecurity {
+  readonly tls: ClientTls | undefined;
+  /** Undefined for a client without a secret. */
+  readonly login: { readonly isRenewable: boolean } | undefined;
+  readonly clientId: string;
+}
 
 /** The parameters with which a consumer joins its group. */
 export type MemberPlan = Omit<JoinEnter, "holding"> & {
@@ -24,7 +34,10 @@ export interface RenewalPlan {
 
 export type MemberHostMessage =
   /** Sets the options that all members share. This is always the first message. */
-  | { readonly type: "start"; readonly options: MemberOptions }
+  | { readonly type: "start"; readonly options: MemberOptions; readonly security?: MemberSecurity }
+  /** The header `authorization`. Sent after each change, so that the host has it while the client's thread is blocked, and as the answer to `credential-needed`. */
+  | { readonly type: "credential"; readonly header: string }
+  | { readonly type: "credential-failed"; readonly message: string }
   /** The addresses of the known brokers. A member without a known coordinator tries them in this order, beginning with a random one. */
   | { readonly type: "addresses"; readonly addresses: readonly string[] }
   /** Starts a member. `owned` has the partitions of a member that moves from another host. `activity` is the memory of a `HandlerActivity`. */
@@ -50,7 +63,11 @@ export type MemberHostMessage =
   /** The event loop of the client's thread runs. */
   | { readonly type: "alive" };
 
-export type HostEvent = MemberEvent | { readonly type: "renewing"; readonly workerId: string };
+export type HostEvent =
+  | MemberEvent
+  | { readonly type: "renewing"; readonly workerId: string }
+  /** `refused` is the last header, if a broker has refused it. */
+  | { readonly type: "credential-needed"; readonly refused: string | undefined };
 
 export type MemberEvent =
   /**

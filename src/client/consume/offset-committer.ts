@@ -6,6 +6,7 @@ import type { CommitAnswer, CommitOffsetsResponse } from "../../wire/group-messa
 import { groupService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
 import { abortable } from "../abortable.js";
+import { isRefusal } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";
 import { type Connections, closedError } from "../connection/connections.js";
@@ -168,7 +169,7 @@ export class OffsetCommitter {
     if (error === undefined) return commits.onCommitted(Math.max(offset, answer?.offset ?? -1));
     if (this.#closed.signal.aborted) return;
     // Only an error for this partition can mean that another member owns it. If the whole request failed, the commit is retried.
-    if (error.retry === "never" && failure === undefined) return commits.onRefused(error);
+    if (isRefusal(error) || (error.retry === "never" && failure === undefined)) return commits.onRefused(error);
     commits.failuresInRow += 1;
     const details = { topic, partition, offset, failures: commits.failuresInRow, error };
     if (commits.failuresInRow % FAILURES_PER_WARNING === 0) options.logger.warn(details, "an offset could not be committed for some time; trying again");

@@ -3,6 +3,7 @@ import { limits } from "../../base/limits.js";
 import { Acks } from "../../base/record-batch.js";
 import type { ProduceResult } from "../../wire/messages.js";
 import { fromStatus } from "../../wire/status.js";
+import { isRefusal } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { BatchCompressor } from "../compression/batch-compressor.js";
 import { ConditionTimer } from "../condition-timer.js";
@@ -94,6 +95,8 @@ export class PartitionProducer {
   readonly #leaderReplaced = new ConditionTimer();
   /** Measures how long batches have waited without a responding leader. An acknowledgement or RESOURCE_EXHAUSTED shows that the leader responds. */
   readonly #leaderless = new ConditionTimer();
+
+  readonly #onAccessRefused = (error: QuireError): void => this.rejectWaiting(error);
 
   constructor(topic: string, partition: number, parts: PartitionProducerParts) {
     this.topic = topic;
@@ -190,6 +193,12 @@ export class PartitionProducer {
       this.#giveUp(batch);
     } else this.#queue.failed(batch);
     onChange(this);
+  }
+
+  /** Handles a batch in flight on a stream that the broker has refused before it read anything. */
+  onUnread(batch: OutgoingBatch, error: QuireError, nodeId: number): void {
+    this.#refused(batch, error, nodeId);
+    this.#parts.onChange(this);
   }
 
   /** Ends the pause after a failure if the partition has a new leader or a new term. */
@@ -289,7 +298,7 @@ export class PartitionProducer {
     if (error.reason === "TOPIC_NOT_FOUND") metadata.cache.forgetTopic(this.topic);
     // With idempotence, a batch that is never written leaves a gap in the sequences, so the run cannot continue after it.
     this.#queue.rejected(batch, error.retry === "never" && sequence === undefined);
-    const mayBeWritten = verdict === "unknown" || (sequence !== undefined && outcomeUnknown);
+    const mayBeWritten = verdict === "unknown" || (outcomeUnknown && (sequence !== undefined || isRefusal(error)));
     batch.reject(mayBeWritten ? outcomeUnknownError(this, error.message, error) : error);
     this.#giveUp(batch);
     if (verdict === "fenced") onFenced(error);
@@ -324,10 +333,17 @@ export class PartitionProducer {
     for (const batch of this.#queue.expire(nowMs)) {
       if (batch.isSettled) continue;
       const isInFlight = this.#queue.inFlight.includes(batch);
-      const connectionError = this.#connection?.lastError ?? identity?.error;
+      const connectionError = this.#connection?.lastError ?? identity?.error ?? this.#securityError();
       batch.reject(deadlineError(this, batch, { isInFlight, deliveryTimeoutMs: options.deliveryTimeoutMs, connectionError }));
       if (!isInFlight) this.#giveUp(batch);
     }
+  }
+
+  /** Returns the security error that keeps the stream to the leader from being opened. */
+  #securityError(): QuireError | undefined {
+    const leader = this.#parts.metadata.cache.leader(this.topic, this.partition);
+    const error = leader && this.#parts.connectionTo(leader.nodeId, leader.address).lastError;
+    return error?.status === "UNAUTHENTICATED" ? error : undefined;
   }
 
   /** Stops waiting for a leader that was replaced and does not answer. Its process may be suspended, disconnected or dead. */
@@ -348,6 +364,8 @@ export class PartitionProducer {
     const hasLeader = metadata.cache.leader(this.topic, this.partition) !== undefined;
     // Until a batch is in flight or has failed, the batches may be waiting for more records and not for a leader.
     const isServed = hasLeader && this.#queue.inFlight.length === 0 && this.#queue.failuresInRow === 0;
-    if (this.#leaderless.update(!isServed, nowMs) >= options.stallMs) metadata.searchLeader();
+    if (this.#leaderless.update(!isServed, nowMs) < options.stallMs) return;
+    metadata.searchLeader();
+    metadata.checkAccess(this.topic, this.#onAccessRefused);
   }
 }

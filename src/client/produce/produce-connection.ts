@@ -67,6 +67,8 @@ export class ProduceConnection<Token> {
   /** The attempts without a result, by correlation id. */
   readonly #unanswered = new Map<number, Token>();
   #call: Call | undefined;
+  /** The header `authorization` with which the stream was opened. */
+  #header = "";
   #isOpening = false;
   #nextCorrelationId = 1;
   /** Batches for the next message. */
@@ -88,7 +90,7 @@ export class ProduceConnection<Token> {
   }
 
   get isWritable(): boolean {
-    return this.#call !== undefined && this.#writingBytes + this.#pendingBytes < WRITING_BYTES_MAX;
+    return this.#call !== undefined && !this.#isOutdated && this.#writingBytes + this.#pendingBytes < WRITING_BYTES_MAX;
   }
 
   /** The error of the last stream that failed or could not be opened. */
@@ -102,6 +104,7 @@ export class ProduceConnection<Token> {
    */
   open(nowMs: number): number {
     if (this.#resumeMs > nowMs) return this.#resumeMs;
+    if (this.#isOutdated && this.#unanswered.size === 0) this.close();
     if (!this.#isOpening && this.#call === undefined) this.#connect();
     return Number.POSITIVE_INFINITY;
   }
@@ -159,6 +162,14 @@ export class ProduceConnection<Token> {
     call.cancel();
   }
 
+  /**
+   * Whether the client has a newer credential than the stream. The stream is then replaced as soon as all batches are answered. If it ran until its credential
+   * expires, the outcome of the batches in flight would be unknown.
+   */
+  get #isOutdated(): boolean {
+    return this.#header !== this.#parts.connections.credentials.current.header;
+  }
+
   #connect(): void {
     this.#isOpening = true;
     this.#parts.connections.ready(this.address, "write").then(
@@ -176,6 +187,7 @@ export class ProduceConnection<Token> {
 
   #begin(call: Call): void {
     this.#call = call;
+    this.#header = this.#parts.connections.credentials.current.header;
     this.#writingBytes = 0;
     this.#pending = [];
     this.#pendingBytes = 0;

@@ -1,5 +1,6 @@
 import type { QuireError } from "../../base/errors.js";
 import type { Timer } from "../../base/ports.js";
+import { isRefusal } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { BatchCompressor } from "../compression/batch-compressor.js";
 import type { ClientOptions } from "../connect-options.js";
@@ -181,8 +182,14 @@ export class Producer {
       onWritable: () => this.#scheduleAll(),
       onResult: ({ partition, batch }, result) => partition.onResult(batch, result, nodeId),
       onClosed: (error, unanswered) => {
-        this.#metadata.suspect(nodeId);
-        for (const { partition, batch } of unanswered) partition.onOutcomeUnknown(batch, error);
+        if (!isRefusal(error)) this.#metadata.suspect(nodeId);
+        // Only a credential that expires or is revoked ends a stream that the broker has accepted.
+        const isUnread = error.reason === "CREDENTIALS_REQUIRED" || error.reason === "ENCRYPTION_REQUIRED" || error.reason === "TLS_FAILED";
+        for (const { partition, batch } of unanswered) {
+          if (isUnread) partition.onUnread(batch, error, nodeId);
+          else partition.onOutcomeUnknown(batch, error);
+        }
+        if (isRefusal(error)) this.#rejectLedBy(nodeId, error);
         this.#options.logger.debug({ address, error, unanswered: unanswered.length }, "the produce stream ended");
         this.#scheduleAll();
       },
@@ -195,6 +202,10 @@ export class Producer {
     this.#fencedBy = error;
     this.#options.logger.error({ error, producer: this.#options.producer }, "another client uses the name of this producer; this client can no longer send");
     this.#rejectWaiting(error);
+  }
+
+  #rejectLedBy(nodeId: number, error: QuireError): void {
+    for (const each of this.#busy) if (this.#metadata.cache.leader(each.topic, each.partition)?.nodeId === nodeId) each.rejectWaiting(error);
   }
 
   #rejectWaiting(error: QuireError): void {

@@ -1,5 +1,6 @@
 import type { QuireError, Reason } from "../../base/errors.js";
 import { MIB } from "../../base/limits.js";
+import { isRefusal } from "../access/refusal.js";
 import type { Committer } from "../transaction/committer.js";
 import type { Transaction } from "../transaction/transaction.js";
 import { errorText } from "./error-text.js";
@@ -71,9 +72,9 @@ export class JobCommits {
 
   /** Ends the lease of the job, in case it still has one. This changes nothing if the transaction is committed after all. */
   #failed({ partition, id, offsets }: HeldLease, position: number, error: QuireError): JobVerdict {
-    const result: JobResult = BLAMELESS.has(error.reason) ? RUN_AGAIN : { outcome: "fail", error: errorText(error) };
+    const result: JobResult = BLAMELESS.has(error.reason) || isRefusal(error) ? RUN_AGAIN : { outcome: "fail", error: errorText(error) };
     this.#parts.results.release(partition, id, [offsets[position] as number], result);
-    if (error.reason === "PRODUCER_FENCED") this.#parts.onFailure(error);
+    if (error.reason === "PRODUCER_FENCED" || isRefusal(error)) this.#parts.onFailure(error);
     return error.reason === "WRITE_OUTCOME_UNKNOWN" ? "unknown" : "lost";
   }
 }

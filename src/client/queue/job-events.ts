@@ -6,6 +6,7 @@ import { openServerStream } from "../../wire/call.js";
 import type { WatchJobsResponse } from "../../wire/queue-messages.js";
 import { queueService } from "../../wire/services.js";
 import { fromGrpcError } from "../../wire/status.js";
+import { isRefusal } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";
 import type { Connections } from "../connection/connections.js";
@@ -72,7 +73,7 @@ export class JobEvents implements AsyncIterable<JobEvent>, AsyncDisposable {
     if (this.#end?.error !== undefined) throw this.#end.error;
   }
 
-  /** Ends when `close` is called or the loop is left. @throws QuireError GROUP_NOT_FOUND if the group is deleted */
+  /** Ends when `close` is called or the loop is left. @throws QuireError GROUP_NOT_FOUND if the group is deleted; PERMISSION_DENIED, CREDENTIALS_REFUSED */
   async *[Symbol.asyncIterator](): AsyncIterator<JobEvent> {
     try {
       while (this.#events.size > 0 || this.#end === undefined) {
@@ -146,9 +147,11 @@ export class JobEvents implements AsyncIterable<JobEvent>, AsyncDisposable {
 
   #lost(address: string, stream: Stream, error: QuireError): void {
     if (this.#streams.get(address) !== stream) return;
-    if (error.reason === "GROUP_NOT_FOUND") return this.#stop(error);
+    if (error.reason === "GROUP_NOT_FOUND" || isRefusal(error)) return this.#stop(error);
     stream.call?.cancel();
     this.#streams.delete(address);
+    // The credential has been replaced. Events are not stored, so a pause would miss some.
+    if (error.status === "UNAUTHENTICATED" && stream.hasAnswered) return this.#open(address);
     // The broker does not know a group that was just created. `started` must go on waiting for it.
     if (error.reason === "NOT_READY" && !stream.hasAnswered && stream.silentMs < 4 * CHECK_MS) return this.#reopen(address, stream);
     this.#failedOnce.add(address);

@@ -9,6 +9,8 @@ export interface WorkLinksParts extends WorkLinkParts {
   readonly topic: string;
   readonly options: ClientOptions;
   readonly metadata: Metadata;
+  /** Called if the client may no longer see the topic. */
+  readonly onRefused: (error: QuireError) => void;
 }
 
 /** The streams of one worker: one to each broker that leads a partition of the topic. Divides the worker's room between them. */
@@ -40,7 +42,7 @@ export class WorkLinks {
 
   /** Opens streams to new leaders, and closes those to brokers that lead nothing. `elapsedMs` is the time since the last call of the timer, or 0. */
   update(nowMs: number, elapsedMs: number): void {
-    const { metadata, topic, options } = this.#parts;
+    const { metadata, topic, options, onRefused } = this.#parts;
     const leaders = new Set(metadata.cache.topic(topic)?.partitions.map(({ nodeId }) => nodeId) ?? [0]);
     for (const link of this.all) {
       const hasMoved = metadata.cache.address(link.nodeId) !== link.address;
@@ -51,7 +53,9 @@ export class WorkLinks {
     for (const nodeId of leaders) this.#open(nodeId, nowMs);
     const isServed = [...leaders].every((nodeId) => this.#links.get(nodeId)?.isConfirmed(nowMs) === true);
     this.#unservedMs = isServed ? 0 : this.#unservedMs + elapsedMs;
-    if (this.#unservedMs >= options.stallMs) metadata.searchLeader();
+    if (this.#unservedMs < options.stallMs) return;
+    metadata.searchLeader();
+    metadata.checkAccess(topic, onRefused);
   }
 
   /** Notes that jobs of a priority have arrived. */

@@ -2,6 +2,7 @@ import { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Timer } from "../../base/ports.js";
 import type { WorkResponse } from "../../wire/queue-messages.js";
+import { isRefusal } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";
 import type { Connections } from "../connection/connections.js";
@@ -43,7 +44,7 @@ const LEAVE_MS = 500;
 /** A member of a queue group. `Topic.work` starts it. */
 export class Worker implements AsyncDisposable {
   readonly id: string;
-  /** Resolves when the worker has closed. Rejects if it cannot go on, for example with GROUP_NOT_FOUND after its group was deleted. */
+  /** Resolves when the worker has closed. Rejects if it cannot go on, for example with GROUP_NOT_FOUND after its group was deleted, or PERMISSION_DENIED. */
   readonly done: Promise<void>;
   readonly #options: ResolvedWorkOptions;
   readonly #parts: WorkerParts;
@@ -80,6 +81,7 @@ export class Worker implements AsyncDisposable {
       onOpen: () => this.#flushSoon(),
       onResponse: (link, response) => this.#receive(link, response),
       onClosed: (link, error) => this.#linkClosed(link, error),
+      onRefused: (error) => this.#fail(error),
     });
     const toLeader = (partition: number): WorkLink | undefined => this.#links.toLeader(partition);
     this.#results = new ResultSender({
@@ -215,7 +217,7 @@ export class Worker implements AsyncDisposable {
     if (this.#phase === "closed") return;
     if (this.#phase === "leaving") return void (this.#links.all.length === 0 && this.#end());
     this.#parts.options.logger.debug({ address: link.address, why: error.message }, "a work stream has ended");
-    if (error.reason === "GROUP_NOT_FOUND" || error.status === "INVALID_ARGUMENT") return this.#fail(error);
+    if (error.reason === "GROUP_NOT_FOUND" || error.status === "INVALID_ARGUMENT" || isRefusal(error)) return this.#fail(error);
     this.#runner.releaseBuffered((lease) => lease.source === link);
     this.#parts.ports.clock.soon(() => this.#follow(0));
   }

@@ -189,11 +189,13 @@ export class PartitionSubscription {
 
   /** Starts a search for the leader if no leader has served the partition for `stallMs`. Called regularly. */
   onTick(nowMs: number): void {
-    const { options, metadata, hasRoom } = this.#parts;
+    const { topic, options, metadata, hasRoom, onFailure } = this.#parts;
     const isServed = this.#connection !== undefined && this.#failuresInRow === 0;
     // While too many bytes wait for the program, a partition may intentionally have no subscription.
     const isLeaderless = !this.#isDone && !this.#isPaused && !isServed && hasRoom();
-    if (this.#leaderless.update(isLeaderless, nowMs) >= options.stallMs) metadata.searchLeader();
+    if (this.#leaderless.update(isLeaderless, nowMs) < options.stallMs) return;
+    metadata.searchLeader();
+    metadata.checkAccess(topic, onFailure);
   }
 
   /** Delays the next attempt, unless this is the first failure and the client already knows another leader. */

@@ -2,6 +2,7 @@ import type { QuireError } from "../../base/errors.js";
 import { Fifo } from "../../base/fifo.js";
 import type { Timer } from "../../base/ports.js";
 import type { PositionMessage } from "../../wire/messages.js";
+import { isRefusal } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";
 import type { Connections } from "../connection/connections.js";
@@ -197,13 +198,19 @@ export class ReadSession {
         onClosed: (error, subscriptions) => {
           for (const subscription of subscriptions) subscription.onConnectionClosed();
           options.logger.debug({ address, error }, "the subscribe stream ended");
-          if (error.reason === "UNSUPPORTED" || error.reason === "INVALID_FIELD") this.#fail(error);
+          if (error.reason === "UNSUPPORTED" || error.reason === "INVALID_FIELD" || (isRefusal(error) && this.#needs(address))) this.#fail(error);
           else this.#schedule();
         },
       },
     );
     this.#brokers.set(address, broker);
     return broker;
+  }
+
+  /** Whether a broker leads a partition that is still being read. */
+  #needs(address: string): boolean {
+    const { cache } = this.#parts.metadata;
+    return [...this.#subscriptions.values()].some(({ isDone, partition }) => !isDone && cache.leader(this.#plan.topic, partition)?.address === address);
   }
 
   #tick(): void {

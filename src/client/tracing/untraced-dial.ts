@@ -8,8 +8,8 @@ const METHODS = ["ready", "makeUnaryRequest", "makeServerStreamRequest", "makeBi
  * would otherwise flood the traces: a consumer commits ten times per second, and a stream lasts for hours and then ends with an error.
  */
 export function untracedDial(dial: Dial, run: <Result>(call: () => Result) => Result): Dial {
-  return (address, options) => {
-    const channel = dial(address, options);
+  return (address, options, tls) => {
+    const channel = dial(address, options, tls);
     for (const name of METHODS) {
       const method = channel[name];
       Reflect.set(channel, name, (...values: unknown[]): unknown => run(() => Reflect.apply(method, channel, values)));

@@ -2,6 +2,7 @@ import { QuireError, toQuireError } from "../../base/errors.js";
 import { limits, transactionLimits } from "../../base/limits.js";
 import { transactionService } from "../../wire/services.js";
 import { pause } from "../abortable.js";
+import { isRefusal } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";
 import type { Metadata } from "../connection/metadata.js";
@@ -77,7 +78,7 @@ export class RegisteredProducers {
       if (error.reason === "PRODUCER_FENCED") throw (await this.#parts.named()) === producer.named ? fenced(options.producer, error) : aborted(error);
       if (error.reason === "TRANSACTION_ABORTED" || error.reason === "INVALID_FIELD") throw error;
       // A coordinator that has forgotten the producer no longer knows whether a copy of the request has committed.
-      const isFinal = error.reason === "PRODUCER_NOT_FOUND" || closing.aborted;
+      const isFinal = error.reason === "PRODUCER_NOT_FOUND" || isRefusal(error) || closing.aborted;
       if (isFinal || ports.clock.monotonicMs() >= deadlineMs) throw outcomeUnknown(error);
       await pause(ports.clock, attempt === 1 ? 0 : retryDelayMs(attempt - 1, options, ports.random, error), closing);
     }

@@ -37,7 +37,7 @@ export class OwnedPartitions {
     return (onEvent, onFailure) => {
       const memberIds = new Map<number, string>();
       const host = start((event) => {
-        if (event.type !== "disconnected" && event.type !== "renewing") this.#note(`${process.name} gets ${describeEvent(event)}`);
+        if (event.type !== "disconnected" && "id" in event) this.#note(`${process.name} gets ${describeEvent(event)}`);
         if (event.type === "ended") this.#members.delete(memberIds.get(event.id) ?? "");
         onEvent(event);
       }, onFailure);

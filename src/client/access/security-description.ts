@@ -1,0 +1,52 @@
+import type { AccessRule, CredentialKind } from "../../base/access.js";
+
+/** The identity and the rights of a client. */
+export interface Caller {
+  /** Empty for a client that is not logged in. */
+  readonly user: string;
+  readonly roles: readonly string[];
+  /** Undefined for a client that is not logged in. */
+  readonly credential: CredentialKind | undefined;
+  /** Whether the client may do everything, regardless of rules. */
+  readonly unrestricted: boolean;
+  /** The rules that apply to the client. */
+  readonly rules: readonly AccessRule[];
+}
+
+export interface UserDescription {
+  readonly name: string;
+  /** A role is a group of users that rules can name. */
+  readonly roles: readonly string[];
+  readonly hasPassword: boolean;
+  readonly tokens: readonly TokenDescription[];
+}
+
+/** An API token without its secret. Times are in milliseconds since 1970. */
+export interface TokenDescription {
+  readonly id: string;
+  readonly description: string;
+  readonly createdMs: number;
+  /** Undefined if the token is valid until it is revoked. */
+  readonly expiresMs: number | undefined;
+}
+
+export interface CreatedToken extends TokenDescription {
+  /** The value for the option `token` of `connect`. The cluster cannot show it again. It is not enumerable, so logs and JSON leave it out. */
+  readonly secret: string;
+}
+
+/** @internal */
+export const tokenDescription = ({ id, description, createdMs, expiresMs }: TokenDescription): TokenDescription => ({
+  id,
+  description,
+  createdMs,
+  expiresMs: expiresMs || undefined,
+});
+
+/** @internal */
+export const userDescription = ({ name, roles, hasPassword, tokens }: UserDescription): UserDescription => ({
+  name,
+  roles,
+  hasPassword,
+  tokens: tokens.map(tokenDescription),
+});
