@@ -1,4 +1,5 @@
 /** The terms of access control that brokers, the client and the console share. docs/security.md explains them. */
+import type { QuireError } from "./errors.js";
 
 export const OPERATIONS = ["read", "write", "create", "alter", "delete", "describe"] as const;
 export type Operation = (typeof OPERATIONS)[number];
@@ -14,8 +15,19 @@ export type CredentialKind = "password" | "token" | "certificate" | "jwt";
 export interface Permission {
   readonly operation: Operation;
   readonly resource: Resource;
-  /** Empty for the cluster. */
+  /** Empty for the cluster. With a final `*`, the permission is for all names with this prefix. */
   readonly name: string;
+}
+
+/** What one user may do. */
+export interface Permissions {
+  /** The rules that apply to the user. */
+  readonly rules: readonly AccessRule[];
+  allows(permission: Permission): boolean;
+  /** Returns PERMISSION_DENIED for the first permission that the user lacks, and records it in the audit log. */
+  refusal(needed: readonly Permission[]): QuireError | undefined;
+  /** Calls `changed` after each change of the user's rules or roles, until the call ends. */
+  watch(changed: () => void): void;
 }
 
 /** Allows or denies an operation. A request needs a rule that allows it, and no rule that denies it. */
@@ -50,7 +62,9 @@ export const principalsOf = (user: string, roles: readonly string[]): string[] =
 export function allows(rules: Iterable<AccessRule>, { operation, resource, name }: Permission): boolean {
   let isAllowed = false;
   for (const rule of rules) {
-    if (rule.resource !== resource || !matchesName(rule.name, name)) continue;
+    if (rule.resource !== resource) continue;
+    // A permission for a prefix is denied by a rule for any of its names.
+    if (!matchesName(rule.name, name) && !(rule.deny && matchesName(name, rule.name))) continue;
     const isNamed = rule.operation === operation || rule.operation === "all";
     if (rule.deny && isNamed) return false;
     if (!rule.deny && (isNamed || operation === "describe")) isAllowed = true;

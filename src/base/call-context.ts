@@ -1,4 +1,4 @@
-import type { CredentialKind } from "./access.js";
+import type { CredentialKind, Permissions } from "./access.js";
 import type { Clock } from "./ports.js";
 
 /** The client that made a call, or the broker itself for its own calls. */
@@ -17,6 +17,8 @@ export interface Caller {
 export interface CallContext {
   /** The original caller, even if another broker forwarded the request. */
   readonly caller: Caller;
+  /** Absent if the caller may do everything. */
+  readonly permissions?: Permissions;
   /** Whether another broker forwarded the request. This broker answers or refuses a forwarded request, and never forwards it again. */
   readonly forwarded: boolean;
   /** Aborted when the call ends, for example because the caller cancels it or its deadline has passed. */
@@ -24,6 +26,10 @@ export interface CallContext {
   /** Returns the milliseconds until the deadline, at least 0. Infinity for a stream. */
   remainingMs(): number;
 }
+
+/** Whether a list for the caller may contain a topic or a group. */
+export const maySee = ({ permissions }: CallContext, resource: "topic" | "group", name: string): boolean =>
+  permissions?.allows({ operation: "describe", resource, name }) ?? true;
 
 /** Returns the context of a request that this broker makes for itself. Without `signal`, the request cannot be cancelled. */
 export const ownCall = (remainingMs: () => number, signal: AbortSignal = new AbortController().signal): CallContext => ({

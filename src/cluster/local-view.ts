@@ -147,6 +147,10 @@ export class LocalView implements ClusterView, GroupsView {
     return this.#metadata.topics.all.get(name);
   }
 
+  producerName(producerId: number): string | undefined {
+    return this.#machine.state.sections.producers.named.get(producerId)?.name;
+  }
+
   partition({ topic, partition }: TopicPartition): StoredPartition | undefined {
     return this.topic(topic)?.assignments[partition];
   }

@@ -114,6 +114,8 @@ export interface ClusterView {
   /** Returns all topics of users, sorted by name. The other methods also know the topic of the coordinators of transactions. */
   topics(): readonly TopicInfo[];
   topic(name: string): TopicInfo | undefined;
+  /** Returns the name of a producer; undefined for a producer without a name. */
+  producerName(producerId: number): string | undefined;
   partition(at: TopicPartition): PartitionInfo | undefined;
   partitionOf(replicaSetId: ReplicaSetId): { topic: TopicInfo; partition: PartitionInfo } | undefined;
   leader(replicaSetId: ReplicaSetId): PartitionLeader | undefined;

@@ -4,6 +4,7 @@ import type { BrokerInfo } from "../cluster/view.js";
 import type { Config } from "../config/settings.js";
 import type { GrpcFormationPeers } from "../links/grpc-formation-peers.js";
 import type { PeerClient } from "../links/peer-client.js";
+import type { Audit } from "../security/audit.js";
 import type { BrokerPorts } from "./broker-ports.js";
 import type { Disk } from "./disk.js";
 import type { SharedDurations } from "./record-durations.js";
@@ -23,6 +24,7 @@ export interface BrokerContext {
   readonly ports: BrokerPorts;
   readonly logger: Logger;
   readonly metrics: Metrics;
+  readonly audit: Audit;
   readonly durations: SharedDurations;
   /** Reports that this broker cannot continue, for example because a broker with another disk has replaced it. */
   readonly fatal: (why: Error) => void;

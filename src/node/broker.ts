@@ -10,6 +10,7 @@ import { type BrokerPorts, systemPorts } from "./broker-ports.js";
 import type { ReplicaManagerObserver } from "./create-replica-manager.js";
 import { openDisk } from "./disk.js";
 import { endAll } from "./end-all.js";
+import { openAudit } from "./open-audit.js";
 import { recordDurations } from "./record-durations.js";
 
 export interface StartOptions {
@@ -65,6 +66,8 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
   });
   try {
     const addresses = await resolveAddresses(config, ports.freeAddress);
+    const { audit, close: closeAudit } = await openAudit(config, clock, logger);
+    undo.push(closeAudit);
     const disk = await openDisk({ config, ports, logger, metrics });
     undo.push(() => disk.close());
     const self = brokerInfoOf(config, disk.folder.identity.incarnation, addresses);
@@ -100,7 +103,7 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
     const membership = await formation.form(signal);
     await disk.folder.joinCluster(membership.founding.clusterId);
     const { listen } = addresses;
-    const context = { config, membership, self, listen, httpAddress, disk, peerClient, formationPeers, ports, logger, metrics, durations, fatal: fail };
+    const context = { config, membership, self, listen, httpAddress, disk, peerClient, formationPeers, ports, logger, metrics, durations, audit, fatal: fail };
     const created = new BrokerNode(context, options.observer);
     node = created;
     created.parts.clientServer.addForwardedServices(peerServer);

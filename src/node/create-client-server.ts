@@ -1,5 +1,7 @@
 import { limits } from "../base/limits.js";
 import type { Routing } from "../routing/routing.js";
+import { auditChanges } from "../rpc/security/audit-changes.js";
+import { authorize } from "../rpc/security/authorize.js";
 import { refusePlaintextSecrets } from "../rpc/security/refuse-plaintext-secrets.js";
 import { PublicServer } from "../rpc/server.js";
 import type { BrokerContext } from "./broker-context.js";
@@ -13,10 +15,11 @@ interface ClientServerParts {
 }
 
 export function createClientServer(
-  { config, listen, ports, logger, metrics }: BrokerContext,
+  { config, listen, ports, logger, metrics, audit }: BrokerContext,
   { routing, controlPlane, statistics }: ClientServerParts,
 ): PublicServer {
   const { view } = routing;
+  const authorization = config.auth.mode === "off" ? [] : [authorize(routing, { administrators: config.auth.administrators, audit })];
   return new PublicServer({
     routing,
     completeness: controlPlane.completeness.survey,
@@ -25,7 +28,8 @@ export function createClientServer(
     listen,
     createServer: ports.createServer,
     metrics,
-    steps: config.auth.allowPlaintext ? [] : [refusePlaintextSecrets],
+    steps: [...(config.auth.allowPlaintext ? [] : [refusePlaintextSecrets]), ...authorization, auditChanges(audit)],
+    forwardedSteps: authorization,
     limits: {
       recordBytesMax: config.produce.recordBytesMax,
       batchBytesMax: config.produce.batchBytesMax,

@@ -44,9 +44,9 @@ export async function changeGroup(
  * @throws QuireError the refusal of the controller, for example GROUP_NOT_FOUND or GROUP_NOT_EMPTY
  */
 export async function deleteGroup(routing: Routing, name: string, context: CallContext): Promise<void> {
-  const { groups, groupsAdmin } = routing;
+  const { groups, groupsAdmin, forwarder } = routing;
   const before = groups.group(name);
-  await atController(routing, context, () => groupsAdmin.deleteGroup(name));
+  await forwarder.run(context, { to: "controller", writes: true, local: () => groupsAdmin.deleteGroup(name), remote: (broker) => broker.deleteGroup(name) });
   await awaitGroups(routing, () => groups.group(name) === undefined || groups.group(name)?.begunAfter !== before?.begunAfter);
 }
 

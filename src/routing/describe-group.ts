@@ -1,4 +1,4 @@
-import type { CallContext } from "../base/call-context.js";
+import { type CallContext, maySee } from "../base/call-context.js";
 import { type QuireError, type Reason, toQuireError } from "../base/errors.js";
 import type { NodeId, ReplicaSetId } from "../base/ids.js";
 import { matcher } from "../broker/groups/assignment-input.js";
@@ -85,9 +85,11 @@ export async function describeGroup(routing: Routing, name: string, after: Group
   const group = runner?.group ?? known;
   if (group === undefined) throw groupNotFound(name);
   // The summary is created before the queries to the leaders. Otherwise, its state could be newer than the owners in `group`.
-  const summary = summarizeGroup(routing, group);
-  const members = after.memberId === END ? [] : describeMembers(routing, group, runner).filter(({ memberId }) => memberId > after.memberId);
-  const all = after.topic === END ? [] : partitionsOf(routing, group, runner, after);
+  const summary = visibleSummary(summarizeGroup(routing, group), context);
+  const isVisible = (topic: string): boolean => maySee(context, "topic", topic);
+  const described = after.memberId === END ? [] : describeMembers(routing, group, runner).filter(({ memberId }) => memberId > after.memberId);
+  const members = context.permissions === undefined ? described : described.map((member) => ({ ...member, topics: member.topics.filter(isVisible) }));
+  const all = after.topic === END ? [] : partitionsOf(routing, group, runner, after).filter(({ topic }) => isVisible(topic));
   const partitions = await describePartitions(routing, group, runner, all.slice(0, PARTITIONS_MAX), context);
   const last = all.length > PARTITIONS_MAX ? partitions.at(-1) : undefined;
   return { summary, members, partitions, next: last === undefined ? lastPlace : { memberId: END, topic: last.topic, partition: last.partition } };
@@ -106,6 +108,12 @@ export function summarizeGroup({ coordinator }: Routing, group: GroupInfo): Grou
     strategy: group.strategy,
   };
 }
+
+/** Leaves out the topics that the caller may not see. */
+export const visibleSummary = (summary: GroupSummary, context: CallContext): GroupSummary => ({
+  ...summary,
+  topics: summary.topics.filter((topic) => maySee(context, "topic", topic)),
+});
 
 /** Returns the topics for `GroupSummary.topics`. */
 export function topicsOf(group: GroupInfo): string[] {

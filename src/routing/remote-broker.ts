@@ -46,6 +46,7 @@ export interface RemoteBroker {
   committedOffsets(queries: readonly CommittedOffsetQuery[]): Promise<readonly (GroupOffset | QuireError)[]>;
   /** Returns the states of the selected groups that the other broker coordinates, by group name. */
   groupStates(selection: GroupSelection): Promise<ReadonlyMap<string, GroupState>>;
+  deleteGroup(name: string): Promise<void>;
   /** Returns the part of a group's description that follows `after`. */
   describeGroup(name: string, after: GroupPlace): Promise<GroupDescription>;
 

@@ -1,4 +1,4 @@
-import type { CallContext } from "../base/call-context.js";
+import { type CallContext, maySee } from "../base/call-context.js";
 import { COORDINATOR_TOPIC } from "../base/coordinator-topic.js";
 import { limits } from "../base/limits.js";
 import { raiseClusterFeatureLevel } from "../routing/feature-level.js";
@@ -40,13 +40,13 @@ export async function getTopic(edge: Edge, request: GetTopicRequest, context: Ca
   return { topic: { ...message, partitionStates: partitionStates(edge.view, topic, await edge.completeness.ofTopic(topic)) } };
 }
 
-export async function listTopics(edge: Edge, request: ListTopicsRequest): Promise<Init<ListTopicsResponse>> {
+export async function listTopics(edge: Edge, request: ListTopicsRequest, context: CallContext): Promise<Init<ListTopicsResponse>> {
   const pageSize = integerOr(request.pageSize, "page_size", 1, limits.pageSize, PAGE_SIZE_DEFAULT);
   const prefix = request.namePrefix;
   if (prefix.length > limits.topicNameLength) refuseField("name_prefix", `is ${prefix.length} characters long`, `the limit is ${limits.topicNameLength}`);
   const after = decodePageToken(request.pageToken, prefix)?.after;
   routing.checkReady(edge.view);
-  const found = edge.view.topics().filter(({ name }) => name.startsWith(prefix) && (after === undefined || name > after));
+  const found = edge.view.topics().filter(({ name }) => name.startsWith(prefix) && (after === undefined || name > after) && maySee(context, "topic", name));
   const selected = found.slice(0, pageSize);
   const page = selected.slice(0, listedAtOnce(selected));
   const last = page.at(-1);

@@ -1,7 +1,7 @@
-import type { CallContext } from "../base/call-context.js";
+import { type CallContext, maySee } from "../base/call-context.js";
 import { checkReady } from "../routing/topics.js";
 import type { DescribeClusterResponse, GetMetadataRequest, GetMetadataResponse, WatchMetadataRequest, WatchMetadataResponse } from "../wire/admin-messages.js";
-import type { Init } from "../wire/messages.js";
+import type { Empty, Init } from "../wire/messages.js";
 import { describeCluster } from "./describe-cluster.js";
 import type { Edge } from "./edge.js";
 import type { MetadataFeed } from "./metadata-feed.js";
@@ -10,6 +10,7 @@ import { allTopics, type Selection, type TopicPage, topicPage } from "./metadata
 import { MetadataWatch } from "./metadata-watch.js";
 import { decodePageToken, encodePageToken } from "./page-token.js";
 import { responseBytesMax } from "./response-size.js";
+import { visibleTopics } from "./security/visible-topics.js";
 import type { ServerStream } from "./server-stream.js";
 import { count, integerOr, refuseField, topicName } from "./validate.js";
 
@@ -25,20 +26,23 @@ export async function getMetadata(edge: Edge, request: GetMetadataRequest, conte
   const pageSize = integerOr(request.pageSize, "page_size", 1, TOPIC_NAMES_MAX, TOPIC_NAMES_MAX);
   checkReady(edge.view);
   // Clients of release 0.1.0 do not support pages. They get one response, which may be as large as a client accepts.
-  const select = (): TopicPage => topicPage(edge.view, selection, after, isPaged ? { topicsMax: pageSize } : { bytesMax: responseBytesMax });
+  const select = (): TopicPage =>
+    topicPage(visibleTopics(edge.view, context), selection, after, isPaged ? { topicsMax: pageSize } : { bytesMax: responseBytesMax });
   let page = select();
   // Asks the controller, because a client may name topics that were just created or enlarged. This broker's cluster view may not show them yet.
   if (selection !== allTopics && (await edge.topicLookup.catchUp([...page.topics.map(({ name }) => name), ...page.missing], context))) page = select();
   if (page.next !== undefined && !isPaged) {
-    const total = selection?.length ?? edge.view.topics().length;
+    const total = selection?.length ?? visibleTopics(edge.view, context).topics().length;
     refuseField("topics", `selects ${total} topics, which do not fit into one response`, "request fewer topics, set page_size, or upgrade the Quire client");
   }
   return { metadata: metadata(edge.view, page, edge.limits), nextPageToken: page.next === undefined ? "" : encodePageToken({ after: page.next, prefix: "" }) };
 }
 
-export async function getClusterDescription(edge: Edge): Promise<Init<DescribeClusterResponse>> {
+export async function getClusterDescription(edge: Edge, _request: Empty, context: CallContext): Promise<Init<DescribeClusterResponse>> {
   checkReady(edge.view);
-  return describeCluster(edge.view, await edge.completeness.ofCluster());
+  const description = describeCluster(edge.view, await edge.completeness.ofCluster());
+  const incomplete = description.incomplete?.filter(({ topic }) => !topic || maySee(context, "topic", topic));
+  return { ...description, incomplete };
 }
 
 export function watchMetadata(

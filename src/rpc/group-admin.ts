@@ -1,12 +1,12 @@
 /** Lists and deletes consumer groups, and resets their offsets. */
 
-import type { CallContext } from "../base/call-context.js";
+import { type CallContext, maySee } from "../base/call-context.js";
 import { limits, MIB } from "../base/limits.js";
 import { partitionNotFound, topicNotFound } from "../base/refusals.js";
 import type { GroupInfo } from "../cluster/group-info.js";
 import type { ClusterView, TopicPartition } from "../cluster/view.js";
 import * as routing from "../routing/change-group.js";
-import { topicsOf } from "../routing/describe-group.js";
+import { topicsOf, visibleSummary } from "../routing/describe-group.js";
 import { summarizeGroups } from "../routing/list-groups.js";
 import { type ResetResult, resetOffsets as resetEach } from "../routing/reset-offsets.js";
 import { checkReady } from "../routing/topics.js";
@@ -32,13 +32,13 @@ export async function listGroups(edge: Edge, request: ListGroupsRequest, context
   if (prefix.length > limits.topicNameLength) refuseField("name_prefix", `is ${prefix.length} characters long`, `the limit is ${limits.topicNameLength}`);
   const after = decodePageToken(request.pageToken, prefix)?.after;
   checkReady(edge.view);
-  const found = edge.groups.groups().filter(({ name }) => name.startsWith(prefix) && (after === undefined || name > after));
+  const found = edge.groups.groups().filter(({ name }) => name.startsWith(prefix) && (after === undefined || name > after) && maySee(context, "group", name));
   const selected = found.slice(0, pageSize);
   const page = selected.slice(0, fitting(selected, PAGE_BYTES_MAX, bytesOfSummary));
   const last = page.at(-1);
   const summaries = await summarizeGroups(edge, page, { prefix, after, countMax: pageSize }, context);
   return {
-    groups: summaries.map(summaryMessage),
+    groups: summaries.map((summary) => summaryMessage(visibleSummary(summary, context))),
     nextPageToken: found.length > page.length && last !== undefined ? encodePageToken({ after: last.name, prefix }) : "",
   };
 }

@@ -154,6 +154,10 @@ export class GrpcRemoteBroker implements RemoteBroker {
     );
   }
 
+  async deleteGroup(name: string): Promise<void> {
+    await this.#call(groupService.DeleteGroup, { group: name });
+  }
+
   async describeGroup(name: string, after: GroupPlace): Promise<GroupDescription> {
     return groupDescriptionFrom(await this.#call(groupService.DescribeGroup, { group: name, pageToken: groupPlaceToken(after) }));
   }

@@ -11,6 +11,8 @@ import type { Init } from "../wire/messages.js";
 import type { Edge } from "./edge.js";
 import { strategyCode } from "./group-messages.js";
 import { enteredTwice, notEntered, parseEnter, parseHolding } from "./join-requests.js";
+import { authorizeStream } from "./security/authorize-step.js";
+import { streamSteps } from "./security/method-table.js";
 import type { BidiHandler, BidiStream } from "./server-stream.js";
 import { integer, refuseField } from "./validate.js";
 
@@ -101,6 +103,7 @@ export class JoinStream implements BidiHandler<JoinRequest>, MemberStream {
   #enter(enter: JoinEnter): void {
     if (this.#membership !== undefined) throw enteredTwice();
     const entry = parseEnter(enter);
+    authorizeStream(this.#stream, streamSteps.Join.enter, enter, this.#edge);
     this.#isEntering = true;
     this.#readOrPause();
     const heartbeat = this.#edge.clock.every(ENTRY_HEARTBEAT_MS, () => this.#write({ step: "heartbeat", heartbeat: {} }, CONTROL_BYTES));

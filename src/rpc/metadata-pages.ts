@@ -41,7 +41,7 @@ export interface PageSize {
  * topic is too large.
  */
 export function topicPage(
-  view: ClusterView,
+  view: Pick<ClusterView, "topics" | "topic">,
   selection: Selection,
   after: string,
   { topicsMax = Number.POSITIVE_INFINITY, bytesMax = limits.responseBytes }: PageSize = {},

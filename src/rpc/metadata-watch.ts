@@ -1,10 +1,12 @@
+import { maySee } from "../base/call-context.js";
 import { limits, MIB } from "../base/limits.js";
 import type { WatchMetadataResponse } from "../wire/admin-messages.js";
 import type { Init } from "../wire/messages.js";
 import type { Edge } from "./edge.js";
 import type { MetadataChange, MetadataFeed, SharedMessage } from "./metadata-feed.js";
 import { bytesOfParts, metadata, metadataDelta } from "./metadata-messages.js";
-import { allTopics, type Selection, type TopicPage, topicPage } from "./metadata-pages.js";
+import { type Selection, type TopicPage, topicPage } from "./metadata-pages.js";
+import { visibleTopics } from "./security/visible-topics.js";
 import type { ServerStream, StreamHandler } from "./server-stream.js";
 
 const WRITE_BYTES_MAX = MIB;
@@ -19,7 +21,8 @@ export class MetadataWatch implements StreamHandler {
   readonly #edge: Edge;
   readonly #feed: MetadataFeed;
   readonly #selection: Selection;
-  readonly #names: ReadonlySet<string> | undefined;
+  /** Whether the stream describes a topic. Undefined if it describes all topics. */
+  readonly #includes: ((name: string) => boolean) | undefined;
   readonly #stream: ServerStream<Init<WatchMetadataResponse>>;
   readonly #unwatch: () => void;
   /** The topic name after which the next page of the snapshot begins. Empty before the first page, undefined after the last one. */
@@ -31,9 +34,13 @@ export class MetadataWatch implements StreamHandler {
     this.#edge = edge;
     this.#feed = feed;
     this.#selection = selection;
-    this.#names = selection && new Set(selection);
+    const { context } = stream;
+    const names = selection && new Set(selection);
+    const isAll = names === undefined && context.permissions === undefined;
+    this.#includes = isAll ? undefined : (name) => (names?.has(name) ?? true) && maySee(context, "topic", name);
     this.#stream = stream;
     this.#unwatch = feed.watch((change) => this.#changed(change));
+    context.permissions?.watch(() => this.#restart());
     stream.serve(this, WRITE_BYTES_MAX);
     stream.onSilence(edge.limits.streamHeartbeatMs / 2, () => this.#write({ message: { change: "heartbeat", heartbeat: {} }, bytes: 0 }));
     this.#catchUp();
@@ -50,12 +57,8 @@ export class MetadataWatch implements StreamHandler {
   #changed(change: MetadataChange): void {
     const { view } = this.#edge;
     const { all, brokers, controller } = change;
-    if (all) {
-      this.#next = "";
-      this.#unsentTopics.clear();
-      return this.#catchUp();
-    }
-    const relevant = this.#names === undefined ? change : { brokers, ...selected(change, this.#names) };
+    if (all) return this.#restart();
+    const relevant = this.#includes === undefined ? change : { brokers, ...selected(change, this.#includes) };
     const hasTopics = relevant.topics.size + relevant.leaders.size > 0;
     if (!hasTopics && !brokers && !controller) return;
     if (!this.#isBehind && this.#stream.writable && bytesOfParts(view, relevant) <= limits.responseBytes) {
@@ -64,6 +67,13 @@ export class MetadataWatch implements StreamHandler {
     }
     for (const name of [...relevant.topics, ...relevant.leaders.keys()]) this.#unsentTopics.add(name);
     this.#areBrokersUnsent ||= brokers || controller;
+    this.#catchUp();
+  }
+
+  /** Sends a new snapshot. */
+  #restart(): void {
+    this.#next = "";
+    this.#unsentTopics.clear();
     this.#catchUp();
   }
 
@@ -82,17 +92,18 @@ export class MetadataWatch implements StreamHandler {
   #sendPage(after: string): void {
     const { view, limits: edgeLimits } = this.#edge;
     const toMessage = (page: TopicPage): SharedMessage => {
-      const names = [...page.topics.map(({ name }) => name), ...page.missing];
+      // A topic that the caller may not see counts as missing, and a delta must not describe it.
+      const names = [...page.topics.map(({ name }) => name), ...page.missing.filter((name) => view.topic(name) === undefined)];
       if (after !== "") return metadataDelta(view, { topics: names, leaders: [], brokers: false });
       const bytes = BROKERS_BYTES + bytesOfParts(view, { topics: names, leaders: [] });
       return { message: { change: "snapshot", snapshot: metadata(view, page, edgeLimits) }, bytes };
     };
-    if (this.#selection === allTopics) {
+    if (this.#includes === undefined) {
       const page = this.#feed.page(after, toMessage);
       this.#next = page.next;
       this.#write(page);
     } else {
-      const page = topicPage(view, this.#selection, after);
+      const page = topicPage(visibleTopics(view, this.#stream.context), this.#selection, after);
       this.#next = page.next;
       this.#write(toMessage(page));
     }
@@ -118,7 +129,7 @@ export class MetadataWatch implements StreamHandler {
   }
 }
 
-const selected = ({ topics, leaders }: MetadataChange, names: ReadonlySet<string>): Pick<MetadataChange, "topics" | "leaders"> => ({
-  topics: new Set([...topics].filter((name) => names.has(name))),
-  leaders: new Map([...leaders].filter(([name]) => names.has(name))),
+const selected = ({ topics, leaders }: MetadataChange, includes: (name: string) => boolean): Pick<MetadataChange, "topics" | "leaders"> => ({
+  topics: new Set([...topics].filter(includes)),
+  leaders: new Map([...leaders].filter(([name]) => includes(name))),
 });

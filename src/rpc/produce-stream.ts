@@ -6,6 +6,8 @@ import { Runs } from "../routing/runs.js";
 import type { Init, ProduceBatch, ProduceRequest, ProduceResponse, ProduceResult } from "../wire/messages.js";
 import { statusBytes, toStatus } from "../wire/status.js";
 import { answerOf, type Edge, leaderAfter, selfAsLeader } from "./edge.js";
+import { stepRefusal } from "./security/authorize-step.js";
+import { streamSteps } from "./security/method-table.js";
 import type { BidiHandler, BidiStream } from "./server-stream.js";
 import { acksField, count, integerOr, partitionNumber, required, topicName } from "./validate.js";
 
@@ -124,6 +126,11 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
       pending.settle(this.#refusal(pending, toQuireError(thrown)));
       return;
     }
+    const denied = stepRefusal(this.#stream.context, streamSteps.Produce.batches, message, this.#edge);
+    if (denied !== undefined) {
+      pending.settle(this.#refusal(pending, denied));
+      return;
+    }
     try {
       this.#runs.produce(message.run, request, (run) =>
         this.#edge.dataPlane.produce(run, (outcome) => {
@@ -154,7 +161,7 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
       correlationId: pending.correlationId,
       baseOffset: 0,
       replicasOnDisk: 0,
-      leader: leaderAfter(error, this.#edge.view, pending),
+      leader: error.reason === "PERMISSION_DENIED" ? null : leaderAfter(error, this.#edge.view, pending),
       error: toStatus(error),
     };
   }

@@ -41,6 +41,7 @@ import { settle, TAKE_DEADLINE_MS, take } from "./queues/take-and-settle.js";
 import { watchJobs } from "./queues/watch-jobs.js";
 import { WorkStream } from "./queues/work-stream.js";
 import { listQuotas, listRules, listUsers } from "./security/access-lists.js";
+import { getCaller } from "./security/get-caller.js";
 import { changeRules, setQuota } from "./security/rule-admin.js";
 import { createToken, deleteToken, deleteUser, setUser } from "./security/user-admin.js";
 import {
@@ -171,7 +172,7 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
 export function addSecurityService(server: Pick<RpcServer, "addService">, edge: Edge, calls: CallPipeline): void {
   const { reads, writes, add } = registry(server, edge, calls);
   add(securityService, {
-    GetCaller: reads(LOOKUP_MS, async (_edge, _request, { caller }) => ({ user: caller.principal ?? "", credential: caller.credential ?? "" })),
+    GetCaller: reads(LOOKUP_MS, getCaller),
     SetUser: writes(ADMIN_MS, setUser),
     DeleteUser: writes(ADMIN_MS, deleteUser),
     ListUsers: reads(LOOKUP_MS, listUsers),

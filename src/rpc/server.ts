@@ -26,6 +26,8 @@ export interface PublicServerOptions extends Pick<Edge, "completeness" | "statis
    * has already passed them on the broker that forwarded it.
    */
   readonly steps?: readonly CallStep[];
+  /** Steps that every request from another broker passes, after its original caller is known. */
+  readonly forwardedSteps?: readonly CallStep[];
 }
 
 /** The gRPC server for clients. Call `start` and `stop` once each. */
@@ -91,7 +93,7 @@ export class PublicServer {
 
   /** Adds the public services to the server for brokers, to which other brokers forward requests. */
   addForwardedServices(server: Pick<RpcServer, "addService">): void {
-    const calls = new CallPipeline(this.#edge, [this.#forwardedRequests.step, this.#limitCalls, acceptForwarded]);
+    const calls = new CallPipeline(this.#edge, [this.#forwardedRequests.step, this.#limitCalls, acceptForwarded, ...(this.#options.forwardedSteps ?? [])]);
     const edge = { ...this.#edge, metrics: new EdgeMetrics(noOpMetrics) };
     addPublicServices(server, edge, calls, this.#subscribeMemory);
     addPeerServices(server, edge, calls);

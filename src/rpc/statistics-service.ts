@@ -1,5 +1,5 @@
 /** Answers the requests of `StatisticsService`. Every broker answers for the whole cluster. */
-import type { CallContext } from "../base/call-context.js";
+import { type CallContext, maySee } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
 import { limits } from "../base/limits.js";
 import { checkReady, findTopic } from "../routing/topics.js";
@@ -13,6 +13,7 @@ import type {
   GetClusterStatisticsResponse,
   GetHistoryRequest,
   GetHistoryResponse,
+  GroupStatisticsMessage,
   ListGroupStatisticsRequest,
   ListGroupStatisticsResponse,
   ListPartitionStatisticsRequest,
@@ -35,9 +36,10 @@ const QUEUE_BYTES = 150;
 const PROBLEMS_MAX = 100;
 const DURATION_MS = { min: 60_000, max: 86_400_000, otherwise: 3_600_000 };
 
-export async function getClusterStatistics(edge: Edge, _request: Empty): Promise<Init<GetClusterStatisticsResponse>> {
+export async function getClusterStatistics(edge: Edge, _request: Empty, context: CallContext): Promise<Init<GetClusterStatisticsResponse>> {
   checkReady(edge.view);
-  const { snapshot, problems } = await edge.statistics.cluster();
+  const { snapshot, problems: all } = await edge.statistics.cluster();
+  const problems = all.filter(({ topic, group }) => (!topic || maySee(context, "topic", topic)) && (!group || maySee(context, "group", group)));
   let partitions = 0;
   for (const { topic } of snapshot.topics.values()) partitions += topic.partitions;
   return {
@@ -54,13 +56,13 @@ export async function getClusterStatistics(edge: Edge, _request: Empty): Promise
   };
 }
 
-export async function listTopicStatistics(edge: Edge, request: ListTopicStatisticsRequest): Promise<Init<ListTopicStatisticsResponse>> {
+export async function listTopicStatistics(edge: Edge, request: ListTopicStatisticsRequest, context: CallContext): Promise<Init<ListTopicStatisticsResponse>> {
   const order = topicOrders[request.order] ?? refuseOrder(request.order, "use 1 (name), 2 (traffic), 3 (size) or 4 (health)");
   const contains = textField(request.contains, "contains");
   const page = new ListPage(request, `${order} ${contains}`);
   checkReady(edge.view);
   const { sorted } = await edge.statistics.cluster();
-  const found = sorted.topics(order).filter(({ topic }) => topic.name.includes(contains));
+  const found = sorted.topics(order).filter(({ topic }) => topic.name.includes(contains) && maySee(context, "topic", topic.name));
   const nameOf = ({ topic }: TopicState): string => topic.name;
   const bytesOf = ({ topic }: TopicState): number => TOPIC_BYTES + topic.name.length;
   const { items, nextPageToken } = order === "name" ? page.ofNames(found, nameOf, bytesOf) : page.ofItems(found, bytesOf);
@@ -80,7 +82,7 @@ export async function listPartitionStatistics(
   return { partitions: items.map((info) => partitionMessage(edge.view, info, reports.get(info.partition))), nextPageToken };
 }
 
-export async function listGroupStatistics(edge: Edge, request: ListGroupStatisticsRequest): Promise<Init<ListGroupStatisticsResponse>> {
+export async function listGroupStatistics(edge: Edge, request: ListGroupStatisticsRequest, context: CallContext): Promise<Init<ListGroupStatisticsResponse>> {
   const order = groupOrders[request.order] ?? refuseOrder(request.order, "use 1 (name), 2 (lag in time) or 3 (lag in records)");
   const contains = textField(request.contains, "contains");
   const topic = request.topic === "" ? undefined : topicName(request.topic, "topic");
@@ -88,14 +90,20 @@ export async function listGroupStatistics(edge: Edge, request: ListGroupStatisti
   checkReady(edge.view);
   const { sorted } = await edge.statistics.cluster();
   const all = topic === undefined ? sorted.groups(order) : sorted.groupsOf(topic, order);
-  const found = all.filter(({ group }) => group.info.name.includes(contains));
+  const found = all.filter(({ group }) => group.info.name.includes(contains) && maySee(context, "group", group.info.name));
   const nameOf = ({ group }: GroupProgress): string => group.info.name;
   const bytesOf = (group: GroupProgress): number => listedTopics(group).reduce((sum, listed) => sum + listed.length + 3, GROUP_BYTES + nameOf(group).length);
   const { items, nextPageToken } = order === "name" ? page.ofNames(found, nameOf, bytesOf) : page.ofItems(found, bytesOf);
-  return { groups: items.map((group) => groupMessage(edge, group)), nextPageToken, total: found.length };
+  return { groups: items.map((group) => withVisibleTopics(groupMessage(edge, group), context)), nextPageToken, total: found.length };
 }
 
-export async function listQueueStatistics(edge: Edge, request: ListQueueStatisticsRequest): Promise<Init<ListQueueStatisticsResponse>> {
+function withVisibleTopics(group: Init<GroupStatisticsMessage>, context: CallContext): Init<GroupStatisticsMessage> {
+  const { topics = [], stalled } = group;
+  const isVisible = (topic = ""): boolean => maySee(context, "topic", topic);
+  return { ...group, topics: topics.filter(isVisible), stalled: stalled && isVisible(stalled.topic) ? stalled : null };
+}
+
+export async function listQueueStatistics(edge: Edge, request: ListQueueStatisticsRequest, context: CallContext): Promise<Init<ListQueueStatisticsResponse>> {
   const order = queueOrders[request.order] ?? refuseOrder(request.order, "use 1 (name), 2 (oldest waiting), 3 (waiting) or 4 (dead)");
   const contains = textField(request.contains, "contains");
   const topic = request.topic === "" ? undefined : topicName(request.topic, "topic");
@@ -103,7 +111,8 @@ export async function listQueueStatistics(edge: Edge, request: ListQueueStatisti
   checkReady(edge.view);
   const { sorted } = await edge.statistics.cluster();
   const nameOf = ({ info }: QueueProgress): string => `${info.topic} ${info.name}`;
-  const found = sorted.queues(order).filter((queue) => (topic === undefined || queue.info.topic === topic) && nameOf(queue).includes(contains));
+  const visible = sorted.queues(order).filter(({ info }) => maySee(context, "topic", info.topic) && maySee(context, "group", info.name));
+  const found = visible.filter((queue) => (topic === undefined || queue.info.topic === topic) && nameOf(queue).includes(contains));
   const bytesOf = (queue: QueueProgress): number => QUEUE_BYTES + nameOf(queue).length;
   const { items, nextPageToken } = order === "name" ? page.ofNames(found, nameOf, bytesOf) : page.ofItems(found, bytesOf);
   return { queues: items.map(queueMessage), nextPageToken, total: found.length };

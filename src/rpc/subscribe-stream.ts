@@ -1,4 +1,5 @@
 import { unreachable } from "../base/assert.js";
+import { maySee } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
 import { endOffsetOf } from "../base/frame.js";
 import type { Offset } from "../base/ids.js";
@@ -8,6 +9,8 @@ import { fetchedBatch } from "../routing/fetch.js";
 import type { Init, RecordBatch, SubscribeAdd, SubscribeRequest, SubscribeResponse } from "../wire/messages.js";
 import { toStatus } from "../wire/status.js";
 import { type Edge, leaderAfter, leaderOf, partRefused, selfAsLeader } from "./edge.js";
+import { stepRefusal } from "./security/authorize-step.js";
+import { streamSteps } from "./security/method-table.js";
 import type { BidiHandler, BidiStream } from "./server-stream.js";
 import { Subscription, type SubscriptionHost } from "./subscription.js";
 import { integer, partitionNumber, positionField, refuseField, topicName } from "./validate.js";
@@ -71,6 +74,9 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
     memory.streams.add(stream);
     stream.serve(this, SHARE_BYTES_MAX);
     stream.onSilence(edge.limits.streamHeartbeatMs / 2, () => this.#control({ step: "heartbeat", heartbeat: {} }));
+    stream.context.permissions?.watch(() => {
+      for (const subscription of [...this.#subscriptions.values()]) this.#authorize(subscription);
+    });
     stream.acknowledge();
   }
 
@@ -104,7 +110,8 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
 
   ended(subscription: Subscription, error: QuireError | undefined): void {
     this.#subscriptions.delete(subscription.id);
-    const leader = error === undefined ? leaderOf(this.#edge.view, subscription.at) : leaderAfter(error, this.#edge.view, subscription.at);
+    const known = error === undefined ? leaderOf(this.#edge.view, subscription.at) : leaderAfter(error, this.#edge.view, subscription.at);
+    const leader = maySee(this.#stream.context, "topic", subscription.at.topic) ? known : null;
     if (error !== undefined) partRefused(error, this.#edge);
     this.#control({ step: "end", end: { subscriptionId: subscription.id, error: error === undefined ? null : toStatus(error), leader } });
     this.#endIfDone();
@@ -150,7 +157,14 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
       return;
     }
     this.#subscriptions.set(id, subscription);
-    this.#track(subscription.seek(start));
+    if (this.#authorize(subscription)) this.#track(subscription.seek(start));
+  }
+
+  /** Returns whether the caller may read the topic of a subscription. If not, ends the subscription. */
+  #authorize(subscription: Subscription): boolean {
+    const denied = stepRefusal(this.#stream.context, streamSteps.Subscribe.add, subscription.at, this.#edge);
+    if (denied !== undefined) subscription.end(denied);
+    return denied === undefined;
   }
 
   /**

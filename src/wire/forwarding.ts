@@ -1,5 +1,6 @@
 /** The headers of a request that one broker forwards to another. */
 import { Metadata } from "@grpc/grpc-js";
+import type { CredentialKind } from "../base/access.js";
 import type { Caller } from "../base/call-context.js";
 
 /** The header that marks a forwarded request. The broker that receives the request answers or refuses it, and does not forward it again. */
@@ -8,12 +9,18 @@ const FORWARDED_KEY = "quire-forwarded";
 const ADDRESS_KEY = "quire-caller";
 /** The header with the principal of the original caller, in UTF-8. Absent for a caller without identity. */
 const PRINCIPAL_KEY = "quire-caller-principal-bin";
+/** The header with the kind of the original caller's credentials. */
+const CREDENTIAL_KEY = "quire-caller-credential";
+/** The header with the roles from the original caller's JWT, as a JSON array. */
+const ROLES_KEY = "quire-caller-roles-bin";
 
 export function forwardingHeaders(caller?: Caller): Metadata {
   const headers = new Metadata();
   headers.set(FORWARDED_KEY, "1");
   if (caller !== undefined && caller.address !== "") headers.set(ADDRESS_KEY, caller.address);
   if (caller?.principal !== undefined) headers.set(PRINCIPAL_KEY, Buffer.from(caller.principal));
+  if (caller?.credential !== undefined) headers.set(CREDENTIAL_KEY, caller.credential);
+  if (caller?.roles !== undefined) headers.set(ROLES_KEY, Buffer.from(JSON.stringify(caller.roles)));
   return headers;
 }
 
@@ -26,5 +33,13 @@ export const isForwarded = (headers: Metadata): boolean => headers.get(FORWARDED
 export function forwardedCaller(headers: Metadata): Caller | undefined {
   const [address] = headers.get(ADDRESS_KEY);
   const [principal] = headers.get(PRINCIPAL_KEY);
-  return address === undefined && principal === undefined ? undefined : { address: address?.toString() ?? "", principal: principal?.toString() };
+  if (address === undefined && principal === undefined) return undefined;
+  const [credential] = headers.get(CREDENTIAL_KEY);
+  const [roles] = headers.get(ROLES_KEY);
+  return {
+    address: address?.toString() ?? "",
+    principal: principal?.toString(),
+    ...(credential !== undefined && { credential: credential.toString() as CredentialKind }),
+    ...(roles !== undefined && { roles: JSON.parse(roles.toString()) as string[] }),
+  };
 }

@@ -5,6 +5,7 @@ import { MIB } from "../../src/base/limits.js";
 import { NoAnswerError } from "../../src/base/no-answer-error.js";
 import type { BrokerInfo } from "../../src/cluster/view.js";
 import { append } from "../../src/routing/append.js";
+import { deleteGroup } from "../../src/routing/change-group.js";
 import { describeGroup } from "../../src/routing/describe-group.js";
 import { raiseClusterFeatureLevel } from "../../src/routing/feature-level.js";
 import { fetch } from "../../src/routing/fetch.js";
@@ -46,6 +47,7 @@ function remoteBroker(routing: Routing, { caller, signal, remainingMs }: CallCon
       const summaries = await summarizeGroups(routing, own, selection, context);
       return new Map(summaries.flatMap(({ name, state }) => (state === undefined ? [] : [[name, state]])));
     },
+    deleteGroup: (name) => deleteGroup(routing, name, context),
     describeGroup: (name, after) => describeGroup(routing, name, after, context),
     askQueues: (request) => answerPeer(routing, request, context),
     askTransactions: (request) => answerTransactionPeer(routing, request),

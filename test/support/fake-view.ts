@@ -122,6 +122,10 @@ export class FakeView implements ClusterView {
   topic(name: string): TopicInfo | undefined {
     return this.#topics.get(name);
   }
+  producerName(): string | undefined {
+    return undefined;
+  }
+
   partition({ topic, partition }: TopicPartition): PartitionInfo | undefined {
     return this.#topics.get(topic)?.assignments[partition];
   }

@@ -20,6 +20,14 @@ interface StubClient extends grpc.Client {
   [method: string]: Message;
 }
 
+type Headers = Record<string, string | Buffer>;
+
+function metadataOf(headers: Headers = {}): grpc.Metadata {
+  const metadata = new grpc.Metadata();
+  for (const [key, value] of Object.entries(headers)) metadata.set(key, value);
+  return metadata;
+}
+
 /** gRPC clients for all public services, generated from the `.proto` files without this project's codecs. */
 export class Stubs {
   readonly #clients = new Map<string, StubClient>();
@@ -32,10 +40,9 @@ export class Stubs {
   }
 
   /** Calls a unary method, named `Service.Method`. Rejects with a QuireError. */
-  ask(name: string, request: Message, options: { metadata?: Record<string, string>; deadlineMs?: number; signal?: AbortSignal } = {}): Promise<Message> {
+  ask(name: string, request: Message, options: { metadata?: Headers; deadlineMs?: number; signal?: AbortSignal } = {}): Promise<Message> {
     const [service = "", method = ""] = name.split(".");
-    const metadata = new grpc.Metadata();
-    for (const [key, value] of Object.entries(options.metadata ?? {})) metadata.set(key, value);
+    const metadata = metadataOf(options.metadata);
     const callOptions = options.deadlineMs === undefined ? {} : { deadline: Date.now() + options.deadlineMs };
     const answered = new Promise((resolve, reject) => {
       const call = this.#client(service)[method](request, metadata, callOptions, (error: grpc.ServiceError | null, response: Message) => {
@@ -50,10 +57,10 @@ export class Stubs {
   }
 
   /** Opens a stream. A server stream needs a request. */
-  open(name: string, request?: Message): Stream {
+  open(name: string, request?: Message, headers?: Headers): Stream {
     const [service = "", method = ""] = name.split(".");
     const client = this.#client(service);
-    return new Stream(request === undefined ? client[method]() : client[method](request));
+    return new Stream(request === undefined ? client[method](metadataOf(headers)) : client[method](request, metadataOf(headers)));
   }
 
   /** Opens a bidirectional stream with encoded messages. */

@@ -88,11 +88,11 @@ export class LocalTransactions {
   }
 
   /** Notes that the connection of a producer has ended. Has no effect unless this broker is its coordinator. */
-  producerLost(producerId: number): void {
+  producerLost(producerId: number, user: string | undefined): void {
     const { view, replicaOf } = this.#services;
     const id = view.partition(coordinatorOf(producerId))?.replicaSetId;
     const replica = id === undefined ? undefined : replicaOf(id);
-    if (replica !== undefined) this.#coordinators.get(replica)?.lost(producerId);
+    if (replica !== undefined) this.#coordinators.get(replica)?.lost(producerId, user);
   }
 
   report(): TransactionReport {

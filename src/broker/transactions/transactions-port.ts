@@ -15,6 +15,15 @@ export interface Registration {
   readonly timeoutMs: number;
   readonly description: string;
   readonly named?: NamedInstance | undefined;
+  /** The user who has registered the producer. Absent if the caller had not logged in. From feature level 5 on. */
+  readonly owner?: string | undefined;
+}
+
+export interface Ending extends TransactionId {
+  readonly commit: boolean;
+  readonly participants: readonly number[];
+  /** If present, the request is refused if the producer has another owner. From feature level 5 on. */
+  readonly user?: string | undefined;
 }
 
 /** The answer of a participant. `lost` are the jobs that their lease does not have. If there are any, no job is held. */
@@ -45,7 +54,7 @@ interface Requests {
   /** For the coordinator. */
   register(request: Registration): Term;
   fence(request: NamedInstance): null;
-  end(request: TransactionId & { readonly commit: boolean; readonly participants: readonly number[] }): { readonly committed: boolean; readonly term: Term };
+  end(request: Ending): { readonly committed: boolean; readonly term: Term };
   /** The question of a participant in which the transaction has been open for `openMs`. */
   outcome(request: TransactionId & { readonly participant: number; readonly openMs: number }): "open" | "commit" | "abort";
   describe(request: { readonly producerId: number }): Pick<Registration, "description" | "timeoutMs"> | null;

@@ -1,10 +1,11 @@
 /** The steps of a transaction, through any broker. */
+
 import type { CallContext } from "../../base/call-context.js";
 import { COORDINATOR_TOPIC, coordinatorOf } from "../../base/coordinator-topic.js";
 import type { QuireError } from "../../base/errors.js";
+import { SECURITY_LEVEL } from "../../base/feature-level.js";
 import type { Term } from "../../base/ids.js";
-import type { TransactionId } from "../../base/transaction-id.js";
-import type { NamedInstance, Registration } from "../../broker/transactions/transactions-port.js";
+import type { Ending, NamedInstance, Registration } from "../../broker/transactions/transactions-port.js";
 import type { ProducerInfo } from "../../cluster/view.js";
 import type { Routing } from "../routing.js";
 import { ensureCoordinators } from "./coordinators.js";
@@ -23,7 +24,7 @@ export async function registerProducer(routing: Routing, ids: IdSource, wanted: 
     const { producerId } = await ids.take();
     const at = coordinatorOf(producerId);
     if (named !== undefined && at.partition !== coordinatorOf(named.producerId).partition) continue;
-    await askLeader(routing, { kind: "register", ...at, ...wanted, producerId }, context);
+    await askLeader(routing, { kind: "register", ...at, ...wanted, owner: recorded(routing, wanted.owner), producerId }, context);
     return producerId;
   }
 }
@@ -37,21 +38,27 @@ export async function fenceEarlier(routing: Routing, { producerId, epoch }: Name
   await askLeader(routing, { kind: "fence", ...coordinatorOf(producerId), producerId, epoch }, { ...context, forwarded: false });
 }
 
-export interface Ending extends TransactionId {
-  readonly commit: boolean;
-  readonly participants: readonly number[];
-}
-
 /** @throws QuireError as `Coordinator.end`. After other errors, the outcome is unknown */
 export async function endTransaction(routing: Routing, ending: Ending, context: CallContext): Promise<{ readonly committed: boolean; readonly term: Term }> {
   await ensureCoordinators(routing, context);
   const { producerId, epoch, commit } = ending;
   return await askLeader(
     routing,
-    { kind: "end", ...coordinatorOf(producerId), producerId, epoch, commit, participants: [...new Set(ending.participants)] },
+    {
+      kind: "end",
+      ...coordinatorOf(producerId),
+      producerId,
+      epoch,
+      commit,
+      user: recorded(routing, ending.user),
+      participants: [...new Set(ending.participants)],
+    },
     context,
   );
 }
+
+/** Returns the name of a user if coordinators may record it. A broker of an older release would ignore it, and decide differently. */
+const recorded = ({ view }: Routing, user: string | undefined): string | undefined => (view.featureLevel >= SECURITY_LEVEL ? user : undefined);
 
 /** Whether an error of a commit proves that the transaction is aborted. */
 export const isCommitRefused = ({ reason }: QuireError): boolean => reason === "TRANSACTION_ABORTED" || reason === "PRODUCER_FENCED";

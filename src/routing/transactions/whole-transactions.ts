@@ -15,6 +15,8 @@ interface IdleProducer extends TransactionId {
 const TIMEOUT_MS = 5_000;
 const ABORT_MS_MAX = 1_000;
 const IDLE_PRODUCERS_MAX = 1_000;
+/** No user can have this name, and therefore none can end these transactions. */
+const BROKER_OWNER = ":broker";
 
 /** Runs transactions that arrive as one request, with producers of this broker. */
 export class WholeTransactions {
@@ -83,7 +85,7 @@ export class WholeTransactions {
     const idle = this.#idle.pop();
     if (idle !== undefined && clock.monotonicMs() - idle.sinceMs < transactionLimits.producerIdleMs / 4)
       return { producerId: idle.producerId, epoch: idle.epoch };
-    const wanted = { timeoutMs: TIMEOUT_MS, description: `Transact at broker ${view.self}` };
+    const wanted = { timeoutMs: TIMEOUT_MS, description: `Transact at broker ${view.self}`, owner: BROKER_OWNER };
     return { producerId: await registerProducer(this.#routing, this.#ids, wanted, context), epoch: 0 };
   }
 

@@ -1,5 +1,6 @@
 /** The RPCs about queue groups as a whole. */
-import type { CallContext } from "../../base/call-context.js";
+
+import { type CallContext, maySee } from "../../base/call-context.js";
 import { QUEUE_NUMBERS, type QueueSettings } from "../../base/queue-settings.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import { allAnswered, askPartitions } from "../../routing/queues/peer-requests.js";
@@ -9,6 +10,8 @@ import type { Empty, Init } from "../../wire/messages.js";
 import type * as messages from "../../wire/queue-messages.js";
 import type { Edge } from "../edge.js";
 import { ListPage } from "../list-page.js";
+import { stepRefusal } from "../security/authorize-step.js";
+import { streamSteps } from "../security/method-table.js";
 import { count, groupName, integer, topicName } from "../validate.js";
 import { queueNamed } from "./queue-fields.js";
 
@@ -47,7 +50,8 @@ export async function listQueues(edge: Edge, request: messages.ListQueuesRequest
   integer(request.pageSize, "page_size", 0, GROUPS_PER_PAGE);
   const page = new ListPage(request, `${topic} ${group}`);
   checkReady(edge.view);
-  const selected = edge.queues.view.groups().filter((info) => (topic === "" || info.topic === topic) && (group === "" || info.name === group));
+  const named = edge.queues.view.groups().filter((info) => (topic === "" || info.topic === topic) && (group === "" || info.name === group));
+  const selected = named.filter((info) => maySee(context, "topic", info.topic) && maySee(context, "group", info.name));
   const { items, nextPageToken } = page.ofNames(
     selected,
     (info) => `${info.topic} ${info.name}`,
@@ -69,9 +73,13 @@ export async function drainQueue(edge: Edge, request: messages.DrainQueueRequest
   return { discarded: counts.reduce((sum, discarded) => sum + discarded, 0) };
 }
 
-export async function renewLeases({ queues }: Edge, { workers }: messages.RenewLeasesRequest): Promise<Empty> {
+export async function renewLeases(edge: Edge, { workers }: messages.RenewLeasesRequest, context: CallContext): Promise<Empty> {
   count(workers, "workers", 1, RENEWALS_MAX);
-  for (const { queueId, workerId } of workers) if (queues.view.group(queueId) !== undefined) queues.queue(queueId).renew(workerId);
+  const { queues } = edge;
+  for (const worker of workers) {
+    if (queues.view.group(worker.queueId) === undefined || stepRefusal(context, streamSteps.Work.open, worker, edge) !== undefined) continue;
+    queues.queue(worker.queueId).renew(worker.workerId);
+  }
   return {};
 }
 

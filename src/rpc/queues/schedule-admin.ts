@@ -1,5 +1,6 @@
 /** The RPCs about schedules. */
-import type { CallContext } from "../../base/call-context.js";
+
+import { type CallContext, maySee } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import { checkJobOptions, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../base/job-options.js";
 import { KIB, limits, queueLimits } from "../../base/limits.js";
@@ -14,6 +15,7 @@ import type { Empty, Init } from "../../wire/messages.js";
 import type * as messages from "../../wire/queue-messages.js";
 import type { Edge } from "../edge.js";
 import { ListPage } from "../list-page.js";
+import { onTopic } from "../security/needs.js";
 import { count, required, topicName } from "../validate.js";
 
 export async function setSchedule(edge: Edge, request: messages.SetScheduleRequest, context: CallContext): Promise<Init<messages.SetScheduleResponse>> {
@@ -26,17 +28,25 @@ export async function setSchedule(edge: Edge, request: messages.SetScheduleReque
   return { schedule: scheduleMessage(edge, stored) };
 }
 
-export async function listSchedules(edge: Edge, request: messages.ListSchedulesRequest): Promise<Init<messages.ListSchedulesResponse>> {
+export async function listSchedules(edge: Edge, request: messages.ListSchedulesRequest, context: CallContext): Promise<Init<messages.ListSchedulesResponse>> {
   const page = new ListPage(request, request.topic);
   checkReady(edge.view);
   const topics = request.topic === "" ? edge.view.topics().map(({ name }) => name) : [topicName(request.topic, "topic")];
-  const sorted = topics.flatMap((topic) => [...edge.queues.view.schedulesOf(topic)].sort((a, b) => (a.name < b.name ? -1 : 1)));
+  const sorted = topics
+    .filter((topic) => maySee(context, "topic", topic))
+    .flatMap((topic) => [...edge.queues.view.schedulesOf(topic)].sort((a, b) => (a.name < b.name ? -1 : 1)));
   const { items, nextPageToken } = page.ofNames(
     sorted,
     ({ topic, name }) => `${topic} ${name}`,
     ({ record }) => KIB + JSON.stringify(record).length,
   );
-  return { schedules: items.map((schedule) => scheduleMessage(edge, schedule)), nextPageToken };
+  return { schedules: items.map((schedule) => scheduleMessage(edge, visiblePart(schedule, context))), nextPageToken };
+}
+
+/** The record of a schedule is only for users who may read the topic, or set its schedules. */
+function visiblePart(schedule: ScheduleInfo, { permissions }: CallContext): ScheduleInfo {
+  const showsRecord = permissions === undefined || permissions.allows(onTopic("read", schedule.topic)) || permissions.allows(onTopic("write", schedule.topic));
+  return showsRecord ? schedule : { ...schedule, record: { key: undefined, value: undefined, headers: [] } };
 }
 
 export async function deleteSchedule(edge: Edge, { topic, name }: messages.DeleteScheduleRequest, context: CallContext): Promise<Empty> {

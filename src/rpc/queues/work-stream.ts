@@ -5,6 +5,8 @@ import type { LeaseDelivery, LeasedOffsets, Settlement, Taker, Verdict } from ".
 import type { Init } from "../../wire/messages.js";
 import type { SettlementMessage, SettlementResult, WorkOpen, WorkRequest, WorkResponse } from "../../wire/queue-messages.js";
 import { answerOf, type Edge, refused } from "../edge.js";
+import { authorizeStream } from "../security/authorize-step.js";
+import { streamSteps } from "../security/method-table.js";
 import type { BidiHandler, BidiStream } from "../server-stream.js";
 import { count, integer, memberIdField, offsetField, partitionNumber, refuseField, required } from "../validate.js";
 import { leaseMsField, queueIdField, resultFields } from "./queue-fields.js";
@@ -135,6 +137,7 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
       refuseField("open.description", `has ${description.length} characters`, `the limit is ${limits.topicNameLength}`);
     this.description = description;
     const queue = this.#edge.queues.queue(queueIdField(queueId, "open.queue_id"));
+    authorizeStream(this.#stream, streamSteps.Work.open, { queueId }, this.#edge);
     queue
       .takerOf(workerId)
       ?.end(new QuireError("MEMBER_FENCED", `worker ${workerId} has opened another stream to this broker`, { details: { memberId: workerId } }));

@@ -1,4 +1,5 @@
 /** The RPCs that list users, rules and quotas. */
+import type { CallContext } from "../../base/call-context.js";
 import { accessLimits } from "../../base/limits.js";
 import { describeUser, type IdentityView } from "../../cluster/access-info.js";
 import { ruleKey } from "../../cluster/metadata/rule-table.js";
@@ -8,17 +9,21 @@ import type { Edge } from "../edge.js";
 import { ListPage } from "../list-page.js";
 import { refuseField } from "../validate.js";
 import { principalField } from "./access-fields.js";
+import { onCluster } from "./needs.js";
 
 /** A page token names at most this much of the selection, so that the token stays within its limit. */
 const SELECTION_LENGTH_MAX = 100;
 
-export async function listUsers(edge: Edge, request: messages.ListUsersRequest): Promise<messages.ListUsersResponse> {
+/** A user who may not describe the cluster sees only itself. */
+export async function listUsers(edge: Edge, request: messages.ListUsersRequest, { caller, permissions }: CallContext): Promise<messages.ListUsersResponse> {
   const { namePrefix } = request;
   if (namePrefix.length > accessLimits.nameLength) {
     refuseField("name_prefix", `has ${namePrefix.length} characters`, `use at most ${accessLimits.nameLength}`);
   }
   const page = new ListPage(request, namePrefix);
-  const users = [...(await newestAccess(edge)).users()].filter(({ name }) => name.startsWith(namePrefix));
+  const all = [...(await newestAccess(edge)).users()];
+  const seesAll = permissions?.allows(onCluster("describe")) ?? true;
+  const users = all.filter(({ name }) => name.startsWith(namePrefix) && (seesAll || name === caller.principal));
   const { items, nextPageToken } = pageOf(page, users, ({ name }) => name);
   return { users: items.map(describeUser), nextPageToken };
 }

@@ -53,7 +53,7 @@ export class EndStream implements BidiHandler<EndTransactionsRequest> {
   }
 
   closed(): void {
-    for (const producerId of this.#producers) this.#edge.transactions.producerLost(producerId);
+    for (const producerId of this.#producers) this.#edge.transactions.producerLost(producerId, this.#stream.context.caller.principal);
   }
 
   #watch(producerId: number): void {
@@ -63,8 +63,7 @@ export class EndStream implements BidiHandler<EndTransactionsRequest> {
   }
 
   async #answer({ correlationId, request }: EndTransactionsRequest): Promise<void> {
-    const { caller, signal } = this.#stream.context;
-    const context = { caller, signal, forwarded: false, remainingMs: countdown(this.#edge.clock, REQUEST_MS_MAX) };
+    const context = { ...this.#stream.context, remainingMs: countdown(this.#edge.clock, REQUEST_MS_MAX) };
     try {
       this.#stream.write({ correlationId, response: await endTransaction(this.#edge, required(request, "request"), context) }, RESPONSE_BYTES);
     } catch (thrown) {

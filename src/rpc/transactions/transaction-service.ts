@@ -1,4 +1,4 @@
-import type { CallContext } from "../../base/call-context.js";
+import { type CallContext, maySee } from "../../base/call-context.js";
 import { coordinatorOf } from "../../base/coordinator-topic.js";
 import { QuireError } from "../../base/errors.js";
 import { limits, transactionLimits } from "../../base/limits.js";
@@ -10,6 +10,7 @@ import type { Empty, Init } from "../../wire/messages.js";
 import { toStatus } from "../../wire/status.js";
 import type * as messages from "../../wire/transaction-messages.js";
 import { type Edge, leaderOf, partRefused } from "../edge.js";
+import { onCluster } from "../security/needs.js";
 import { count, integer, integerOr, refuseField } from "../validate.js";
 import { parseProgress } from "./parse-progress.js";
 
@@ -31,7 +32,7 @@ export async function registerProducer(
     namedProducerId === 0
       ? undefined
       : parseId({ producerId: namedProducerId, epoch: request.namedProducerEpoch }, "named_producer_id", "named_producer_epoch");
-  const producerId = await steps.registerProducer(edge, ids, { timeoutMs, description, named }, context);
+  const producerId = await steps.registerProducer(edge, ids, { timeoutMs, description, named, owner: context.caller.principal }, context);
   return { producerId, coordinator: leaderOf(edge.view, coordinatorOf(producerId)) };
 }
 
@@ -59,13 +60,21 @@ export async function endTransaction(
   const participants = [...new Set(request.participants)].map((participant) => integer(participant, "participants", 1, Number.MAX_SAFE_INTEGER));
   // A commit without participants would report success, although none of its records counts.
   count(participants, "participants", request.commit ? 1 : 0, transactionLimits.participants);
-  const { committed } = await steps.endTransaction(edge, { ...id, commit: request.commit, participants }, context);
+  const { permissions, caller } = context;
+  const user = permissions === undefined || permissions.allows(onCluster("alter")) ? undefined : caller.principal;
+  const { committed } = await steps.endTransaction(edge, { ...id, commit: request.commit, participants, user }, context).catch((thrown: unknown) => {
+    const isForeign = thrown instanceof QuireError && thrown.reason === "PERMISSION_DENIED";
+    // `refusal` writes the audit log.
+    if (isForeign) permissions?.refusal([onCluster("alter")]);
+    throw thrown;
+  });
   return { committed, coordinator: leaderOf(edge.view, coordinatorOf(id.producerId)) };
 }
 
 export async function listTransactions(edge: Edge, _request: Empty, context: CallContext): Promise<Init<messages.ListTransactionsResponse>> {
   const { open, ...figures } = await list.listTransactions(edge, context);
-  return { transactions: open, ...figures };
+  const transactions = open.map((each) => ({ ...each, partitions: each.partitions.filter(({ topic }) => maySee(context, "topic", topic)) }));
+  return { transactions, ...figures };
 }
 
 const parseId = ({ producerId, epoch }: TransactionId, idField = "producer_id", epochField = "epoch"): TransactionId => ({

@@ -11,8 +11,8 @@ export type CoordinatorStep =
   | ({ readonly kind: "register" } & Registration)
   /** Fences the producers of the earlier instances of a name. */
   | ({ readonly kind: "fence" } & NamedInstance)
-  | ({ readonly kind: "commit"; readonly participants: readonly number[] } & TransactionId)
-  | ({ readonly kind: "abort" } & TransactionId)
+  | ({ readonly kind: "commit"; readonly participants: readonly number[]; readonly user?: string | undefined } & TransactionId)
+  | ({ readonly kind: "abort"; readonly user?: string | undefined } & TransactionId)
   /** Forgets committed transactions whose markers are in all their participants. */
   | { readonly kind: "complete"; readonly names: readonly string[] };
 
@@ -22,8 +22,9 @@ export type CoordinatorStep =
  * - `fenced`: the producer commits nothing any more, and has not committed this transaction.
  * - `superseded`: the producer has committed a later transaction, and the outcome of this one is forgotten.
  * - `unknown`: the producer is not registered, or is forgotten.
+ * - `foreign`: the producer belongs to another user, and the step has no effect.
  */
-export type Decision = "done" | "commits" | "aborts" | "committed" | "aborted" | "fenced" | "superseded" | "unknown";
+export type Decision = "foreign" | "done" | "commits" | "aborts" | "committed" | "aborted" | "fenced" | "superseded" | "unknown";
 
 export interface RegisteredProducer extends Registration {
   /** All lower epochs are decided. */
@@ -101,11 +102,11 @@ export class CoordinatorState implements ModuleState {
     }
   }
 
-  #register({ producerId, timeoutMs, description, named }: Registration, nowMs: number): Decision {
+  #register({ producerId, timeoutMs, description, named, owner }: Registration, nowMs: number): Decision {
     if (named !== undefined && named.epoch < (this.#fences.get(named.producerId)?.epoch ?? 0)) return "fenced";
     if (this.producers.has(producerId)) return "done";
     makeRoom(this.producers, nowMs);
-    this.producers.set(producerId, { producerId, timeoutMs, description, named, nextEpoch: 0, committedEpoch: -1, isFenced: false, usedMs: nowMs });
+    this.producers.set(producerId, { producerId, timeoutMs, description, named, owner, nextEpoch: 0, committedEpoch: -1, isFenced: false, usedMs: nowMs });
     return "done";
   }
 
@@ -120,6 +121,7 @@ export class CoordinatorState implements ModuleState {
   #decide(step: Extract<CoordinatorStep, { kind: "commit" | "abort" }>, nowMs: number): Decision {
     const { producerId, epoch } = step;
     const producer = this.producers.get(producerId);
+    if (isForeign(producer, step.user)) return "foreign";
     if (this.committing.has(transactionName(step)) || producer?.committedEpoch === epoch) return "committed";
     if (producer === undefined) return "unknown";
     if (epoch < producer.committedEpoch) return "superseded";
@@ -135,6 +137,10 @@ export class CoordinatorState implements ModuleState {
     return "commits";
   }
 }
+
+/** Producer ids are easy to guess. Another user could otherwise commit a part of a transaction. */
+export const isForeign = (producer: Registration | undefined, user: string | undefined): boolean =>
+  user !== undefined && producer?.owner !== undefined && producer.owner !== user;
 
 /** Removes the expired items, and the oldest one if the map is full. */
 function makeRoom(items: Map<number, { readonly usedMs: number }>, nowMs: number): void {

@@ -10,7 +10,7 @@ import { PartitionState } from "../../partition-state.js";
 import { CombiningWriter } from "../combining-writer.js";
 import type { TransactionServices } from "../transaction-services.js";
 import type { NamedInstance, Registration, TransactionAnswer, TransactionRequest } from "../transactions-port.js";
-import { CoordinatorState, type CoordinatorStep, type Decision, type RegisteredProducer } from "./coordinator-state.js";
+import { CoordinatorState, type CoordinatorStep, type Decision, isForeign, type RegisteredProducer } from "./coordinator-state.js";
 import { fenced, refusalOf } from "./decision-errors.js";
 import type { MarkerSender } from "./marker-sender.js";
 
@@ -48,9 +48,9 @@ export class Coordinator {
   }
 
   /** @throws QuireError PRODUCER_FENCED */
-  async register({ producerId, timeoutMs, description, named }: Registration): Promise<Term> {
+  async register({ producerId, timeoutMs, description, named, owner }: Registration): Promise<Term> {
     const isReplaced = named !== undefined && named.epoch < (this.#services.producerEpoch(named.producerId) ?? 0);
-    if (isReplaced || (await this.#writer.write({ kind: "register", producerId, timeoutMs, description, named })) === "fenced") throw fenced(producerId);
+    if (isReplaced || (await this.#writer.write({ kind: "register", producerId, timeoutMs, description, named, owner })) === "fenced") throw fenced(producerId);
     return this.term;
   }
 
@@ -58,9 +58,9 @@ export class Coordinator {
     await this.#writer.write({ kind: "fence", producerId, epoch });
   }
 
-  lost(producerId: number): void {
+  lost(producerId: number, user: string | undefined): void {
     const producer = this.#state.producers.get(producerId);
-    if (producer !== undefined) this.#lost.set(producer, producer.nextEpoch);
+    if (producer !== undefined && !isForeign(producer, user)) this.#lost.set(producer, producer.nextEpoch);
   }
 
   describe(producerId: number): TransactionAnswer<"describe"> {
@@ -68,12 +68,13 @@ export class Coordinator {
     return producer === undefined ? null : { description: producer.description, timeoutMs: producer.timeoutMs };
   }
 
-  /** Resolves with whether the transaction is committed. @throws QuireError TRANSACTION_ABORTED, PRODUCER_FENCED, PRODUCER_NOT_FOUND, INVALID_FIELD */
-  async end({ producerId, epoch, commit, participants }: TransactionRequest<"end">): Promise<boolean> {
+  /** Resolves with whether the transaction is committed. @throws QuireError TRANSACTION_ABORTED, PRODUCER_FENCED, PRODUCER_NOT_FOUND, INVALID_FIELD, PERMISSION_DENIED */
+  async end({ producerId, epoch, commit, participants, user }: TransactionRequest<"end">): Promise<boolean> {
     const id = { producerId, epoch };
     if (commit && !this.#state.committing.has(transactionName(id))) this.#checkCommit(participants);
-    const decision = await this.#decide(commit ? { kind: "commit", ...id, participants } : { kind: "abort", ...id }, "aborted");
+    const decision = await this.#decide(commit ? { kind: "commit", ...id, participants, user } : { kind: "abort", ...id, user }, "aborted");
     if (decision === "commits" || decision === "committed") return true;
+    if (decision === "foreign") throw refusalOf(decision, id, undefined);
     if (decision === "superseded" || decision === "unknown") throw refusalOf(decision, id, undefined);
     this.#markers.abort(id, participants);
     if (commit) throw refusalOf(decision, id, this.#state.producers.get(producerId)?.timeoutMs);

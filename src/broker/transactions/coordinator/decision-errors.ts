@@ -12,6 +12,8 @@ export function refusalOf(decision: Decision, id: TransactionId, timeoutMs: numb
   const { producerId, epoch } = id;
   const name = transactionName(id);
   if (decision === "fenced") return fenced(producerId);
+  if (decision === "foreign")
+    return new QuireError("PERMISSION_DENIED", `transaction ${name} belongs to another user; ending it needs the permission to alter the cluster`);
   if (decision === "unknown") {
     const message = `producer ${producerId} is not registered for transactions, or was idle for too long; check the id, or get a new one from RegisterProducer`;
     return new QuireError("PRODUCER_NOT_FOUND", message, { details: { producerId } });

@@ -1,0 +1,76 @@
+import { type AccessRule, allows, type Permission, type Permissions, principalsOf } from "../base/access.js";
+import type { Caller } from "../base/call-context.js";
+import { QuireError } from "../base/errors.js";
+import { limits } from "../base/limits.js";
+import { onAbort } from "../base/on-abort.js";
+import type { AccessView } from "../cluster/access-info.js";
+import { findRules } from "./rule-index.js";
+
+export interface UserPermissionsOptions {
+  readonly access: AccessView;
+  readonly caller: Caller & { readonly principal: string };
+  /** Ends the calls of `watch`. */
+  readonly signal: AbortSignal;
+  /** Called with each error that `refusal` returns. */
+  readonly denied: (error: QuireError) => void;
+}
+
+/** The permissions of a user during one call. They follow the rules in the cluster metadata. */
+export class UserPermissions implements Permissions {
+  readonly #options: UserPermissionsOptions;
+  #version = -1;
+  /** The rules of each principal of the user that has any. A new array after each change of these rules, and only then. */
+  #ruleLists: readonly (readonly AccessRule[])[] = [];
+
+  constructor(options: UserPermissionsOptions) {
+    this.#options = options;
+  }
+
+  get rules(): readonly AccessRule[] {
+    return this.#current().flat();
+  }
+
+  allows(permission: Permission): boolean {
+    const found: AccessRule[] = [];
+    for (const rules of this.#current()) findRules(rules, permission, found);
+    return allows(found, permission);
+  }
+
+  refusal(needed: readonly Permission[]): QuireError | undefined {
+    const missing = needed.find((permission) => !this.allows(permission));
+    if (missing === undefined) return undefined;
+    const error = permissionDenied(this.#options.caller.principal, missing);
+    this.#options.denied(error);
+    return error;
+  }
+
+  watch(changed: () => void): void {
+    const { access, signal } = this.#options;
+    if (signal.aborted) return;
+    let known = this.#current();
+    const unwatch = access.watch(() => {
+      if (this.#current() === known) return;
+      known = this.#current();
+      changed();
+    });
+    onAbort(signal, unwatch);
+  }
+
+  #current(): readonly (readonly AccessRule[])[] {
+    const { access, caller } = this.#options;
+    if (access.version === this.#version) return this.#ruleLists;
+    this.#version = access.version;
+    const principals = principalsOf(caller.principal, caller.roles ?? access.rolesOf(caller.principal));
+    const lists = principals.map((principal) => access.rulesOf(principal)).filter(({ length }) => length > 0);
+    if (lists.length !== this.#ruleLists.length || lists.some((rules, at) => rules !== this.#ruleLists[at])) this.#ruleLists = lists;
+    return this.#ruleLists;
+  }
+}
+
+function permissionDenied(user: string, { operation, resource, name: given }: Permission): QuireError {
+  // The name is not checked yet, and may be as long as a request.
+  const name = given.slice(0, limits.topicNameLength + 1);
+  const object = resource === "cluster" ? "the cluster" : `${resource} ${JSON.stringify(name)}`;
+  const message = `user ${user} may not ${operation} ${object}; "quire whoami" shows its rules, and an administrator changes them with "quire rule"`;
+  return new QuireError("PERMISSION_DENIED", message, { details: { user, operation, resource, name } });
+}

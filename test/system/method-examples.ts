@@ -1,0 +1,95 @@
+/** One request for each unary method, with the permissions that docs/security.md promises to be necessary and enough. */
+
+type Example = [method: string, request: object, needs: string[]];
+
+const topic = "shop";
+const group = "billing";
+const queue = { topic, group: "mailer" };
+const records = [{ value: Buffer.from("1") }];
+const partitions = [0, 1, 2];
+const earliest = { named: 1 };
+const READS = ["read topic shop", "read group billing"];
+const WORKS = ["read topic shop", "read group mailer"];
+const onQueue = (operation: string): string[] => [`${operation} group mailer`, "describe topic shop"];
+
+/** The cluster has the topic `shop` with three partitions, the consumer group `billing`, the queue group `mailer` with the id 1, and a named producer. */
+export const methodExamples = (namedId: number): Example[] => [...dataExamples(namedId), ...adminExamples];
+
+const dataExamples = (namedId: number): Example[] => [
+  ["ProduceService.Append", { topic, partition: 1, records }, ["write topic shop"]],
+  ["ProduceService.Append", { topic, partition: 2, records, producerId: namedId }, ["write topic shop", "write producer till"]],
+  ["ProduceService.InitProducer", {}, []],
+  ["ProduceService.InitProducer", { name: "scanner" }, ["write producer scanner"]],
+  ["FetchService.Fetch", { topic }, ["read topic shop"]],
+  ["FetchService.ListOffsets", { queries: partitions.map((partition) => ({ topic, partition, position: earliest })) }, ["describe topic shop"]],
+  ["GroupService.CommitOffsets", { group, memberId: "m", commits: [{ topic, generation: 1 }] }, READS],
+  ["GroupService.FetchOffsets", { group, fetches: [{ topic }] }, ["describe topic shop", "describe group billing"]],
+  ["GroupService.FetchOffsets", { group, memberId: "m", fetches: [{ topic, generation: 1 }] }, READS],
+  ["GroupService.ListGroups", {}, []],
+  ["GroupService.DescribeGroup", { group }, ["describe group billing"]],
+  ["GroupService.ResetOffsets", { group, topics: [{ topic }], position: earliest }, READS],
+  ["GroupService.DeleteGroup", { group: "old" }, ["delete group old"]],
+  ["TransactionService.Transact", { topics: [{ topic, records }] }, ["write topic shop"]],
+  ["TransactionService.Transact", { progress: { offsets: [{ group: "sums", topic }] } }, ["read topic shop", "read group sums"]],
+  ["TransactionService.RegisterProducer", { namedProducerId: namedId }, ["write producer till"]],
+  ["TransactionService.AddProgress", { producerId: 99_999, progress: { jobTokens: ["1.0.1.0"] } }, WORKS],
+  ["TransactionService.AddProgress", { producerId: 99_999, progress: { jobs: [{ queueId: 1, leaseId: 1, offsets: [0] }] } }, WORKS],
+  ["TransactionService.EndTransaction", { producerId: 99_998 }, []],
+  ["TransactionService.ListTransactions", {}, ["describe cluster"]],
+  ["QueueService.Take", queue, WORKS],
+  ["QueueService.Settle", { results: [{ token: "1.0.1.0" }] }, WORKS],
+  ["QueueService.RenewLeases", { workers: [{ queueId: 1, workerId: "w" }] }, []],
+  ["QueueService.ConfigureQueue", { topic, group: "new" }, ["read topic shop", "read group new"]],
+  ["QueueService.ConfigureQueue", { ...queue, settings: { failuresMax: 7 } }, onQueue("alter")],
+  ["QueueService.ConfigureQueue", { ...queue, settings: { deadLetterTopic: "grave" } }, [...onQueue("alter"), "write topic grave", "create topic grave"]],
+  ["QueueService.DescribeQueue", queue, onQueue("describe")],
+  ["QueueService.ListQueues", {}, []],
+  ["QueueService.DeleteQueue", { topic, group: "old" }, ["delete group old", "describe topic shop"]],
+  ["QueueService.DrainQueue", queue, onQueue("delete")],
+  ["QueueService.ListJobs", queue, ["describe group mailer", "read topic shop"]],
+  ["QueueService.CancelJob", { ...queue, jobId: "j" }, onQueue("alter")],
+  ["QueueService.ResolveDeadLetters", { ...queue, all: true }, onQueue("alter")],
+  ["QueueService.SetSchedule", { schedule: { topic, name: "daily", everyMs: 86_400_000, value: Buffer.from("a record") } }, ["write topic shop"]],
+  ["QueueService.ListSchedules", {}, []],
+  ["QueueService.DeleteSchedule", { topic, name: "old" }, ["write topic shop"]],
+];
+
+const adminExamples: Example[] = [
+  ["ClusterService.GetMetadata", { topics: [topic] }, ["describe topic shop"]],
+  ["ClusterService.DescribeCluster", {}, ["describe cluster"]],
+  ["AdminService.CreateTopic", { topic: { name: "fresh", partitions: 1 } }, ["create topic fresh"]],
+  ["AdminService.GetTopic", { name: topic, replicaStates: true }, ["describe topic shop"]],
+  ["AdminService.ListTopics", {}, []],
+  [
+    "AdminService.UpdateTopic",
+    { topic: { name: topic, settings: { retentionMs: 86_400_000 } }, updateMask: { paths: ["settings.retention_ms"] } },
+    ["alter topic shop"],
+  ],
+  ["AdminService.DeleteTopic", { name: "old" }, ["delete topic old"]],
+  ["AdminService.TransferLeader", { topic: "fresh", nodeId: 1 }, ["alter cluster"]],
+  ["AdminService.TrimRecords", { topic }, ["delete topic shop"]],
+  ["AdminService.RaiseFeatureLevel", {}, ["alter cluster"]],
+  ["StatisticsService.GetClusterStatistics", {}, ["describe cluster"]],
+  ["StatisticsService.ListTopicStatistics", {}, []],
+  ["StatisticsService.ListPartitionStatistics", { topic }, ["describe topic shop"]],
+  ["StatisticsService.ListGroupStatistics", { topic }, ["describe topic shop"]],
+  ["StatisticsService.ListQueueStatistics", {}, []],
+  ["StatisticsService.GetHistory", { cluster: true }, ["describe cluster"]],
+  ["StatisticsService.GetHistory", { nodeId: 1 }, ["describe cluster"]],
+  ["StatisticsService.GetHistory", { topic }, ["describe topic shop"]],
+  ["StatisticsService.GetHistory", { group }, ["describe group billing"]],
+  ["StatisticsService.GetHistory", { queue }, onQueue("describe")],
+  ["SecurityService.GetCaller", {}, []],
+  ["SecurityService.SetUser", { name: "new", password: "a long password" }, ["alter cluster"]],
+  ["SecurityService.CreateToken", { user: "new" }, ["alter cluster"]],
+  // The callers of these examples log in with tokens.
+  ["SecurityService.CreateToken", {}, ["alter cluster"]],
+  ["SecurityService.DeleteToken", { user: "new", id: "none" }, ["alter cluster"]],
+  ["SecurityService.DeleteToken", { id: "none" }, []],
+  ["SecurityService.DeleteUser", { name: "new" }, ["alter cluster"]],
+  ["SecurityService.ListUsers", {}, []],
+  ["SecurityService.ChangeRules", { remove: [{ principal: "user:*", operation: "alter", resource: "cluster" }] }, ["alter cluster"]],
+  ["SecurityService.ListRules", {}, ["describe cluster"]],
+  ["SecurityService.SetQuota", { quota: { user: "*" } }, ["alter cluster"]],
+  ["SecurityService.ListQuotas", {}, ["describe cluster"]],
+];
