@@ -1,5 +1,5 @@
 # Prometheus for a cluster of Quire: prometheus --config.file=prometheus.yml
-# Change `targets` to the `http.listen` addresses of your brokers. Everything else can stay.
+# Change `targets` to the `http.listen` addresses of your brokers. For brokers with TLS and logins, also enable the three lines above them.
 
 rule_files:
   - alerts.yml
@@ -15,6 +15,10 @@ scrape_configs:
     # With thousands of topics, 10s saves disk space in Prometheus.
     scrape_interval: 2s
     scrape_timeout: 1s
+    # For brokers with TLS and logins, as `quire init` sets them up. The token is that of a user who may describe the cluster.
+    # scheme: https
+    # tls_config: { ca_file: ca.crt }
+    # authorization: { credentials_file: quire-token }
     static_configs:
       - targets:
           - broker-1.example:9601

@@ -1,23 +1,37 @@
-# Settings of one broker of three; `quire config --config quire.yaml` checks them and lists all others.
-nodeId: 1 # 2 and 3 on the others; never changes
+# Settings of broker 1; `quire config --config quire.yaml` checks them and lists all others.
+nodeId: 1 # never changes
 dataFolder: /var/lib/quire
 
 listen: 0.0.0.0:9701
 advertise: broker-1.example:9701
 peerListen: 0.0.0.0:9801
 
-# Who founds the cluster: the same on all three.
+# The founders of the cluster: the same on all three.
 peers:
   - 1@broker-1.example:9801
   - 2@broker-2.example:9801
   - 3@broker-3.example:9801
 
-# Prometheus reads the metrics here. The console at the same address shows everything to everyone who reaches it, and changes nothing.
+# The console, metrics and probes, over HTTPS. Only the probes need no login.
 http:
   listen: 0.0.0.0:9601
-  readOnly: true
 
-rack: a # replicas of a partition are spread over racks
+# The broker reloads these files when they change. `quire certs renew` makes new ones.
+tls:
+  certFile: /etc/quire/broker.crt
+  keyFile: /etc/quire/broker.key
+  caFile: /etc/quire/ca.crt
+  clientCaFile: /etc/quire/ca.crt
+  mode: require
 
-log:
-  format: json
+auth:
+  mode: required
+  administrators:
+    - admin
+
+audit:
+  file: /var/log/quire/audit.log
+
+# The broker refuses to start if a later change turns TLS or logins off.
+security:
+  required: true

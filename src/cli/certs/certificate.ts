@@ -1,7 +1,7 @@
 /** Makes X.509 certificates with ECDSA P-256 keys, which the TLS libraries of all languages accept. Reads and writes no files. */
 // @peculiar/x509 needs this polyfill while it loads.
 import "reflect-metadata";
-import { createPrivateKey, createPublicKey, generateKeyPairSync, subtle } from "node:crypto";
+import { createPrivateKey, createPublicKey, generateKeyPairSync, subtle, X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import * as x509 from "@peculiar/x509";
 
@@ -23,7 +23,9 @@ export interface Validity {
 export interface CertificateInfo {
   /** Missing for an authority, and for a certificate that names neither a broker nor a user. */
   readonly holder: Holder | undefined;
-  readonly commonName: string;
+  /** The common names of the certificate itself and of its authority. */
+  readonly name: string;
+  readonly issuer: string;
   readonly expiresMs: number;
 }
 
@@ -120,8 +122,16 @@ const publicKeyOf = (pem: string): x509.PublicKey => new x509.PublicKey(createPu
 export function readCertificate(pem: string): CertificateInfo {
   const certificate = new x509.X509Certificate(pem);
   const [commonName = ""] = certificate.subjectName.getField("CN");
-  return { holder: holderOf(certificate, commonName), commonName, expiresMs: certificate.notAfter.getTime() };
+  const [issuer = ""] = certificate.issuerName.getField("CN");
+  return { holder: holderOf(certificate, commonName), name: commonName, issuer, expiresMs: certificate.notAfter.getTime() };
 }
+
+/** Whether `key` is the private key of `certificate`. @throws Error if one of them is not valid PEM */
+export const isPair = ({ certificate, key }: Identity): boolean => new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key));
+
+/** Returns each certificate of a PEM file as PEM. */
+export const splitCertificates = (pem: string): string[] =>
+  (pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []).map((one) => `${one}\n`);
 
 function holderOf(certificate: x509.X509Certificate, commonName: string): Holder | undefined {
   if (certificate.getExtension(x509.BasicConstraintsExtension)?.ca === true) return undefined;

@@ -65,6 +65,14 @@ const clusterCommands: Commands = {
   upgrade: async () => (await import("../commands/cluster-upgrade.js")).clusterUpgradeCommand,
 };
 
+const certsCommands: Commands = {
+  init: async () => (await import("../commands/certs-init.js")).certsInitCommand,
+  issue: async () => (await import("../commands/certs-issue.js")).certsIssueCommand,
+  list: async () => (await import("../commands/certs-list.js")).certsListCommand,
+  renew: async () => (await import("../commands/certs-renew.js")).certsRenewCommand,
+  "replace-authority": async () => (await import("../commands/certs-replace-authority.js")).certsReplaceAuthorityCommand,
+};
+
 async function benchCommands(): Promise<Commands> {
   const { benchCommands: all } = await import("../commands/bench.js");
   return Object.fromEntries(all.map((each) => [nameOf(each), async () => each]));
@@ -72,6 +80,7 @@ async function benchCommands(): Promise<Commands> {
 
 const commands: Commands = {
   dev: async () => (await import("../commands/dev.js")).devCommand,
+  init: async () => (await import("../commands/init.js")).initCommand,
   server: async () => (await import("../commands/server.js")).serverCommand,
   topic: async (args) => commandGroup("topic", "Create, show, change and delete topics", await load("topic", topicCommands, args)),
   produce: async () => (await import("../commands/produce.js")).produceCommand,
@@ -81,6 +90,7 @@ const commands: Commands = {
   schedule: async (args) => commandGroup("schedule", "Show, set and delete repeating jobs", await load("schedule", scheduleCommands, args)),
   transaction: async (args) => commandGroup("transaction", "Show and abort open transactions", await load("transaction", transactionCommands, args)),
   cluster: async (args) => commandGroup("cluster", "Show the state of the cluster, and finish an upgrade", await load("cluster", clusterCommands, args)),
+  certs: async (args) => commandGroup("certs", "Make and renew the certificates of brokers and users", await load("certs", certsCommands, args)),
   top: async () => (await import("../commands/top.js")).topCommand,
   config: async () => (await import("../commands/config.js")).configCommand,
   bench: async (args) => commandGroup("bench", "Measure a cluster", await load("bench", await benchCommands(), args)),

@@ -1,5 +1,4 @@
 import { resolve } from "node:path";
-import { QuireError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-ports.js";
 import { command } from "../command-line/command.js";
 import { onStopSignal, surviveClosedOutput } from "../command-line/signals.js";
@@ -8,14 +7,11 @@ import { type DevConsole, startDevConsole } from "../local/dev-console.js";
 import { LocalCluster } from "../local/local-cluster.js";
 import { openFlags } from "../local/open-settings.js";
 import { warningText } from "../local/warning-text.js";
+import { checkPortBase, PORT_BASE } from "../options/port-base.js";
 import { plural, print, printJson, printMessage, table } from "../output/print.js";
 import { untilClusterComplete } from "../status/until-complete.js";
 
 const BROKERS = 3;
-const PORT_BASE = 9701;
-/** The bounds of `--port-base`. The ports for HTTP are 100 lower, and those for brokers 100 higher. The highest possible port is 65,535. */
-const PORT_BASE_MIN = 101;
-const PORT_BASE_MAX = 65_400;
 const FORM_TIMEOUT_MS = 30_000;
 
 export const devCommand = command({
@@ -78,12 +74,6 @@ export const devCommand = command({
     }
   },
 });
-
-/** @throws QuireError INVALID_FIELD */
-function checkPortBase(portBase: number): number {
-  if (Number.isInteger(portBase) && portBase >= PORT_BASE_MIN && portBase <= PORT_BASE_MAX) return portBase;
-  throw new QuireError("INVALID_FIELD", `--port-base ${portBase} is not a port from ${PORT_BASE_MIN} to ${PORT_BASE_MAX}`);
-}
 
 /**
  * Returns an `AbortSignal` and a promise. At the first stop signal, such as Ctrl-C, the `AbortSignal` is aborted and

@@ -1,11 +1,9 @@
 import { join } from "node:path";
 import { assert } from "../../base/assert.js";
+import { PORT_DISTANCE } from "../options/port-base.js";
 import { BrokerProcess } from "./broker-process.js";
 import { endWithNpm } from "./end-with-npm.js";
 import { checkPorts, freePorts } from "./free-ports.js";
-
-/** With `portBase`, the port for other brokers is this much above a broker's port for clients, and the port for HTTP is this much below. */
-const PORT_DISTANCE = 100;
 
 export interface LocalClusterOptions {
   /** The folder for the data folder and the log file of each broker. */

@@ -27,7 +27,7 @@ test("errors of usage name the problem and the remedy", async (context) => {
     [["topic", "lst"], /did you mean quire topic list\?/],
     [["topic", "remove", "orders"], /there is no command quire topic remove; did you mean quire topic delete\?\nquire: for help: quire topic --help/],
     [["bench", "prodce"], /did you mean quire bench produce\?/],
-    [["flush"], /there is no command quire flush; use one of dev, server, /],
+    [["flush"], /there is no command quire flush; use one of dev, init, server, /],
     [["help"], /did you mean quire --help\?/],
     [["topic"], /a command is missing: create, list, /],
     [["topic", "create", "a", "--flush", "never"], /--flush is never; use one of batch, interval/],
@@ -67,6 +67,7 @@ test("errors of usage are in English on a German machine", async () => {
 test("the help of every command contains an example and the exit codes", async (context) => {
   const commands = [
     ["dev"],
+    ["init"],
     ["server"],
     ["produce"],
     ["consume"],
@@ -76,6 +77,7 @@ test("the help of every command contains an example and the exit codes", async (
     ["top"],
     ["bench", "produce"],
     ...["create", "list", "describe", "explain", "update", "move-leader", "trim", "delete"].map((verb) => ["topic", verb]),
+    ...["init", "issue", "list", "renew", "replace-authority"].map((verb) => ["certs", verb]),
     ...["list", "describe", "reset", "delete"].map((verb) => ["group", verb]),
   ];
   for (const command of commands) {
@@ -94,6 +96,7 @@ test("the help of the program and of each group of commands lists all their comm
   };
   assert.deepEqual(await listed(), [
     "dev",
+    "init",
     "server",
     "topic",
     "produce",
@@ -103,6 +106,7 @@ test("the help of the program and of each group of commands lists all their comm
     "schedule",
     "transaction",
     "cluster",
+    "certs",
     "top",
     "config",
     "bench",

@@ -1,0 +1,21 @@
+import { initAuthority } from "../certs/authority.js";
+import { AUTHORITY_DAYS, daysOption, folderOption, validFor } from "../certs/certificate-options.js";
+import { printWritten } from "../certs/print-written.js";
+import { command } from "../command-line/command.js";
+import { jsonOption } from "../options/shared-options.js";
+
+export const certsInitCommand = command({
+  usage: "certs init",
+  summary: "Make a private authority for the certificates of a cluster",
+  options: { ...folderOption, days: { ...daysOption.days, default: AUTHORITY_DAYS, describe: "Days until the authority expires" }, ...jsonOption },
+  examples: [["$0 certs init", "for a cluster that exists; quire init also does this for a new one"]],
+  async run({ folder, days, json }) {
+    printWritten(await initAuthority(folder, validFor(days)), {
+      json,
+      next: [
+        "Keep ca.key secret, and off the machines of the brokers: with it, anybody can act as any broker or user.",
+        "Next, for each broker: quire certs issue --broker 1 --host broker-1.example",
+      ],
+    });
+  },
+});

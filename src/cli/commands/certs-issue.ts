@@ -1,0 +1,31 @@
+import { QuireError } from "../../base/errors.js";
+import type { Holder } from "../certs/certificate.js";
+import { holderFiles } from "../certs/certificate-folder.js";
+import { brokerHolder, daysOption, folderOption, holderOptions, userHolder, validFor } from "../certs/certificate-options.js";
+import { issue } from "../certs/issuing.js";
+import { printWritten, shortenedNote } from "../certs/print-written.js";
+import { command } from "../command-line/command.js";
+import { jsonOption } from "../options/shared-options.js";
+
+export const certsIssueCommand = command({
+  usage: "certs issue",
+  summary: "Make the key and the certificate of a broker or a user",
+  options: { ...holderOptions, ...daysOption, ...folderOption, ...jsonOption },
+  examples: [
+    ["$0 certs issue --broker 4 --host broker-4.example --host 10.0.0.4", "for a broker"],
+    ["$0 certs issue --user billing --days 90", "for a user who logs in with a certificate"],
+  ],
+  async run({ broker, host = [], user, days, folder, json }) {
+    const holder = broker !== undefined ? brokerHolder(broker, host) : user !== undefined ? userHolder(user) : undefined;
+    if (holder === undefined) throw new QuireError("INVALID_FIELD", "missing: --broker with --host, or --user");
+    const validity = validFor(days);
+    const written = await issue(folder, holder, validity);
+    printWritten(written, { json, next: [...shortenedNote(written, validity.expiresMs), nextStep(holder, holderFiles(folder, holder).folder)] });
+  },
+});
+
+function nextStep(holder: Holder, folder: string): string {
+  if (holder.kind === "user")
+    return `Give ${folder} to the user. The certificate logs in while ${holder.name} is a user of the cluster, or is in auth.administrators.`;
+  return `Copy the files in ${folder} to the broker's machine. Set tls.certFile to broker.crt, tls.keyFile to broker.key, and tls.caFile and tls.clientCaFile to ca.crt.`;
+}

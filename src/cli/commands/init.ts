@@ -1,0 +1,37 @@
+import { folderOption } from "../certs/certificate-options.js";
+import { writtenTable } from "../certs/print-written.js";
+import { command } from "../command-line/command.js";
+import { planCluster } from "../init/cluster-plan.js";
+import { nextSteps } from "../init/next-steps.js";
+import { writeCluster } from "../init/write-cluster.js";
+import { checkPortBase, PORT_BASE } from "../options/port-base.js";
+import { jsonOption } from "../options/shared-options.js";
+import { print, printJson } from "../output/print.js";
+
+export const initCommand = command({
+  usage: "init <hosts..>",
+  summary: "Write the settings, certificates and administrator of a secure cluster of three brokers",
+  positionals: { hosts: { type: "string", array: true, demandOption: true, describe: "Names or IP addresses of the three machines" } },
+  options: {
+    folder: { ...folderOption.folder, describe: "Folder to write into, which must be new or empty" },
+    admin: { type: "string", requiresArg: true, default: "admin", describe: "Name of the administrator" },
+    "port-base": {
+      type: "number",
+      requiresArg: true,
+      default: PORT_BASE,
+      describe: "Port for clients, on localhost the first of three; the ports for brokers are 100 higher, and those for HTTP 100 lower",
+    },
+    ...jsonOption,
+  },
+  examples: [
+    ["$0 init broker-1.example broker-2.example broker-3.example", "for three machines with systemd"],
+    ["$0 init localhost localhost localhost", "to try TLS and logins on this machine"],
+  ],
+  async run(args) {
+    const { hosts, folder: root, admin: administrator } = args;
+    const plan = planCluster({ hosts, root, portBase: checkPortBase(args["port-base"]) });
+    const { files, profile } = await writeCluster(plan, { root, administrator });
+    if (args.json) printJson({ files, profile });
+    else print(`${writtenTable(files)}\n\nNext steps:\n\n${nextSteps(plan, { root, profile })}`);
+  },
+});

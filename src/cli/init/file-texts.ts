@@ -1,0 +1,57 @@
+/** The texts of the files that `quire init` writes beside the certificates. */
+import { readFileSync } from "node:fs";
+import { stringify } from "yaml";
+import type { BrokerPlan, ClusterPlan } from "./cluster-plan.js";
+
+/** Quotes a value where YAML would misread it, such as an IPv6 address or a user named `true`. */
+const scalar = (value: string): string => stringify(value, { lineWidth: 0, blockQuote: false }).trimEnd();
+
+export function settingsText(broker: BrokerPlan, { brokers }: ClusterPlan, administrator: string): string {
+  const { nodeId, host, listenHost, ports, settingsFolder, dataFolder, auditFile } = broker;
+  const file = (name: string): string => scalar(`${settingsFolder}/${name}`);
+  return `# Settings of broker ${nodeId}; \`quire config --config quire.yaml\` checks them and lists all others.
+nodeId: ${nodeId} # never changes
+dataFolder: ${scalar(dataFolder)}
+
+listen: ${scalar(`${listenHost}:${ports.client}`)}
+advertise: ${scalar(`${host}:${ports.client}`)}
+peerListen: ${scalar(`${listenHost}:${ports.peer}`)}
+
+# The founders of the cluster: the same on all three.
+peers:
+${brokers.map((peer) => `  - ${scalar(`${peer.nodeId}@${peer.host}:${peer.ports.peer}`)}`).join("\n")}
+
+# The console, metrics and probes, over HTTPS. Only the probes need no login.
+http:
+  listen: ${scalar(`${listenHost}:${ports.http}`)}
+
+# The broker reloads these files when they change. \`quire certs renew\` makes new ones.
+tls:
+  certFile: ${file("broker.crt")}
+  keyFile: ${file("broker.key")}
+  caFile: ${file("ca.crt")}
+  clientCaFile: ${file("ca.crt")}
+  mode: require
+
+auth:
+  mode: required
+  administrators:
+    - ${scalar(administrator)}
+
+audit:
+  file: ${scalar(auditFile)}
+
+# The broker refuses to start if a later change turns TLS or logins off.
+security:
+  required: true
+`;
+}
+
+/** The paths are relative to the profile, so that its folder can be moved. */
+export function profileText({ brokers }: ClusterPlan): string {
+  const addresses = brokers.map(({ host, ports }) => `${host}:${ports.client}`);
+  return stringify({ brokers: addresses, tls: true, caFile: "ca.crt", certFile: "user.crt", keyFile: "user.key" });
+}
+
+/** This file is dist/src/cli/init/file-texts.js in the package. */
+export const unitText = (): string => readFileSync(new URL("../../../../deploy/quire.service", import.meta.url), "utf8");

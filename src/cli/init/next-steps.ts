@@ -1,0 +1,39 @@
+/** What the operator does after `quire init`, as commands that can be pasted into a shell. */
+import { resolve } from "node:path";
+import { authorityFiles } from "../certs/certificate-folder.js";
+import { CERTIFICATE_DAYS, FOLDER_DEFAULT } from "../certs/certificate-options.js";
+import { type ClusterPlan, SETTINGS_FOLDER, settingsFileOf } from "./cluster-plan.js";
+
+type Step = readonly [text: string, commands: readonly string[]];
+
+const quoted = (word: string): string => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+
+export function nextSteps(plan: ClusterPlan, { root, profile }: { root: string; profile: string }): string {
+  const steps: readonly Step[] = [
+    ...(plan.isLocal ? startHere(plan) : startOnMachines(plan)),
+    ["Use the cluster as its administrator:", [`export QUIRE_PROFILE=${quoted(resolve(profile))}`, "quire cluster status --wait", "quire user --help"]],
+    [
+      `Keep ${authorityFiles(root).folder} secret: its key can make any broker or user. The certificates last ${CERTIFICATE_DAYS} days; before they expire:`,
+      [`quire certs renew${root === FOLDER_DEFAULT ? "" : ` --folder ${quoted(root)}`}`],
+    ],
+  ];
+  return steps.map(([text, commands], at) => `${at + 1}. ${text}\n\n${commands.map((line) => `     ${line}`).join("\n")}`).join("\n\n");
+}
+
+const startHere = ({ brokers }: ClusterPlan): Step[] => [
+  ["Start each broker in a terminal of its own:", brokers.map((broker) => `quire server --config ${quoted(settingsFileOf(broker))}`)],
+];
+
+const startOnMachines = ({ brokers }: ClusterPlan): Step[] => [
+  ["Copy each broker's folder to its machine:", brokers.map(({ folder, host }) => `scp -r ${quoted(folder)} ${quoted(`${host}:quire-broker`)}`)],
+  [
+    "On each machine, with Node and quire installed:",
+    [
+      "sudo useradd --system --user-group quire",
+      `sudo install -D -m 640 -g quire -t ${SETTINGS_FOLDER} quire-broker/{quire.yaml,ca.crt,broker.crt,broker.key}`,
+      "sudo install -m 644 quire-broker/quire.service /etc/systemd/system/",
+      "sudo systemctl enable --now quire",
+      "rm -r quire-broker",
+    ],
+  ],
+];

@@ -1,0 +1,82 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { X509Certificate } from "node:crypto";
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { parse } from "yaml";
+import { readSettingsFile } from "../../../src/config/read-file.js";
+import { resolve } from "../../../src/config/resolve.js";
+import type { Config } from "../../../src/config/settings.js";
+import { Workspace } from "../certs/workspace.js";
+
+const configIn = (path: string): Config => resolve({ file: readSettingsFile(path) }).config;
+const configOf = (space: Workspace, nodeId: number): Config => configIn(join(space.root, `broker-${nodeId}`, "quire.yaml"));
+
+test("each machine gets a folder with its own key alone, and settings that require TLS and logins", async () => {
+  using space = new Workspace();
+  const output = await space.succeed("init", "one.example", "10.0.0.2", "fd00::3", "--admin", "true");
+  const files = space.contents();
+  const keys = Object.keys(files).filter((name) => files[name]?.includes("PRIVATE KEY"));
+  assert.deepEqual(keys, ["authority/ca.key", "broker-1/broker.key", "broker-2/broker.key", "broker-3/broker.key", "user-true/user.key"]);
+  assert.equal(new Set(keys.map((name) => files[name])).size, keys.length);
+  for (const secret of [...keys, "user-true/profile.yaml"]) assert.equal(space.modeOf(secret), 0o600, secret);
+  for (const name of Object.keys(files)) assert.ok(output.includes(name), `the output names ${name}`);
+  assert.match(output, /scp -r '.*my cluster\/broker-3' '\[fd00::3\]:quire-broker'/);
+
+  const addresses = ["one.example:9701", "10.0.0.2:9701", "[fd00::3]:9701"];
+  assert.deepEqual(parse(space.read("user-true/profile.yaml")).brokers, addresses);
+  for (const [at, address] of addresses.entries()) {
+    const { nodeId, advertise, peers, tls, auth, security, audit } = configOf(space, at + 1);
+    assert.deepEqual([nodeId, advertise, peers[at]?.address], [at + 1, address, address.replace(":9701", ":9801")]);
+    assert.deepEqual([tls.mode, auth.mode, auth.administrators, security.required], ["require", "required", ["true"], true]);
+    assert.equal(audit.file, "/var/log/quire/audit.log");
+    for (const path of [tls.certFile, tls.keyFile, tls.caFile, tls.clientCaFile]) assert.ok(path.replace("/etc/quire", `broker-${nodeId}`) in files, path);
+  }
+  const certificateOf = (nodeId: number): X509Certificate => new X509Certificate(space.read(`broker-${nodeId}/broker.crt`));
+  assert.ok(certificateOf(1).checkHost("one.example") && certificateOf(2).checkIP("10.0.0.2") && certificateOf(3).checkIP("fd00::3"));
+});
+
+test("the files in deploy/ are those that quire init writes for the first broker", async () => {
+  using space = new Workspace();
+  await space.succeed("init", "broker-1.example", "broker-2.example", "broker-3.example");
+  for (const name of ["quire.yaml", "quire.service"]) assert.equal(space.read(`broker-1/${name}`), readFileSync(`deploy/${name}`, "utf8"));
+});
+
+const withoutSystemd = spawnSync("systemd-analyze", ["--version"]).status !== 0 && "this machine has no systemd-analyze";
+
+test("systemd accepts the unit", { skip: withoutSystemd }, () => {
+  const { status, stderr } = spawnSync("systemd-analyze", ["verify", "deploy/quire.service"], { encoding: "utf8" });
+  // An unknown setting is only a warning. Warnings about other units of this machine do not count.
+  assert.deepEqual([status, stderr.split("\n").filter((line) => line.includes("quire.service"))], [0, []]);
+});
+
+test("brokers on this machine get ports and folders of their own, and listen on loopback", async () => {
+  using space = new Workspace();
+  await space.succeed("init", "localhost", "localhost", "127.0.0.1", "--port-base", "19701");
+  const configs = [1, 2, 3].map((nodeId) => configOf(space, nodeId));
+  assert.deepEqual(
+    configs.map(({ listen, peerListen, http }) => `${listen} ${peerListen} ${http.listen}`),
+    ["localhost:19701 localhost:19801 localhost:19601", "localhost:19702 localhost:19802 localhost:19602", "127.0.0.1:19703 127.0.0.1:19803 127.0.0.1:19603"],
+  );
+  assert.equal(new Set(configs.flatMap(({ dataFolder, audit }) => [dataFolder, audit.file])).size, 6);
+});
+
+test("wrong hosts and names are refused before anything is written, and nothing is overwritten", async () => {
+  using space = new Workspace();
+  const claims: readonly (readonly [string[], RegExp])[] = [
+    [["a", "b"], /give 3 hosts, not 2/],
+    [["a", "b", "A"], /a host is given twice/],
+    [["a", "b", "localhost"], /other machines cannot reach localhost/],
+    [["a", "b", "c:9701"], /is not a host/],
+    [["a", "b", "0.0.0.0"], /nobody can connect to 0.0.0.0/],
+    [["a", "b", "c", "--admin", "Ada Lovelace"], /is not the name of a user/],
+    [["a", "b", "c", "--port-base", "80"], /--port-base 80 is not a port/],
+  ];
+  for (const [args, message] of claims) assert.match(await space.refusal("init", ...args), message);
+  assert.ok(!existsSync(space.root));
+  await space.succeed("init", "a", "b", "c");
+  const before = space.contents();
+  assert.match(await space.refusal("init", "d", "e", "f"), /is not empty, and nothing is overwritten/);
+  assert.deepEqual(space.contents(), before);
+});
