@@ -55,6 +55,16 @@ export interface Quota {
   readonly connections: number;
 }
 
+/** Tells a client that a quota delays it. */
+export interface Throttle {
+  /** The limit that is reached, by its name in the protocol, for example `bytes_in_per_second`. */
+  readonly quota: string;
+  /** The value of that limit. */
+  readonly limit: number;
+  /** The expected delay in milliseconds. After a refusal, the shortest useful pause before a retry. */
+  readonly delayMs: number;
+}
+
 /** Returns the principals by which rules can name a user. */
 export const principalsOf = (user: string, roles: readonly string[]): string[] => [`user:${user}`, "user:*", ...roles.map((role) => `role:${role}`)];
 

@@ -102,7 +102,7 @@ export const REASONS = {
   /** Nothing of the transaction counts. It can be repeated as a new one. */
   TRANSACTION_ABORTED: row("ABORTED", "never", "producerId producerEpoch"),
   // A limit is reached.
-  THROTTLED: row("RESOURCE_EXHAUSTED", "wait", "limit waiters bytes priority"),
+  THROTTLED: row("RESOURCE_EXHAUSTED", "wait", "limit waiters bytes priority quota user clientId"),
   QUOTA_EXCEEDED: row("RESOURCE_EXHAUSTED", "wait", "limit bytes group members"),
   DISK_FULL: row("RESOURCE_EXHAUSTED", "wait", "topic partition brokers"),
   TOO_MANY_STREAMS: row("RESOURCE_EXHAUSTED", "wait", "limit streams"),

@@ -92,6 +92,17 @@ export const metrics = {
     labels: ["reason"],
     help: "Requests of clients that this broker answered with an error, by the reason of the error. Refused parts of a request, such as batches, count one by one.",
   },
+  quire_quota_delay_seconds_total: {
+    type: "counter",
+    unit: "seconds",
+    labels: ["quota", "user", "client_id"],
+    help: "Time that calls and streams have waited for a quota, by the limit that was reached and by the user and client id that the quota names.",
+  },
+  quire_quota_refusals_total: {
+    type: "counter",
+    labels: ["quota", "user", "client_id"],
+    help: "Calls that exceeded a quota and were refused because they could not wait, by the limit and by the user and client id that the quota names.",
+  },
   quire_replication_lag_records: {
     type: "gauge",
     labels: ["broker"],

@@ -4,6 +4,7 @@ import { checkProducerName } from "../base/names.js";
 import { type Logger, silentLogger } from "../base/ports.js";
 import { Acks, type AcksName, Compression, type CompressionName } from "../base/record-batch.js";
 import { type ResolvedSecurity, resolveSecurity, SECURITY_NAMES, type SecurityOptions } from "./access/security-options.js";
+import type { ThrottleEvent } from "./connection/throttle-dial.js";
 import { checkNames, checkNumber, type NumberOption, refuse } from "./option-checks.js";
 
 /**
@@ -105,6 +106,8 @@ export interface ConnectOptions extends Partial<NumberOptions>, SecurityOptions 
    * program has registered a tracer provider. Default: true.
    */
   readonly tracing?: boolean;
+  /** Called when a quota delays or refuses requests of this client, or holds back records for it. The client waits and retries on its own. */
+  readonly onThrottle?: ((event: ThrottleEvent) => void) | undefined;
   /** Receives the client's log messages. Default: no logger. */
   readonly logger?: Logger;
   /** Cancels `connect`, which then rejects with the signal's reason. Has no effect after the client is connected. */
@@ -122,6 +125,7 @@ const CONNECT_NAMES = [
   "producer",
   "retryUnknown",
   "tracing",
+  "onThrottle",
   "logger",
   "signal",
   ...SECURITY_NAMES,
@@ -143,6 +147,7 @@ export function resolveOptions(given: ConnectOptions): ClientOptions {
     producer: given.producer ?? "",
     retryUnknown: given.retryUnknown ?? true,
     tracing: given.tracing ?? true,
+    onThrottle: given.onThrottle,
     logger: given.logger ?? silentLogger,
   };
   if (!Object.hasOwn(Acks, resolved.acks)) refuse("acks", `acks is ${JSON.stringify(resolved.acks)}; use one of ${Object.keys(Acks).join(", ")}`);
@@ -150,6 +155,7 @@ export function resolveOptions(given: ConnectOptions): ClientOptions {
     refuse("compression", `compression is ${JSON.stringify(resolved.compression)}; use one of ${Object.keys(Compression).join(", ")}`);
   }
   if (typeof resolved.tracing !== "boolean") refuse("tracing", `tracing is ${JSON.stringify(resolved.tracing)}; use true or false`);
+  if (resolved.onThrottle !== undefined && typeof resolved.onThrottle !== "function") refuse("onThrottle", "onThrottle must be a function");
   checkIdempotence(resolved);
   if (resolved.retryDelayMsMin > resolved.retryDelayMsMax) {
     refuse("retryDelayMsMin", `retryDelayMsMin ${resolved.retryDelayMsMin} is above retryDelayMsMax ${resolved.retryDelayMsMax}`);

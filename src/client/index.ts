@@ -39,6 +39,7 @@ export type { OpenTransaction, TransactionList, Transactions } from "./admin/tra
 export { connect } from "./connect.js";
 export type { ConnectOptions } from "./connect-options.js";
 export type { CallLimits } from "./connection/calls.js";
+export type { ThrottleEvent } from "./connection/throttle-dial.js";
 export type {
   ConsumeEachOptions,
   ConsumeOptions,

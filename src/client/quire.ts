@@ -13,6 +13,7 @@ import type { ClientOptions } from "./connect-options.js";
 import type { CallLimits } from "./connection/calls.js";
 import { Connections, closedError } from "./connection/connections.js";
 import { Metadata } from "./connection/metadata.js";
+import { throttleDial } from "./connection/throttle-dial.js";
 import { type ConsumeSubscription, type ConsumeTopicsOptions, resolveTopicsOptions } from "./consume/consume-options.js";
 import type { Consumer } from "./consume/consumer.js";
 import { Consumers } from "./consume/consumers.js";
@@ -68,7 +69,7 @@ export class Quire implements AsyncDisposable {
   constructor(options: ClientOptions, givenPorts: ClientPorts, compressor?: BatchCompressor) {
     this.#tracing = new Tracing(options);
     const processName = (): string => options.clientId || givenPorts.processName();
-    const ports = { ...givenPorts, processName, dial: this.#tracing.dial(givenPorts.dial) };
+    const ports = { ...givenPorts, processName, dial: this.#tracing.dial(throttleDial(givenPorts.dial, options)) };
     this.#options = options;
     this.#ports = ports;
     this.#connections = new Connections({ ...options, clientId: processName().replace(/[^!-~]+/g, "-") }, ports);

@@ -2,8 +2,10 @@ import { limits } from "../base/limits.js";
 import type { Routing } from "../routing/routing.js";
 import { auditChanges } from "../rpc/security/audit-changes.js";
 import { authorize } from "../rpc/security/authorize.js";
+import { enforceQuotas } from "../rpc/security/enforce-quotas.js";
 import { refusePlaintextSecrets } from "../rpc/security/refuse-plaintext-secrets.js";
 import { PublicServer } from "../rpc/server.js";
+import { Quotas } from "../security/quotas/quotas.js";
 import type { BrokerContext } from "./broker-context.js";
 import type { ControlPlane } from "./create-control-plane.js";
 import type { BrokerStatistics } from "./create-statistics.js";
@@ -20,7 +22,11 @@ export function createClientServer(
 ): PublicServer {
   const { view } = routing;
   const authorization = config.auth.mode === "off" ? [] : [authorize(routing, { administrators: config.auth.administrators, audit })];
-  return new PublicServer({
+  // Calls that wait for a quota leave half of the limit on calls to other clients.
+  const waitingCallsMax = config.streams.perBrokerMax / 2;
+  const quotas = new Quotas({ access: view.access, clock: ports.clock, logger: logger.child({ part: "quotas" }), metrics, waitingCallsMax });
+  const quotaStep = enforceQuotas(quotas, (address, closed) => server.whenDisconnected(address, closed));
+  const server: PublicServer = new PublicServer({
     routing,
     completeness: controlPlane.completeness.survey,
     statistics: statistics.cluster,
@@ -28,7 +34,7 @@ export function createClientServer(
     listen,
     createServer: ports.createServer,
     metrics,
-    steps: [...(config.auth.allowPlaintext ? [] : [refusePlaintextSecrets]), ...authorization, auditChanges(audit)],
+    steps: [...(config.auth.allowPlaintext ? [] : [refusePlaintextSecrets]), quotaStep, ...authorization, auditChanges(audit)],
     forwardedSteps: authorization,
     limits: {
       recordBytesMax: config.produce.recordBytesMax,
@@ -45,4 +51,5 @@ export function createClientServer(
       watch: (changed) => view.watch(changed),
     },
   });
+  return server;
 }

@@ -4,6 +4,9 @@ import type { CallContext } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
 import type { ConnectionSecurity } from "../tls/connection-security.js";
 import { connectionOf } from "../wire/call-connection.js";
+import type { StreamQuota } from "./security/stream-quota.js";
+
+type ReceivedCall = Pick<ServerUnaryCall<unknown, unknown>, "getPath" | "getPeer" | "metadata" | "sendMetadata">;
 
 export interface ActiveCallOptions {
   readonly isStream: boolean;
@@ -21,11 +24,17 @@ export class ActiveCall {
   readonly request: unknown;
   /** The context for the handler. A step may replace it, for example to add the caller's identity. */
   context: CallContext;
+  /** The response of a unary call, for the listeners of its end. */
+  answer: unknown;
+  /** The quotas of a bidirectional stream, if a step has set them. */
+  quota: StreamQuota | undefined;
+  readonly #call: ReceivedCall;
   readonly #abort = new AbortController();
   readonly #endListeners: ((error: QuireError | undefined) => void)[] = [];
   #hasEnded = false;
 
-  constructor(call: Pick<ServerUnaryCall<unknown, unknown>, "getPath" | "getPeer" | "metadata">, { isStream, request, remainingMs }: ActiveCallOptions) {
+  constructor(call: ReceivedCall, { isStream, request, remainingMs }: ActiveCallOptions) {
+    this.#call = call;
     this.method = call.getPath();
     this.isStream = isStream;
     this.request = request;
@@ -43,6 +52,11 @@ export class ActiveCall {
 
   get hasEnded(): boolean {
     return this.#hasEnded;
+  }
+
+  /** Sends the response headers. grpc-js ignores all but the first. */
+  sendHeaders(headers: Metadata): void {
+    this.#call.sendMetadata(headers);
   }
 
   /** Calls `listener` once, when the call ends. The argument is the error with which the call has ended, or undefined after a success. */

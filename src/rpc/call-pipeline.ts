@@ -62,6 +62,7 @@ export class CallPipeline {
       this.#run(active, () => handle(call.request, active.context)).then(
         (answer) => {
           if (active.hasEnded) return;
+          active.answer = answer;
           active.end();
           callback(null, answer);
         },

@@ -3,6 +3,7 @@ import { Metadata, type ServerDuplexStream } from "@grpc/grpc-js";
 import { assert } from "../base/assert.js";
 import type { CallContext } from "../base/call-context.js";
 import type { QuireError } from "../base/errors.js";
+import type { Outflow } from "../security/quotas/outflow.js";
 import { toServiceError } from "../wire/status.js";
 import type { ActiveCall } from "./active-call.js";
 import { answerOf, type Edge } from "./edge.js";
@@ -64,6 +65,11 @@ export class ServerStream<Response> {
     return !this.#hasEnded && !this.#isFull && this.#waitingBytes < this.#waitingBytesMax;
   }
 
+  /** Tells when the client's quotas allow further records, and how many. When they do again, the handler's `writable` is called. */
+  get outflow(): Outflow | undefined {
+    return this.#active.quota?.outflow;
+  }
+
   /** The number of written bytes that HTTP/2 has not accepted yet. */
   get waitingBytes(): number {
     return this.#waitingBytes;
@@ -79,7 +85,7 @@ export class ServerStream<Response> {
     this.#waitingBytesMax = waitingBytesMax;
     this.#call.on("drain", () => {
       this.#isFull = false;
-      this.#wake();
+      this.wake();
     });
   }
 
@@ -93,9 +99,9 @@ export class ServerStream<Response> {
     if (this.#hasEnded) return;
     this.#hasWritten = true;
     this.#waitingBytes += bytes;
-    const more = this.#call.write(message, () => {
+    const more = this.#call.write(this.#active.quota?.sending(message) ?? message, () => {
       this.#waitingBytes -= bytes;
-      this.#wake();
+      this.wake();
     });
     if (!more) this.#isFull = true;
   }
@@ -125,7 +131,7 @@ export class ServerStream<Response> {
     else this.#handler.shutdown(reason);
   }
 
-  #wake(): void {
+  protected wake(): void {
     if (this.writable) this.#handler?.writable();
   }
 
@@ -148,35 +154,68 @@ export class ServerStream<Response> {
 /** Reads at most one message ahead of its handler. */
 export class BidiStream<Request, Response> extends ServerStream<Response> {
   readonly #call: ServerDuplexStream<Request, Response>;
+  readonly #active: ActiveCall;
+  /** The message that waits for the client's quota. */
+  #held: Request | undefined;
+  #isWanted = true;
+  #isHalfClosed = false;
 
   constructor(call: ServerDuplexStream<Request, Response>, active: ActiveCall, edge: Pick<Edge, "clock" | "logger">) {
     super(call, active, edge);
     this.#call = call;
+    this.#active = active;
   }
 
   override serve(handler: BidiHandler<Request>, waitingBytesMax: number): void {
     super.serve(handler, waitingBytesMax);
     readOneAhead(this.#call);
+    const { quota } = this.#active;
+    if (quota !== undefined) quota.stream = { release: () => this.#release(handler), wake: () => this.wake(), notify: () => this.#notify() };
     this.#call.on("data", (message: Request) => {
       if (this.hasEnded) return;
-      try {
-        handler.receive(message);
-      } catch (thrown) {
-        this.fail(thrown);
-      }
+      if (quota?.holds(message) !== true) return this.#pass(handler, message);
+      this.#held = message;
+      this.#call.pause();
     });
     this.#call.on("end", () => {
-      if (!this.hasEnded) handler.halfClosed();
+      this.#isHalfClosed = true;
+      if (!this.hasEnded && this.#held === undefined) handler.halfClosed();
     });
   }
 
   /** Starts or stops reading messages. While reading is stopped, the flow control of HTTP/2 slows the client down. */
   read(isWanted: boolean): void {
-    if (isWanted === !this.#call.isPaused()) return;
+    this.#isWanted = isWanted;
+    if (this.#held !== undefined || isWanted === !this.#call.isPaused()) return;
     if (isWanted) this.#call.resume();
     else this.#call.pause();
   }
+
+  #pass(handler: BidiHandler<Request>, message: Request): void {
+    try {
+      handler.receive(message);
+    } catch (thrown) {
+      this.fail(thrown);
+    }
+  }
+
+  #release(handler: BidiHandler<Request>): void {
+    const message = this.#held;
+    assert(message !== undefined, "a released message was held");
+    this.#held = undefined;
+    this.#pass(handler, message);
+    if (this.hasEnded) return;
+    if (this.#isHalfClosed) handler.halfClosed();
+    else this.read(this.#isWanted);
+  }
+
+  #notify(): void {
+    // Every field of a response may be left out.
+    if (this.writable) this.write({} as Response, NOTICE_BYTES);
+  }
 }
+
+const NOTICE_BYTES = 64;
 
 /**
  * Makes a paused call buffer only one message. By default, Node buffers 16 objects of a stream, and a message can have 3 MiB. @grpc/grpc-js 1.14 has no option

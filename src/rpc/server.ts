@@ -83,6 +83,12 @@ export class PublicServer {
     return this.#calls.openStreams;
   }
 
+  /** Calls `closed` when the connection of the caller at `address` is closed. */
+  whenDisconnected(address: string, closed: () => void): void {
+    if (this.#server.whenDisconnected === undefined) closed();
+    else this.#server.whenDisconnected(address, closed);
+  }
+
   /** @throws QuireError INVALID_SETTING if the address is not available */
   async start(): Promise<void> {
     const { listen, readiness } = this.#options;

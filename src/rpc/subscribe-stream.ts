@@ -208,12 +208,12 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
 
   async #takeTurns(): Promise<void> {
     try {
-      while (this.#maySend()) {
+      while (this.#maySend() && this.#turns.length > 0 && this.#stream.outflow?.isOpen() !== false) {
         const subscription = this.#turns.shift();
         if (subscription === undefined) break;
         subscription.isQueued = false;
         if (!subscription.readable) continue;
-        const bytesMax = Math.min(this.#memory.shareBytes, this.#credit - this.#sentBytes);
+        const bytesMax = Math.min(this.#memory.shareBytes, this.#credit - this.#sentBytes, this.#stream.outflow?.bytesMax ?? SHARE_BYTES_MAX);
         await subscription.read(bytesMax, (result) => this.#send(subscription, result));
       }
     } finally {

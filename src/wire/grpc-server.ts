@@ -4,6 +4,7 @@ import { QuireError } from "../base/errors.js";
 import { limits } from "../base/limits.js";
 import type { Clock } from "../base/ports.js";
 import { serverCredentials } from "./credentials.js";
+import { OpenSessions } from "./open-sessions.js";
 import { refuseMalformed } from "./refuse-malformed.js";
 import type { CreateServer, RpcServer } from "./transport.js";
 
@@ -28,6 +29,7 @@ const SILENCE_MS_MAX = 5_000;
  * - Limits on the number of connections and on the silence of new ones. Without them, idle connections could use up the file descriptors that the logs need.
  */
 export class GrpcServer extends Server implements RpcServer {
+  readonly #sessions = new OpenSessions();
   #connections = 0;
 
   constructor({ silenceMsMax = SILENCE_MS_MAX, ...options }: GrpcServerOptions) {
@@ -38,6 +40,7 @@ export class GrpcServer extends Server implements RpcServer {
       const server = create(credentials);
       server.maxConnections = limits.connectionsPerServer;
       server.on("session", (session: http2.ServerHttp2Session) => {
+        this.#sessions.add(session);
         this.#connections += 1;
         session.once("close", () => {
           this.#connections -= 1;
@@ -49,6 +52,10 @@ export class GrpcServer extends Server implements RpcServer {
       });
       return server;
     };
+  }
+
+  whenDisconnected(address: string, closed: () => void): void {
+    this.#sessions.whenClosed(address, closed);
   }
 
   get connections(): number {

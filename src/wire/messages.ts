@@ -7,6 +7,7 @@
  * - A `oneof` has two properties: the field that was sent, and a property with the name of the `oneof`, which contains the name of that field. If no field was
  *   sent, both are absent.
  */
+import type { Throttle } from "../base/access.js";
 import type { BatchJob, Duplicate } from "../base/job-options.js";
 
 /** The type that a serializer accepts for a message. Every field may be left out, and bytes may be any `Uint8Array`. */
@@ -94,6 +95,7 @@ export interface ProduceBatch {
 }
 export interface ProduceResponse {
   readonly results: readonly ProduceResult[];
+  readonly throttle?: Throttle;
 }
 export interface ProduceResult {
   readonly correlationId: number;
@@ -148,7 +150,8 @@ export interface SubscribeCredit {
   readonly totalBytes: number;
 }
 
-export type SubscribeResponse =
+export type SubscribeResponse = SubscribeStep & { readonly throttle?: Throttle };
+type SubscribeStep =
   | { readonly step: "batches"; readonly batches: SubscribeBatches }
   | { readonly step: "started"; readonly started: SubscribeStarted }
   | { readonly step: "caughtUp"; readonly caughtUp: SubscribeCaughtUp }

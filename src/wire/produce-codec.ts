@@ -1,3 +1,4 @@
+import type { Throttle } from "../base/access.js";
 import type { BatchJob, Duplicate } from "../base/job-options.js";
 import { readBatch, readLeader, readStatus, writeBatch, writeLeader, writeStatus } from "./batch-codec.js";
 import { readBatchJob, readDuplicate, writeBatchJob, writeDuplicate } from "./job-codec.js";
@@ -6,6 +7,7 @@ import type { Codec } from "./method.js";
 import { ProtoReader } from "./proto-reader.js";
 import { encode, type Sink } from "./proto-writer.js";
 import { bytesField, varintField } from "./tags.js";
+import { readThrottle, writeThrottle } from "./throttle.js";
 
 const Request = { batches: bytesField(1) } as const;
 const Batch = {
@@ -19,7 +21,7 @@ const Batch = {
   jobs: bytesField(8),
   transactional: varintField(9),
 } as const;
-const Response = { results: bytesField(1) } as const;
+const Response = { results: bytesField(1), throttle: bytesField(2) } as const;
 const Result = {
   correlationId: varintField(1),
   baseOffset: varintField(2),
@@ -95,11 +97,13 @@ export const produceResponseCodec: Codec<ProduceResponse> = {
   decode(bytes) {
     const reader = new ProtoReader(bytes);
     const results: ProduceResult[] = [];
+    let throttle: Throttle | undefined;
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
       if (tag === Response.results) results.push(readResult(reader.message()));
+      else if (tag === Response.throttle) throttle = readThrottle(reader.message());
       else reader.skip(tag);
     }
-    return { results };
+    return throttle === undefined ? { results } : { results, throttle };
   },
 };
 
@@ -115,6 +119,7 @@ function writeResponse(sink: Sink, response: Init<ProduceResponse>): void {
     sink.integer(Result.participant, result.participant);
     sink.end();
   }
+  writeThrottle(sink, Response.throttle, response.throttle);
 }
 
 function readResult(reader: ProtoReader): ProduceResult {

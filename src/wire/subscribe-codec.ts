@@ -1,3 +1,4 @@
+import type { Throttle } from "../base/access.js";
 import { readBatch, readLeader, readPosition, readStatus, writeBatch, writeLeader, writePosition, writeStatus } from "./batch-codec.js";
 import type {
   Init,
@@ -16,6 +17,7 @@ import type { Codec } from "./method.js";
 import { ProtoReader } from "./proto-reader.js";
 import { encode, type Sink } from "./proto-writer.js";
 import { bytesField, varintField } from "./tags.js";
+import { readThrottle, writeThrottle } from "./throttle.js";
 
 const Request = { add: bytesField(1), seek: bytesField(2), remove: bytesField(3), credit: bytesField(4) } as const;
 const Add = { subscriptionId: varintField(1), topic: bytesField(2), partition: varintField(3), position: bytesField(4), uncommitted: varintField(5) } as const;
@@ -23,7 +25,14 @@ const Seek = { subscriptionId: varintField(1), position: bytesField(2) } as cons
 const Remove = { subscriptionId: varintField(1) } as const;
 const Credit = { totalBytes: varintField(1) } as const;
 
-const Response = { batches: bytesField(1), started: bytesField(2), caughtUp: bytesField(3), end: bytesField(4), heartbeat: bytesField(5) } as const;
+const Response = {
+  batches: bytesField(1),
+  started: bytesField(2),
+  caughtUp: bytesField(3),
+  end: bytesField(4),
+  heartbeat: bytesField(5),
+  throttle: bytesField(6),
+} as const;
 const Batches = { subscriptionId: varintField(1), batches: bytesField(2), highWatermark: varintField(3) } as const;
 const Started = { subscriptionId: varintField(1), offset: varintField(2), leader: bytesField(3) } as const;
 const CaughtUp = { subscriptionId: varintField(1), offset: varintField(2) } as const;
@@ -107,17 +116,19 @@ export const subscribeResponseCodec: Codec<SubscribeResponse> = {
   decode(bytes) {
     const reader = new ProtoReader(bytes);
     let response: SubscribeResponse = {};
+    let throttle: Throttle | undefined;
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
       if (tag === Response.batches) response = { step: "batches", batches: readBatches(reader.message()) };
       else if (tag === Response.started) response = { step: "started", started: readStarted(reader.message()) };
       else if (tag === Response.caughtUp) response = { step: "caughtUp", caughtUp: readCaughtUp(reader.message()) };
       else if (tag === Response.end) response = { step: "end", end: readEnd(reader.message()) };
+      else if (tag === Response.throttle) throttle = readThrottle(reader.message());
       else if (tag === Response.heartbeat) {
         reader.skip(tag);
         response = { step: "heartbeat", heartbeat: {} };
       } else reader.skip(tag);
     }
-    return response;
+    return throttle === undefined ? response : { ...response, throttle };
   },
 };
 
@@ -144,6 +155,7 @@ function writeResponse(sink: Sink, response: Init<SubscribeResponse>): void {
     sink.begin(Response.heartbeat);
     sink.end();
   }
+  writeThrottle(sink, Response.throttle, response.throttle);
 }
 
 function writeBatches(sink: Sink, step: Init<SubscribeBatches>): void {

@@ -35,6 +35,8 @@ export type Dial = (address: string, options: ChannelOptions, tls?: ClientTls) =
 export interface RpcServer extends Pick<Server, "addService" | "bindAsync" | "tryShutdown" | "forceShutdown"> {
   /** The number of open connections. */
   readonly connections: number;
+  /** Calls `closed` when the connection from `address`, the peer of a call, is closed. Absent if the network has no lasting connections. */
+  whenDisconnected?(address: string, closed: () => void): void;
 }
 
 export type CreateServer = (options: ChannelOptions) => RpcServer;

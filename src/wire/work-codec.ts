@@ -1,4 +1,5 @@
 /** The codecs of the Work stream. Its messages have several int64 for each job, and a generated codec makes an object for each of them. */
+
 import { readLeader, readStatus, writeLeader, writeStatus } from "./batch-codec.js";
 import type { Init } from "./messages.js";
 import type { Codec } from "./method.js";
@@ -6,6 +7,7 @@ import { ProtoReader } from "./proto-reader.js";
 import { encode, type Sink, varintSize, writeVarint } from "./proto-writer.js";
 import type { LeasedJobsMessage, LeaseMessage, SettlementMessage, SettlementResult, WorkOpen, WorkRequest, WorkResponse } from "./queue-messages.js";
 import { bytesField, fixed64Field, varintField, WireType } from "./tags.js";
+import { readThrottle, writeThrottle } from "./throttle.js";
 
 /** A message while it is read. */
 type Draft<Message> = { -readonly [Key in keyof Message]: Message[Key] extends readonly (infer Item)[] ? Item[] : Message[Key] };
@@ -30,6 +32,7 @@ const Response = {
   results: bytesField(5),
   pong: varintField(6),
   waitingPriority: varintField(7),
+  throttle: bytesField(8),
 } as const;
 /** `LeasedJobs` has the first three. */
 const Lease = {
@@ -130,6 +133,7 @@ export const workResponseCodec: Codec<WorkResponse> = {
       else if (tag === Response.results) response.results.push(readResult(reader.message()));
       else if (tag === Response.pong) response.pong = reader.integer();
       else if (tag === Response.waitingPriority) response.waitingPriority = reader.int32();
+      else if (tag === Response.throttle) response.throttle = readThrottle(reader.message());
       else reader.skip(tag);
     }
     return response;
@@ -151,6 +155,7 @@ function writeResponse(sink: Sink, response: Init<WorkResponse>): void {
   }
   sink.integer(Response.pong, response.pong);
   if (response.waitingPriority !== undefined) sink.alwaysInteger(Response.waitingPriority, response.waitingPriority);
+  writeThrottle(sink, Response.throttle, response.throttle);
 }
 
 function writeLease(sink: Sink, tag: number, lease: Init<LeaseMessage>): void {

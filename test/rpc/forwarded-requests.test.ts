@@ -17,7 +17,12 @@ const forwarded = { metadata: { "quire-forwarded": "1", "quire-caller": "10.0.0.
 
 test("a request at the server for brokers has its original caller", () => {
   const caller = { principal: "Zoë", address: "10.0.0.9:51000" };
-  const received = { getPath: () => "/quire.v1.AdminService/DeleteTopic", getPeer: () => "10.0.0.2:9801", metadata: forwardingHeaders(caller) };
+  const received = {
+    getPath: () => "/quire.v1.AdminService/DeleteTopic",
+    sendMetadata() {},
+    getPeer: () => "10.0.0.2:9801",
+    metadata: forwardingHeaders(caller),
+  };
   const call = new ActiveCall(received, { isStream: false, remainingMs: () => 1_000 });
   void acceptForwarded(call);
   assert.deepEqual([call.context.caller, call.context.forwarded], [caller, true]);

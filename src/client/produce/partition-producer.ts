@@ -364,7 +364,8 @@ export class PartitionProducer {
     const hasLeader = metadata.cache.leader(this.topic, this.partition) !== undefined;
     // Until a batch is in flight or has failed, the batches may be waiting for more records and not for a leader.
     const isServed = hasLeader && this.#queue.inFlight.length === 0 && this.#queue.failuresInRow === 0;
-    if (this.#leaderless.update(!isServed, nowMs) < options.stallMs) return;
+    const isThrottled = hasLeader && this.#connection?.isThrottled(nowMs) === true;
+    if (this.#leaderless.update(!isServed && !isThrottled, nowMs) < options.stallMs) return;
     metadata.searchLeader();
     metadata.checkAccess(this.topic, this.#onAccessRefused);
   }

@@ -1,4 +1,5 @@
 import type * as grpc from "@grpc/grpc-js";
+import type { Throttle } from "../../base/access.js";
 import { assert } from "../../base/assert.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import type { BatchJob } from "../../base/job-options.js";
@@ -7,7 +8,8 @@ import type { RecordBatchHeader } from "../../base/record-batch.js";
 import { openBidi } from "../../wire/call.js";
 import type { Init, ProduceRequest, ProduceResponse, ProduceResult } from "../../wire/messages.js";
 import { produceService } from "../../wire/services.js";
-import { fromGrpcError } from "../../wire/status.js";
+import { fromGrpcError, toStatus } from "../../wire/status.js";
+import { noticeHeaders } from "../../wire/throttle.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";
 import type { Connections } from "../connection/connections.js";
@@ -81,6 +83,9 @@ export class ProduceConnection<Token> {
   #resumeMs = 0;
   #lastError: QuireError | undefined;
   #suspectedMs = 0;
+  /** The broker's last notice of a quota, and the monotonic time at which the announced delay ends. */
+  #throttle: Throttle | undefined;
+  #delayEndMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: ProduceConnectionParts, events: ProduceConnectionEvents<Token>) {
     this.nodeId = parts.nodeId;
@@ -93,9 +98,17 @@ export class ProduceConnection<Token> {
     return this.#call !== undefined && !this.#isOutdated && this.#writingBytes + this.#pendingBytes < WRITING_BYTES_MAX;
   }
 
-  /** The error of the last stream that failed or could not be opened. */
+  /** The reason why batches are late: a quota, or else the error of the last stream that failed or could not be opened. */
   get lastError(): QuireError | undefined {
-    return this.#lastError;
+    if (this.#throttle === undefined || !this.isThrottled(this.#parts.ports.clock.monotonicMs())) return this.#lastError;
+    const { quota, limit } = this.#throttle;
+    const message = `a quota limits ${quota} to ${limit} at the broker at ${this.address}; send less, or raise the quota or deliveryTimeoutMs`;
+    return new QuireError("THROTTLED", message, { details: { quota, limit } });
+  }
+
+  /** Whether the broker is silent for a good reason: it has announced a delay that has not ended, or only just. */
+  isThrottled(nowMs: number): boolean {
+    return this.#call !== undefined && nowMs < this.#delayEndMs + this.#parts.options.stallMs;
   }
 
   /**
@@ -148,7 +161,7 @@ export class ProduceConnection<Token> {
   isStalled(nowMs: number): boolean {
     const { stallMs } = this.#parts.options;
     const silentMs = this.#unanswered.size === 0 ? 0 : nowMs - this.#lastResponseMs;
-    if (silentMs < stallMs || nowMs - this.#suspectedMs < stallMs) return false;
+    if (silentMs < stallMs || nowMs - this.#suspectedMs < stallMs || this.isThrottled(nowMs)) return false;
     this.#suspectedMs = nowMs;
     return true;
   }
@@ -175,7 +188,7 @@ export class ProduceConnection<Token> {
     this.#parts.connections.ready(this.address, "write").then(
       (client) => {
         this.#isOpening = false;
-        this.#begin(openBidi(client, produceService.Produce));
+        this.#begin(openBidi(client, produceService.Produce, { metadata: noticeHeaders() }));
         this.#events.onWritable();
       },
       (thrown: unknown) => {
@@ -194,6 +207,10 @@ export class ProduceConnection<Token> {
     call.on("data", (response: ProduceResponse) => {
       if (this.#call !== call) return;
       this.#lastResponseMs = this.#parts.ports.clock.monotonicMs();
+      if (response.throttle !== undefined) {
+        this.#throttle = response.throttle;
+        this.#delayEndMs = this.#lastResponseMs + response.throttle.delayMs;
+      }
       for (const result of response.results) {
         const token = this.#unanswered.get(result.correlationId);
         if (token === undefined) continue;
@@ -212,7 +229,12 @@ export class ProduceConnection<Token> {
     call.cancel();
     const unanswered = [...this.#unanswered.values()];
     this.#unanswered.clear();
-    this.#failed(error, unanswered);
+    this.#delayEndMs = Number.NEGATIVE_INFINITY;
+    if (error.reason !== "THROTTLED" || !("quota" in error.details)) return this.#failed(error, unanswered);
+    // A quota refuses a stream before any of its batches is read, so their outcome is known.
+    const refusal = { correlationId: 0, baseOffset: 0, replicasOnDisk: 0, leader: null, error: toStatus(error), duplicates: [], participant: 0 };
+    for (const token of unanswered) this.#events.onResult(token, refusal);
+    this.#failed(error, []);
   }
 
   /**
@@ -224,7 +246,7 @@ export class ProduceConnection<Token> {
     this.#failuresInRow += 1;
     this.#lastError = error;
     if (unanswered.length === 0 || this.#failuresInRow > 1) {
-      this.#resumeMs = ports.clock.monotonicMs() + retryDelayMs(this.#failuresInRow, options, ports.random);
+      this.#resumeMs = ports.clock.monotonicMs() + retryDelayMs(this.#failuresInRow, options, ports.random, "quota" in error.details ? error : undefined);
     }
     this.#events.onClosed(error, unanswered);
   }

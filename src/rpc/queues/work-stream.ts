@@ -61,7 +61,11 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
 
   get room(): number {
     const isWritable = this.#stream.writable && this.#reservedBytes + this.#outboxBytes < WAITING_BYTES_MAX;
-    return isWritable ? Math.max(0, this.#creditTotal - this.#used) : 0;
+    const room = isWritable ? Math.max(0, this.#creditTotal - this.#used) : 0;
+    const { outflow } = this.#stream;
+    if (room === 0 || outflow === undefined) return room;
+    // A quota holds jobs back before they are leased, so that other workers can take them.
+    return outflow.isOpen() ? Math.min(room, outflow.recordsMax) : 0;
   }
 
   receive({ open, creditTotal, settlements, ping, leave }: WorkRequest): void {
@@ -100,6 +104,7 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
   reserve(jobs: number, bytes: number): void {
     this.#used += jobs;
     this.#reservedBytes += bytes;
+    if (jobs > 0) this.#stream.outflow?.sent(jobs, bytes);
     // A reservation may end without a delivery.
     if (jobs < 0) this.#add(0);
   }

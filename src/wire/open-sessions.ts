@@ -1,0 +1,18 @@
+import type { Http2Session } from "node:http2";
+
+/** The open connections of a server, by the address that grpc-js reports as the peer of their calls. */
+export class OpenSessions {
+  readonly #sessions = new Map<string, Http2Session>();
+
+  add(session: Http2Session): void {
+    const address = `${session.socket.remoteAddress}:${session.socket.remotePort}`;
+    this.#sessions.set(address, session);
+    session.once("close", () => this.#sessions.get(address) === session && this.#sessions.delete(address));
+  }
+
+  whenClosed(address: string, closed: () => void): void {
+    const session = this.#sessions.get(address);
+    if (session === undefined) closed();
+    else session.once("close", closed);
+  }
+}
