@@ -2,8 +2,9 @@ import type * as grpc from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.js";
 import type { Clock, Timer } from "../../base/ports.js";
 import type { WatchMetadataRequest, WatchMetadataResponse } from "../../wire/admin-messages.js";
-import { openServerStream } from "../../wire/call.js";
+import { callUnary, openServerStream } from "../../wire/call.js";
 import { clusterService } from "../../wire/services.js";
+import { healthService } from "../../wire/standard-services.js";
 import { fromGrpcError } from "../../wire/status.js";
 import type { RpcClient } from "../../wire/transport.js";
 
@@ -24,10 +25,12 @@ export class MetadataStream {
   readonly address: string;
   readonly #parts: MetadataStreamParts;
   readonly #silenceTimer: Timer;
+  readonly #ended = new AbortController();
   #lastResponseMs: number;
   #call: grpc.ClientReadableStream<WatchMetadataResponse> | undefined;
   #isAnswered = false;
   #isRequestOutdated = false;
+  #pingTimer: Timer | undefined;
 
   constructor(parts: MetadataStreamParts) {
     const { address, clock, silenceMs } = parts;
@@ -49,6 +52,20 @@ export class MetadataStream {
   changeRequest(): void {
     if (this.#isAnswered) this.#open();
     else this.#isRequestOutdated = true;
+  }
+
+  /** Ends the stream unless the broker answers a small call within `timeoutMs`. An error counts as an answer. */
+  ping(timeoutMs: number): void {
+    if (this.#pingTimer !== undefined) return;
+    const { client, clock } = this.#parts;
+    this.#pingTimer = clock.after(timeoutMs, () =>
+      this.stop(new QuireError("BROKER_UNREACHABLE", `broker at ${this.address} did not answer for ${timeoutMs} ms`)),
+    );
+    const answered = (): void => {
+      this.#pingTimer?.cancel();
+      this.#pingTimer = undefined;
+    };
+    callUnary(client, healthService.Check, { service: "" }, { signal: this.#ended.signal }).then(answered, answered);
   }
 
   stop(error: QuireError): void {
@@ -78,6 +95,7 @@ export class MetadataStream {
     if (this.#call !== call) return;
     this.#call = undefined;
     this.#silenceTimer.cancel();
+    this.#ended.abort();
     this.#parts.onEnd(error);
     call.cancel();
   }

@@ -109,6 +109,12 @@ export class MetadataWatcher {
     stream.stop(new QuireError("BROKER_UNREACHABLE", `broker ${nodeId} at ${stream.address} is suspected`));
   }
 
+  /** Switches to another broker if the watched one has this address and hangs. It could not report its own successor as the leader of a partition. */
+  checkBroker(address: string): void {
+    const { options, addresses } = this.#parts;
+    if (this.#stream?.address === address && addresses().length > 1) this.#stream.ping(options.stallMs);
+  }
+
   /**
    * Switches to another broker if `addresses` does not contain the address of the watched broker, for example because the broker has restarted with a new
    * address. The channel to the old address is closed, so a new request on that channel would throw.

@@ -100,6 +100,11 @@ export class Metadata {
     this.#watcher.suspect(nodeId);
   }
 
+  /** Watches the metadata at another broker if the current one has this address and hangs. Called when the records from that broker stop. */
+  checkBroker(address: string): void {
+    this.#watcher.checkBroker(address);
+  }
+
   /** Watches the metadata at another broker, which may know newer leaders. Called repeatedly while no leader serves a partition. */
   searchLeader(): void {
     this.#watcher.searchLeader();

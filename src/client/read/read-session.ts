@@ -195,6 +195,7 @@ export class ReadSession {
         },
         onStarted: (subscription, started) => subscription.onStarted(started),
         onEnd: (subscription, end) => subscription.onEnd(end, address),
+        onStall: () => this.#parts.metadata.checkBroker(address),
         onClosed: (error, subscriptions) => {
           for (const subscription of subscriptions) subscription.onConnectionClosed();
           options.logger.debug({ address, error }, "the subscribe stream ended");

@@ -29,6 +29,8 @@ export interface SubscribeConnectionEvents<Subscriber> {
   onStarted(subscriber: Subscriber, started: SubscribeStarted): void;
   /** Called when the broker has ended a subscription. */
   onEnd(subscriber: Subscriber, end: SubscribeEnd): void;
+  /** Called when no message has followed the last batches for half of `stallMs`. Either there are no more records, or the broker hangs. */
+  onStall(): void;
   /** Called when the stream could not be opened or has ended, which also ends its subscriptions. `open` can then be called again. */
   onClosed(error: QuireError, subscribers: readonly Subscriber[]): void;
 }
@@ -47,6 +49,8 @@ export class SubscribeConnection<Subscriber> {
   #isClosed = false;
   #nextSubscriptionId = 1;
   #lastResponseMs = 0;
+  /** Whether batches have arrived since the last `onStall`. */
+  #isFlowing = false;
   #failuresInRow = 0;
   #resumeMs = 0;
   /** The number of the current call. Credit from batches of earlier calls is ignored. */
@@ -103,6 +107,10 @@ export class SubscribeConnection<Subscriber> {
   checkSilence(nowMs: number): void {
     const call = this.#call;
     const silentMs = nowMs - this.#lastResponseMs;
+    if (this.#isFlowing && silentMs >= this.#parts.options.stallMs / 2) {
+      this.#isFlowing = false;
+      this.#events.onStall();
+    }
     if (call === undefined || silentMs <= this.#parts.options.silenceMs) return;
     this.#lost(call, new QuireError("BROKER_UNREACHABLE", `broker at ${this.address} sent nothing for ${Math.round(silentMs)} ms`));
   }
@@ -149,6 +157,7 @@ export class SubscribeConnection<Subscriber> {
   #receive(response: SubscribeResponse): void {
     switch (response.step) {
       case "batches": {
+        this.#isFlowing = true;
         this.#failuresInRow = 0;
         const subscriber = this.#subscribers.get(response.batches.subscriptionId);
         if (subscriber !== undefined) this.#events.onBatches(subscriber, response.batches);

@@ -332,3 +332,29 @@ test("the metadata watch moves to another broker when its own is dead or silent"
   first?.proxy.restore();
   assert.equal((await quire.topic("t").partitions()).length, 1);
 });
+
+test("a reader finds the next leader long before silenceMs if the broker that hangs also sends its metadata", async (context) => {
+  const { cluster, quire } = await connected(context, { stallMs: 100, silenceMs: 600_000, keepaliveTimeMs: 600_000 });
+  const hanging = cluster.brokers.find((broker) => broker.metadataStreams > 0) ?? assert.fail();
+  cluster.createTopic("t");
+  cluster.elect("t", 0, hanging.nodeId);
+  const writer = await connect({ brokers: cluster.addresses });
+  for (const value of ["a", "b"]) await writer.topic<string>("t", { serializer: text }).send(value);
+  await writer.close();
+  // The second record appears only after the first broker hangs.
+  const partition = cluster.partition("t", 0);
+  const held = partition.batches.splice(1);
+  partition.nextOffset = 1;
+  const values: string[] = [];
+  const reading = take(quire.topic<string>("t", { serializer: text }), 2, "earliest", (taken) => {
+    if (taken > 1) return;
+    hanging.proxy.freeze();
+    partition.batches.push(...held);
+    partition.nextOffset = 2;
+    cluster.elect("t", 0, (hanging.nodeId % 3) + 1);
+  });
+  void reading.then((all) => values.push(...all));
+  await until(() => values.length === 2, "the second record");
+  hanging.proxy.restore();
+  assert.deepEqual(values, ["a", "b"]);
+});
