@@ -45,6 +45,16 @@ export const metrics = {
     labels: ["method"],
     help: "Requests that this broker forwarded to another broker, by gRPC method.",
   },
+  quire_logins_total: {
+    type: "counter",
+    labels: ["credential"],
+    help: "Logins, by kind of credentials. The same credentials count once for each connection.",
+  },
+  quire_logins_refused_total: {
+    type: "counter",
+    labels: ["credential", "reason"],
+    help: "Calls whose login was refused, by kind of credentials and error reason.",
+  },
   quire_journal_sync_duration_seconds: {
     type: "histogram",
     unit: "seconds",

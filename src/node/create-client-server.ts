@@ -8,6 +8,7 @@ import { PublicServer } from "../rpc/server.js";
 import { Quotas } from "../security/quotas/quotas.js";
 import type { BrokerContext } from "./broker-context.js";
 import type { ControlPlane } from "./create-control-plane.js";
+import { createLoginStep } from "./create-login-step.js";
 import type { BrokerStatistics } from "./create-statistics.js";
 
 interface ClientServerParts {
@@ -16,10 +17,8 @@ interface ClientServerParts {
   readonly statistics: BrokerStatistics;
 }
 
-export function createClientServer(
-  { config, listen, ports, logger, metrics, audit }: BrokerContext,
-  { routing, controlPlane, statistics }: ClientServerParts,
-): PublicServer {
+export function createClientServer(context: BrokerContext, { routing, controlPlane, statistics }: ClientServerParts): PublicServer {
+  const { config, listen, ports, logger, metrics, audit } = context;
   const { view } = routing;
   const authorization = config.auth.mode === "off" ? [] : [authorize(routing, { administrators: config.auth.administrators, audit })];
   // Calls that wait for a quota leave half of the limit on calls to other clients.
@@ -34,6 +33,7 @@ export function createClientServer(
     listen,
     createServer: ports.createServer,
     metrics,
+    login: createLoginStep(context, routing),
     steps: [...(config.auth.allowPlaintext ? [] : [refusePlaintextSecrets]), quotaStep, ...authorization, auditChanges(audit)],
     forwardedSteps: authorization,
     limits: {

@@ -6,25 +6,28 @@ import { status } from "@grpc/grpc-js";
 import type { Handlers } from "../wire/method.js";
 import { type ReflectionRequest, type ReflectionResponse, type ReflectionService, reflectionServices } from "../wire/standard-services.js";
 import type { RpcServer } from "../wire/transport.js";
+import type { CallPipeline } from "./call-pipeline.js";
 import { ProtoFiles } from "./proto-files.js";
+import type { BidiStream } from "./server-stream.js";
 
 type Answer = Omit<ReflectionResponse, "validHost" | "originalRequest">;
 
 /** Read at the first request, and shared by all servers of a process. */
 let files: ProtoFiles | undefined;
 
-export function addReflection(server: RpcServer, services: readonly string[]): void {
-  const handlers: Handlers<ReflectionService> = {
-    ServerReflectionInfo(call) {
-      call.on("data", (request: ReflectionRequest) => {
-        // A client that does not read its answers cannot send further requests.
-        if (!call.write({ validHost: request.host, originalRequest: request, ...answer(request, services) })) call.pause();
-      });
-      call.on("drain", () => call.resume());
-      call.on("end", () => call.end());
-    },
-  };
+export function addReflection(server: RpcServer, services: readonly string[], calls: CallPipeline): void {
+  const handlers: Handlers<ReflectionService> = { ServerReflectionInfo: calls.bidi((stream) => serve(stream, services)) };
   for (const version of reflectionServices) server.addService(version, handlers);
+}
+
+function serve(stream: BidiStream<ReflectionRequest, ReflectionResponse>, services: readonly string[]): void {
+  const receive = (request: ReflectionRequest): void => {
+    stream.write({ validHost: request.host, originalRequest: request, ...answer(request, services) }, 1);
+    // A client that does not read its answers cannot send further requests.
+    stream.read(stream.writable);
+  };
+  // Each answer counts as one byte, so one answer at a time waits for the client.
+  stream.serve({ receive, writable: () => stream.read(true), halfClosed: () => stream.end(), closed() {} }, 1);
 }
 
 function answer(request: ReflectionRequest, services: readonly string[]): Answer {

@@ -21,6 +21,8 @@ export interface PublicServerOptions extends Pick<Edge, "completeness" | "statis
   readonly readiness: Readiness;
   readonly metrics: Metrics;
   readonly createServer: CreateServer;
+  /** Identifies the caller, before `steps`. It is also the only step of reflection, which needs a login but no permission. Health checks pass no step. */
+  readonly login?: CallStep | undefined;
   /**
    * Steps that every call from a client to the public services passes, in this order, after the limits on calls and streams were checked. A forwarded request
    * has already passed them on the broker that forwarded it.
@@ -37,6 +39,7 @@ export class PublicServer {
   readonly #server: RpcServer;
   readonly #health: Health;
   readonly #calls: CallPipeline;
+  readonly #reflectionCalls: CallPipeline;
   readonly #limitCalls: CallStep;
   readonly #subscribeMemory = new SubscribeMemory();
   readonly #forwardedRequests = new ForwardedRequestDrain();
@@ -50,7 +53,8 @@ export class PublicServer {
     this.#edge = { ...routing, completeness, statistics, logger, limits, metrics: edgeMetrics };
     const streams = new Map<string, number>();
     this.#limitCalls = limitCalls(limits, streams);
-    const allSteps = [countRefusedCalls(edgeMetrics), this.#limitCalls, acceptForwardedFromOldBrokers(routing.view), ...steps];
+    const login = options.login === undefined ? [] : [options.login];
+    const allSteps = [countRefusedCalls(edgeMetrics), this.#limitCalls, acceptForwardedFromOldBrokers(routing.view), ...login, ...steps];
     this.#calls = new CallPipeline(this.#edge, allSteps);
     addPublicServices(this.#server, this.#edge, this.#calls, this.#subscribeMemory);
     addSecurityService(this.#server, this.#edge, this.#calls);
@@ -59,7 +63,8 @@ export class PublicServer {
     });
     metrics.gauge("quire_client_connections", (report) => report(this.#server.connections, {}));
     this.#health = new Health(this.#server, SERVICE_NAMES);
-    addReflection(this.#server, [...SERVICE_NAMES, "grpc.health.v1.Health"]);
+    this.#reflectionCalls = new CallPipeline(this.#edge, login);
+    addReflection(this.#server, [...SERVICE_NAMES, "grpc.health.v1.Health"], this.#reflectionCalls);
   }
 
   /** The bound `host:port`. */
@@ -112,6 +117,7 @@ export class PublicServer {
   async stop(graceMs: number): Promise<void> {
     this.#health.drain();
     this.#calls.closeStreams();
+    this.#reflectionCalls.closeStreams();
     const { clock } = this.#edge;
     await Promise.all([this.#forwardedRequests.close(clock, graceMs), stopServer(this.#server, clock, graceMs)]);
   }

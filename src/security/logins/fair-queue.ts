@@ -56,4 +56,4 @@ export class FairQueue {
 }
 
 const tooManyWaiting = (limit: number, from: string): QuireError =>
-  new QuireError("THROTTLED", `${limit} passwords${from} are waiting to be checked; try again in a moment`, { details: { limit }, retryAfterMs: 500 });
+  new QuireError("THROTTLED", `${limit} credentials${from} are waiting to be checked; try again in a moment`, { details: { limit }, retryAfterMs: 500 });

@@ -1,0 +1,74 @@
+import type { CryptoKey, JWK, JWTVerifyGetKey, JWTVerifyOptions, JWTVerifyResult } from "jose";
+import { credentialsExpired, credentialsRefused } from "./login.js";
+
+/** With a symmetric algorithm, anybody could sign a JWT with the provider's public key as the secret. */
+const ALGORITHMS = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "Ed25519"];
+/** A new JWT is accepted although the provider's clock is ahead by this much. `JwtLogins` checks the expiry without tolerance. */
+const CLOCK_TOLERANCE_SECONDS = 60;
+
+export interface JwtExpectation {
+  readonly issuer: string;
+  readonly audience: string;
+  readonly nowMs: number;
+}
+
+type Jose = typeof import("jose");
+
+/** Verifies JWTs with one set of keys. It loads jose at its first use. */
+export class JwtVerifier {
+  readonly keys: readonly JWK[];
+  #findKey: JWTVerifyGetKey | undefined;
+
+  constructor(keys: readonly JWK[]) {
+    this.keys = keys;
+  }
+
+  /** Returns undefined if the JWT may be signed with a key that is not in the set. @throws QuireError CREDENTIALS_REFUSED, CREDENTIALS_EXPIRED */
+  async verify(jwt: string, { issuer, audience, nowMs }: JwtExpectation): Promise<JWTVerifyResult | undefined> {
+    const jose = await import("jose");
+    this.#findKey ??= jose.createLocalJWKSet({ keys: [...this.keys] });
+    const rules = { issuer, audience, algorithms: ALGORITHMS, requiredClaims: ["exp"], clockTolerance: CLOCK_TOLERANCE_SECONDS, currentDate: new Date(nowMs) };
+    try {
+      return await jose.jwtVerify(jwt, this.#findKey, rules).catch((thrown: unknown) => {
+        if (thrown instanceof jose.errors.JWKSMultipleMatchingKeys) return verifyWithEach(jose, jwt, thrown, rules);
+        throw thrown;
+      });
+    } catch (thrown) {
+      if (thrown instanceof jose.errors.JWKSNoMatchingKey) return undefined;
+      // Without the id of its key, a JWT with a new key looks like one with a wrong signature.
+      if (thrown instanceof jose.errors.JWSSignatureVerificationFailed && jose.decodeProtectedHeader(jwt).kid === undefined) return undefined;
+      throw refusalOf(jose, thrown);
+    }
+  }
+}
+
+async function verifyWithEach(jose: Jose, jwt: string, keys: AsyncIterable<CryptoKey>, rules: JWTVerifyOptions): Promise<JWTVerifyResult> {
+  for await (const key of keys) {
+    try {
+      return await jose.jwtVerify(jwt, key, rules);
+    } catch (thrown) {
+      if (!(thrown instanceof jose.errors.JWSSignatureVerificationFailed)) throw thrown;
+    }
+  }
+  throw new jose.errors.JWSSignatureVerificationFailed();
+}
+
+const CLAIM_REMEDIES: Readonly<Record<string, string>> = {
+  iss: "it must be the same as jwt.issuer",
+  aud: "it must contain jwt.audience",
+  exp: "a JWT must expire",
+  nbf: "the JWT is not valid yet",
+};
+
+/** The messages of jose are not passed on, because some of them quote the JWT. */
+function refusalOf({ errors }: Jose, thrown: unknown): Error {
+  if (thrown instanceof errors.JWTExpired) return jwtExpired((thrown.payload.exp ?? 0) * 1_000);
+  if (thrown instanceof errors.JWTClaimValidationFailed) {
+    return credentialsRefused(`the claim ${thrown.claim} of the JWT is missing or wrong; ${CLAIM_REMEDIES[thrown.claim] ?? "get a new JWT from the provider"}`);
+  }
+  if (thrown instanceof errors.JOSEAlgNotAllowed) return credentialsRefused(`the algorithm of the JWT is not accepted; use one of ${ALGORITHMS.join(", ")}`);
+  if (thrown instanceof errors.JWSSignatureVerificationFailed) return credentialsRefused("the signature of the JWT is wrong");
+  return credentialsRefused("the token is neither an API token nor a JWT that this broker can verify");
+}
+
+export const jwtExpired = (expiresMs: number) => credentialsExpired("the JWT", expiresMs, "get a new one from the provider");

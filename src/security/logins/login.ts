@@ -1,0 +1,45 @@
+import type { CredentialKind } from "../../base/access.js";
+import { QuireError } from "../../base/errors.js";
+
+export interface PasswordCredentials {
+  readonly kind: "password";
+  readonly user: string;
+  readonly password: string;
+}
+
+/** A client certificate that TLS has verified. */
+export interface CertificateCredentials {
+  readonly kind: "certificate";
+  readonly user: string;
+  readonly expiresMs: number;
+}
+
+/** What a client presents, in any protocol. */
+export type Credentials = PasswordCredentials | CertificateCredentials | { readonly kind: "token" | "jwt"; readonly secret: string };
+
+/** Credentials that were accepted. */
+export interface Login {
+  readonly user: string;
+  readonly credential: CredentialKind;
+  /** The roles that a JWT names. */
+  readonly roles?: readonly string[];
+  /** The id of an API token. */
+  readonly tokenId?: string;
+  /** Differs between credentials. It is no secret. */
+  readonly key: string;
+  /** Returns the error with which the streams of this login must end; undefined while they may continue. */
+  refusal(): QuireError | undefined;
+}
+
+/** A client's connection. Its protocol keeps one such object for each connection. */
+export interface LoginConnection {
+  /** The client's `host:port`. */
+  readonly address: string;
+  /** The keys of the latest logins on this connection, and of refusals that are audited only once. `Logins` maintains it. */
+  readonly seen: Set<string>;
+}
+
+export const credentialsRefused = (message: string): QuireError => new QuireError("CREDENTIALS_REFUSED", message);
+
+export const credentialsExpired = (what: string, expiresMs: number, remedy: string): QuireError =>
+  new QuireError("CREDENTIALS_EXPIRED", `${what} expired at ${new Date(Math.max(0, expiresMs)).toISOString()}; ${remedy}`);

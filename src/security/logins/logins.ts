@@ -1,0 +1,162 @@
+import { unreachable } from "../../base/assert.js";
+import { QuireError } from "../../base/errors.js";
+import type { Clock, ClusterTime, Logger, Metrics } from "../../base/ports.js";
+import { metadataNotRead } from "../../base/refusals.js";
+import type { ClusterView } from "../../cluster/view.js";
+import type { Audit } from "../audit.js";
+import { JwtLogins, type JwtSettings } from "./jwt-logins.js";
+import { type Credentials, credentialsRefused, type Login, type LoginConnection } from "./login.js";
+import { LoginReports } from "./login-reports.js";
+import { LoginThrottle } from "./login-throttle.js";
+import { LoginWatch } from "./login-watch.js";
+import { PasswordLogins } from "./password-logins.js";
+import { sourceOf } from "./source-of.js";
+import { certificateLogin, type Identities, tokenLogin } from "./stored-logins.js";
+
+export interface LoginsOptions {
+  readonly view: Pick<ClusterView, "self" | "ready" | "access">;
+  /** Brings `view.access` up to date. Resolves with false if the controller does not confirm that it is. */
+  readonly catchUp: () => Promise<boolean>;
+  readonly administrators: readonly string[];
+  /** With an empty issuer, no JWT is accepted. */
+  readonly jwt: JwtSettings;
+  readonly clock: Clock;
+  readonly time: ClusterTime;
+  readonly audit: Audit;
+  readonly metrics: Metrics;
+  readonly logger: Logger;
+}
+
+/**
+ * Decides who a caller is, for any protocol. A broker accepts the credentials in its own copy of the metadata, and refuses others only after the controller has
+ * confirmed that this copy is current. A broker that is cut off from the controller therefore keeps accepting the credentials that it knows, including those
+ * that were revoked meanwhile, and answers NOT_READY for others.
+ */
+export class Logins {
+  readonly reports: LoginReports;
+  readonly #options: LoginsOptions;
+  readonly #identities: Identities;
+  readonly #throttle: LoginThrottle;
+  readonly #passwords: PasswordLogins;
+  readonly #jwts: JwtLogins | undefined;
+  readonly #watch: LoginWatch;
+
+  constructor(options: LoginsOptions) {
+    const { view, administrators, jwt, clock, time, audit, metrics, logger } = options;
+    // Unlike records, credentials should expire too early rather than too late.
+    const nowMs = (): number => time.now().latestMs;
+    this.#options = options;
+    this.#identities = { access: view.access, administrators: new Set(administrators), nowMs };
+    this.#throttle = new LoginThrottle(clock);
+    this.#passwords = new PasswordLogins(this.#identities, this.#throttle, clock);
+    this.#jwts = jwt.issuer === "" ? undefined : new JwtLogins(jwt, { clock, logger, nowMs });
+    this.#watch = new LoginWatch(clock);
+    this.reports = new LoginReports({ access: view.access, audit, metrics });
+  }
+
+  /**
+   * Returns the login, without a promise if the credentials are valid and need neither PBKDF2 nor the check of a signature.
+   * @throws QuireError CREDENTIALS_REFUSED, CREDENTIALS_EXPIRED, NOT_READY, THROTTLED
+   */
+  logIn(credentials: Credentials, connection: LoginConnection, signal: AbortSignal): Login | Promise<Login> {
+    const known = this.#known(credentials, connection);
+    if (known !== undefined && this.#refusalOf(known) === undefined) {
+      this.reports.accepted(known, connection);
+      return known;
+    }
+    const { view } = this.#options;
+    // A new JWT is verified even then, because it may name an administrator.
+    if (!view.ready && (credentials.kind !== "jwt" || known !== undefined)) throw metadataNotRead(view.self);
+    return this.#logInSlowly(credentials, connection, signal);
+  }
+
+  /** Calls `end` about a second after the credentials are revoked or expire, unless the returned function was called before. */
+  watch(login: Login, end: (error: QuireError) => void): () => void {
+    return this.#watch.add({ refusal: () => this.#refusalOf(login), end });
+  }
+
+  #known(credentials: Credentials, connection: LoginConnection): Login | undefined {
+    switch (credentials.kind) {
+      case "password":
+        return this.#options.view.ready ? this.#passwords.cached(credentials, connection) : undefined;
+      case "certificate":
+        return certificateLogin(this.#identities, credentials);
+      case "token":
+        return tokenLogin(this.#identities, credentials.secret);
+      case "jwt":
+        return this.#jwts?.cached(credentials.secret);
+      default:
+        return unreachable(credentials);
+    }
+  }
+
+  /** Old metadata may contain revoked credentials and rules. Only an administrator with a certificate or a JWT depends on neither. */
+  #refusalOf(login: Login): QuireError | undefined {
+    const { view } = this.#options;
+    const isStored = login.credential === "password" || login.credential === "token";
+    return view.ready || (!isStored && this.#identities.administrators.has(login.user)) ? login.refusal() : metadataNotRead(view.self);
+  }
+
+  async #logInSlowly(credentials: Credentials, connection: LoginConnection, signal: AbortSignal): Promise<Login> {
+    const source = sourceOf(connection.address);
+    try {
+      const login = await this.#throttle.hold(source, () => this.#check(credentials, connection, signal));
+      this.reports.accepted(login, connection);
+      return login;
+    } catch (thrown) {
+      if (!(thrown instanceof QuireError) || thrown.reason === "CANCELLED") throw thrown;
+      if (thrown.reason === "THROTTLED") this.reports.refusedUnchecked(thrown, credentials.kind, connection);
+      else this.reports.refused(thrown, credentials, connection);
+      throw thrown;
+    }
+  }
+
+  async #check(credentials: Credentials, connection: LoginConnection, signal: AbortSignal): Promise<Login> {
+    const source = sourceOf(connection.address);
+    if (credentials.kind === "password") return await this.#withNewest(credentials, () => this.#passwords.attempt(credentials, source, signal));
+    try {
+      if (credentials.kind !== "jwt") return await this.#withNewest(credentials, async () => this.#known(credentials, connection));
+      if (this.#jwts === undefined) throw credentialsRefused("the token is not an API token, and this broker accepts no JWTs without jwt.issuer");
+      return this.#unlessRefused(await this.#jwts.check(credentials.secret, source));
+    } catch (thrown) {
+      // These credentials cannot be guessed, so only their refusal waits. The delay limits the lines of the audit log.
+      this.#throttle.failed(source);
+      await this.#throttle.delay(source);
+      throw thrown;
+    }
+  }
+
+  /** Runs `find` once more if it fails and this broker has lacked a change that may explain the failure. */
+  async #withNewest(credentials: Credentials, find: () => Promise<Login | undefined>): Promise<Login> {
+    const { view, catchUp } = this.#options;
+    const stored = (): unknown => (credentials.kind === "password" ? view.access.user(credentials.user) : view.access.version);
+    const before = stored();
+    const login = await find();
+    if (login !== undefined) return this.#unlessRefused(login);
+    const isCurrent = await catchUp();
+    const newLogin = stored() === before ? undefined : await find();
+    if (newLogin !== undefined) return this.#unlessRefused(newLogin);
+    throw isCurrent ? unknownCredentials(credentials) : unconfirmed(view.self);
+  }
+
+  #unlessRefused(login: Login): Login {
+    const refusal = this.#refusalOf(login);
+    if (refusal !== undefined) throw refusal;
+    return login;
+  }
+}
+
+function unknownCredentials(credentials: Credentials): QuireError {
+  if (credentials.kind === "password") return credentialsRefused("the user or the password is wrong");
+  if (credentials.kind !== "certificate") return credentialsRefused("the API token is wrong or was revoked");
+  return credentialsRefused(`the certificate names the user ${JSON.stringify(credentials.user)}, which does not exist; create the user first`);
+}
+
+const unconfirmed = (self: number): QuireError =>
+  new QuireError(
+    "NOT_READY",
+    `broker ${self} does not know these credentials, and cannot ask the controller whether they are new; try again, or ask another broker`,
+    {
+      retryAfterMs: 500,
+    },
+  );

@@ -1,0 +1,121 @@
+import { createHmac } from "node:crypto";
+import { QuireError } from "../../base/errors.js";
+import { onAbort } from "../../base/on-abort.js";
+import type { Clock } from "../../base/ports.js";
+import { secretBytes } from "../../base/system-ports.js";
+import { FailureCounts } from "./failure-counts.js";
+import { FairQueue } from "./fair-queue.js";
+import { keyDerivations } from "./key-derivations.js";
+import type { Login, LoginConnection, PasswordCredentials } from "./login.js";
+import type { LoginThrottle } from "./login-throttle.js";
+import { RecentMap } from "./recent-map.js";
+import { deriveVerifier, newParameters, parametersOf } from "./scram.js";
+import { sourceOf } from "./source-of.js";
+import { type Identities, passwordLogin, validPasswords } from "./stored-logins.js";
+
+const PASSWORDS_KEPT = 10_000;
+
+/** A check that concurrent calls from one source share. */
+interface Attempt {
+  callers: number;
+  readonly verifier: Promise<string | undefined>;
+}
+
+/**
+ * Checks passwords. A source has one attempt at a time, which first waits for the throttle. A cache replaces PBKDF2 for correct passwords.
+ *
+ * An immediate answer from the cache tells a guesser that the password is correct, and a missing one that it is wrong. Only a connection or a source that has
+ * logged in as the user before, and has sent few other passwords for this user, therefore gets an answer without an attempt.
+ */
+export class PasswordLogins {
+  readonly #identities: Identities;
+  readonly #throttle: LoginThrottle;
+  readonly #digestKey = secretBytes(32);
+  /** Used for a user without a password, so that the refusal takes the same time. */
+  readonly #decoy = newParameters("sha256");
+  /** The verifiers of passwords that were correct, by the digest of user and password. */
+  readonly #verifiers = new RecentMap<string>(PASSWORDS_KEPT);
+  /** The pairs of source and user that have logged in. */
+  readonly #pairs = new RecentMap<true>(PASSWORDS_KEPT);
+  /** Count the passwords that were not in the cache, by source and user, and by connection and user. */
+  readonly #pairMisses: FailureCounts;
+  readonly #connectionMisses: FailureCounts;
+  readonly #attempts = new Map<string, Attempt>();
+  readonly #turns = new FairQueue({ runningMax: 1_000, waitingMax: 2_000, waitingPerSourceMax: 200 });
+
+  constructor(identities: Identities, throttle: LoginThrottle, clock: Clock) {
+    this.#identities = identities;
+    this.#throttle = throttle;
+    this.#pairMisses = new FailureCounts(clock);
+    this.#connectionMisses = new FailureCounts(clock);
+  }
+
+  /** Returns the login if it needs no attempt. */
+  cached(credentials: PasswordCredentials, { address, seen }: LoginConnection): Login | undefined {
+    const { user } = credentials;
+    const digest = this.#digestOf(credentials);
+    const login = this.#loginOf(credentials, this.#verifiers.get(digest));
+    if (login !== undefined && seen.has(login.key) && this.#connectionMisses.delayMs(`${address} ${user}`) === 0) return login;
+    const source = sourceOf(address);
+    const pair = `${source} ${user}`;
+    const isKnownPair = this.#pairs.get(pair) !== undefined;
+    if (login !== undefined) return isKnownPair && this.#pairMisses.delayMs(pair) === 0 ? login : undefined;
+    if (this.#identities.access.user(user) === undefined || this.#attempts.has(`${source} ${digest}`)) return undefined;
+    this.#connectionMisses.add(`${address} ${user}`);
+    if (isKnownPair) this.#pairMisses.add(pair);
+    return undefined;
+  }
+
+  /** Returns undefined for a wrong password or an unknown user, and counts the failure. @throws QuireError THROTTLED, CANCELLED */
+  async attempt(credentials: PasswordCredentials, source: string, signal: AbortSignal): Promise<Login | undefined> {
+    signal.throwIfAborted();
+    const key = `${source} ${this.#digestOf(credentials)}`;
+    const attempt: Attempt = this.#attempts.get(key) ?? {
+      callers: 0,
+      verifier: this.#turns.run(source, () => this.#verify(credentials, source, attempt)).finally(() => this.#attempts.delete(key)),
+    };
+    this.#attempts.set(key, attempt);
+    attempt.callers += 1;
+    const forget = onAbort(signal, () => {
+      attempt.callers -= 1;
+    });
+    return this.#loginOf(credentials, await attempt.verifier.finally(forget));
+  }
+
+  async #verify(credentials: PasswordCredentials, source: string, attempt: Attempt): Promise<string | undefined> {
+    if (attempt.callers === 0) throw new QuireError("CANCELLED", "the call ended before its password was checked");
+    // The digest has a fixed size, and hides a password that was typed in place of the name.
+    const user = this.#digestOf({ user: credentials.user, password: "" });
+    await this.#throttle.delay(source, user);
+    const digest = this.#digestOf(credentials);
+    const known = this.#verifiers.get(digest);
+    const verifier = this.#loginOf(credentials, known) === undefined ? await keyDerivations.run(source, () => this.#derive(credentials)) : known;
+    if (verifier === undefined) {
+      this.#throttle.failed(source, user);
+      return undefined;
+    }
+    this.#verifiers.set(digest, verifier);
+    this.#pairs.set(`${source} ${credentials.user}`, true);
+    return verifier;
+  }
+
+  /** Returns the verifier of a correct password. The two passwords of a rotation usually have the same salt, and then need one derivation. */
+  async #derive(credentials: PasswordCredentials): Promise<string | undefined> {
+    const stored = validPasswords(this.#identities, credentials.user).map(({ sha256 }) => parametersOf(sha256));
+    const bySalt = new Map((stored.length === 0 ? [this.#decoy] : stored).map((parameters) => [parameters.salt, parameters]));
+    for (const parameters of bySalt.values()) {
+      const verifier = await deriveVerifier(credentials.password, parameters);
+      if (this.#loginOf(credentials, verifier) !== undefined) return verifier;
+    }
+    return undefined;
+  }
+
+  #loginOf({ user }: PasswordCredentials, verifier: string | undefined): Login | undefined {
+    return verifier === undefined ? undefined : passwordLogin(this.#identities, user, verifier);
+  }
+
+  /** The digest has a secret key, so the time of a lookup says nothing about a password. */
+  #digestOf({ user, password }: Omit<PasswordCredentials, "kind">): string {
+    return createHmac("sha256", this.#digestKey).update(`${user.length} ${user}${password}`).digest("base64");
+  }
+}
