@@ -4,6 +4,7 @@ import { type Logger, type Metrics, noOpMetrics } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
 import { httpPortTakenBy } from "../../config/contradictions.js";
 import type { Config, Resolved } from "../../config/settings.js";
+import type { ConsoleSecurity } from "../../console/console-security.js";
 import { BrokerConsole, CannotListenError } from "../../console/server/broker-console.js";
 import type { RunningBroker } from "../../node/broker.js";
 import { BrokerMetrics } from "../../observe/broker-metrics.js";
@@ -46,6 +47,7 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
       listen,
       hosts: [...hosts, hostOf(config.advertise || config.listen)],
       readOnly,
+      security: securityOf(config),
       broker: { state: async () => state(), metrics: async () => [...(await metrics.collect()), ...runtime.collect()] },
       clock: systemClock,
       logger: logger.child({ part: "console" }),
@@ -72,6 +74,13 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
     throw new QuireError("INVALID_SETTING", `cannot listen at ${listen}: ${thrown.message}; choose another address, or off (http.listen)`, { cause: thrown });
   }
 }
+
+const securityOf = ({ auth, http, tls }: Config): ConsoleSecurity => ({
+  authMode: auth.mode,
+  allowPlaintext: auth.allowPlaintext,
+  openMetrics: http.openMetrics,
+  ...(tls.certFile !== "" && { brokerTls: { mode: tls.mode, caFile: tls.caFile } }),
+});
 
 function withoutHttp(logger: Logger, listen: string, why: string): ServerConsole {
   logger.warn({ listen }, `the console, metrics and probes are not served, because ${why}; set http.listen to another address, or to off`);

@@ -1,14 +1,18 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { unreachable } from "../../base/assert.js";
-import { MIB } from "../../base/limits.js";
 import { onAbort } from "../../base/on-abort.js";
-import type { Clock } from "../../base/ports.js";
-import { systemClock } from "../../base/system-ports.js";
+import { type Clock, type Logger, silentLogger } from "../../base/ports.js";
+import { systemClock, systemRandom } from "../../base/system-ports.js";
 import { type ConnectOptions, connect, type Quire } from "../../client/index.js";
+import { type ConsoleSecurity, NO_SECURITY } from "../console-security.js";
 import type { Playground } from "../playground.js";
 import { errorAnswer, HttpError } from "./api-error.js";
 import { changeRoutes } from "./change-routes.js";
+import { clientOptions, type Login } from "./client-options.js";
 import { sendJson, toJson } from "./json-answer.js";
+import { addressOf } from "./login/browser-connection.js";
+import { Scrapers } from "./login/scrapers.js";
+import { Visitors } from "./login/visitors.js";
 import { playgroundRoutes } from "./playground/playground-routes.js";
 import { queueRoutes } from "./queue-routes.js";
 import { readRoutes } from "./read-routes.js";
@@ -17,14 +21,18 @@ import { readJsonBody } from "./request-body.js";
 import { RequestMemory } from "./request-memory.js";
 import { findRoute, type Route } from "./routes.js";
 import { searchRoute } from "./search/search-route.js";
-import { SharedClient } from "./shared-client.js";
 import { SharedReads } from "./shared-reads.js";
 import { transactionRoutes } from "./transaction-routes.js";
+import type { Visitor } from "./visitor.js";
 
 export interface ConsoleApiOptions {
   /** Addresses of brokers (`host:port`). */
   readonly brokers: readonly string[];
   readonly readOnly: boolean;
+  /** Default: no TLS and no logins. */
+  readonly security?: ConsoleSecurity;
+  /** Receives logins and the changes of users, with the addresses of their browsers. */
+  readonly logger?: Logger;
   /** Only for `quire dev`. */
   readonly playground?: Playground;
   /** Called with errors that are a fault of the console. The browser gets only a general message. */
@@ -35,6 +43,8 @@ export interface ConsoleApiOptions {
 export interface ConsoleApi {
   /** Called after the server has allowed the request by `request-rules.ts`. Never rejects. */
   handle(request: IncomingMessage, response: ServerResponse, url: URL): Promise<void>;
+  /** Returns whether a request may read the metrics. Otherwise, it has been answered. Never rejects. */
+  admitScraper(request: IncomingMessage, response: ServerResponse): Promise<boolean>;
   close(): Promise<void>;
 }
 
@@ -49,25 +59,27 @@ export function createConsoleApi(options: ConsoleApiOptions, parts: ConsoleApiPa
   return new ClusterConsoleApi(options, parts);
 }
 
-const CONNECT_TIMEOUT_MS = 5_000;
-/** Readers of the client fetch this much in advance from each broker. Its default, 4 MiB, is for programs with few readers. */
-const READ_AHEAD_BYTES = MIB;
 /** A body is in memory as bytes, as text, as parsed JSON and as the bytes of a record. */
 const BODY_COPIES = 4;
+/** Paths with valid names are shorter. */
+const LOGGED_PATH_LENGTH_MAX = 600;
 
 class ClusterConsoleApi implements ConsoleApi {
   readonly #options: ConsoleApiOptions;
-  readonly #client: SharedClient;
+  readonly #visitors: Visitors;
+  readonly #scrapers: Scrapers;
   readonly #reads = new SharedReads();
   readonly #memory = new RequestMemory();
   readonly #routes: readonly Route[];
-  readonly #closing = new AbortController();
 
   constructor(options: ConsoleApiOptions, { connect, clock }: ConsoleApiParts) {
     this.#options = options;
-    this.#client = new SharedClient(() => connect({ brokers: options.brokers, connectTimeoutMs: CONNECT_TIMEOUT_MS, readAheadBytes: READ_AHEAD_BYTES }), clock);
+    const { brokers, readOnly, security = NO_SECURITY, logger = silentLogger } = options;
+    const common = { security, clock, connect: (login?: Login) => connect(clientOptions(brokers, security, login)) };
+    this.#visitors = new Visitors({ ...common, readOnly, random: systemRandom, logger });
+    this.#scrapers = new Scrapers({ ...common, logger: logger.child({ path: "/metrics" }) });
     this.#routes = [
-      ...readRoutes({ readOnly: options.readOnly, playground: options.playground !== undefined }),
+      ...readRoutes({ playground: options.playground !== undefined }),
       searchRoute(clock),
       ...recordRoutes(clock),
       ...changeRoutes,
@@ -81,36 +93,73 @@ class ClusterConsoleApi implements ConsoleApi {
     try {
       await this.#answer(request, response, url);
     } catch (thrown) {
-      const { status, error, isUnexpected } = errorAnswer(thrown);
-      if (response.destroyed) return;
-      if (isUnexpected) this.#options.onUnexpectedError?.(thrown);
-      if (response.headersSent) response.destroy();
-      else sendJson(response, status, toJson(error));
+      this.#fail(response, thrown);
+    }
+  }
+
+  async admitScraper(request: IncomingMessage, response: ServerResponse): Promise<boolean> {
+    try {
+      await this.#scrapers.admit(request);
+      return true;
+    } catch (thrown) {
+      // Basic is not named, because a browser would ask for a password and keep it without a way to log out.
+      if (errorAnswer(thrown).status === 401) response.setHeader("WWW-Authenticate", 'Bearer realm="quire"');
+      this.#fail(response, thrown);
+      return false;
     }
   }
 
   async close(): Promise<void> {
-    this.#closing.abort(new HttpError(503, "the console is closing"));
-    await this.#client.close();
+    await Promise.all([this.#visitors.close(), this.#scrapers.close()]);
+  }
+
+  #fail(response: ServerResponse, thrown: unknown): void {
+    const { status, error, isUnexpected } = errorAnswer(thrown);
+    if (response.destroyed) return;
+    if (isUnexpected) this.#options.onUnexpectedError?.(thrown);
+    if (response.headersSent) response.destroy();
+    else sendJson(response, status, toJson(error));
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse, url: URL): Promise<void> {
+    switch (`${request.method} ${url.pathname}`) {
+      case "GET /api/session":
+        return sendJson(response, 200, toJson(await this.#visitors.describe(request)));
+      case "POST /api/login":
+        await this.#visitors.logIn(request, response);
+        return sendJson(response, 200, "{}");
+      case "POST /api/logout":
+        await this.#visitors.logOut(request, response);
+        return sendJson(response, 200, "{}");
+      default:
+        return await this.#visitors.serve(request, (visitor) => this.#route(visitor, request, response, url));
+    }
+  }
+
+  async #route(visitor: Visitor, request: IncomingMessage, response: ServerResponse, url: URL): Promise<void> {
     const { route, values } = findRoute(this.#routes, request.method ?? "GET", url.pathname.replace(/^\/api(?=\/)/, ""));
-    const bodyBytes = route.kind.endsWith("change") ? Number(request.headers["content-length"] ?? 0) : 0;
+    const isChange = route.kind.endsWith("change");
+    if (isChange && visitor.user !== "") {
+      this.#options.logger?.info(
+        { user: visitor.user, address: addressOf(request), path: url.pathname.slice(0, LOGGED_PATH_LENGTH_MAX) },
+        "a user asks for a change",
+      );
+    }
+    const bodyBytes = isChange ? Number(request.headers["content-length"] ?? 0) : 0;
     this.#memory.reserve((route.memoryBytes ?? 0) + BODY_COPIES * bodyBytes, response);
     const body = bodyBytes === 0 ? undefined : await readJsonBody(request);
-    const common = { ...values, query: url.searchParams, body, signal: this.#closing.signal };
+    const common = { ...values, query: url.searchParams, body, signal: visitor.signal };
     switch (route.kind) {
       case "read": {
-        const read = () => this.#client.use(async (quire) => Buffer.from(toJson(await route.run(quire, common))));
-        return sendJson(response, 200, await this.#reads.read(url.pathname + url.search, read));
+        const read = () => visitor.use(async (quire) => Buffer.from(toJson(await route.run(quire, common))));
+        return sendJson(response, 200, await this.#reads.read(`${visitor.key} ${url.pathname}${url.search}`, read));
       }
       case "change":
-        return sendJson(response, 200, toJson((await this.#client.use((quire) => route.run(quire, common))) ?? {}));
+        return sendJson(response, 200, toJson((await visitor.use((quire) => route.run(quire, common))) ?? {}));
       case "stream":
       case "stream-change": {
-        const signal = closedSignal(response, this.#closing.signal);
-        return await this.#client.use((quire) => route.run(quire, { ...common, signal, response }));
+        const signal = closedSignal(response, visitor.signal);
+        return await visitor.use((quire) => route.run(quire, { ...common, signal, response }));
       }
       case "local-read":
       case "local-change":

@@ -3,6 +3,8 @@
  *
  * | Request | Response |
  * | --- | --- |
+ * | `GET /session` | `SessionAnswer` |
+ * | `POST /login` with `LoginRequest`, `POST /logout` | `{}`, and the session's cookie |
  * | `GET /cluster` | `ClusterAnswer` |
  * | `GET /topics?contains=&order=&after=&pageSize=` | `StatisticsPage<TopicStatistics>` |
  * | `GET /topics/:topic` | `TopicAnswer` |
@@ -31,9 +33,12 @@
  * | `GET /playground`, `POST /playground/brokers/:nodeId` with `{ action }` | `PlaygroundAnswer`; 404 unless `quire dev` serves the console |
  * | `POST /playground/acknowledgements` | lines of `Acknowledgement`, while the request is open |
  *
- * The server refuses every `POST` with 403 if the console is read-only, comes from another site, or lacks the header `Content-Type: application/json`.
+ * The server refuses every `POST` with 403 if it comes from another site or lacks the header `Content-Type: application/json`. A read-only console accepts only
+ * login and logout. All requests but the first three get 401 if their session has ended, or if they have none and `auth.mode` is required.
  */
+import type { AccessRule } from "../../base/access.js";
 import type { ClusterStatistics, JobDescription, PartitionStatistics, ScheduleDescription, TopicDescription } from "../../client/index.js";
+import type { ConsoleSecurity } from "../console-security.js";
 import type { PlaygroundAction, PlaygroundBroker } from "../playground.js";
 
 export interface ApiError {
@@ -42,10 +47,25 @@ export interface ApiError {
   readonly message: string;
 }
 
-export interface ClusterAnswer extends ClusterStatistics {
-  readonly clusterId: string;
+/** `token` is an API token or a JWT. */
+export type LoginRequest = { readonly user: string; readonly password: string } | { readonly token: string };
+
+export interface SessionAnswer {
+  readonly authMode: ConsoleSecurity["authMode"];
   /** Whether the console can change nothing. */
   readonly readOnly: boolean;
+  /** Whether a login would be refused, because the connection is not encrypted. */
+  readonly needsHttps: boolean;
+  /** `ended`: the browser has the cookie of a session that does not exist any more. */
+  readonly state: "none" | "active" | "ended";
+  /** The user of an active session. */
+  readonly user?: string;
+  /** The rights of that user. Absent while the cluster does not answer. */
+  readonly rights?: { readonly unrestricted: boolean; readonly rules: readonly AccessRule[] };
+}
+
+export interface ClusterAnswer extends ClusterStatistics {
+  readonly clusterId: string;
   /** Whether the console can kill, pause and start brokers. */
   readonly playground: boolean;
 }

@@ -23,7 +23,7 @@ function subjectOf(fields: Fields): HistorySubject {
 }
 
 /** The requests that return the state of the cluster. */
-export function readRoutes(console: Pick<ClusterAnswer, "readOnly" | "playground">): readonly Route[] {
+export function readRoutes(console: Pick<ClusterAnswer, "playground">): readonly Route[] {
   return [
     {
       kind: "read",

@@ -18,7 +18,7 @@ export interface ApiRequest extends PathValues {
   readonly query: URLSearchParams;
   /** The parsed JSON of a `POST`. */
   readonly body: unknown;
-  /** Aborted when the browser closes the request or the console closes. Never aborted in a `read`, because others may wait for the same result. */
+  /** Aborted when the browser closes the request, the session ends or the console closes. A `read` outlasts its request, because others may wait for the result. */
   readonly signal: AbortSignal;
 }
 
@@ -30,7 +30,7 @@ export interface StreamRequest extends ApiRequest {
  * The kinds that end in `change` answer `POST`, which the server refuses if the console is read-only or another site sends the request. All others answer `GET`,
  * and must change nothing.
  *
- * - `read`: identical requests share one result.
+ * - `read`: identical requests of one visitor share one result.
  * - `stream`, `stream-change`: the route writes the response itself.
  * - `local-read`, `local-change`: the route needs no connection to the cluster.
  */

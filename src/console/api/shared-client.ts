@@ -1,20 +1,22 @@
 import type { Clock, Timer } from "../../base/ports.js";
 import type { Quire } from "../../client/index.js";
 
-/** The time without a request after which the console disconnects from the cluster. */
-const IDLE_MS = 600_000;
+const IDLE_MS_DEFAULT = 600_000;
 
-/** One client for all requests. It connects at the first request, and again after it was idle or could not connect. */
+/** One client for all requests with the same credentials. It connects at the first request, and again after it was idle or could not connect. */
 export class SharedClient {
   readonly #connect: () => Promise<Quire>;
   readonly #clock: Clock;
+  readonly #idleMs: number;
   #quire: Promise<Quire> | undefined;
   #users = 0;
   #idle: Timer | undefined;
 
-  constructor(connect: () => Promise<Quire>, clock: Clock) {
+  /** @param idleMs the time without a request after which the client disconnects from the cluster */
+  constructor(connect: () => Promise<Quire>, clock: Clock, idleMs = IDLE_MS_DEFAULT) {
     this.#connect = connect;
     this.#clock = clock;
+    this.#idleMs = idleMs;
   }
 
   /** Calls `run` with the client, which stays connected until the promise of `run` is settled. @throws QuireError if the cluster does not answer */
@@ -25,7 +27,7 @@ export class SharedClient {
       return await run(await this.#connected());
     } finally {
       this.#users -= 1;
-      if (this.#users === 0) this.#idle = this.#clock.after(IDLE_MS, () => void this.close());
+      if (this.#users === 0 && this.#quire !== undefined) this.#idle = this.#clock.after(this.#idleMs, () => void this.close());
     }
   }
 

@@ -7,7 +7,7 @@ const READS_MAX = 200;
 export class SharedReads {
   readonly #underWay = new Map<string, Promise<Buffer>>();
 
-  /** @param request identifies the read. @throws HttpError 503 if too many reads are under way */
+  /** @param request identifies the read and its visitor. @throws HttpError 503 if too many reads are under way */
   read(request: string, run: () => Promise<Buffer>): Promise<Buffer> {
     const shared = this.#underWay.get(request);
     if (shared !== undefined) return shared;

@@ -5,6 +5,7 @@ import { KIB } from "../../base/limits.js";
 import type { Logger } from "../../base/ports.js";
 import type { ConsoleApi } from "../api/console-api.js";
 import type { ApiError } from "../api/messages.js";
+import { type ConsoleSecurity, NO_SECURITY } from "../console-security.js";
 import type { Playground } from "../playground.js";
 import { type BrokerSource, brokerProbes } from "./broker-probes.js";
 import type { HttpProblem } from "./http-problem.js";
@@ -18,6 +19,8 @@ export interface ConsoleServerOptions {
   /** Host names by which browsers may call the server, besides `localhost`, IP addresses and the host of `listen`. */
   readonly hosts: readonly string[];
   readonly readOnly: boolean;
+  /** Default: no logins, and no TLS to brokers. */
+  readonly security?: ConsoleSecurity;
   /** Returns addresses of brokers to which the API connects (`host:port`). Empty while there are none. */
   readonly brokers: () => Promise<readonly string[]>;
   /** The broker beside this server. Without it, there are no probes and no metrics. */
@@ -87,8 +90,9 @@ export async function startConsoleServer(options: ConsoleServerOptions): Promise
   };
 }
 
-function answerer({ listen, hosts, readOnly, broker, webFolder = WEB_FOLDER }: ConsoleServerOptions, api: LazyApi) {
+function answerer({ listen, hosts, readOnly, security = NO_SECURITY, broker, webFolder = WEB_FOLDER }: ConsoleServerOptions, api: LazyApi) {
   const probes = broker === undefined ? {} : brokerProbes(broker);
+  const areMetricsOpen = security.authMode !== "required" || security.openMetrics;
   const rules = { hosts: [listen, ...hosts].map(hostNameOf), readOnly };
   return async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     await turnOf(response);
@@ -101,12 +105,13 @@ function answerer({ listen, hosts, readOnly, broker, webFolder = WEB_FOLDER }: C
     const isRead = method === "GET" || method === "HEAD";
     const probe = Object.hasOwn(probes, path) ? probes[path] : undefined;
     const isForApi = path.startsWith("/api/");
-    const refusal = refusalOf({ method, isForApi, headers }, rules);
+    const refusal = refusalOf({ method, isForApi, isForSession: path === "/api/login" || path === "/api/logout", headers }, rules);
     // Monitoring systems call a broker by any host name. Browsers do so only after DNS rebinding, and they always send the header `Accept-Language`.
     const isFromMonitoring = probe !== undefined && isRead && (path !== "/metrics" || headers["accept-language"] === undefined);
     if (refusal !== undefined && !isFromMonitoring) return sendProblem(response, refusal);
     if (isForApi) return api.handle(request, response, url);
     if (!isRead) return sendProblem(response, NOT_ALLOWED);
+    if (path === "/metrics" && !areMetricsOpen && !(await api.admitScraper(request, response))) return;
     if (probe !== undefined) return probe(request, response);
     if (!(await serveFile(request, response, { folder: webFolder, path }))) sendProblem(response, { status: 404, message: `there is no ${path}` });
   };
@@ -134,17 +139,13 @@ class LazyApi {
   }
 
   async handle(request: IncomingMessage, response: ServerResponse, url: URL): Promise<void> {
-    response.setHeader("Cache-Control", "no-store");
-    if (this.#api === undefined) {
-      const brokers = await this.#options.brokers();
-      if (brokers.length === 0) return sendProblem(response, { status: 503, message: "the broker does not belong to a cluster yet" });
-      this.#api ??= this.#create(brokers).catch((error: unknown) => {
-        this.#api = undefined;
-        throw error;
-      });
-    }
-    const api = await this.#api;
-    await api.handle(request, response, url);
+    const api = await this.#apiFor(response);
+    await api?.handle(request, response, url);
+  }
+
+  async admitScraper(request: IncomingMessage, response: ServerResponse): Promise<boolean> {
+    const api = await this.#apiFor(response);
+    return (await api?.admitScraper(request, response)) === true;
   }
 
   async close(): Promise<void> {
@@ -152,11 +153,28 @@ class LazyApi {
     await api?.close();
   }
 
+  /** Answers the request and returns undefined while there is no cluster. */
+  async #apiFor(response: ServerResponse): Promise<ConsoleApi | undefined> {
+    response.setHeader("Cache-Control", "no-store");
+    if (this.#api === undefined) {
+      const brokers = await this.#options.brokers();
+      if (brokers.length === 0) {
+        sendProblem(response, { status: 503, message: "the broker does not belong to a cluster yet" });
+        return undefined;
+      }
+      this.#api ??= this.#create(brokers).catch((error: unknown) => {
+        this.#api = undefined;
+        throw error;
+      });
+    }
+    return await this.#api;
+  }
+
   async #create(brokers: readonly string[]): Promise<ConsoleApi> {
-    const { readOnly, playground, logger } = this.#options;
+    const { readOnly, security = NO_SECURITY, playground, logger } = this.#options;
     const { createConsoleApi } = await import("../api/console-api.js");
     const onUnexpectedError = (error: unknown): void => logger.error({ error }, "the console's API has failed");
-    return createConsoleApi({ brokers, readOnly, onUnexpectedError, ...(playground && { playground }) });
+    return createConsoleApi({ brokers, readOnly, security, logger, onUnexpectedError, ...(playground && { playground }) });
   }
 }
 

@@ -23,6 +23,8 @@ export interface RequestHead {
   readonly method: string;
   /** Whether the request is for the API and not for the page. */
   readonly isForApi: boolean;
+  /** Whether the request is a login or a logout, which a read-only console accepts too. */
+  readonly isForSession?: boolean;
   readonly headers: IncomingHttpHeaders;
 }
 
@@ -39,7 +41,7 @@ export function refusalOf(request: RequestHead, rules: RequestRules): HttpProble
     if (isForApi && site !== undefined && site !== "same-origin" && site !== "none") return refused("other sites cannot use this API");
     return undefined;
   }
-  if (rules.readOnly) return refused("this console is read-only (http.readOnly)");
+  if (rules.readOnly && request.isForSession !== true) return refused("this console is read-only (http.readOnly)");
   if (!isJson(headers["content-type"])) return refused("a request that changes something needs the header Content-Type: application/json");
   if (!isSameOrigin(headers.origin, headers.host ?? "") || (site !== undefined && site !== "same-origin")) {
     return refused(

@@ -1,5 +1,6 @@
 /** The messages between a broker and the thread that serves its console. */
 import type { MetricFamily } from "../../observe/metric-family.js";
+import type { ConsoleSecurity } from "../console-security.js";
 import type { BrokerState } from "./broker-probes.js";
 
 /** What the thread needs to start. */
@@ -7,6 +8,7 @@ export interface ThreadOptions {
   readonly listen: string;
   readonly hosts: readonly string[];
   readonly readOnly: boolean;
+  readonly security?: ConsoleSecurity;
 }
 
 /** The answers to the thread's questions, by question. */

@@ -28,11 +28,11 @@ test("identical reads under way are answered together", async (context) => {
       return cluster;
     },
   };
-  const api = await serveApi(context, Object.assign(quire, { statistics: () => statistics }), { readOnly: true });
+  const api = await serveApi(context, Object.assign(quire, { statistics: () => statistics }));
   const answers = [api.get("/cluster"), api.get("/cluster"), api.get("/cluster")];
   await until(() => api.received() === 3);
   open();
-  const expected = { ...cluster, clusterId: quire.clusterId, readOnly: true, playground: false };
+  const expected = { ...cluster, clusterId: quire.clusterId, playground: false };
   for (const answer of answers) assert.deepEqual(await answer, { status: 200, json: JSON.parse(JSON.stringify(expected)) });
   assert.equal(calls, 1);
   await api.get("/cluster");

@@ -44,6 +44,7 @@ export async function serveApi(
   const api = createConsoleApi({ brokers: ["127.0.0.1:1"], readOnly: false, ...options }, parts);
   let [received, answered] = [0, 0];
   const server = http.createServer((request, response) => {
+    if (request.url === "/metrics") return void api.admitScraper(request, response).then((isAdmitted) => isAdmitted && response.end("{}"));
     void api.handle(request, response, new URL(request.url ?? "/", "http://console")).then(() => {
       answered += 1;
     });

@@ -61,3 +61,23 @@ test("a thread that ends, for example for lack of memory, is started again after
   assert.equal(warnings[2], "127.0.0.1:7: {}", "it listens at the same address");
   await console.stop();
 });
+
+test("only required logins close the metrics, unless they are declared open; probes stay open", async (context) => {
+  const statusesOf = async (authMode: "optional" | "required", openMetrics: boolean): Promise<number[]> => {
+    const security = { authMode, openMetrics, allowPlaintext: true };
+    const { address } = await serveConsole(context, { broker, security, brokers: async () => ["127.0.0.1:1"] });
+    return [(await ask(address, "/metrics")).status, (await ask(address, "/livez")).status];
+  };
+  assert.deepEqual(await statusesOf("required", false), [401, 200]);
+  assert.deepEqual(await statusesOf("required", true), [200, 200]);
+  assert.deepEqual(await statusesOf("optional", false), [200, 200]);
+});
+
+test("a read-only console accepts a logout, but only from its own page", async (context) => {
+  const { address } = await serveConsole(context, { readOnly: true, brokers: async () => ["127.0.0.1:1"] });
+  const statusOf = async (path: string, origin: string): Promise<number> =>
+    (await ask(address, path, { method: "POST", headers: { origin, "content-type": "application/json" }, body: "{}" })).status;
+  const own = `http://${address}`;
+  assert.deepEqual([await statusOf("/api/logout", own), await statusOf("/api/topics", own)], [200, 403]);
+  assert.equal(await statusOf("/api/login", "http://other.example"), 403);
+});

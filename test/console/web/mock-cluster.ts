@@ -64,13 +64,12 @@ export class MockCluster {
     return this.#scenario === "busy";
   }
 
-  cluster(readOnly: boolean, playground: boolean, httpAddresses: Readonly<Record<number, string>>): ClusterAnswer {
+  cluster(playground: boolean, httpAddresses: Readonly<Record<number, string>>): ClusterAnswer {
     const now = this.#now();
     const problems = this.#isBusy ? problemsAt(now) : [];
     const topics = this.topics();
     return {
       clusterId: "2f6c1f2e",
-      readOnly,
       playground,
       measuredMs: now,
       traffic: this.#scenario === "empty" ? { bytesIn: 0, bytesOut: 0, recordsIn: 0, recordsOut: 0 } : trafficOf("cluster", 48e6, 118_000, now),

@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import type { AddressInfo } from "node:net";
 import { extname, join } from "node:path";
 import type { BrokerStatistics, TransactionList } from "../../../src/client/index.js";
-import type { Acknowledgement, ClusterAnswer, PlaygroundAnswer, ResetAnswer, SearchLine } from "../../../src/console/api/messages.js";
+import type { Acknowledgement, ClusterAnswer, PlaygroundAnswer, ResetAnswer, SearchLine, SessionAnswer } from "../../../src/console/api/messages.js";
 import { SECURITY_HEADERS } from "../../../src/console/server/security-headers.js";
 import { MockCluster, type Scenario } from "./mock-cluster.js";
 import { readQueues } from "./mock-queues.js";
@@ -105,6 +105,7 @@ async function bodyOf(request: IncomingMessage): Promise<unknown> {
 }
 
 function read(cluster: MockCluster, [kind, name = "", part, partition, offset]: string[], query: URLSearchParams, options: MockOptions): unknown {
+  if (kind === "session") return { authMode: "off", readOnly: options.readOnly ?? false, needsHttps: true, state: "none" } satisfies SessionAnswer;
   if (kind === "cluster") return clusterAnswer(cluster, options);
   if (kind === "history") return cluster.history(query);
   if (kind === "playground") return PLAYGROUND;
@@ -124,8 +125,8 @@ function read(cluster: MockCluster, [kind, name = "", part, partition, offset]: 
   return page(order === "name" ? groups.toSorted((a, b) => a.group.localeCompare(b.group)) : groups, ({ group }) => group, query);
 }
 
-function clusterAnswer(cluster: MockCluster, { readOnly = false, playground = true, httpAddresses = {}, brokers = [] }: MockOptions): ClusterAnswer {
-  const answer = cluster.cluster(readOnly, playground, httpAddresses);
+function clusterAnswer(cluster: MockCluster, { playground = true, httpAddresses = {}, brokers = [] }: MockOptions): ClusterAnswer {
+  const answer = cluster.cluster(playground, httpAddresses);
   return { ...answer, brokers: answer.brokers.map((broker, index) => ({ ...broker, ...brokers[index] })) };
 }
 

@@ -5,6 +5,7 @@ import { ActionRow } from "../parts/confirm.js";
 import { Dialog, openDialog } from "../parts/dialog.js";
 import { cluster } from "../shell/cluster.js";
 import { post } from "../shell/requests.js";
+import { lacks, onTopic, reasonOf } from "../shell/rights.js";
 import { links, navigate } from "../shell/route.js";
 
 const REPLICAS = 3;
@@ -12,10 +13,13 @@ const REPLICAS = 3;
 export const createTopic = (): void => openDialog(<CreateTopic />);
 
 function CreateTopic() {
-  const brokers = cluster.value.answer?.brokers.length ?? REPLICAS;
+  // Unknown to a user who may not describe the cluster. The cluster refuses too many replicas then.
+  const brokers = cluster.value.answer?.brokers.length;
   const name = useSignal("");
   const partitions = useSignal(6);
-  const replicas = useSignal(Math.min(REPLICAS, brokers));
+  const replicas = useSignal(Math.min(REPLICAS, brokers ?? REPLICAS));
+  const needed = onTopic("create", name.value);
+  const isForbidden = name.value !== "" && lacks(needed);
   return (
     <Dialog title="Create a topic">
       <label>
@@ -45,9 +49,14 @@ function CreateTopic() {
       <p>
         {name.value === "" ? "The topic" : <code>{name.value}</code>} gets {plural(partitions.value, "partition")}. {survival(replicas.value)}
       </p>
+      {isForbidden && (
+        <p class="note" role="status">
+          {reasonOf(needed)}
+        </p>
+      )}
       <ActionRow
         action="Create"
-        isReady={name.value !== "" && partitions.value >= 1 && replicas.value >= 1}
+        isReady={name.value !== "" && !isForbidden && partitions.value >= 1 && replicas.value >= 1}
         run={async () => {
           const { name: created } = await post<TopicDescription>("/topics", { name: name.value, partitions: partitions.value, replicas: replicas.value });
           navigate(links.topic(created));
@@ -57,7 +66,7 @@ function CreateTopic() {
   );
 }
 
-const NumberField = ({ id, value, max }: { readonly id: string; readonly value: Signal<number>; readonly max: number }) => (
+const NumberField = ({ id, value, max }: { readonly id: string; readonly value: Signal<number>; readonly max: number | undefined }) => (
   <input
     id={id}
     type="number"

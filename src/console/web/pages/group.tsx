@@ -13,13 +13,15 @@ import { Figures } from "../parts/figures.js";
 import { HistoryChart } from "../parts/history-chart.js";
 import { Mark } from "../parts/mark.js";
 import { Page } from "../parts/page.js";
+import { ActionButton } from "../parts/permitted.js";
 import { Problems } from "../parts/problems.js";
 import { Loaded } from "../parts/state.js";
 import { type Column, Table } from "../parts/table.js";
-import { cluster, mayChange, measuredMs } from "../shell/cluster.js";
+import { cluster, measuredMs } from "../shell/cluster.js";
 import { usePolled } from "../shell/polled.js";
 import { zone } from "../shell/preferences.js";
 import { pathOf, post, withQuery } from "../shell/requests.js";
+import { lacks, offersChanges, onGroup, onTopic } from "../shell/rights.js";
 import { links, navigate } from "../shell/route.js";
 import { Trend } from "./group-columns.js";
 import { MemberName, Members, memberName } from "./group-members.js";
@@ -41,7 +43,7 @@ export function GroupPage({ name }: { readonly name: string }) {
     <Page
       title={name}
       above={{ href: "/groups", text: "Consumer groups" }}
-      actions={mayChange() && answer !== undefined && <Actions group={answer} stalled={statistics?.stalled} />}
+      actions={offersChanges() && answer !== undefined && <Actions group={answer} stalled={statistics?.stalled} />}
     >
       {statistics?.stalled !== undefined && <Stalled stalled={statistics.stalled} members={answer?.memberList ?? []} />}
       {statistics?.stalled === undefined && <Problems problems={problems} isLinked={false} />}
@@ -114,13 +116,16 @@ const GroupFigures = ({ group }: { readonly group: GroupStatistics }) => (
 
 function Actions({ group, stalled }: { readonly group: GroupDescription; readonly stalled: StalledPartition | undefined }) {
   const { name } = group;
+  // One topic that the user may read is enough for a reset.
+  const reads = group.partitions.map(({ topic }) => onTopic("read", topic));
+  const resetNeeds = (reads.every(lacks) ? reads[0] : undefined) ?? onGroup("read", name);
   return (
     <>
-      <button type="button" onClick={() => resetGroup(group, stalled)}>
+      <ActionButton needs={resetNeeds} onClick={() => resetGroup(group, stalled)}>
         Reset offsets
-      </button>
-      <button
-        type="button"
+      </ActionButton>
+      <ActionButton
+        needs={onGroup("delete", name)}
         onClick={() =>
           confirmChange({
             title: `Delete the consumer group ${name}?`,
@@ -140,7 +145,7 @@ function Actions({ group, stalled }: { readonly group: GroupDescription; readonl
         }
       >
         Delete
-      </button>
+      </ActionButton>
     </>
   );
 }

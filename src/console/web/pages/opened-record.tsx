@@ -4,10 +4,10 @@ import type { Data, WholeRecord } from "../../api/messages.js";
 import { formatBytes, formatDay, formatInstant } from "../model/format.js";
 import { Skeleton } from "../parts/state.js";
 import { toast } from "../parts/toast.js";
-import { mayChange } from "../shell/cluster.js";
 import { copyText } from "../shell/copy-text.js";
 import { zone } from "../shell/preferences.js";
 import { get, messageOf, pathOf } from "../shell/requests.js";
+import { mayChange, onTopic } from "../shell/rights.js";
 import { links } from "../shell/route.js";
 import { PREVIEW_LENGTH, Preview } from "./preview.js";
 import { sendAgain } from "./send-record.js";
@@ -78,7 +78,7 @@ function Contents({ topic, path, record }: { readonly topic: string; readonly pa
                 Download {formatBytes(value.bytes)}
               </a>
             )}
-            {mayChange() && [key, value, ...headers.map((header) => header.value)].every(isWhole) && (
+            {mayChange(onTopic("write", topic)) && [key, value, ...headers.map((header) => header.value)].every(isWhole) && (
               <button type="button" onClick={() => sendAgain(topic, record)}>
                 Send again
               </button>

@@ -11,6 +11,7 @@ import { Loaded } from "../parts/state.js";
 import { type Column, Table } from "../parts/table.js";
 import { cluster } from "../shell/cluster.js";
 import { usePolled } from "../shell/polled.js";
+import { DESCRIBE_CLUSTER, lacks, reasonOf } from "../shell/rights.js";
 import { links } from "../shell/route.js";
 import { behindColumn, trendColumn } from "./group-columns.js";
 import { NoTopics } from "./topics.js";
@@ -20,6 +21,13 @@ const LISTED = 6;
 
 export const Overview = () => (
   <Page title="Overview">
+    {lacks(DESCRIBE_CLUSTER) ? <p class="note">{reasonOf(DESCRIBE_CLUSTER)} Its problems, brokers and traffic are therefore left out.</p> : <WholeCluster />}
+    {cluster.value.answer?.topics === 0 ? <NoTopics /> : <Lists />}
+  </Page>
+);
+
+const WholeCluster = () => (
+  <>
     <Loaded polled={cluster.value} rows={4}>
       {(answer) => (
         <>
@@ -32,8 +40,7 @@ export const Overview = () => (
       <HistoryChart title="Records per second" subject={CLUSTER} lines={RECORDS} format={formatRate} least={1} hasRange={false} />
       <HistoryChart title="Bytes per second" subject={CLUSTER} lines={BYTES} format={formatByteRate} least={1_000} />
     </div>
-    {cluster.value.answer?.topics === 0 ? <NoTopics /> : <Lists />}
-  </Page>
+  </>
 );
 
 const CLUSTER = { cluster: "true" };

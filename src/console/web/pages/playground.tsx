@@ -13,10 +13,10 @@ import { Condition } from "../parts/mark.js";
 import { Page } from "../parts/page.js";
 import { Loaded } from "../parts/state.js";
 import { toast } from "../parts/toast.js";
-import { mayChange } from "../shell/cluster.js";
 import { type Polled, usePolled } from "../shell/polled.js";
 import { zone } from "../shell/preferences.js";
 import { messageOf, pathOf, post, postLines } from "../shell/requests.js";
+import { offersChanges } from "../shell/rights.js";
 
 const POLL_MS = 1_000;
 const SHOW_MS = 200;
@@ -135,7 +135,7 @@ function Broker({
       <Condition severity={STATES[state]}>{state}</Condition>
       <small class="muted">{address}</small>
       <div class="actions">
-        {(mayChange() ? actions : []).map((action) => (
+        {(offersChanges() ? actions : []).map((action) => (
           <button key={action} type="button" disabled={isBusy.value} onClick={() => ask(action)}>
             {VERBS[action].name}
           </button>

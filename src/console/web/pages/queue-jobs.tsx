@@ -6,11 +6,12 @@ import type { JobsAnswer, ListedJob } from "../../api/messages.js";
 import { formatCount } from "../model/format.js";
 import { countedJobs, formatPlace } from "../model/queues.js";
 import { Choice } from "../parts/choice.js";
+import { NotPermitted } from "../parts/permitted.js";
 import { Loaded } from "../parts/state.js";
 import { type Column, Table } from "../parts/table.js";
-import { mayChange } from "../shell/cluster.js";
 import { usePolled } from "../shell/polled.js";
 import { pathOf, withQuery } from "../shell/requests.js";
+import { lacks, mayChange, onGroup, onTopic } from "../shell/rights.js";
 import { changeQuery, links, route } from "../shell/route.js";
 import { jobColumns } from "./job-columns.js";
 import { cancelJob, discardDead, retryDead } from "./queue-changes.js";
@@ -39,13 +40,14 @@ export function Jobs({ queue, onChange }: JobsProps) {
   // Chosen only once, because the list must not change its subject while somebody reads it.
   const first = useRef(STATES.find(({ value }) => queue[value] > 0) ?? STATES[2]).current;
   const { value: state, thing } = STATES.find(({ value }) => value === route.value.query.get("state")) ?? first;
+  const needed = onTopic("read", queue.topic);
   return (
     <section class="jobs" aria-label="Jobs">
       <header class="section-head">
         <h2>Jobs</h2>
-        <Choice label="State of the jobs" options={STATES} value={state} onChange={(value) => changeQuery({ state: value })} />
+        {!lacks(needed) && <Choice label="State of the jobs" options={STATES} value={state} onChange={(value) => changeQuery({ state: value })} />}
       </header>
-      <JobList key={state} queue={queue} state={state} thing={thing} onChange={onChange} />
+      {lacks(needed) ? <NotPermitted permission={needed} /> : <JobList key={state} queue={queue} state={state} thing={thing} onChange={onChange} />}
     </section>
   );
 }
@@ -58,6 +60,7 @@ function JobList({ queue, state, thing, onChange }: JobsProps & { readonly state
     onChange();
   };
   const actions: Column<ListedJob> = { title: "Actions", cell: (job) => <JobActions queue={queue} job={job} state={state} onChange={changed} /> };
+  const mayAlter = mayChange(onGroup("alter", queue.group));
   const higher = LIMITS.find((other) => other > limit.value);
   return (
     <Loaded polled={polled} rows={3}>
@@ -68,7 +71,7 @@ function JobList({ queue, state, thing, onChange }: JobsProps & { readonly state
           <div>
             <Table
               label={`${thing}s`}
-              columns={[...jobColumns(state), ...(mayChange() ? [actions] : [])]}
+              columns={[...jobColumns(state), ...(mayAlter ? [actions] : [])]}
               rows={jobs}
               keyOf={formatPlace}
               href={({ partition, offset }) => links.record(queue.topic, partition, offset)}
@@ -89,7 +92,7 @@ function JobList({ queue, state, thing, onChange }: JobsProps & { readonly state
                   Show more
                 </button>
               )}
-              {state === "dead" && mayChange() && <AllDeadLetters queue={queue} onChange={changed} />}
+              {state === "dead" && mayAlter && <AllDeadLetters queue={queue} onChange={changed} />}
             </footer>
           </div>
         );

@@ -6,12 +6,14 @@ import { Figures } from "../parts/figures.js";
 import { HistoryChart } from "../parts/history-chart.js";
 import { Mark } from "../parts/mark.js";
 import { Page } from "../parts/page.js";
+import { ActionButton } from "../parts/permitted.js";
 import { Problems } from "../parts/problems.js";
 import { Loaded } from "../parts/state.js";
 import { type Column, Table } from "../parts/table.js";
-import { cluster, mayChange } from "../shell/cluster.js";
+import { cluster } from "../shell/cluster.js";
 import { usePolled } from "../shell/polled.js";
 import { pathOf, withQuery } from "../shell/requests.js";
+import { offersChanges, onGroup } from "../shell/rights.js";
 import { links } from "../shell/route.js";
 import { askForJobId, deleteQueue, drainQueue, pauseQueue, resumeQueue } from "./queue-changes.js";
 import { Jobs } from "./queue-jobs.js";
@@ -32,7 +34,7 @@ export function QueuePage({ topic, group }: { readonly topic: string; readonly g
   const { answer, retry: onChange } = polled;
   const subject = { topic, queue: group };
   return (
-    <Page title={group} above={{ href: "/queues", text: "Queue groups" }} actions={mayChange() && answer && <Actions queue={answer} onChange={onChange} />}>
+    <Page title={group} above={{ href: "/queues", text: "Queue groups" }} actions={offersChanges() && answer && <Actions queue={answer} onChange={onChange} />}>
       <Loaded polled={polled} rows={8}>
         {(queue) => (
           <>
@@ -66,18 +68,18 @@ interface QueueProps {
 
 const Actions = ({ queue, onChange }: QueueProps & { readonly onChange: () => void }) => (
   <>
-    <button type="button" class={queue.paused ? "primary" : ""} onClick={() => (queue.paused ? resumeQueue : pauseQueue)(queue, onChange)}>
+    <ActionButton needs={onGroup("alter", queue.group)} isPrimary={queue.paused} onClick={() => (queue.paused ? resumeQueue : pauseQueue)(queue, onChange)}>
       {queue.paused ? "Resume" : "Pause"}
-    </button>
-    <button type="button" onClick={() => askForJobId(queue, onChange)}>
+    </ActionButton>
+    <ActionButton needs={onGroup("alter", queue.group)} onClick={() => askForJobId(queue, onChange)}>
       Cancel a job
-    </button>
-    <button type="button" onClick={() => drainQueue(queue, onChange)}>
+    </ActionButton>
+    <ActionButton needs={onGroup("delete", queue.group)} onClick={() => drainQueue(queue, onChange)}>
       Drain
-    </button>
-    <button type="button" onClick={() => deleteQueue(queue)}>
+    </ActionButton>
+    <ActionButton needs={onGroup("delete", queue.group)} onClick={() => deleteQueue(queue)}>
       Delete
-    </button>
+    </ActionButton>
   </>
 );
 

@@ -2,8 +2,9 @@ import { useSignal } from "@preact/signals";
 import { useEffect, useLayoutEffect, useMemo } from "preact/hooks";
 import { plural } from "../model/format.js";
 import { Page } from "../parts/page.js";
+import { ActionButton } from "../parts/permitted.js";
 import { Skeleton } from "../parts/state.js";
-import { mayChange } from "../shell/cluster.js";
+import { onTopic } from "../shell/rights.js";
 import { links, route } from "../shell/route.js";
 import { RecordForm } from "./record-form.js";
 import { LeftOut, RecordProgress } from "./record-progress.js";
@@ -46,11 +47,9 @@ export function Records({ topic }: { readonly topic: string }) {
       title="Records"
       above={{ href: links.topic(topic), text: topic }}
       actions={
-        mayChange() && (
-          <button type="button" onClick={() => sendRecord(topic)}>
-            Send a record
-          </button>
-        )
+        <ActionButton needs={onTopic("write", topic)} onClick={() => sendRecord(topic)}>
+          Send a record
+        </ActionButton>
       }
     >
       <RecordForm key={identity} topic={topic} query={wanted} onFind={() => searches.value++} />

@@ -7,6 +7,7 @@ import { Dialog, openDialog } from "../parts/dialog.js";
 import { Table } from "../parts/table.js";
 import { toast } from "../parts/toast.js";
 import { messageOf, pathOf, post } from "../shell/requests.js";
+import { lacks, onTopic } from "../shell/rights.js";
 import { MemberName } from "./group-members.js";
 
 type Target = "earliest" | "latest" | "time" | "offset" | "skip";
@@ -59,7 +60,7 @@ function positionOf(target: Target | undefined, at: string): ResetRequest["to"] 
 
 /** Moves the offsets of a group. Nothing is selected at first, and a preview must be seen before the change. */
 function ResetGroup({ group: { name, partitions }, stalled }: { readonly group: GroupDescription; readonly stalled: StalledPartition | undefined }) {
-  const all = [...new Set(partitions.map(({ topic }) => topic))];
+  const all = [...new Set(partitions.map(({ topic }) => topic))].filter((topic) => !lacks(onTopic("read", topic)));
   const topics = useSignal<readonly string[]>(all.length === 1 ? all : []);
   const target = useSignal<Target | undefined>(undefined);
   const at = useSignal("");

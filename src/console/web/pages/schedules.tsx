@@ -5,9 +5,9 @@ import { confirmChange } from "../parts/confirm.js";
 import { FromNow } from "../parts/from-now.js";
 import { type Column, Table } from "../parts/table.js";
 import { toast } from "../parts/toast.js";
-import { mayChange } from "../shell/cluster.js";
 import { usePolled } from "../shell/polled.js";
 import { pathOf, post } from "../shell/requests.js";
+import { mayChange, onTopic } from "../shell/rights.js";
 import { KeyAndValue } from "./preview.js";
 
 const POLL_MS = 5_000;
@@ -40,7 +40,7 @@ export function Schedules({ topic }: { readonly topic: string }) {
       <header class="section-head">
         <h2>Schedules of the topic</h2>
       </header>
-      <Table label="Schedules" columns={mayChange() ? [...COLUMNS, actions] : COLUMNS} rows={schedules} keyOf={({ name }) => name} />
+      <Table label="Schedules" columns={mayChange(onTopic("write", topic)) ? [...COLUMNS, actions] : COLUMNS} rows={schedules} keyOf={({ name }) => name} />
       {total > schedules.length && (
         <p class="muted more">
           and {plural(total - schedules.length, "more schedule")}: <code>quire schedule list --topic {topic}</code>

@@ -2,8 +2,9 @@ import { explainDurability } from "../../../base/explain-durability.js";
 import type { TopicDescription } from "../../../client/index.js";
 import { formatDay } from "../model/format.js";
 import { retention } from "../model/retention.js";
-import { mayChange } from "../shell/cluster.js";
+import { ActionButton } from "../parts/permitted.js";
 import { zone } from "../shell/preferences.js";
+import { onTopic } from "../shell/rights.js";
 import { changeRetention } from "./change-retention.js";
 
 const FLUSH_INTERVAL_MS_DEFAULT = 1_000;
@@ -17,11 +18,9 @@ export function TopicSettings({ topic }: { readonly topic: TopicDescription }) {
     <section>
       <header class="section-head">
         <h2>Settings</h2>
-        {mayChange() && (
-          <button type="button" onClick={() => changeRetention(topic)}>
-            Change retention
-          </button>
-        )}
+        <ActionButton needs={onTopic("alter", topic.name)} onClick={() => changeRetention(topic)}>
+          Change retention
+        </ActionButton>
       </header>
       <dl class="sentences">
         <dt>Records are kept</dt>

@@ -5,12 +5,14 @@ import { confirmChange } from "../parts/confirm.js";
 import { Figures } from "../parts/figures.js";
 import { HistoryChart } from "../parts/history-chart.js";
 import { Page } from "../parts/page.js";
+import { ActionButton, ForbiddenButton } from "../parts/permitted.js";
 import { Problems } from "../parts/problems.js";
 import { Loaded } from "../parts/state.js";
 import { Table } from "../parts/table.js";
-import { cluster, mayChange } from "../shell/cluster.js";
+import { cluster } from "../shell/cluster.js";
 import { type Polled, usePolled } from "../shell/polled.js";
 import { pathOf, post, withQuery } from "../shell/requests.js";
+import { lacks, onTopic } from "../shell/rights.js";
 import { links, navigate } from "../shell/route.js";
 import { behindColumn, lagColumn, membersColumn, processedColumn, trendColumn } from "./group-columns.js";
 import { Partitions } from "./partitions.js";
@@ -58,19 +60,19 @@ const Details = ({ polled: { answer }, name }: { readonly polled: Polled<TopicAn
 
 const Actions = ({ name }: { readonly name: string }) => (
   <>
-    <a class="button primary" href={links.records(name)}>
-      Records
-    </a>
-    {mayChange() && (
-      <>
-        <button type="button" onClick={() => sendRecord(name)}>
-          Send a record
-        </button>
-        <button type="button" onClick={() => deleteTopic(name)}>
-          Delete
-        </button>
-      </>
+    {lacks(onTopic("read", name)) ? (
+      <ForbiddenButton needs={onTopic("read", name)}>Records</ForbiddenButton>
+    ) : (
+      <a class="button primary" href={links.records(name)}>
+        Records
+      </a>
     )}
+    <ActionButton needs={onTopic("write", name)} onClick={() => sendRecord(name)}>
+      Send a record
+    </ActionButton>
+    <ActionButton needs={onTopic("delete", name)} onClick={() => deleteTopic(name)}>
+      Delete
+    </ActionButton>
   </>
 );
 

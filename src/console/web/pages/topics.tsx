@@ -5,7 +5,7 @@ import { Condition } from "../parts/mark.js";
 import { Page } from "../parts/page.js";
 import { PagedTable } from "../parts/paged-table.js";
 import type { Column } from "../parts/table.js";
-import { mayChange } from "../shell/cluster.js";
+import { isRestricted, mayCreateTopics } from "../shell/rights.js";
 import { links } from "../shell/route.js";
 import { createTopic } from "./create-topic.js";
 
@@ -26,9 +26,15 @@ const COLUMNS: readonly Column<TopicStatistics>[] = [
 
 export const NoTopics = () => (
   <div class="empty">
-    <p>No topics yet. Create the first one:</p>
-    <pre>quire topic create orders --partitions 6</pre>
-    {mayChange() && (
+    {isRestricted() ? (
+      <p>There are no topics that you may see.</p>
+    ) : (
+      <>
+        <p>No topics yet. Create the first one:</p>
+        <pre>quire topic create orders --partitions 6</pre>
+      </>
+    )}
+    {mayCreateTopics() && (
       <button type="button" onClick={createTopic}>
         Create a topic
       </button>
@@ -40,7 +46,7 @@ export const Topics = () => (
   <Page
     title="Topics"
     actions={
-      mayChange() && (
+      mayCreateTopics() && (
         <button type="button" onClick={createTopic}>
           Create a topic
         </button>

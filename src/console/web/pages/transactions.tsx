@@ -8,9 +8,9 @@ import { Page } from "../parts/page.js";
 import { Loaded } from "../parts/state.js";
 import { type Column, Table } from "../parts/table.js";
 import { toast } from "../parts/toast.js";
-import { mayChange } from "../shell/cluster.js";
 import { usePolled } from "../shell/polled.js";
 import { pathOf, post, RequestError } from "../shell/requests.js";
+import { mayChange, onCluster } from "../shell/rights.js";
 
 const POLL_MS = 2_000;
 
@@ -60,7 +60,7 @@ function OpenTransactions({ list, onChange }: { readonly list: TransactionList; 
         {list.open.length === 0 ? (
           <p class="empty">{noneOpenText(list)} Most transactions end within milliseconds. One that stays open holds up readers, and appears here.</p>
         ) : (
-          <Table label="Open transactions" columns={mayChange() ? [...COLUMNS, actions] : COLUMNS} rows={list.open} keyOf={({ id }) => id} />
+          <Table label="Open transactions" columns={mayChange(onCluster("alter")) ? [...COLUMNS, actions] : COLUMNS} rows={list.open} keyOf={({ id }) => id} />
         )}
         {omitted !== undefined && <p class="muted more">{omitted}</p>}
       </section>

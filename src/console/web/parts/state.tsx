@@ -5,7 +5,7 @@ import { browserClock } from "../browser-clock.js";
 import { formatDuration } from "../model/format.js";
 import { cluster } from "../shell/cluster.js";
 import type { Polled } from "../shell/polled.js";
-import { messageOf } from "../shell/requests.js";
+import { isDenied, messageOf } from "../shell/requests.js";
 
 const LATE_MS = 5_000;
 const STALE_MS = 30_000;
@@ -22,6 +22,7 @@ const servingBroker = (): string => {
 
 /** A line about a request that failed or takes long. Nothing otherwise. */
 export function Failure({ polled }: { readonly polled: Polled<unknown> }) {
+  if (isDenied(polled.error)) return <p class="note">{messageOf(polled.error)}</p>;
   if (polled.error !== undefined) {
     return (
       <p class="note bad" role="status">

@@ -1,9 +1,11 @@
 import { useEffect } from "preact/hooks";
+import type { Permission } from "../../../base/access.js";
 import type { ClusterAnswer } from "../../api/messages.js";
 import { plural } from "../model/format.js";
 import { Brokers } from "../pages/brokers.js";
 import { GroupPage } from "../pages/group.js";
 import { Groups } from "../pages/groups.js";
+import { Login } from "../pages/login.js";
 import { Overview } from "../pages/overview.js";
 import { Playground } from "../pages/playground.js";
 import { QueuePage } from "../pages/queue.js";
@@ -14,20 +16,34 @@ import { Topics } from "../pages/topics.js";
 import { Transactions } from "../pages/transactions.js";
 import { DialogPlace } from "../parts/dialog.js";
 import { Page } from "../parts/page.js";
+import { NotPermitted } from "../parts/permitted.js";
 import { ToastPlace } from "../parts/toast.js";
 import { cluster } from "./cluster.js";
 import { Footer, Navigation } from "./navigation.js";
 import { usePolled } from "./polled.js";
 import { RequestError } from "./requests.js";
+import { DESCRIBE_CLUSTER, lacks, onGroup, onTopic } from "./rights.js";
 import { type Route, route } from "./route.js";
+import { useSession } from "./session.js";
 
 const POLL_MS = 2_000;
 
 export function App() {
-  const polled = usePolled<ClusterAnswer>("/cluster", POLL_MS);
+  const { answer, error } = useSession();
+  if (answer === undefined && error === undefined) return null;
+  const isLoginWanted = route.value.segments[0] === "login" && answer?.authMode === "optional";
+  if (answer !== undefined && answer.state !== "active" && (answer.state === "ended" || answer.authMode === "required" || isLoginWanted)) {
+    return <Login session={answer} />;
+  }
+  return <Frame />;
+}
+
+function Frame() {
+  const mayAsk = !lacks(DESCRIBE_CLUSTER);
+  const polled = usePolled<ClusterAnswer>(mayAsk ? "/cluster" : undefined, POLL_MS);
   useEffect(() => {
-    cluster.value = polled;
-  }, [polled.answer, polled.error, polled.askedMs]);
+    cluster.value = mayAsk ? polled : { ...polled, answer: undefined, error: undefined, askedMs: undefined };
+  }, [mayAsk, polled.answer, polled.error, polled.askedMs]);
   return (
     <>
       <a class="skip" href="#content">
@@ -46,12 +62,28 @@ export function App() {
   );
 }
 
+/** Returns the permissions without which a view has nothing to show. Lists need none, because brokers filter them. */
+function needsOf([view = "", name, part]: Route["segments"]): readonly Permission[] {
+  if (view === "topics" && name !== undefined) return [onTopic(part === "records" ? "read" : "describe", name)];
+  if (view === "groups" && name !== undefined) return [onGroup("describe", name)];
+  if (view === "queues" && name !== undefined && part !== undefined) return [onGroup("describe", part), onTopic("describe", name)];
+  return view === "transactions" || view === "brokers" ? [DESCRIBE_CLUSTER] : [];
+}
+
 function View({ route: { segments } }: { readonly route: Route }) {
   const [view = "", name, part] = segments;
+  const missing = needsOf(segments).find(lacks);
+  if (missing !== undefined) {
+    return (
+      <Page title="No permission">
+        <NotPermitted permission={missing} />
+      </Page>
+    );
+  }
   if (view === "topics" && name !== undefined) return part === "records" ? <Records key={name} topic={name} /> : <TopicPage key={name} name={name} />;
   if (view === "groups" && name !== undefined) return <GroupPage key={name} name={name} />;
   if (view === "queues" && name !== undefined && part !== undefined) return <QueuePage key={`${name} ${part}`} topic={name} group={part} />;
-  if (view === "") return <Overview />;
+  if (view === "" || view === "login") return <Overview />;
   if (view === "topics") return <Topics />;
   if (view === "groups") return <Groups />;
   if (view === "queues") return <Queues />;
@@ -79,7 +111,7 @@ function Elsewhere() {
         <span>
           Continue at{" "}
           {others.map(({ nodeId, httpAddress }) => (
-            <a key={nodeId} href={`http://${httpAddress}${location.pathname}${location.search}`}>
+            <a key={nodeId} href={`${location.protocol}//${httpAddress}${location.pathname}${location.search}`}>
               broker {nodeId}
             </a>
           ))}

@@ -1,9 +1,14 @@
 import type { ComponentChildren } from "preact";
 import { formatClock } from "../model/format.js";
+import { Logo } from "../parts/logo.js";
+import { toast } from "../parts/toast.js";
 import { cluster } from "./cluster.js";
 import { showKeys } from "./keyboard.js";
 import { isDark, theme, zone } from "./preferences.js";
+import { messageOf } from "./requests.js";
+import { DESCRIBE_CLUSTER, lacks } from "./rights.js";
 import { route } from "./route.js";
+import { logOut, session } from "./session.js";
 
 const ICONS: Readonly<Record<string, string>> = {
   overview: "M3 13h4l3-8 4 14 3-6h4",
@@ -40,10 +45,7 @@ export function Navigation() {
     <nav class="navigation" aria-label="Console">
       <div class="pinned">
         <a class="brand" href="/">
-          <svg viewBox="0 0 32 32" width="24" height="24" aria-hidden="true">
-            <path d="M4 11 16 5l12 6-12 6zM4 17l12 6 12-6" />
-            <path class="faint" d="m4 23 12 6 12-6" />
-          </svg>
+          <Logo />
           Quire
         </a>
         <ul>
@@ -65,12 +67,16 @@ export function Navigation() {
           <Item href="/queues" icon="queues">
             Queues
           </Item>
-          <Item href="/transactions" icon="transactions">
-            Transactions
-          </Item>
-          <Item href="/brokers" icon="brokers">
-            Brokers
-          </Item>
+          {!lacks(DESCRIBE_CLUSTER) && (
+            <>
+              <Item href="/transactions" icon="transactions">
+                Transactions
+              </Item>
+              <Item href="/brokers" icon="brokers">
+                Brokers
+              </Item>
+            </>
+          )}
           {answer?.playground === true && (
             <Item href="/playground" icon="playground">
               Playground
@@ -83,17 +89,39 @@ export function Navigation() {
   );
 }
 
-/** The broker that answers, the time, and the choices of this browser. */
+function Account() {
+  const { user, authMode } = session.value ?? {};
+  if (user === undefined)
+    return authMode === "optional" ? (
+      <a class="button account" href="/login">
+        Log in
+      </a>
+    ) : null;
+  return (
+    <div class="account">
+      <strong title={user}>
+        <span class="unseen">Logged in as </span>
+        <bdi>{user}</bdi>
+      </strong>
+      <button type="button" onClick={() => void logOut().catch((error: unknown) => toast(`You are still logged in. ${messageOf(error)}`))}>
+        Log out
+      </button>
+    </div>
+  );
+}
+
+/** The user, the broker that answers, the time, and the choices of this browser. */
 export function Footer() {
   const { answer } = cluster.value;
   return (
     <footer class="status">
+      <Account />
       {answer !== undefined && (
         <p>
           Broker {answer.answeredBy} · {formatClock(answer.measuredMs, zone.value)}
-          {answer.readOnly && <strong>Read-only</strong>}
         </p>
       )}
+      {session.value?.readOnly === true && <strong>Read-only</strong>}
       <div class="switches">
         <button
           type="button"

@@ -2,7 +2,7 @@ import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import type { Timer } from "../../../base/ports.js";
 import { browserClock } from "../browser-clock.js";
-import { get } from "./requests.js";
+import { get, isDenied } from "./requests.js";
 
 /** What a page knows about an answer that it requests again and again. */
 export interface Polled<Answer> {
@@ -80,7 +80,9 @@ function poll<Answer>(path: string, everyMs: number, onChange: (change: Partial<
       onChange({ answer, receivedMs, askedMs: undefined, error: undefined });
     } catch (error) {
       if (abort.signal.aborted) return;
-      onChange({ error, askedMs: undefined });
+      // After other failures, the last answer stays visible.
+      if (isDenied(error)) known.delete(path);
+      onChange({ error, askedMs: undefined, ...(isDenied(error) && { answer: undefined }) });
     } finally {
       isAsking = false;
       timer = browserClock.after(everyMs, () => void ask());

@@ -1,3 +1,4 @@
+import { signal } from "@preact/signals";
 import type { ApiError } from "../../api/messages.js";
 
 /** A request that failed. `reason` is `UNREACHABLE` if the broker gave no answer. */
@@ -10,6 +11,11 @@ export class RequestError extends Error {
     this.reason = reason;
   }
 }
+
+export const isDenied = (error: unknown): boolean => error instanceof RequestError && error.reason === "PERMISSION_DENIED";
+
+/** Counts the answers which suggest that the session has ended. */
+export const refusals = signal(0);
 
 type Parameters = Readonly<Record<string, string | number | undefined>>;
 
@@ -31,6 +37,7 @@ async function call(path: string, options: RequestInit): Promise<Response> {
     if (options.signal?.aborted) throw error;
     throw new RequestError({ reason: "UNREACHABLE", message: "The broker that serves this page does not answer." });
   }
+  if (response.status === 401) refusals.value++;
   if (!response.ok) throw new RequestError(await errorOf(response));
   return response;
 }

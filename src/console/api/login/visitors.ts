@@ -1,0 +1,120 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { KIB } from "../../../base/limits.js";
+import type { Clock, Logger, Random } from "../../../base/ports.js";
+import type { Quire } from "../../../client/index.js";
+import type { ConsoleSecurity } from "../../console-security.js";
+import { HttpError } from "../api-error.js";
+import type { Login } from "../client-options.js";
+import type { SessionAnswer } from "../messages.js";
+import { readJsonBody } from "../request-body.js";
+import { SharedClient } from "../shared-client.js";
+import { Visitor } from "../visitor.js";
+import { addressOf, maySendSecrets, NEEDS_HTTPS } from "./browser-connection.js";
+import { credentialsOfBody } from "./credentials.js";
+import { callerOf, isRefusal, LoginCheck } from "./login-check.js";
+import { sessionIdOf, setSessionId } from "./session-cookie.js";
+import { Sessions, sessionEnded } from "./sessions.js";
+
+/** A JWT with many roles fits. */
+const LOGIN_BYTES_MAX = 32 * KIB;
+/** A session disconnects soon after its page is hidden, because each session has connections of its own. */
+const CLIENT_IDLE_MS = 60_000;
+
+export interface VisitorsOptions {
+  readonly security: ConsoleSecurity;
+  readonly readOnly: boolean;
+  /** Connects with the credentials of `login`, or anonymously. */
+  readonly connect: (login?: Login) => Promise<Quire>;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+/** Decides with whose rights a request runs, and answers the requests that begin, describe and end a session. */
+export class Visitors {
+  readonly #options: VisitorsOptions;
+  readonly #anonymous: Visitor;
+  readonly #sessions: Sessions;
+  readonly #logins: LoginCheck;
+
+  constructor(options: VisitorsOptions) {
+    const { connect, clock } = options;
+    this.#options = options;
+    this.#anonymous = new Visitor({ key: "anonymous", user: "" }, new SharedClient(() => connect(), clock));
+    this.#sessions = new Sessions(options);
+    this.#logins = new LoginCheck({ ...options, idleMs: CLIENT_IDLE_MS });
+  }
+
+  /** Calls `run` with the sender of a request. If the cluster refuses the credentials of a session, the session ends. @throws HttpError 401 */
+  async serve<Result>(request: IncomingMessage, run: (visitor: Visitor) => Promise<Result>): Promise<Result> {
+    const visitor = this.#visitorOf(request);
+    try {
+      return await run(visitor);
+    } catch (thrown) {
+      if (isRefusal(thrown)) await this.#sessions.end(visitor, "credentials revoked or expired");
+      throw thrown;
+    }
+  }
+
+  /** Asks the cluster for the rights of a session at every call, so that the page learns of changed rules and revoked credentials. */
+  async describe(request: IncomingMessage): Promise<SessionAnswer> {
+    const { security, readOnly } = this.#options;
+    const common = { authMode: security.authMode, readOnly, needsHttps: !maySendSecrets(request, security) };
+    if (this.#idOf(request) === undefined) return { ...common, state: "none" };
+    try {
+      return await this.serve(request, async (visitor) => {
+        // A user stays logged in while the cluster does not answer.
+        const caller = await visitor
+          .use(callerOf)
+          .catch((thrown: unknown) => (isRefusal(thrown) || visitor.signal.aborted ? Promise.reject(thrown) : undefined));
+        const rights = caller && { unrestricted: caller.unrestricted, rules: caller.rules };
+        return { ...common, state: "active", user: visitor.user, ...(rights && { rights }) };
+      });
+    } catch (thrown) {
+      if (isRefusal(thrown) || (thrown instanceof HttpError && thrown.status === 401)) return { ...common, state: "ended" };
+      throw thrown;
+    }
+  }
+
+  /** @throws HttpError, QuireError */
+  async logIn(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { security } = this.#options;
+    if (security.authMode === "off") throw new HttpError(409, "this broker has no logins (auth.mode is off)");
+    if (!maySendSecrets(request, security)) throw new HttpError(403, NEEDS_HTTPS);
+    if (Number(request.headers["content-length"] ?? 0) > LOGIN_BYTES_MAX) throw new HttpError(413, `a login is limited to ${LOGIN_BYTES_MAX} bytes`);
+    const address = addressOf(request);
+    const { caller, client } = await this.#logins.check({ credentials: credentialsOfBody(await readJsonBody(request)), address });
+    await this.#endSessionOf(request, "new login");
+    // The console may have closed during the check.
+    if (this.#anonymous.signal.aborted) await client.close();
+    else setSessionId(request, response, this.#sessions.begin({ user: caller.user, address }, client));
+  }
+
+  async logOut(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    await this.#endSessionOf(request, "logout");
+    setSessionId(request, response, undefined);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#anonymous.end(new HttpError(503, "the console is closing")), this.#sessions.close()]);
+  }
+
+  #idOf(request: IncomingMessage): string | undefined {
+    return this.#options.security.authMode === "off" ? undefined : sessionIdOf(request);
+  }
+
+  #visitorOf(request: IncomingMessage): Visitor {
+    const id = this.#idOf(request);
+    if (id === undefined && this.#options.security.authMode === "required") throw new HttpError(401, "this console needs a login");
+    // An ended session does not become anonymous, because with `auth.mode` optional it would gain all rights unnoticed.
+    const visitor = id === undefined ? this.#anonymous : this.#sessions.find(id);
+    if (visitor === undefined) throw sessionEnded();
+    return visitor;
+  }
+
+  async #endSessionOf(request: IncomingMessage, cause: string): Promise<void> {
+    const id = this.#idOf(request);
+    const visitor = id === undefined ? undefined : this.#sessions.find(id);
+    if (visitor !== undefined) await this.#sessions.end(visitor, cause);
+  }
+}

@@ -1,0 +1,147 @@
+import { useSignal } from "@preact/signals";
+import { useEffect, useRef } from "preact/hooks";
+import type { LoginRequest, SessionAnswer } from "../../api/messages.js";
+import { Choice } from "../parts/choice.js";
+import { Logo } from "../parts/logo.js";
+import { messageOf, RequestError } from "../shell/requests.js";
+import { logIn, logOut } from "../shell/session.js";
+
+const WAYS = [
+  { value: "password", text: "Password" },
+  { value: "token", text: "Token" },
+] as const;
+type Way = (typeof WAYS)[number]["value"];
+
+/** Takes the place of the whole console. The address stays, so a shared link opens after the login. */
+export function Login({ session: { state, authMode, needsHttps } }: { readonly session: SessionAnswer }) {
+  const way = useSignal<Way>("password");
+  useEffect(() => {
+    document.title = "Log in · Quire";
+  }, []);
+  return (
+    <main class="login">
+      <p class="brand">
+        <Logo />
+        Quire
+      </p>
+      <header class="page-head">
+        <h1>Log in</h1>
+        {!needsHttps && (
+          <Choice
+            label="Log in with"
+            options={WAYS}
+            value={way.value}
+            onChange={(value) => {
+              way.value = value;
+            }}
+          />
+        )}
+      </header>
+      {state === "ended" && (
+        <p class="note" role="status">
+          Your session has ended. Log in again to continue.
+        </p>
+      )}
+      {needsHttps ? <NeedsHttps /> : <LoginForm key={way.value} way={way.value} />}
+      {authMode === "optional" && <WithoutLogin />}
+    </main>
+  );
+}
+
+/** There is no form then, because the password would cross the network before the server could refuse it. */
+const NeedsHttps = () => (
+  <p class="note warning" role="alert">
+    <span>
+      This connection is not encrypted, so it cannot carry a password. Open the console with <code>https://</code>, which needs the broker's setting{" "}
+      <code>tls.certFile</code>. Behind a proxy with HTTPS, set <code>auth.allowPlaintext</code>.
+    </span>
+  </p>
+);
+
+/** A logout removes the cookie of an ended session. */
+function WithoutLogin() {
+  const error = useSignal<string | undefined>(undefined);
+  const leave = (): void =>
+    void logOut().catch((thrown: unknown) => {
+      error.value = messageOf(thrown);
+    });
+  return (
+    <p>
+      <button type="button" class="link" onClick={leave}>
+        Continue without a login
+      </button>{" "}
+      <span role="status">{error.value}</span>
+    </p>
+  );
+}
+
+function explain(thrown: unknown, way: Way): string {
+  const reason = thrown instanceof RequestError ? thrown.reason : "";
+  if (reason === "CREDENTIALS_REFUSED" && way === "password") return "The user name or the password is wrong.";
+  const message = messageOf(thrown);
+  return `${message.charAt(0).toUpperCase()}${message.slice(1)}${message.endsWith(".") ? "" : "."}`;
+}
+
+/** The values are read from the form when it is sent, because password managers fill fields without events. */
+function requestOf(form: HTMLFormElement, way: Way): LoginRequest {
+  const values = new FormData(form);
+  const text = (name: string): string => String(values.get(name) ?? "");
+  return way === "password" ? { user: text("username").trim(), password: text("password") } : { token: text("token").replace(/^\s*Bearer\s|\s/gi, "") };
+}
+
+function LoginForm({ way }: { readonly way: Way }) {
+  const form = useRef<HTMLFormElement>(null);
+  const error = useSignal<string | undefined>(undefined);
+  const isBusy = useSignal(false);
+  useEffect(() => form.current?.querySelector("input")?.focus(), []);
+  const send = async (element: HTMLFormElement): Promise<void> => {
+    isBusy.value = true;
+    error.value = undefined;
+    try {
+      await logIn(requestOf(element, way));
+    } catch (thrown) {
+      error.value = explain(thrown, way);
+      isBusy.value = false;
+      const secret = element.querySelector<HTMLInputElement>("input[type=password]");
+      secret?.focus();
+      secret?.select();
+    }
+  };
+  const described = error.value === undefined ? {} : { "aria-describedby": "login-error" };
+  return (
+    <form
+      ref={form}
+      method="post"
+      onSubmit={(event) => {
+        event.preventDefault();
+        if (!isBusy.value) void send(event.currentTarget);
+      }}
+    >
+      {way === "password" ? (
+        <>
+          <label>
+            User name
+            <input id="username" name="username" type="text" autocomplete="username" autocapitalize="none" spellcheck={false} required />
+          </label>
+          <label>
+            Password
+            <input id="password" name="password" type="password" autocomplete="current-password" required {...described} />
+          </label>
+        </>
+      ) : (
+        <label>
+          API token or JWT
+          <input id="token" name="token" type="password" autocomplete="off" required {...described} />
+        </label>
+      )}
+      {error.value !== undefined && (
+        <p id="login-error" class="note bad" role="alert">
+          {error.value}
+        </p>
+      )}
+      <button type="submit" class="primary">
+        {isBusy.value ? "Logging in…" : "Log in"}
+      </button>
+    </form>
+  );
+}

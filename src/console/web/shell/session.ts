@@ -1,0 +1,46 @@
+/** Who is logged in. When that changes, the document is loaded again, so that nothing of one user stays in the page for the next. */
+import { signal } from "@preact/signals";
+import { useEffect, useLayoutEffect } from "preact/hooks";
+import type { LoginRequest, SessionAnswer } from "../../api/messages.js";
+import { usePolled } from "./polled.js";
+import { post, refusals } from "./requests.js";
+
+const POLL_MS = 5_000;
+
+/** Undefined until the server has answered. */
+export const session = signal<SessionAnswer | undefined>(undefined);
+
+/** Keeps `session` up to date. Only the root of the page calls it. */
+export function useSession(): { readonly answer: SessionAnswer | undefined; readonly error: unknown } {
+  const hasLogins = session.value?.authMode !== "off" || refusals.value > 0;
+  const { answer, error, retry } = usePolled<SessionAnswer>(hasLogins ? "/session" : undefined, POLL_MS);
+  useEffect(() => {
+    if (refusals.value > 0) retry();
+  }, [refusals.value]);
+  useLayoutEffect(() => {
+    if (answer === undefined) return;
+    const before = session.peek();
+    const rights = answer.rights ?? before?.rights;
+    if (before !== undefined && before.user !== answer.user) location.reload();
+    else session.value = { ...answer, ...(rights !== undefined && { rights }) };
+  }, [answer]);
+  return { answer: session.value, error };
+}
+
+/** @throws RequestError */
+export async function logIn(request: LoginRequest): Promise<void> {
+  await post("/login", request);
+  if (location.pathname === "/login") location.replace("/");
+  else location.reload();
+}
+
+/** @throws RequestError */
+export async function logOut(): Promise<void> {
+  await post("/logout");
+  location.replace("/");
+}
+
+// The button "Back" can restore a document with all its data, also after a logout.
+addEventListener("pageshow", ({ persisted }) => {
+  if (persisted && session.peek()?.authMode !== "off") location.reload();
+});
