@@ -38,7 +38,7 @@ const dataExamples = (namedId: number): Example[] => [
   ["TransactionService.ListTransactions", {}, ["describe cluster"]],
   ["QueueService.Take", queue, WORKS],
   ["QueueService.Settle", { results: [{ token: "1.0.1.0" }] }, WORKS],
-  ["QueueService.RenewLeases", { workers: [{ queueId: 1, workerId: "w" }] }, []],
+  ["QueueService.RenewLeases", { workers: [{ queueId: 999, workerId: "w" }] }, []],
   ["QueueService.ConfigureQueue", { topic, group: "new" }, ["read topic shop", "read group new"]],
   ["QueueService.ConfigureQueue", { ...queue, settings: { failuresMax: 7 } }, onQueue("alter")],
   ["QueueService.ConfigureQueue", { ...queue, settings: { deadLetterTopic: "grave" } }, [...onQueue("alter"), "write topic grave", "create topic grave"]],
