@@ -23,6 +23,10 @@ if (files.length === 0) {
   process.exit(1);
 }
 
+// The profiles of the person who runs the tests may name a real cluster.
+process.env.XDG_CONFIG_HOME = join(root, "dist", "test-config");
+delete process.env.QUIRE_PROFILE;
+
 const isSystem = (file) => file.startsWith("system/");
 compose(events(), new spec()).pipe(process.stdout);
 

@@ -6,7 +6,22 @@ import { isServiceVariable } from "./service-variables.js";
 import { type Config, flagOf, isSettingName, type Resolved, type SettingName, settingNames, settings, variableOf } from "./settings.js";
 
 /** Environment variables that begin with `QUIRE_` and are not settings. */
-const OTHER_VARIABLES = ["QUIRE_CONFIG", "QUIRE_BROKERS"];
+const OTHER_VARIABLES = [
+  "CONFIG",
+  "BROKERS",
+  "PROFILE",
+  "TLS",
+  "CA_FILE",
+  "CERT_FILE",
+  "KEY_FILE",
+  "SERVER_NAME",
+  "ALLOW_PLAINTEXT",
+  "USER",
+  "PASSWORD",
+  "TOKEN",
+  "JWT",
+  "CLIENT_ID",
+].map((name) => `QUIRE_${name}`);
 
 export interface Sources {
   /** The settings file. `content` is its parsed YAML or JSON, in which settings are nested (`log: { level: … }`) or written with dots (`log.level`). */

@@ -4,6 +4,9 @@ import { fileURLToPath } from "node:url";
 
 const MAIN = fileURLToPath(new URL("../../src/cli/quire.js", import.meta.url));
 
+/** Hides the profiles of the person who runs the tests, which may name a real cluster. The folder does not exist. */
+export const NO_PROFILES = { XDG_CONFIG_HOME: fileURLToPath(new URL("no-profiles", import.meta.url)) };
+
 export interface QuireResult {
   /** Exit code, or the signal's name. */
   readonly code: number | string;
@@ -28,7 +31,12 @@ export function runQuire(
   { input, environment = {}, folder, timeoutMs, onStart, onOutput }: RunQuireOptions = {},
 ): Promise<QuireResult> {
   const inherited = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("QUIRE_")));
-  const child = spawn(process.execPath, [MAIN, ...args], { cwd: folder, env: { ...inherited, ...environment }, timeout: timeoutMs, killSignal: "SIGKILL" });
+  const child = spawn(process.execPath, [MAIN, ...args], {
+    cwd: folder,
+    env: { ...inherited, ...NO_PROFILES, ...environment },
+    timeout: timeoutMs,
+    killSignal: "SIGKILL",
+  });
   onStart?.(child);
   const written = { stdout: "", stderr: "" };
   child.stdout.on("data", (chunk: Buffer) => {

@@ -1,6 +1,7 @@
 /** Options that the benchmarks share. */
+
 import type { InferredOptionTypes, Options } from "yargs";
-import { connectionOptions } from "../options/connection.js";
+import { connectionOptions, hiddenTlsOptions } from "../options/connection.js";
 import { compressionOption, jsonOption } from "../options/shared-options.js";
 import { flushOptions, replicationOptions } from "../options/topic-settings.js";
 
@@ -14,7 +15,12 @@ const testbed = {
   data: text("With --cluster: folder for the brokers' data, on the disk to measure. Default: a temporary folder. The data is removed afterwards"),
   ...jsonOption,
   profile: text("Write a CPU profile of each process that the benchmark starts to this folder"),
-  brokers: connectionOptions.brokers,
+  // `--profile` has another meaning here, so only the variable chooses the profile of the connection.
+  brokers: {
+    ...connectionOptions.brokers,
+    describe: "Addresses of running brokers. Default: QUIRE_BROKERS, the profile in QUIRE_PROFILE, or the cluster of quire dev",
+  },
+  ...hiddenTlsOptions,
 } as const;
 
 const topic = {
@@ -48,7 +54,7 @@ const filling = { bytes: { ...text("Size of the records that are written to the 
 export const benchOptions = { testbed, topic, producing, consuming, timing, filling, countWithDefault, durationWithDefault } as const;
 
 type Args<O extends Record<string, Options>> = InferredOptionTypes<O>;
-export type TestbedArgs = Args<typeof testbed>;
+export type TestbedArgs = Omit<Args<typeof testbed>, keyof typeof hiddenTlsOptions> & Partial<Args<typeof hiddenTlsOptions>>;
 export type TopicArgs = Args<typeof topic>;
 export type ProducingArgs = Args<typeof producing>;
 export type ConsumingArgs = Args<typeof consuming>;

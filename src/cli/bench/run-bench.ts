@@ -3,6 +3,7 @@ import { loadCompressor } from "../../client/compression/batch-compressor.js";
 import type { CompressionName } from "../../client/index.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { interruption } from "../command-line/signals.js";
+import { tlsOptions } from "../options/connection.js";
 import { plural, printMessage } from "../output/print.js";
 import type { Conditions } from "./conditions.js";
 import { type BenchResult, printResult } from "./result.js";
@@ -26,7 +27,7 @@ interface Bench<Jobs> {
   readonly run: (testbed: Testbed, jobs: Jobs) => Promise<Measured>;
 }
 
-const NO_TARGET: Target = { brokers: [], topic: "" };
+const NO_TARGET: Target = { connection: { brokers: [] }, topic: "" };
 
 /** Runs a benchmark in a testbed, removes the testbed, and prints the result. */
 export async function runBench<Jobs>({ mode, testbed: testbedOptions, args, jobs, run }: Bench<Jobs>): Promise<void> {
@@ -57,8 +58,8 @@ async function inTestbed(options: TestbedOptions, signal: AbortSignal, run: (tes
   return { measured: await run(testbed), conditions: testbed.conditions, deaths: testbed.deaths };
 }
 
-/** Returns the options to print with the result: all except output options, folders and addresses. */
+/** Returns the options to print with the result: all except output options, folders and those of the connection. */
 const optionsOf = (args: Readonly<Record<string, unknown>>): Record<string, unknown> => {
   const { _, $0, json, data, profile, brokers, b, ...rest } = args;
-  return Object.fromEntries(Object.entries(rest).filter(([, value]) => value !== undefined));
+  return Object.fromEntries(Object.entries(rest).filter(([name, value]) => value !== undefined && !(name in tlsOptions)));
 };

@@ -5,8 +5,10 @@ import { freeBytesOf } from "../../base/disk-room.js";
 import { QuireError } from "../../base/errors.js";
 import { systemClock, systemRandom } from "../../base/system-ports.js";
 import { type CreateTopicOptions, connect, type Quire, type Topic } from "../../client/index.js";
+import { type ClusterOptions, clusterOptions } from "../access/choose-cluster.js";
+import { withRemedy } from "../access/connect-remedy.js";
 import { LocalCluster } from "../local/local-cluster.js";
-import { brokersOf } from "../options/connection.js";
+import { connectionOf } from "../options/connection.js";
 import { printMessage } from "../output/print.js";
 import { untilClusterComplete } from "../status/until-complete.js";
 import { checkFreeSpace, createBenchFolder } from "./bench-folder.js";
@@ -31,6 +33,7 @@ interface Parts {
   readonly signal: AbortSignal;
   readonly probes: Probes;
   readonly quire: Quire;
+  readonly connection: ClusterOptions;
   readonly cluster: LocalCluster | undefined;
   readonly folder: string | undefined;
   readonly deaths: readonly string[];
@@ -48,16 +51,18 @@ export class Testbed implements AsyncDisposable {
   /** A message for each broker of the benchmark that ended unexpectedly. */
   readonly deaths: readonly string[];
   readonly #cluster: LocalCluster | undefined;
+  readonly #connection: ClusterOptions;
   readonly #folder: string | undefined;
   readonly #workerNames = new Map<number, string>();
   #load: Load | undefined;
   #hasTopic = false;
 
-  private constructor({ options, signal, probes, quire, cluster, folder, deaths }: Parts) {
+  private constructor({ options, signal, probes, quire, connection, cluster, folder, deaths }: Parts) {
     this.options = options;
     this.signal = signal;
     this.probes = probes;
     this.quire = quire;
+    this.#connection = connection;
     this.#cluster = cluster;
     this.#folder = folder;
     this.deaths = deaths;
@@ -77,8 +82,13 @@ export class Testbed implements AsyncDisposable {
         cluster = await LocalCluster.start({ folder, brokers: options.cluster, nodeArguments: probes.nodeArguments, onDeath });
         await untilClusterComplete(cluster.addresses, { brokers: options.cluster, timeoutMs: COMPLETE_TIMEOUT_MS, signal });
       }
-      const quire = await connect({ brokers: cluster?.addresses ?? brokersOf(options), adminTimeoutMs: ADMIN_TIMEOUT_MS, signal });
-      const testbed = new Testbed({ options, signal, probes, quire, cluster, folder, deaths });
+      // The benchmark's own brokers get no credential of the user.
+      const running = cluster === undefined ? await connectionOf({ ...options, profile: undefined }) : undefined;
+      const connection = running === undefined ? { brokers: cluster?.addresses ?? [] } : clusterOptions(running.cluster);
+      const quire = await connect({ ...connection, adminTimeoutMs: ADMIN_TIMEOUT_MS, signal }).catch((thrown: unknown) => {
+        throw running === undefined ? thrown : withRemedy(thrown, running.cluster, running.profile);
+      });
+      const testbed = new Testbed({ options, signal, probes, quire, connection, cluster, folder, deaths });
       if (testbed.conditions.fileSystem === MEMORY_FILE_SYSTEM) {
         printMessage("The brokers' data is in memory (tmpfs), where a sync takes no time. To measure a disk, name a folder on it with --data.");
       }
@@ -121,7 +131,7 @@ export class Testbed implements AsyncDisposable {
   }
 
   get target(): Target {
-    return { brokers: this.#cluster?.addresses ?? brokersOf(this.options), topic: this.topic.name };
+    return { connection: this.#connection, topic: this.topic.name };
   }
 
   async createTopic(options: CreateTopicOptions): Promise<void> {

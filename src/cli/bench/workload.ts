@@ -1,9 +1,11 @@
 /** Checks the options of a benchmark, and creates the jobs of its workers. */
+
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { resolveOptions } from "../../client/connect-options.js";
 import type { CreateTopicOptions } from "../../client/index.js";
 import { parseBytes, parseDuration } from "../../config/units.js";
+import type { ClusterFlags, ClusterOptions } from "../access/choose-cluster.js";
 import type { ProducingArgs, TestbedArgs, TimingArgs, TopicArgs } from "./bench-options.js";
 import { STAMP_BYTES } from "./workers/record-values.js";
 import type { ClientSettings, ConsumeJob, ProduceJob } from "./workers/worker-messages.js";
@@ -15,7 +17,7 @@ const ARGUMENTS_MAX = { producers: 10_000, processes: 64, keys: 1_000_000, "unde
 /** The minimum length of a measurement. The figures of a shorter one would be meaningless. */
 const MEASURED_MS_MIN = 100;
 
-export interface TestbedOptions {
+export interface TestbedOptions extends ClusterFlags {
   /** The number of brokers that the benchmark starts; 0 to measure a running cluster. */
   readonly cluster: number;
   readonly brokers: string | undefined;
@@ -30,17 +32,15 @@ interface TestbedNeeds {
 }
 
 /** @throws QuireError INVALID_FIELD */
-export function testbedOptions(
-  { cluster = 0, brokers, data, profile }: TestbedArgs,
-  { ownsBrokers = false, brokersMin = 1 }: TestbedNeeds = {},
-): TestbedOptions {
+export function testbedOptions(args: TestbedArgs, { ownsBrokers = false, brokersMin = 1 }: TestbedNeeds = {}): TestbedOptions {
+  const { cluster = 0, brokers, data, profile } = args;
   if (cluster > 0 && brokers !== undefined) refuse("--cluster starts brokers, and --brokers names running ones; give one of them");
   if (ownsBrokers && brokers !== undefined) refuse("this benchmark stops brokers, so it starts its own; leave out --brokers");
   if (cluster > limits.replicasPerPartition) refuse(`--cluster ${cluster} is more than ${limits.replicasPerPartition}`);
   const own = ownsBrokers && cluster === 0 ? OWN_BROKERS : cluster;
   if (own > 0 && own < brokersMin) refuse(`--cluster ${own} is too few: this benchmark needs ${brokersMin} brokers`);
   if (data !== undefined && own === 0) refuse("--data is the folder of the brokers that --cluster starts; give both, or leave out --data");
-  return { cluster: own, brokers, data, profile };
+  return { ...args, cluster: own, brokers, data, profile };
 }
 
 /** Checks the options of the cluster and the topic, and returns those of the testbed. @throws QuireError INVALID_FIELD */
@@ -62,9 +62,9 @@ export const topicOptions = (args: TopicArgs): CreateTopicOptions => ({
   ...(args.flush === undefined ? {} : { settings: { flush: args.flush } }),
 });
 
-/** The topic that all workers use, and the addresses of its brokers. */
+/** The topic that all workers use, and how they connect to its cluster. */
 export interface Target {
-  readonly brokers: readonly string[];
+  readonly connection: ClusterOptions;
   readonly topic: string;
 }
 

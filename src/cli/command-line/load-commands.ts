@@ -73,6 +73,32 @@ const certsCommands: Commands = {
   "replace-authority": async () => (await import("../commands/certs-replace-authority.js")).certsReplaceAuthorityCommand,
 };
 
+const userCommands: Commands = {
+  create: async () => (await import("../commands/user-create.js")).userCreateCommand,
+  update: async () => (await import("../commands/user-update.js")).userUpdateCommand,
+  delete: async () => (await import("../commands/user-delete.js")).userDeleteCommand,
+  list: async () => (await import("../commands/user-list.js")).userListCommand,
+};
+
+const tokenCommands: Commands = {
+  create: async () => (await import("../commands/token-create.js")).tokenCreateCommand,
+  delete: async () => (await import("../commands/token-delete.js")).tokenDeleteCommand,
+  list: async () => (await import("../commands/token-list.js")).tokenListCommand,
+};
+
+const ruleCommands: Commands = {
+  allow: async () => (await import("../commands/rule-allow.js")).ruleAllowCommand,
+  deny: async () => (await import("../commands/rule-deny.js")).ruleDenyCommand,
+  remove: async () => (await import("../commands/rule-remove.js")).ruleRemoveCommand,
+  list: async () => (await import("../commands/rule-list.js")).ruleListCommand,
+};
+
+const quotaCommands: Commands = {
+  set: async () => (await import("../commands/quota-set.js")).quotaSetCommand,
+  delete: async () => (await import("../commands/quota-delete.js")).quotaDeleteCommand,
+  list: async () => (await import("../commands/quota-list.js")).quotaListCommand,
+};
+
 async function benchCommands(): Promise<Commands> {
   const { benchCommands: all } = await import("../commands/bench.js");
   return Object.fromEntries(all.map((each) => [nameOf(each), async () => each]));
@@ -92,6 +118,13 @@ const commands: Commands = {
   cluster: async (args) => commandGroup("cluster", "Show the state of the cluster, and finish an upgrade", await load("cluster", clusterCommands, args)),
   certs: async (args) => commandGroup("certs", "Make and renew the certificates of brokers and users", await load("certs", certsCommands, args)),
   top: async () => (await import("../commands/top.js")).topCommand,
+  login: async () => (await import("../commands/login.js")).loginCommand,
+  logout: async () => (await import("../commands/logout.js")).logoutCommand,
+  whoami: async () => (await import("../commands/whoami.js")).whoamiCommand,
+  user: async (args) => commandGroup("user", "Create, change, delete and list users", await load("user", userCommands, args)),
+  token: async (args) => commandGroup("token", "Create, revoke and list API tokens", await load("token", tokenCommands, args)),
+  rule: async (args) => commandGroup("rule", "Say who may do what", await load("rule", ruleCommands, args)),
+  quota: async (args) => commandGroup("quota", "Limit the traffic of users and clients", await load("quota", quotaCommands, args)),
   config: async () => (await import("../commands/config.js")).configCommand,
   bench: async (args) => commandGroup("bench", "Measure a cluster", await load("bench", await benchCommands(), args)),
 };

@@ -7,7 +7,7 @@ import { withoutMark } from "./operands.js";
 
 /** Names that other programs use, with the commands that the user probably means. */
 const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
-  add: ["create", "set"],
+  add: ["create", "set", "allow"],
   new: ["create", "set"],
   create: ["set"],
   ls: ["list"],
@@ -19,13 +19,16 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   drop: ["delete", "discard"],
   remove: ["delete", "discard"],
   rm: ["delete", "discard"],
-  delete: ["discard"],
+  delete: ["discard", "remove"],
   purge: ["trim", "drain", "discard"],
   truncate: ["trim"],
   publish: ["produce"],
   send: ["produce"],
   read: ["consume"],
   subscribe: ["consume"],
+  grant: ["allow"],
+  revoke: ["delete", "remove"],
+  acl: ["rule"],
   broker: ["server"],
   help: ["--help"],
   version: ["--version"],

@@ -28,7 +28,7 @@ export const clusterStatusCommand = command({
     wait: { type: "boolean", default: false, describe: "Wait until every replica is complete" },
     ...watchOption,
     ...jsonOption,
-    brokers: connectionOptions.brokers,
+    ...connectionOptions,
     timeout: { type: "string", requiresArg: true, describe: `Give up after this time. Default: ${TIMEOUT_DEFAULT}; with --wait, never` },
   },
   examples: [
@@ -39,7 +39,7 @@ export const clusterStatusCommand = command({
   async run(args) {
     const waitMs = args.timeout === undefined ? undefined : parseDuration(args.timeout);
     const isLongWait = args.wait && waitMs !== undefined && waitMs > TIMEOUT_MS_MAX;
-    const connection = { brokers: args.brokers, timeout: isLongWait ? `${TIMEOUT_MS_MAX}ms` : (args.timeout ?? TIMEOUT_DEFAULT) };
+    const connection = { ...args, timeout: isLongWait ? `${TIMEOUT_MS_MAX}ms` : (args.timeout ?? TIMEOUT_DEFAULT) };
     if (args.watch) {
       if (args.check || args.wait) throw new QuireError("INVALID_FIELD", "--watch excludes --check and --wait, which end by themselves");
       const report = {

@@ -7,7 +7,7 @@ import { ExitCode } from "../command-line/exit-codes.js";
 import { interruption } from "../command-line/signals.js";
 import { formatJsonRecord } from "../lines/json-record.js";
 import { recordFilter } from "../lines/record-filter.js";
-import { connectionOptions, withQuire } from "../options/connection.js";
+import { type ConnectionArgs, connectionOptions, withQuire } from "../options/connection.js";
 import { OFFSET_VALUES, type OffsetOption, parseOffsetOption } from "../options/offset-option.js";
 import { partitionsOption, topicArgument } from "../options/shared-options.js";
 import { ScanCounter } from "../output/scan-counter.js";
@@ -62,10 +62,8 @@ export const consumeCommand = command({
   },
 });
 
-interface Job {
+interface Job extends ConnectionArgs {
   readonly topic: string;
-  readonly brokers: string | undefined;
-  readonly timeout: string;
   readonly from: OffsetOption;
   readonly countMax: number;
   readonly partition: readonly number[] | undefined;

@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
 import { systemClock } from "../../base/system-ports.js";
+import { readProfile } from "../access/profile.js";
 import { command } from "../command-line/command.js";
 import { onStopSignal, surviveClosedOutput } from "../command-line/signals.js";
 import type { BrokerProcess } from "../local/broker-process.js";
@@ -38,6 +39,13 @@ export const devCommand = command({
     const folder = resolve(args.data);
     const startMs = systemClock.monotonicMs();
     const stop = stopRequest();
+    // Without --brokers, the suggested commands would then change another cluster.
+    const hasOtherDefault =
+      "QUIRE_BROKERS" in process.env ||
+      (await readProfile(undefined).then(
+        ({ settings }) => settings !== undefined,
+        () => true,
+      ));
     printMessage(`Starting ${BROKERS} brokers …`);
     let devConsole: DevConsole | undefined;
     const cluster = await LocalCluster.start({
@@ -62,7 +70,7 @@ export const devCommand = command({
       await Promise.race([untilClusterComplete(cluster.addresses, { brokers: BROKERS, timeoutMs: FORM_TIMEOUT_MS, signal: stop.signal }), stop.requested]);
       if (stop.signal.aborted) return;
       devConsole = await startDevConsole(cluster);
-      const report = args.json ? printReady : reportReady;
+      const report = args.json ? printReady : (ready: Ready): void => reportReady(ready, hasOtherDefault);
       report({ cluster, folder, tookMs: systemClock.monotonicMs() - startMs, consoleUrl: devConsole.url });
       // The console can start the brokers again, even after all of them have ended.
       await stop.requested;
@@ -102,9 +110,9 @@ interface Ready {
 const printReady = ({ cluster, folder, consoleUrl }: Ready): void =>
   printJson({ consoleUrl, folder, brokers: cluster.brokers.map(({ nodeId, address, pid }) => ({ nodeId, address, pid })) });
 
-function reportReady({ cluster, folder, tookMs, consoleUrl }: Ready): void {
+function reportReady({ cluster, folder, tookMs, consoleUrl }: Ready, hasOtherDefault: boolean): void {
   const [address = ""] = cluster.addresses;
-  const flag = address.endsWith(`:${PORT_BASE}`) ? "" : ` --brokers ${address}`;
+  const flag = address.endsWith(`:${PORT_BASE}`) && !hasOtherDefault ? "" : ` --brokers ${address}`;
   print(`Quire is running: ${plural(cluster.brokers.length, "broker")}, ready after ${(tookMs / 1000).toFixed(1)} s.\n`);
   print(`Open ${consoleUrl} to see what the cluster does, and to kill brokers while the others go on.\n`);
   print(`Or try this in another terminal, with npx before quire unless it is installed globally:

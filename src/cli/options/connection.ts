@@ -2,17 +2,38 @@
 import { QuireError } from "../../base/errors.js";
 import type { ConnectOptions, Quire } from "../../client/index.js";
 import { parseDuration } from "../../config/units.js";
+import { type ChosenCluster, type ClusterFlags, chooseCluster, clusterOptions } from "../access/choose-cluster.js";
+import { withRemedy } from "../access/connect-remedy.js";
+import { isExposed, type Profile, readProfile } from "../access/profile.js";
+import { printMessage } from "../output/print.js";
 
-/** The default addresses: those of the brokers that `quire dev` starts. */
-const DEV_ADDRESSES = ["127.0.0.1:9701", "127.0.0.1:9702", "127.0.0.1:9703"];
+/** Every command that connects takes these options, but only `quire login --help` lists them. */
+export const tlsOptions = {
+  tls: { type: "boolean", describe: "Use TLS. The next four options imply it. Default: QUIRE_TLS" },
+  "ca-file": {
+    type: "string",
+    requiresArg: true,
+    describe: "Certificate of the cluster's authority. Default: QUIRE_CA_FILE, otherwise the public authorities",
+  },
+  "cert-file": { type: "string", requiresArg: true, describe: "Certificate of the user. Default: QUIRE_CERT_FILE" },
+  "key-file": { type: "string", requiresArg: true, describe: "Key of this certificate. Default: QUIRE_KEY_FILE" },
+  "server-name": { type: "string", requiresArg: true, describe: "Name in the brokers' certificates, if it is not their host. Default: QUIRE_SERVER_NAME" },
+  "allow-plaintext": { type: "boolean", describe: "Send passwords and tokens without TLS. Default: QUIRE_ALLOW_PLAINTEXT" },
+} as const;
+
+export const hiddenTlsOptions = Object.fromEntries(
+  Object.entries(tlsOptions).map(([name, option]) => [name, { ...option, hidden: true }]),
+) as unknown as typeof tlsOptions;
 
 export const connectionOptions = {
   brokers: {
     type: "string",
     alias: "b",
     requiresArg: true,
-    describe: "Addresses of one or more brokers: host:port,… Default: QUIRE_BROKERS, otherwise the cluster of quire dev",
+    describe: "Addresses of one or more brokers: host:port,… Default: QUIRE_BROKERS, the profile, or the cluster of quire dev",
   },
+  profile: { type: "string", requiresArg: true, describe: "Profile with brokers, TLS and login. quire login --help lists the other ways to give them" },
+  ...hiddenTlsOptions,
   timeout: { type: "string", requiresArg: true, default: "10s", describe: "Give up after this time" },
 } as const;
 
@@ -25,13 +46,18 @@ const TIMEOUT_MS_MIN = 100;
  */
 const REQUEST_TIMEOUT_MS_MAX = 10_000;
 
-export interface ConnectionArgs {
-  readonly brokers: string | undefined;
+export interface ConnectionArgs extends ClusterFlags {
+  readonly profile?: string | undefined;
   readonly timeout: string;
 }
 
+export interface Connection {
+  readonly cluster: ChosenCluster;
+  readonly profile: Profile;
+}
+
 /** @throws QuireError INVALID_SETTING */
-function timeoutMs({ timeout }: ConnectionArgs): number {
+function timeoutMs(timeout: string): number {
   const ms = parseDuration(timeout);
   if (ms === undefined || ms < TIMEOUT_MS_MIN || ms > TIMEOUT_MS_MAX) {
     throw new QuireError("INVALID_SETTING", `--timeout ${timeout} is not a duration from 100ms to 10min`);
@@ -39,21 +65,11 @@ function timeoutMs({ timeout }: ConnectionArgs): number {
   return ms;
 }
 
-const givenBrokers = ({ brokers }: Pick<ConnectionArgs, "brokers">): string | undefined => brokers ?? process.env["QUIRE_BROKERS"];
-
-export const brokersOf = (args: Pick<ConnectionArgs, "brokers">): string[] =>
-  givenBrokers(args)
-    ?.split(",")
-    .map((address) => address.trim()) ?? DEV_ADDRESSES;
-
-/**
- * Adds a remedy to the error if no broker answers at the default addresses. The user may not know that a cluster has to
- * run.
- */
-function withRemedy(thrown: unknown, args: ConnectionArgs): unknown {
-  if (!(thrown instanceof QuireError) || thrown.reason !== "BROKER_UNREACHABLE" || givenBrokers(args) !== undefined) return thrown;
-  const { reason, message, details } = thrown;
-  return new QuireError(reason, `${message}. Start a cluster with quire dev, or name the brokers of another one with --brokers`, { details, cause: thrown });
+/** @throws QuireError INVALID_SETTING */
+export async function connectionOf(args: Omit<ConnectionArgs, "timeout">): Promise<Connection> {
+  const profile = await readProfile(args.profile);
+  if (isExposed(profile)) printMessage(`quire: other users of this machine can read the token in ${profile.path}; run chmod 600 on the file`);
+  return { profile, cluster: chooseCluster(args, process.env, profile) };
 }
 
 /** Runs `run` with a connected client, and then closes the client. */
@@ -63,22 +79,33 @@ export async function withQuire<T>(
   signal?: AbortSignal,
   options: Pick<ConnectOptions, "compression" | "producer"> = {},
 ): Promise<T> {
-  const ms = timeoutMs(args);
+  return await withConnection(await connectionOf(args), args.timeout, run, { ...options, ...(signal && { signal }) });
+}
+
+/** Like `withQuire`, for a command that chooses the cluster and the credential itself. */
+export async function withConnection<T>(
+  { cluster, profile }: Connection,
+  timeout: string,
+  run: (quire: Quire) => Promise<T>,
+  options: Pick<ConnectOptions, "compression" | "producer" | "signal"> = {},
+): Promise<T> {
+  const ms = timeoutMs(timeout);
   // Loaded only here, because `--help` does not need gRPC.
   const { connect } = await import("../../client/index.js");
   const quire = await connect({
-    brokers: brokersOf(args),
+    ...clusterOptions(cluster),
     connectTimeoutMs: ms,
     adminTimeoutMs: ms,
     deliveryTimeoutMs: ms,
     requestTimeoutMs: Math.min(ms, REQUEST_TIMEOUT_MS_MAX),
-    ...(signal === undefined ? {} : { signal }),
     ...options,
   }).catch((thrown: unknown) => {
-    throw withRemedy(thrown, args);
+    throw withRemedy(thrown, cluster, profile);
   });
   try {
     return await run(quire);
+  } catch (thrown) {
+    throw thrown instanceof QuireError && thrown.status === "UNAUTHENTICATED" ? withRemedy(thrown, cluster, profile) : thrown;
   } finally {
     await quire.close();
   }

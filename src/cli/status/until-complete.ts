@@ -25,7 +25,7 @@ const PAUSE_MS_MIN = 50;
 const PAUSE_MS_MAX = 1_000;
 
 /**
- * Resolves when the cluster is complete and has at least `options.brokers` brokers. Repeats requests that fail.
+ * Resolves when the cluster is complete and has at least `options.brokers` brokers. Repeats requests that fail, unless the user is refused.
  *
  * @throws QuireError NOT_READY after `timeoutMs`, with the reasons why the cluster is not complete; or the abort reason
  * of `signal`
@@ -43,7 +43,9 @@ export async function untilComplete(quire: Quire, options: UntilCompleteOptions 
       missing = missingInCluster(cluster).join("\n") || `${cluster.brokers.length} of ${plural(brokers, "broker")} have joined`;
     } catch (thrown) {
       signal?.throwIfAborted();
-      missing = toQuireError(thrown).message;
+      const { status, retry, message } = toQuireError(thrown);
+      if (retry === "never" && (status === "UNAUTHENTICATED" || status === "PERMISSION_DENIED")) throw thrown;
+      missing = message;
     }
     await new Promise<void>((resolve) => systemClock.after(pauseMs, resolve));
   }

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { QuireError } from "../../../src/base/errors.js";
 import { checkedTestbedOptions, consumeJobs, parseTiming, produceJobs, shares, testbedOptions } from "../../../src/cli/bench/workload.js";
 
-const TARGET = { brokers: ["127.0.0.1:1"], topic: "t" };
+const TARGET = { connection: { brokers: ["127.0.0.1:1"] }, topic: "t" };
 const PRODUCING = {
   "record-bytes": "100",
   keys: 0,

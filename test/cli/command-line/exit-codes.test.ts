@@ -10,6 +10,8 @@ test("the exit code tells the kind of an error", () => {
   assert.equal(codeOf("WRITE_OUTCOME_UNKNOWN"), 3);
   assert.equal(codeOf("TOPIC_NOT_FOUND"), 4);
   assert.equal(codeOf("TOPIC_ALREADY_EXISTS"), 5);
+  assert.equal(codeOf("CREDENTIALS_REFUSED"), 6);
+  assert.equal(codeOf("PERMISSION_DENIED"), 6);
   assert.equal(codeOf("NOT_ENOUGH_BROKERS"), 1);
   assert.equal(exitCodeOf(new TypeError("x")), 70);
 });

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { runCommandLine } from "../../../src/cli/command-line/run-command-line.js";
-import { runQuire } from "../../support/run-quire.js";
+import { NO_PROFILES, runQuire } from "../../support/run-quire.js";
+
+Object.assign(process.env, NO_PROFILES);
 
 /** Runs a command line in this process. Only for commands that end before they connect to a cluster. */
 async function ran(context: TestContext, args: readonly string[]): Promise<{ code: unknown; stdout: string; stderr: string }> {
@@ -50,6 +52,12 @@ test("errors of usage name the problem and the remedy", async (context) => {
     [["produce", "a", "--encoding", "binary", "--key-field", "id"], /the lines are JSON, which is text/],
     [["consume", "a", "--count", "1.5"], /--count takes a whole number, 0 or more/],
     [["consume", "a", "--count", "-1"], /--count takes a whole number, 0 or more/],
+    [["rule", "allow", "alice", "produce", "--topic", "a"], /produce is not an operation; use read, write, /],
+    [["rule", "deny", "alice", "read"], /give --topic, --group, --producer or --cluster/],
+    [["quota", "set", "--bytes-in", "1MiB"], /give --user or --client-id/],
+    [["quota", "set", "--user", "alice"], /the quota has no limit above 0/],
+    [["user", "update", "alice"], /nothing to change/],
+    [["token", "create", "--lifetime", "30"], /--lifetime 30 has no unit/],
     [["topic", "create", "a", "--partitions", "2.5"], /--partitions takes a whole number/],
   ];
   for (const [args, refusal] of claims) {
@@ -75,6 +83,8 @@ test("the help of every command contains an example and the exit codes", async (
     ["cluster", "status"],
     ["cluster", "upgrade"],
     ["top"],
+    ...["login", "logout", "whoami"].map((word) => [word]),
+    ...["user", "token", "rule", "quota"].map((group) => [group, "list"]),
     ["bench", "produce"],
     ...["create", "list", "describe", "explain", "update", "move-leader", "trim", "delete"].map((verb) => ["topic", verb]),
     ...["init", "issue", "list", "renew", "replace-authority"].map((verb) => ["certs", verb]),
@@ -108,6 +118,13 @@ test("the help of the program and of each group of commands lists all their comm
     "cluster",
     "certs",
     "top",
+    "login",
+    "logout",
+    "whoami",
+    "user",
+    "token",
+    "rule",
+    "quota",
     "config",
     "bench",
   ]);

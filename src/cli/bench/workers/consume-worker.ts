@@ -26,7 +26,7 @@ export class ConsumeWorker {
 
   /** Connects a consumer. Resolves when its start offsets are fixed. The consumer reads every record that is sent afterwards, even with `from: "latest"`. */
   static async open(job: ConsumeJob): Promise<ConsumeWorker> {
-    const worker = new ConsumeWorker(await connect({ brokers: job.brokers }), job);
+    const worker = new ConsumeWorker(await connect(job.connection), job);
     await worker.#reader.started();
     return worker;
   }

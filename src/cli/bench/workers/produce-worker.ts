@@ -33,7 +33,7 @@ export class ProduceWorker {
   }
 
   static async open(job: ProduceJob): Promise<ProduceWorker> {
-    const options = { brokers: job.brokers, ...job.client };
+    const options = { ...job.connection, ...job.client };
     return new ProduceWorker(job, await Promise.all(Array.from({ length: job.producers }, () => connect(options))));
   }
 

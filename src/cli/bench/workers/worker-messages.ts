@@ -1,12 +1,14 @@
 /** The messages between a benchmark and its workers. */
+
 import type { AcksName, CompressionName, ConnectOptions } from "../../../client/index.js";
+import type { ClusterOptions } from "../../access/choose-cluster.js";
 
 /** Options of the clients. An absent option keeps the client's default. */
 export type ClientSettings = Pick<ConnectOptions, "batchBytes" | "lingerMs"> & { readonly acks?: AcksName; readonly compression?: CompressionName };
 
 export interface ProduceJob {
   readonly kind: "produce";
-  readonly brokers: readonly string[];
+  readonly connection: ClusterOptions;
   readonly topic: string;
   readonly client: ClientSettings;
   /** The size of a value, without its key. */
@@ -23,7 +25,7 @@ export interface ProduceJob {
 
 export interface ConsumeJob {
   readonly kind: "consume";
-  readonly brokers: readonly string[];
+  readonly connection: ClusterOptions;
   readonly topic: string;
   readonly partitions: readonly number[];
   readonly from: "earliest" | "latest";

@@ -1,0 +1,22 @@
+import { QuireError, type Reason } from "../../base/errors.js";
+import { withConnection } from "../options/connection.js";
+import { chooseCluster } from "./choose-cluster.js";
+import type { Profile } from "./profile.js";
+
+const ALREADY_INVALID: readonly Reason[] = ["CREDENTIALS_REFUSED", "CREDENTIALS_EXPIRED", "TOKEN_NOT_FOUND", "USER_NOT_FOUND"];
+
+/** Revokes the token of a profile at the profile's own brokers, regardless of flags and variables. Returns false if the token was not valid any more. */
+export async function revokeStoredToken(profile: Profile, timeout: string): Promise<boolean> {
+  const cluster = chooseCluster({}, {}, profile);
+  const { token = "", user } = cluster;
+  // A token is `quire_`, its id, `_` and its secret part.
+  const id = /^quire_([0-9a-f]{16})_/.exec(token)?.[1];
+  if (id === undefined) return false;
+  try {
+    await withConnection({ cluster, profile }, timeout, (quire) => quire.security.deleteToken(id, user === undefined ? {} : { user }));
+    return true;
+  } catch (thrown) {
+    if (thrown instanceof QuireError && ALREADY_INVALID.includes(thrown.reason)) return false;
+    throw thrown;
+  }
+}

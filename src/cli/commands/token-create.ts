@@ -1,0 +1,27 @@
+import { lifetimeMsOf } from "../access/access-options.js";
+import { formatValidity } from "../access/access-output.js";
+import { command } from "../command-line/command.js";
+import { connectionOptions, withQuire } from "../options/connection.js";
+import { jsonOption } from "../options/shared-options.js";
+import { ifGiven } from "../options/topic-settings.js";
+import { print, printJson, printMessage } from "../output/print.js";
+
+export const tokenCreateCommand = command({
+  usage: "token create",
+  summary: "Create an API token, which has the rights of its user, and print it",
+  options: {
+    user: { type: "string", requiresArg: true, describe: "The user of the token. Default: you" },
+    description: { type: "string", requiresArg: true, describe: "What the token is for" },
+    lifetime: { type: "string", requiresArg: true, describe: "How long the token is valid, such as 90d. Default: until it is deleted" },
+    ...jsonOption,
+    ...connectionOptions,
+  },
+  examples: [['QUIRE_TOKEN=$($0 token create --user billing --description "invoice service")', "standard output has only the token"]],
+  async run(args) {
+    const options = { ...ifGiven("user", args.user), ...ifGiven("description", args.description), ...ifGiven("lifetimeMs", lifetimeMsOf(args.lifetime)) };
+    const token = await withQuire(args, (quire) => quire.security.createToken(options));
+    if (args.json) return printJson({ ...token, secret: token.secret });
+    printMessage(`Token ${token.id} is ${formatValidity(token.expiresMs)}. Keep it now, because it cannot be shown again.`);
+    print(token.secret);
+  },
+});

@@ -1,0 +1,32 @@
+import { userArgument } from "../access/access-options.js";
+import { userSummary } from "../access/access-output.js";
+import { readNewPassword } from "../access/read-password.js";
+import { command } from "../command-line/command.js";
+import { connectionOptions, withQuire } from "../options/connection.js";
+import { jsonOption } from "../options/shared-options.js";
+import { ifGiven } from "../options/topic-settings.js";
+import { print, printJson } from "../output/print.js";
+
+export const userCreateCommand = command({
+  usage: "user create <user>",
+  summary: "Create a user. Asks for the password, or reads it from standard input",
+  positionals: userArgument,
+  options: {
+    role: { type: "string", array: true, requiresArg: true, describe: "A role of the user, which rules can name; can be given several times" },
+    "no-password": { type: "boolean", default: false, describe: "For a user who logs in with tokens or a certificate" },
+    ...jsonOption,
+    ...connectionOptions,
+  },
+  examples: [
+    ["$0 user create alice --role ops", "a person"],
+    ["$0 user create billing --no-password && $0 token create --user billing", "a program"],
+  ],
+  async run(args) {
+    const user = await withQuire(args, async (quire) => {
+      const password = args["no-password"] ? undefined : await readNewPassword(args.user);
+      return await quire.security.createUser(args.user, { ...ifGiven("password", password), ...ifGiven("roles", args.role) });
+    });
+    if (args.json) return printJson(user);
+    print(`User ${user.name} is created with ${userSummary(user)}. To give it rights: quire rule allow ${user.name} write --topic TOPIC`);
+  },
+});

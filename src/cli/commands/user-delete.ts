@@ -1,0 +1,21 @@
+import { userArgument } from "../access/access-options.js";
+import { command } from "../command-line/command.js";
+import { connectionOptions, withQuire } from "../options/connection.js";
+import { jsonOption, yesOption } from "../options/shared-options.js";
+import { print, printJson } from "../output/print.js";
+import { isConfirmed } from "../output/prompt.js";
+
+export const userDeleteCommand = command({
+  usage: "user delete <user>",
+  summary: "Delete a user with its tokens, rules and quotas, and end its streams",
+  positionals: userArgument,
+  options: { ...yesOption, ...jsonOption, ...connectionOptions },
+  examples: [["$0 user delete alice --yes", "without confirmation"]],
+  async run(args) {
+    const question = `This deletes user ${args.user} with its tokens, rules and quotas. Programs that use it stop working.`;
+    if (!(await isConfirmed({ question, word: args.user, yes: args.yes }))) return;
+    await withQuire(args, (quire) => quire.security.deleteUser(args.user));
+    if (args.json) return printJson({ deleted: args.user });
+    print(`User ${args.user} is deleted, with its tokens, rules and quotas.`);
+  },
+});

@@ -1,0 +1,19 @@
+import { formatRoles } from "../access/access-output.js";
+import { command } from "../command-line/command.js";
+import { connectionOptions, withQuire } from "../options/connection.js";
+import { jsonOption, prefixOption } from "../options/shared-options.js";
+import { print, printJson, table } from "../output/print.js";
+
+export const userListCommand = command({
+  usage: "user list",
+  summary: "List users with their roles",
+  options: { ...prefixOption, ...jsonOption, ...connectionOptions },
+  examples: [["$0 user list", "users of an OpenID Connect provider are not stored, and not listed"]],
+  async run(args) {
+    const users = await withQuire(args, (quire) => quire.security.users({ prefix: args.prefix }));
+    if (args.json) return printJson(users);
+    if (users.length === 0) return print("No users. To create one: quire user create NAME");
+    const rows = users.map(({ name, roles, hasPassword, tokens }) => [name, formatRoles(roles), hasPassword ? "yes" : "no", tokens.length]);
+    print(table(["USER", "ROLES", "PASSWORD", "TOKENS"], rows));
+  },
+});
