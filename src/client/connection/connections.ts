@@ -1,4 +1,5 @@
 import type { ChannelOptions } from "@grpc/grpc-js";
+import { assert } from "../../base/assert.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { silentLogger } from "../../base/ports.js";
 import { callUnary } from "../../wire/call.js";
@@ -143,6 +144,7 @@ export class Connections {
     let connection = this.#connections.get(key);
     if (connection === undefined) {
       const channel = this.#ports.dial(address, this.#channelOptions(), this.#options.tls?.());
+      assert(this.#options.tls === undefined || channel.tls !== undefined, "every wrapper of dial passes on the TLS settings");
       connection = { channel, client: identifiedChannel(channel, this.credentials, this.clientId), hasWarned: false };
       this.#connections.set(key, connection);
     }

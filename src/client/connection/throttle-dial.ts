@@ -21,7 +21,7 @@ type Deserialize = (bytes: Buffer) => { readonly throttle?: Throttle | null };
 /** Returns a `dial` whose channels pass the notices in all response headers and messages to `onThrottle`. */
 export function throttleDial(dial: Dial, { onThrottle, logger }: ThrottleOptions): Dial {
   if (onThrottle === undefined) return dial;
-  return (address, options) => {
+  return (address, options, tls) => {
     const report = (throttle: Throttle | null | undefined): void => {
       if (throttle == null) return;
       // The program's function must not run inside a deserializer, where an exception would end the stream.
@@ -29,7 +29,7 @@ export function throttleDial(dial: Dial, { onThrottle, logger }: ThrottleOptions
         .then(onThrottle)
         .catch((error: unknown) => logger.error({ error }, "onThrottle has thrown an error"));
     };
-    const channel = dial(address, options);
+    const channel = dial(address, options, tls);
     for (const name of METHODS) {
       const method = channel[name];
       Reflect.set(channel, name, (path: string, serialize: unknown, deserialize: Deserialize, ...rest: unknown[]): unknown => {
