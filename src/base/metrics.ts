@@ -319,6 +319,12 @@ export const metrics = {
     labels: ["purpose"],
     help: "Memory that the broker uses for records, by purpose. One record can be in memory for several purposes.",
   },
+  quire_certificate_expiry_timestamp_seconds: {
+    type: "gauge",
+    unit: "seconds",
+    labels: ["kind"],
+    help: "When the first of the loaded certificates expires, in seconds since 1970, by kind: broker, authority or client_authority. Absent without TLS.",
+  },
   quire_client_connections: {
     type: "gauge",
     labels: [],

@@ -65,7 +65,7 @@ export class ControllerGroups implements GroupsAdmin {
 
   async #call<Request, Response>(method: UnaryMethod<Request, Response>, request: Init<Request>): Promise<Response> {
     try {
-      return await this.#options.peerClient.call(this.#controllerAddress(), method, request, { timeoutMs: TIMEOUT_MS });
+      return await this.#options.peerClient.call(this.#controllerAddress(), method, request, { nodeId: this.#options.view.controller, timeoutMs: TIMEOUT_MS });
     } catch (thrown) {
       const error = toQuireError(thrown);
       if (error.reason !== "DEADLINE" && error.reason !== "BROKER_UNREACHABLE" && error.reason !== "CANCELLED") throw error;

@@ -37,7 +37,7 @@ export class ForwardedCalls {
     // Without the feature level, this broker cannot know which address accepts forwarded requests.
     if (featureLevel === undefined) throw new NoAnswerError(new QuireError("BROKER_UNREACHABLE", `broker ${to.nodeId} is not connected`), false);
     const address = featureLevel >= PEER_FORWARDING_LEVEL ? to.peerAddress : to.address;
-    const options = { timeoutMs: context.remainingMs(), signal: context.signal, metadata: forwardingHeaders(context.caller) };
+    const options = { nodeId: to.nodeId, timeoutMs: context.remainingMs(), signal: context.signal, metadata: forwardingHeaders(context.caller) };
     try {
       return await this.#client.call(address, method, request, options);
     } catch (thrown) {

@@ -18,12 +18,12 @@ export class GrpcFormationPeers implements FormationPeers {
     this.#client = client;
   }
 
-  async probe(peerAddress: string): Promise<ProbeAnswer> {
-    return probeAnswerFrom(await this.#client.call(peerAddress, peerService.Probe, {}, { timeoutMs: TIMEOUT_MS }));
+  async probe(peerAddress: string, nodeId?: number): Promise<ProbeAnswer> {
+    return probeAnswerFrom(await this.#client.call(peerAddress, peerService.Probe, {}, { nodeId, timeoutMs: TIMEOUT_MS }));
   }
 
-  async found(peerAddress: string, foundingRecord: Buffer): Promise<void> {
-    await this.#client.call(peerAddress, peerService.Found, { foundingRecord }, { timeoutMs: TIMEOUT_MS });
+  async found(peerAddress: string, foundingRecord: Buffer, nodeId?: number): Promise<void> {
+    await this.#client.call(peerAddress, peerService.Found, { foundingRecord }, { nodeId, timeoutMs: TIMEOUT_MS });
   }
 
   register(peerAddress: string, broker: BrokerInfo): Promise<BrokerRegistration> {

@@ -2,6 +2,7 @@ import type * as grpc from "@grpc/grpc-js";
 import { QuireError } from "../base/errors.js";
 import type { Clock, Timer } from "../base/ports.js";
 import type { ReplicaEnvelope } from "../replica/replica-ports.js";
+import { connectionOf } from "../wire/call-connection.js";
 import { toServiceError } from "../wire/status.js";
 import { decodePeerMessage, encodePeerMessage, type Hello, type IncomingMessage } from "./peer-message-codec.js";
 import type { StreamKind } from "./peer-service.js";
@@ -52,6 +53,11 @@ export class IncomingStream {
     this.#handshake = clock.after(handshakeMs, () => this.refuse(new QuireError("DEADLINE", `no Hello arrived within ${handshakeMs} ms`)));
     call.on("data", (bytes: Buffer) => this.#received(bytes));
     for (const event of ["cancelled", "end", "error", "close"]) call.on(event, () => this.#ended());
+  }
+
+  /** The node id in the certificate of the peer; undefined without TLS. */
+  get certifiedNodeId(): number | undefined {
+    return connectionOf(this.#call.metadata).nodeId;
   }
 
   /** Sends an error to the peer and closes the stream. */

@@ -3,7 +3,7 @@ import { QuireError } from "../base/errors.js";
 import { MIB } from "../base/limits.js";
 import type { Clock, Timer } from "../base/ports.js";
 import { openBidi } from "../wire/call.js";
-import { peerChannelOptions } from "../wire/channel-options.js";
+import { EXPECTED_NODE, peerChannelOptions } from "../wire/channel-options.js";
 import { fromGrpcError } from "../wire/status.js";
 import type { Channel, Dial } from "../wire/transport.js";
 import { decodePeerMessage, encodePeerMessage, type Hello, PROTOCOL_VERSION } from "./peer-message-codec.js";
@@ -60,7 +60,7 @@ export class OutgoingStream {
     this.#events = events;
     const { heartbeatMs, bulkHeartbeatMs } = options.timing;
     this.#quietTicksMax = options.kind === "control" ? 1 : Math.floor(bulkHeartbeatMs / heartbeatMs);
-    this.#channel = options.dial(options.address, peerChannelOptions);
+    this.#channel = options.dial(options.address, { ...peerChannelOptions, [EXPECTED_NODE]: options.hello.toNodeId });
     this.#call = openBidi(this.#channel, options.kind === "bulk" ? peerService.Bulk : peerService.Control);
     this.#call.on("data", (bytes: Buffer) => this.#received(bytes));
     this.#call.on("error", (error) => this.fail(fromGrpcError(error)));

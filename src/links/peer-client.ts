@@ -2,7 +2,7 @@ import type { Metadata } from "@grpc/grpc-js";
 import { toQuireError } from "../base/errors.js";
 import type { Clock, Timer } from "../base/ports.js";
 import { callUnary } from "../wire/call.js";
-import { peerChannelOptions } from "../wire/channel-options.js";
+import { EXPECTED_NODE, peerChannelOptions } from "../wire/channel-options.js";
 import type { Init } from "../wire/messages.js";
 import type { UnaryMethod } from "../wire/method.js";
 import type { Channel, Dial } from "../wire/transport.js";
@@ -10,11 +10,15 @@ import type { Channel, Dial } from "../wire/transport.js";
 export interface PeerCallOptions {
   /** The call fails with DEADLINE after this time. */
   readonly timeoutMs: number;
+  /** The broker that must answer, if it is known. With TLS, nothing is sent to a broker whose certificate names another one. */
+  readonly nodeId?: number | undefined;
   readonly metadata?: Metadata;
   readonly signal?: AbortSignal;
 }
 
 interface Connection {
+  /** The key in `#connections`. */
+  readonly key: string;
   readonly channel: Channel;
   /** The number of calls in progress. */
   calls: number;
@@ -44,10 +48,13 @@ const UNANSWERED: ReadonlySet<string> = new Set(["BROKER_UNREACHABLE", "DEADLINE
 export class PeerClient {
   readonly #dial: Dial;
   readonly #clock: Clock;
+  readonly #verifiesNodes: boolean;
   readonly #connections = new Map<string, Connection>();
   #idleTimer: Timer | undefined;
 
-  constructor(dial: Dial, clock: Clock) {
+  /** With `verifiesNodes`, `dial` checks the node id in a handshake, so calls that expect different brokers cannot share a connection. */
+  constructor(dial: Dial, clock: Clock, { verifiesNodes = false } = {}) {
+    this.#verifiesNodes = verifiesNodes;
     this.#dial = dial;
     this.#clock = clock;
   }
@@ -57,9 +64,9 @@ export class PeerClient {
     address: string,
     method: UnaryMethod<Request, Response>,
     request: Init<Request>,
-    { timeoutMs, ...options }: PeerCallOptions,
+    { timeoutMs, nodeId, ...options }: PeerCallOptions,
   ): Promise<Response> {
-    const connection = this.#connection(address);
+    const connection = this.#connection(address, this.#verifiesNodes ? nodeId : undefined);
     const startedMs = this.#clock.monotonicMs();
     connection.calls += 1;
     let failure: string | undefined;
@@ -70,7 +77,7 @@ export class PeerClient {
       failure = error.reason;
       throw error;
     } finally {
-      this.#callEnded(address, connection, { startedMs, failure });
+      this.#callEnded(connection, { startedMs, failure });
     }
   }
 
@@ -82,16 +89,17 @@ export class PeerClient {
     this.#connections.clear();
   }
 
-  #connection(address: string): Connection {
-    const known = this.#connections.get(address);
+  #connection(address: string, nodeId: number | undefined): Connection {
+    const key = `${nodeId ?? ""}@${address}`;
+    const known = this.#connections.get(key);
     if (known !== undefined) return known;
-    const connection = { channel: this.#dial(address, peerChannelOptions), calls: 0, endedMs: 0, answeredMs: 0 };
-    this.#connections.set(address, connection);
+    const connection = { key, channel: this.#dial(address, { ...peerChannelOptions, [EXPECTED_NODE]: nodeId }), calls: 0, endedMs: 0, answeredMs: 0 };
+    this.#connections.set(key, connection);
     this.#idleTimer ??= this.#clock.every(IDLE_MS_MAX, () => this.#closeIdle());
     return connection;
   }
 
-  #callEnded(address: string, connection: Connection, { startedMs, failure }: { readonly startedMs: number; readonly failure: string | undefined }): void {
+  #callEnded(connection: Connection, { startedMs, failure }: { readonly startedMs: number; readonly failure: string | undefined }): void {
     const nowMs = this.#clock.monotonicMs();
     connection.calls -= 1;
     connection.endedMs = nowMs;
@@ -99,16 +107,16 @@ export class PeerClient {
     const isSilent = failure === "DEADLINE" && nowMs - Math.max(startedMs, connection.answeredMs) >= SILENT_MS_MAX;
     // Removes the broken connection, so that the next call opens a new one. gRPC would wait before it reconnects, and
     // calls would fail in the meantime.
-    if ((failure === "BROKER_UNREACHABLE" || isSilent) && this.#connections.get(address) === connection) this.#connections.delete(address);
-    if (connection.calls === 0 && this.#connections.get(address) !== connection) connection.channel.close();
+    if ((failure === "BROKER_UNREACHABLE" || isSilent) && this.#connections.get(connection.key) === connection) this.#connections.delete(connection.key);
+    if (connection.calls === 0 && this.#connections.get(connection.key) !== connection) connection.channel.close();
   }
 
   #closeIdle(): void {
     const limitMs = this.#clock.monotonicMs() - IDLE_MS_MAX;
-    for (const [address, { channel, calls, endedMs }] of this.#connections) {
+    for (const [key, { channel, calls, endedMs }] of this.#connections) {
       if (calls > 0 || endedMs > limitMs) continue;
       channel.close();
-      this.#connections.delete(address);
+      this.#connections.delete(key);
     }
     if (this.#connections.size > 0) return;
     this.#idleTimer?.cancel();

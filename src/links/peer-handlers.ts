@@ -8,9 +8,11 @@ import { decodeCommand } from "../cluster/metadata/metadata-command.js";
 import type { BrokerRegistration, ClusterAdmin } from "../cluster/view.js";
 import type { BrokerReport, PartitionReport, PartitionsQuery } from "../statistics/broker-report.js";
 import type { HistoryQuery, SubjectValues } from "../statistics/history/history.js";
+import { connectionOf } from "../wire/call-connection.js";
 import { isForwarded } from "../wire/forwarding.js";
 import type { Handlers } from "../wire/method.js";
 import { toServiceError } from "../wire/status.js";
+import { checkClaim } from "./check-claim.js";
 import { brokerInfoFrom, featureLevelFrom, probeResponse } from "./formation-messages.js";
 import type { GrpcFormationPeers } from "./grpc-formation-peers.js";
 import type { IncomingCall } from "./incoming-stream.js";
@@ -38,6 +40,8 @@ export interface PeerHandlersOptions {
   readonly admin: () => PeerAdmin | undefined;
   /** Returns the peer address of the controller. Undefined if this broker is the controller, or knows no controller. */
   readonly controllerPeerAddress: () => string | undefined;
+  /** Whether a broker belongs to this cluster. */
+  readonly isMember: (nodeId: number) => boolean;
   readonly completeness: () => { report(ids: readonly ReplicaSetId[]): CompletenessReport } | undefined;
   readonly statistics: () => OwnStatistics | undefined;
   readonly peers: Pick<GrpcFormationPeers, "forwardRegister">;
@@ -60,7 +64,7 @@ export function createPeerHandlers(options: PeerHandlersOptions): Handlers<PeerS
         await options.formation.onFound(call.request.foundingRecord);
         return {};
       }),
-    RegisterBroker: (call, done) => answer(done, () => register(options, call.request.broker, isForwarded(call.metadata))),
+    RegisterBroker: (call, done) => answer(done, () => register(options, call.request.broker, call.metadata)),
     ChangeGroup: (call, done) => answer(done, () => changeGroup(options, call.request.command)),
     DeleteGroup: (call, done) =>
       answer(done, async () => {
@@ -94,10 +98,14 @@ function answer<Response>(done: grpc.sendUnaryData<Response>, work: () => Promis
 }
 
 /** Registers a broker, or forwards the request to the controller. A forwarded request is not forwarded again. */
-async function register(options: PeerHandlersOptions, message: BrokerMessage | null, wasForwarded: boolean): Promise<BrokerRegistration> {
+async function register(options: PeerHandlersOptions, message: BrokerMessage | null, headers: grpc.Metadata): Promise<BrokerRegistration> {
   const broker = brokerInfoFrom(message);
   const featureLevel = featureLevelFrom(message);
   const admin = adminOf(options);
+  const wasForwarded = isForwarded(headers);
+  const certified = connectionOf(headers).nodeId;
+  // A member that forwards a registration has checked the certificate of the broker that registers.
+  if (!(wasForwarded && certified !== undefined && options.isMember(certified))) checkClaim({ claimed: broker.nodeId, certified });
   try {
     return await admin.registerBroker(broker, featureLevel);
   } catch (thrown) {

@@ -5,6 +5,7 @@ import type { Clock, Logger, Random, Timer } from "../base/ports.js";
 import type { Leadership } from "../cluster/view.js";
 import type { Peers, ReplicaEnvelope } from "../replica/replica-ports.js";
 import type { Dial } from "../wire/transport.js";
+import { checkClaim } from "./check-claim.js";
 import { type IncomingCall, IncomingStream, type IncomingStreamOwner, type PeerStatus } from "./incoming-stream.js";
 import { checkHello } from "./outgoing-stream.js";
 import { PeerLink, type PeerNetworkEvents } from "./peer-link.js";
@@ -161,6 +162,7 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
     const link = this.#links.get(nodeId(hello.nodeId));
     const answer = { protocolVersion: PROTOCOL_VERSION, ...self, toNodeId: hello.nodeId };
     try {
+      checkClaim({ claimed: hello.nodeId, certified: stream.certifiedNodeId });
       checkHello(hello, link?.nodeId ?? hello.nodeId, self.clusterId);
       if (hello.toNodeId !== self.nodeId) {
         throw new QuireError("CLUSTER_MISMATCH", `broker ${self.nodeId} is at this address, not broker ${hello.toNodeId}; check the address`, {

@@ -19,5 +19,5 @@ const TIMEOUT_MS = 5_000;
 export async function reportProducerUse({ view, local, peerClient }: ReportProducerUseOptions, producerIds: readonly number[]): Promise<void> {
   const other = view.controller === undefined || view.controller === view.self ? undefined : view.broker(view.controller);
   if (other === undefined) await local.recordProducerUse(producerIds);
-  else await peerClient.call(other.peerAddress, peerService.RecordProducerUse, { producerIds }, { timeoutMs: TIMEOUT_MS });
+  else await peerClient.call(other.peerAddress, peerService.RecordProducerUse, { producerIds }, { nodeId: other.nodeId, timeoutMs: TIMEOUT_MS });
 }

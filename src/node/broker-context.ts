@@ -6,6 +6,7 @@ import type { GrpcFormationPeers } from "../links/grpc-formation-peers.js";
 import type { PeerClient } from "../links/peer-client.js";
 import type { Audit } from "../security/audit.js";
 import type { BrokerPorts } from "./broker-ports.js";
+import type { BrokerTransport } from "./broker-transport.js";
 import type { Disk } from "./disk.js";
 import type { SharedDurations } from "./record-durations.js";
 
@@ -19,6 +20,8 @@ export interface BrokerContext {
   /** The address at which browsers reach this broker's console (`host:port`). Empty if this broker serves no HTTP. */
   readonly httpAddress: string;
   readonly disk: Disk;
+  /** Use it in place of `ports.dial` and `ports.createServer`. Its `certificateExpiries` says when the loaded certificates expire. */
+  readonly transport: BrokerTransport;
   readonly peerClient: PeerClient;
   readonly formationPeers: GrpcFormationPeers;
   readonly ports: BrokerPorts;

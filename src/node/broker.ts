@@ -1,12 +1,15 @@
+import { nodeId } from "../base/ids.js";
 import { type Logger, type Metrics, noOpMetrics, silentLogger } from "../base/ports.js";
 import { Formation } from "../cluster/formation/formation.js";
 import type { Config } from "../config/settings.js";
 import { GrpcFormationPeers } from "../links/grpc-formation-peers.js";
 import { PeerClient } from "../links/peer-client.js";
+import type { PeerHandlersOptions } from "../links/peer-handlers.js";
 import { PeerServer } from "../links/peer-server.js";
 import { brokerInfoOf, resolveAddresses } from "./addresses.js";
 import { BrokerNode } from "./broker-node.js";
 import { type BrokerPorts, systemPorts } from "./broker-ports.js";
+import { openBrokerTransport } from "./broker-transport.js";
 import type { ReplicaManagerObserver } from "./create-replica-manager.js";
 import { openDisk } from "./disk.js";
 import { endAll } from "./end-all.js";
@@ -52,7 +55,7 @@ const PEER_GRACE_MS = 500;
  */
 export async function startBroker(config: Config, options: StartOptions = {}): Promise<RunningBroker> {
   const { logger = silentLogger, httpAddress = "", ports = systemPorts, signal = new AbortController().signal } = options;
-  const { clock, random, dial, createServer } = ports;
+  const { clock, random } = ports;
   const { metrics, ...durations } = recordDurations(options.metrics ?? noOpMetrics, clock);
   const undo: (() => Promise<void>)[] = [];
   let stopping: Promise<void> | undefined;
@@ -65,13 +68,15 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
     fail = resolve;
   });
   try {
+    const transport = await openBrokerTransport({ config, ports, logger, metrics });
+    undo.push(async () => transport.close());
     const addresses = await resolveAddresses(config, ports.freeAddress);
     const { audit, close: closeAudit } = await openAudit(config, clock, logger);
     undo.push(closeAudit);
     const disk = await openDisk({ config, ports, logger, metrics });
     undo.push(() => disk.close());
     const self = brokerInfoOf(config, disk.folder.identity.incarnation, addresses);
-    const peerClient = new PeerClient(dial, clock);
+    const peerClient = new PeerClient(transport.dial, clock, transport);
     undo.push(async () => peerClient.close());
     const formationPeers = new GrpcFormationPeers(peerClient);
     const formation = await Formation.open({
@@ -85,25 +90,14 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
       logger: logger.child({ part: "formation" }),
     });
     let node: BrokerNode | undefined;
-    const peerServer = new PeerServer(
-      {
-        formation,
-        network: () => node?.parts.network,
-        admin: () => node?.parts.controlPlane.controller,
-        controllerPeerAddress: () => controllerPeerAddress(node),
-        completeness: () => node?.parts.controlPlane.completeness,
-        statistics: () => node?.parts.statistics.forPeers,
-        peers: formationPeers,
-      },
-      createServer,
-      clock,
-    );
+    const handlers = { formation, peers: formationPeers, ...partsForPeers(() => node) };
+    const peerServer = new PeerServer(handlers, transport.createPeerServer, clock);
     await peerServer.start(addresses.peerListen);
     undo.push(() => peerServer.stop(PEER_GRACE_MS));
     const membership = await formation.form(signal);
     await disk.folder.joinCluster(membership.founding.clusterId);
-    const { listen } = addresses;
-    const context = { config, membership, self, listen, httpAddress, disk, peerClient, formationPeers, ports, logger, metrics, durations, audit, fatal: fail };
+    const shared = { disk, transport, peerClient, formationPeers, ports, logger, metrics, durations, audit };
+    const context = { ...shared, config, membership, self, listen: addresses.listen, httpAddress, fatal: fail };
     const created = new BrokerNode(context, options.observer);
     node = created;
     created.parts.clientServer.addForwardedServices(peerServer);
@@ -125,6 +119,16 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
     throw error;
   }
 }
+
+/** The parts that answer other brokers. They exist only after this broker belongs to a cluster. */
+const partsForPeers = (node: () => BrokerNode | undefined): Omit<PeerHandlersOptions, "formation" | "peers"> => ({
+  network: () => node()?.parts.network,
+  admin: () => node()?.parts.controlPlane.controller,
+  controllerPeerAddress: () => controllerPeerAddress(node()),
+  isMember: (id) => node()?.parts.view.broker(nodeId(id)) !== undefined,
+  completeness: () => node()?.parts.controlPlane.completeness,
+  statistics: () => node()?.parts.statistics.forPeers,
+});
 
 /** Returns the peer address of the controller. Undefined if this broker is the controller, or no controller is known. */
 function controllerPeerAddress(node: BrokerNode | undefined): string | undefined {

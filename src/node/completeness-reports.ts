@@ -49,6 +49,6 @@ export class CompletenessReports {
     const { view, peerClient } = this.#options;
     const address = view.broker(from)?.peerAddress;
     if (address === undefined) throw new QuireError("BROKER_UNREACHABLE", `broker ${from} no longer belongs to the cluster`);
-    return await peerClient.call(address, peerService.ReportCompleteness, ids, { timeoutMs: REPORT_MS_MAX });
+    return await peerClient.call(address, peerService.ReportCompleteness, ids, { nodeId: from, timeoutMs: REPORT_MS_MAX });
   }
 }

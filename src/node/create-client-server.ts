@@ -18,7 +18,7 @@ interface ClientServerParts {
 }
 
 export function createClientServer(context: BrokerContext, { routing, controlPlane, statistics }: ClientServerParts): PublicServer {
-  const { config, listen, ports, logger, metrics, audit } = context;
+  const { config, listen, transport, ports, logger, metrics, audit } = context;
   const { view } = routing;
   const authorization = config.auth.mode === "off" ? [] : [authorize(routing, { administrators: config.auth.administrators, audit })];
   // Calls that wait for a quota leave half of the limit on calls to other clients.
@@ -31,7 +31,7 @@ export function createClientServer(context: BrokerContext, { routing, controlPla
     statistics: statistics.cluster,
     logger: logger.child({ part: "rpc" }),
     listen,
-    createServer: ports.createServer,
+    createServer: transport.createClientServer,
     metrics,
     login: createLoginStep(context, routing),
     steps: [...(config.auth.allowPlaintext ? [] : [refusePlaintextSecrets]), quotaStep, ...authorization, auditChanges(audit)],

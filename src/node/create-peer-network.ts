@@ -14,7 +14,10 @@ interface PeerNetworkParts {
 }
 
 /** Creates the `PeerNetwork` of a broker, and passes the events of the network to the cluster view, the replica manager and the cluster clock. */
-export function createPeerNetwork({ self, membership, config, disk, ports, logger }: BrokerContext, { view, replicas, onNote }: PeerNetworkParts): PeerNetwork {
+export function createPeerNetwork(
+  { self, membership, config, disk, transport, ports, logger }: BrokerContext,
+  { view, replicas, onNote }: PeerNetworkParts,
+): PeerNetwork {
   return new PeerNetwork({
     self: { ...self, clusterId: membership.founding.clusterId, featureLevel: NEWEST_FEATURE_LEVEL },
     events: {
@@ -34,7 +37,7 @@ export function createPeerNetwork({ self, membership, config, disk, ports, logge
       onClock: (from, wallMs) => disk.time.onPeerClock(from, wallMs),
       onNote,
     },
-    dial: ports.dial,
+    dial: transport.dial,
     clock: ports.clock,
     random: ports.random,
     logger: logger.child({ part: "peers" }),

@@ -68,14 +68,15 @@ export function createStatistics(context: BrokerContext, { view, replicas, dataP
     if (address === undefined) throw new QuireError("BROKER_UNREACHABLE", `broker ${broker} no longer belongs to the cluster`);
     return address;
   };
-  const limit = { timeoutMs: REPORT_MS_MAX };
+  const to = (nodeId: NodeId) => ({ nodeId, timeoutMs: REPORT_MS_MAX });
   const cluster = new Statistics({
     view,
     groups: view,
     queues: () => dataPlane.queues.view.groups(),
-    ask: async (broker) => (broker === view.self ? inTime(own.report(), clock) : peerClient.call(addressOf(broker), peerService.ReportStatistics, {}, limit)),
+    ask: async (broker) =>
+      broker === view.self ? inTime(own.report(), clock) : peerClient.call(addressOf(broker), peerService.ReportStatistics, {}, to(broker)),
     askPartitions: async (broker, query) =>
-      broker === view.self ? own.partitions(query) : (await peerClient.call(addressOf(broker), peerService.ReportPartitions, query, limit)).partitions,
+      broker === view.self ? own.partitions(query) : (await peerClient.call(addressOf(broker), peerService.ReportPartitions, query, to(broker))).partitions,
     clock,
   });
   const forPeers: OwnStatistics = {
@@ -88,7 +89,7 @@ export function createStatistics(context: BrokerContext, { view, replicas, dataP
       history: cluster.history,
       view,
       snapshot: async () => (await cluster.cluster()).snapshot,
-      ask: async (broker, query) => (await peerClient.call(addressOf(broker), peerService.ReportHistory, query, limit)).subjects,
+      ask: async (broker, query) => (await peerClient.call(addressOf(broker), peerService.ReportHistory, query, to(broker))).subjects,
       clock,
     });
   return { own, cluster, forPeers, resources, startRecorder };

@@ -29,6 +29,9 @@ export const peerChannelOptions = {
   "grpc.use_local_subchannel_pool": 1,
 } as const satisfies ChannelOptions;
 
+/** The option of a channel with the node id that the certificate of the other broker must name. Without it, any broker of the cluster may answer. */
+export const EXPECTED_NODE = "quire.expected_node_id";
+
 export const publicServerOptions = {
   "grpc.max_receive_message_length": limits.requestBytes,
   "grpc.max_send_message_length": limits.responseBytes + MIB,

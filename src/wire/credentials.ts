@@ -1,4 +1,4 @@
-/** The credentials of all servers and channels. Connections are not encrypted. */
+/** Credentials without TLS. Servers always use them: `server-guard.ts` adds TLS below grpc-js. */
 import { type ChannelCredentials, credentials, ServerCredentials } from "@grpc/grpc-js";
 
 export const channelCredentials = (): ChannelCredentials => credentials.createInsecure();

@@ -38,3 +38,9 @@ export const dial: Dial = (address, options, tls) =>
 
 const unreachable = (address: string, why: string): QuireError =>
   new QuireError("BROKER_UNREACHABLE", `broker at ${address} cannot be reached: ${why}`, { details: { address } });
+
+/** Returns a `Dial` whose channels all use `credentials`. */
+export const dialWith =
+  (credentials: grpc.ChannelCredentials): Dial =>
+  (address, options) =>
+    new GrpcChannel(address, options, credentials);

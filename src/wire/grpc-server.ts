@@ -1,17 +1,17 @@
 import type * as http2 from "node:http2";
-import { type ChannelOptions, Server, type ServerCredentials } from "@grpc/grpc-js";
+import { type ChannelOptions, Server, type ServerCredentials, type ServiceDefinition, type UntypedServiceImplementation } from "@grpc/grpc-js";
 import { QuireError } from "../base/errors.js";
 import { limits } from "../base/limits.js";
 import type { Clock } from "../base/ports.js";
 import { serverCredentials } from "./credentials.js";
 import { OpenSessions } from "./open-sessions.js";
 import { refuseMalformed } from "./refuse-malformed.js";
-import type { CreateServer, RpcServer } from "./transport.js";
+import { ServerGuard } from "./server-guard.js";
+import type { CreateServer, RpcServer, ServerSecurity } from "./transport.js";
 
-type Http2Server = http2.Http2Server | http2.Http2SecureServer;
 /** The private method of grpc-js that this module replaces. `test/wire/grpc-server.test.ts` fails if a release of grpc-js no longer has it. */
 interface Internals {
-  createHttp2Server(credentials: ServerCredentials): Http2Server;
+  createHttp2Server(credentials: ServerCredentials): http2.Http2Server;
 }
 
 export interface GrpcServerOptions extends ChannelOptions {
@@ -22,23 +22,28 @@ export interface GrpcServerOptions extends ChannelOptions {
 const SILENCE_MS_MAX = 5_000;
 
 /**
- * A gRPC server on a real network, with three additions to the server of grpc-js:
+ * A gRPC server on a real network, with four additions to the server of grpc-js:
  * - A larger HTTP/2 receive window. grpc-js 1.14 fixes a server's window at 64 KiB, so a stream of large messages would spend most of its time waiting for
  *   window updates (grpc-node PR 3058).
  * - For a request that cannot be decoded, an answer that contains the reason.
  * - Limits on the number of connections and on the silence of new ones. Without them, idle connections could use up the file descriptors that the logs need.
+ * - TLS and the limits before a login, from `ServerGuard`. grpc-js itself can neither accept TLS and plaintext on one port nor pace handshakes.
  */
 export class GrpcServer extends Server implements RpcServer {
   readonly #sessions = new OpenSessions();
+  readonly #guard: ServerGuard;
   #connections = 0;
 
-  constructor({ silenceMsMax = SILENCE_MS_MAX, ...options }: GrpcServerOptions) {
-    super({ ...options, interceptors: [refuseMalformed] });
+  constructor({ silenceMsMax = SILENCE_MS_MAX, ...options }: GrpcServerOptions, security: ServerSecurity = {}) {
+    const guard = new ServerGuard(security);
+    super({ ...options, ...guard.options, interceptors: [refuseMalformed, ...guard.interceptors] });
+    this.#guard = guard;
     const internals = this as unknown as Internals;
     const create = internals.createHttp2Server.bind(this);
     internals.createHttp2Server = (credentials) => {
       const server = create(credentials);
       server.maxConnections = limits.connectionsPerServer;
+      guard.guard(server);
       server.on("session", (session: http2.ServerHttp2Session) => {
         this.#sessions.add(session);
         this.#connections += 1;
@@ -61,9 +66,24 @@ export class GrpcServer extends Server implements RpcServer {
   get connections(): number {
     return this.#connections;
   }
+
+  override addService(service: ServiceDefinition, handlers: UntypedServiceImplementation): void {
+    super.addService(service, handlers);
+    this.#guard.addService(service);
+  }
+
+  override tryShutdown(done: (error?: Error) => void): void {
+    this.#guard.close();
+    super.tryShutdown(done);
+  }
+
+  override forceShutdown(): void {
+    this.#guard.close();
+    super.forceShutdown();
+  }
 }
 
-export const createServer: CreateServer = (options) => new GrpcServer(options);
+export const createServer: CreateServer = (options, security) => new GrpcServer(options, security);
 
 /**
  * Binds a server to `listen`, a `host:port`, and returns the port.

@@ -4,7 +4,10 @@
  */
 import type { ChannelOptions, Client, Server } from "@grpc/grpc-js";
 import type { QuireError } from "../base/errors.js";
+import type { Clock } from "../base/ports.js";
+import type { PortTls } from "../tls/tls-gate.js";
 import type { ClientTls } from "./client-tls.js";
+import type { StrangerLimits } from "./stranger-limits.js";
 
 export type RpcClient = Pick<Client, "makeUnaryRequest" | "makeServerStreamRequest" | "makeBidiStreamRequest">;
 
@@ -39,4 +42,11 @@ export interface RpcServer extends Pick<Server, "addService" | "bindAsync" | "tr
   whenDisconnected?(address: string, closed: () => void): void;
 }
 
-export type CreateServer = (options: ChannelOptions) => RpcServer;
+/** Only the adapter for a real network uses it. */
+export interface ServerSecurity {
+  readonly tls?: PortTls;
+  /** The limits for clients that have not logged in. */
+  readonly strangers?: { readonly clock: Clock; readonly limits: StrangerLimits };
+}
+
+export type CreateServer = (options: ChannelOptions, security?: ServerSecurity) => RpcServer;

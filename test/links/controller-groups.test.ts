@@ -39,6 +39,7 @@ async function startPair(context: TestContext) {
     network: () => undefined,
     admin: () => there,
     controllerPeerAddress: () => undefined,
+    isMember: () => true,
     completeness: () => undefined,
     statistics: () => undefined,
     peers,

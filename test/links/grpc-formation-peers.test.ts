@@ -27,6 +27,7 @@ async function withService(options: Partial<PeerHandlersOptions>, run: (address:
     network: () => undefined,
     admin: () => undefined,
     controllerPeerAddress: () => undefined,
+    isMember: () => true,
     completeness: () => undefined,
     statistics: () => undefined,
     peers,

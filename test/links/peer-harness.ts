@@ -101,6 +101,7 @@ export async function startBroker(id: number, options: TestBrokerOptions = {}): 
       network: () => network,
       admin: () => undefined,
       controllerPeerAddress: () => undefined,
+      isMember: () => true,
       completeness: () => undefined,
       statistics: () => undefined,
       peers: { forwardRegister: refuse },

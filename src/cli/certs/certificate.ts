@@ -4,6 +4,7 @@ import "reflect-metadata";
 import { createPrivateKey, createPublicKey, generateKeyPairSync, subtle, X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import * as x509 from "@peculiar/x509";
+import { BROKER_URI_PREFIX } from "../../tls/certificate-names.js";
 
 /** A certificate and its private key, both as PEM. */
 export interface Identity {
@@ -29,7 +30,6 @@ export interface CertificateInfo {
   readonly expiresMs: number;
 }
 
-const BROKER_URI_PREFIX = "urn:quire:broker:";
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 
 /** Returns a new private key as PEM. */

@@ -1,6 +1,6 @@
 /** The console, metrics and probes of `quire server`. */
 import { QuireError } from "../../base/errors.js";
-import { type Logger, type Metrics, noOpMetrics } from "../../base/ports.js";
+import { type Logger, type Metrics, noOpMetrics, silentLogger } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
 import { httpPortTakenBy } from "../../config/contradictions.js";
 import type { Config, Resolved } from "../../config/settings.js";
@@ -9,6 +9,7 @@ import { BrokerConsole, CannotListenError } from "../../console/server/broker-co
 import type { RunningBroker } from "../../node/broker.js";
 import { BrokerMetrics } from "../../observe/broker-metrics.js";
 import { measureRuntime } from "../../observe/runtime-metrics.js";
+import { CertificateFiles } from "../../tls/certificate-files.js";
 import { version } from "../command-line/version.js";
 
 export interface ServerConsole {
@@ -27,7 +28,7 @@ const none: ServerConsole = { address: "", metrics: noOpMetrics, attach() {}, as
  * Serves HTTP for a broker that is about to start. If the default address is not available, the broker runs without HTTP: several brokers can run on one machine, and
  * settings that worked before there was HTTP still work.
  *
- * @throws QuireError INVALID_SETTING if the user has set `http.listen` and the address is not available
+ * @throws QuireError INVALID_SETTING if the user has set `http.listen` and the address is not available, or if the files of TLS cannot be used
  */
 export async function startServerConsole({ config, origins }: Resolved, logger: Logger): Promise<ServerConsole> {
   const { listen, hosts, readOnly } = config.http;
@@ -35,6 +36,9 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
   const isDefault = origins["http.listen"] === "default";
   const takenBy = httpPortTakenBy(config);
   if (takenBy !== undefined) return withoutHttp(logger, listen, `it is the port of ${takenBy}`);
+  // The console starts before the broker, so it follows the files itself. The broker logs their changes and problems.
+  const files = { files: config.tls, nodeId: config.nodeId, clock: systemClock, logger: silentLogger };
+  const certificates = config.tls.certFile === "" ? undefined : await CertificateFiles.open(files);
   const metrics = new BrokerMetrics({ clock: systemClock });
   const runtime = measureRuntime();
   let broker: RunningBroker | undefined;
@@ -48,13 +52,15 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
       hosts: [...hosts, hostOf(config.advertise || config.listen)],
       readOnly,
       security: securityOf(config),
+      tls: certificates && { material: certificates.material, acceptsPlaintext: config.tls.mode !== "require" },
       broker: { state: async () => state(), metrics: async () => [...(await metrics.collect()), ...runtime.collect()] },
       clock: systemClock,
       logger: logger.child({ part: "console" }),
     });
+    certificates?.follow((material) => server.renew(material));
     metrics.gauge("quire_build_info", (report) => report(1, { version, node_id: String(config.nodeId) }));
     const address = browserAddressOf(server.address, config);
-    logger.info({ http: `http://${address}`, listen: server.address }, "serving the console, metrics and probes");
+    logger.info({ http: `${certificates === undefined ? "http" : "https"}://${address}`, listen: server.address }, "serving the console, metrics and probes");
     return {
       address,
       metrics,
@@ -62,11 +68,13 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
         broker = started;
       },
       async stop() {
+        certificates?.close();
         runtime.close();
         await server.stop();
       },
     };
   } catch (thrown) {
+    certificates?.close();
     runtime.close();
     if (!(thrown instanceof CannotListenError)) throw thrown;
     if (isDefault && thrown.code === "EADDRINUSE") return withoutHttp(logger, listen, "another program uses the port");

@@ -24,9 +24,10 @@ export interface ProbeAnswer {
 
 /** Sends requests to other brokers, which need not belong to a cluster. Every failure rejects the returned promise. */
 export interface FormationPeers {
-  probe(peerAddress: string): Promise<ProbeAnswer>;
+  /** `nodeId` is the broker that must answer, if it is known. With TLS, the certificate of the other broker must name it. */
+  probe(peerAddress: string, nodeId?: number): Promise<ProbeAnswer>;
   /** Sends the encoded founding record. Resolves when the other broker has it on disk. */
-  found(peerAddress: string, foundingRecord: Buffer): Promise<void>;
+  found(peerAddress: string, foundingRecord: Buffer, nodeId?: number): Promise<void>;
   /** Calls `ClusterAdmin.registerBroker` through the broker at `peerAddress`, which forwards the request to the controller. */
   register(peerAddress: string, broker: BrokerInfo): Promise<BrokerRegistration>;
 }

@@ -139,7 +139,7 @@ export class Formation implements FormationHandler {
       if (nodeId === self.nodeId) continue;
       // Sending the record only saves time. If a founder does not receive it, the founder gets it in the answer to its next probe.
       void network
-        .found(peerAddress, record)
+        .found(peerAddress, record, nodeId)
         .catch((error: unknown) =>
           logger.warn({ nodeId, peerAddress, why: toQuireError(error).message }, "a founder has not accepted the founding record yet"),
         );
@@ -205,7 +205,7 @@ export class Formation implements FormationHandler {
     const { peers, join, self, network } = this.#options;
     const targets = peers.length > 0 ? peers.filter((peer) => peer.nodeId !== self.nodeId) : join.map((peerAddress) => ({ peerAddress, nodeId: undefined }));
     return await Promise.all(
-      targets.map(async (target): Promise<Probed> => ({ ...target, answer: await network.probe(target.peerAddress).catch(() => undefined) })),
+      targets.map(async (target): Promise<Probed> => ({ ...target, answer: await network.probe(target.peerAddress, target.nodeId).catch(() => undefined) })),
     );
   }
 

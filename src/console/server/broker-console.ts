@@ -1,6 +1,7 @@
 import { Worker } from "node:worker_threads";
 import type { Clock, Logger, Timer } from "../../base/ports.js";
 import { describeError } from "../../observe/describe-error.js";
+import type { TlsMaterial } from "../../tls/tls-material.js";
 import type { BrokerSource } from "./broker-probes.js";
 import type { FromThread, ThreadOptions, ToThread } from "./thread-messages.js";
 
@@ -35,6 +36,7 @@ export class CannotListenError extends Error {
 export class BrokerConsole {
   readonly #options: BrokerConsoleOptions;
   #address: string;
+  #tls: ThreadOptions["tls"];
   #worker: Worker | undefined;
   #restart: Timer | undefined;
   #stopped = false;
@@ -42,6 +44,7 @@ export class BrokerConsole {
   private constructor(options: BrokerConsoleOptions) {
     this.#options = options;
     this.#address = options.listen;
+    this.#tls = options.tls;
   }
 
   /** @throws CannotListenError */
@@ -56,6 +59,12 @@ export class BrokerConsole {
     return this.#address;
   }
 
+  /** Makes new connections use `material`, also after a restart of the thread. */
+  renew(material: TlsMaterial): void {
+    this.#tls &&= { ...this.#tls, material };
+    this.#worker?.postMessage({ kind: "renewed", material } satisfies ToThread);
+  }
+
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#restart?.cancel();
@@ -65,7 +74,7 @@ export class BrokerConsole {
   /** Starts the thread, and resolves when it listens. */
   #start(): Promise<void> {
     const { hosts, readOnly, security, logger, program = new URL("./console-thread.js", import.meta.url) } = this.#options;
-    const data: ThreadOptions = { listen: this.#address, hosts, readOnly, ...(security !== undefined && { security }) };
+    const data: ThreadOptions = { listen: this.#address, tls: this.#tls, hosts, readOnly, ...(security !== undefined && { security }) };
     const worker = new Worker(program, {
       name: "console",
       workerData: data,

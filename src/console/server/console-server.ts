@@ -11,6 +11,7 @@ import { type BrokerSource, brokerProbes } from "./broker-probes.js";
 import type { HttpProblem } from "./http-problem.js";
 import { hostNameOf, refusalOf } from "./request-rules.js";
 import { SECURITY_HEADERS } from "./security-headers.js";
+import { type HttpsOptions, serveHttps } from "./serve-https.js";
 import { serveFile } from "./static-files.js";
 
 export interface ConsoleServerOptions {
@@ -25,6 +26,8 @@ export interface ConsoleServerOptions {
   readonly brokers: () => Promise<readonly string[]>;
   /** The broker beside this server. Without it, there are no probes and no metrics. */
   readonly broker?: BrokerSource;
+  /** Without it, the server has no HTTPS. */
+  readonly https?: HttpsOptions | undefined;
   /** Only for `quire dev`. */
   readonly playground?: Playground;
   /** Default: the folder into which the page is built. */
@@ -79,11 +82,13 @@ export async function startConsoleServer(options: ConsoleServerOptions): Promise
   });
   server.maxConnections = CONNECTIONS_MAX;
   server.timeout = IDLE_MS_MAX;
+  const gate = options.https && serveHttps(server, options.https, logger);
   const port = await listenAt(server, listen);
   return {
     address: `${listen.slice(0, listen.lastIndexOf(":"))}:${port}`,
     async close() {
       const closed = new Promise<void>((resolve) => server.close(() => resolve()));
+      gate?.close();
       server.closeAllConnections();
       await Promise.all([closed, api.close()]);
     },

@@ -4,6 +4,7 @@ import { assert } from "../../base/assert.js";
 import type { Logger } from "../../base/ports.js";
 import { describeError } from "../../observe/describe-error.js";
 import { startConsoleServer } from "./console-server.js";
+import type { HttpsOptions } from "./serve-https.js";
 import type { Answers, FromThread, ThreadOptions, ToThread } from "./thread-messages.js";
 
 /** Questions to the broker, whose answers its event loop sends when it has time. */
@@ -15,6 +16,7 @@ class Questions {
   constructor(port: MessagePort) {
     this.#port = port;
     port.on("message", (message: ToThread) => {
+      if (message.kind === "renewed") return;
       const question = this.#open.get(message.id);
       this.#open.delete(message.id);
       if (message.kind === "answer") question?.resolve(message.answer as never);
@@ -42,12 +44,22 @@ function loggerFor(send: (message: FromThread) => void, own: object = {}): Logge
   return { debug: log("debug"), info: log("info"), warn: log("warn"), error: log("error"), child: (fields) => loggerFor(send, { ...own, ...fields }) };
 }
 
+/** Returns options whose material follows the broker's renewals. */
+function httpsOf(port: MessagePort, { material, acceptsPlaintext }: NonNullable<ThreadOptions["tls"]>): HttpsOptions {
+  const source = { material };
+  port.on("message", (message: ToThread) => {
+    if (message.kind === "renewed") source.material = message.material;
+  });
+  return { source, acceptsPlaintext };
+}
+
 async function run(port: MessagePort, options: ThreadOptions): Promise<void> {
   const send = (message: FromThread): void => port.postMessage(message);
   const questions = new Questions(port);
   try {
     const { address } = await startConsoleServer({
       ...options,
+      https: options.tls && httpsOf(port, options.tls),
       brokers: async () => [(await questions.ask("state")).address].filter((broker) => broker !== ""),
       broker: { state: () => questions.ask("state"), metrics: () => questions.ask("metrics") },
       logger: loggerFor(send),

@@ -1,6 +1,7 @@
 /** The messages between a broker and the thread that serves its console. */
 import type { MetricFamily } from "../../observe/metric-family.js";
 import type { ConsoleSecurity } from "../console-security.js";
+import type { TlsMaterial } from "../../tls/tls-material.js";
 import type { BrokerState } from "./broker-probes.js";
 
 /** What the thread needs to start. */
@@ -9,6 +10,8 @@ export interface ThreadOptions {
   readonly hosts: readonly string[];
   readonly readOnly: boolean;
   readonly security?: ConsoleSecurity;
+  /** Absent without TLS. A message of the kind `renewed` replaces the material. */
+  readonly tls?: { readonly material: TlsMaterial; readonly acceptsPlaintext: boolean } | undefined;
 }
 
 /** The answers to the thread's questions, by question. */
@@ -24,5 +27,6 @@ export type FromThread =
   | { readonly kind: "log"; readonly level: "debug" | "info" | "warn" | "error"; readonly fields: object; readonly message: string };
 
 export type ToThread =
+  | { readonly kind: "renewed"; readonly material: TlsMaterial }
   | { readonly kind: "answer"; readonly id: number; readonly answer: Answers[keyof Answers] }
   | { readonly kind: "failed"; readonly id: number; readonly message: string };

@@ -1,0 +1,36 @@
+import type { Server } from "node:http";
+import type { Socket } from "node:net";
+import type { Logger } from "../../base/ports.js";
+import { systemClock } from "../../base/system-ports.js";
+import { limitFailureLog } from "../../tls/failure-log.js";
+import { type PortTls, TlsGate } from "../../tls/tls-gate.js";
+import type { ApiError } from "../api/messages.js";
+
+export type HttpsOptions = Pick<PortTls, "source" | "acceptsPlaintext">;
+
+/** Connections that are not established then leave room for others within the server's limit. */
+const CONNECTIONS_PER_STAGE = 48;
+
+/** Makes `server` accept HTTPS. The socket of a request that has used it is a `TLSSocket`. */
+export function serveHttps(server: Server, options: HttpsOptions, logger: Logger): Pick<TlsGate, "close"> {
+  const gate = new TlsGate({
+    ...options,
+    audience: "browsers",
+    clock: systemClock,
+    limits: { connectionsPerStage: CONNECTIONS_PER_STAGE },
+    onFailure: limitFailureLog(systemClock, (fields) => logger.info(fields, "refused a connection on the port for HTTP")),
+    refusePlaintext,
+  });
+  // The gate hands over a connection without TLS paused, with its first bytes put back.
+  server.on("connection", (socket) => socket.resume());
+  gate.guard(server);
+  return gate;
+}
+
+/** Does not redirect, because a program would follow the redirect and continue to send its credentials without TLS first. */
+function refusePlaintext(socket: Socket): void {
+  const error: ApiError = { reason: "ENCRYPTION_REQUIRED", message: "this broker accepts only connections with TLS; use https:// in place of http://" };
+  const body = JSON.stringify(error);
+  const headers = ["HTTP/1.1 400 Bad Request", "Content-Type: application/json; charset=utf-8", `Content-Length: ${body.length}`, "Connection: close"];
+  socket.resume().end(`${headers.join("\r\n")}\r\n\r\n${body}`);
+}

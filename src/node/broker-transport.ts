@@ -1,0 +1,63 @@
+import type { Logger, Metrics } from "../base/ports.js";
+import type { Config } from "../config/settings.js";
+import { CertificateFiles } from "../tls/certificate-files.js";
+import type { CertificateExpiry } from "../tls/check-material.js";
+import { limitFailureLog } from "../tls/failure-log.js";
+import { BrokerCredentials } from "../wire/broker-credentials.js";
+import { dialWith } from "../wire/grpc-channel.js";
+import { strangerLimits } from "../wire/stranger-limits.js";
+import type { CreateServer, Dial, ServerSecurity } from "../wire/transport.js";
+import type { BrokerPorts } from "./broker-ports.js";
+
+/** The channels and servers of a broker, with the TLS and the limits that its settings ask for. */
+export interface BrokerTransport {
+  /** Creates channels to other brokers. */
+  readonly dial: Dial;
+  /** Whether `dial` compares the certificate of the other broker with the expected node id. */
+  readonly verifiesNodes: boolean;
+  readonly createClientServer: CreateServer;
+  readonly createPeerServer: CreateServer;
+  /** When the loaded certificate and authorities expire. Empty without TLS. */
+  certificateExpiries(): readonly CertificateExpiry[];
+  close(): void;
+}
+
+interface BrokerTransportOptions {
+  readonly config: Config;
+  readonly ports: BrokerPorts;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+}
+
+/** @throws QuireError INVALID_SETTING if the files of TLS cannot be used */
+export async function openBrokerTransport({ config, ports, logger: parent, metrics }: BrokerTransportOptions): Promise<BrokerTransport> {
+  const { clock, dial } = ports;
+  const serverWith =
+    (security: ServerSecurity): CreateServer =>
+    (options) =>
+      ports.createServer(options, security);
+  const strangers = { clock, limits: strangerLimits };
+  if (config.tls.certFile === "") {
+    const createClientServer = serverWith(config.auth.mode === "off" ? {} : { strangers });
+    return { dial, verifiesNodes: false, createClientServer, createPeerServer: ports.createServer, certificateExpiries: () => [], close() {} };
+  }
+  const logger = parent.child({ part: "tls" });
+  const source = await CertificateFiles.open({ files: config.tls, nodeId: config.nodeId, clock, logger });
+  metrics.gauge("quire_certificate_expiry_timestamp_seconds", (report) => {
+    for (const { kind, expiresMs } of source.expiries) report(expiresMs / 1_000, { kind });
+  });
+  const ofClient = limitFailureLog(clock, (fields) => logger.info(fields, "refused a connection on the port for clients"));
+  const ofPeer = limitFailureLog(clock, (fields) => logger.warn(fields, "refused a connection on the port for brokers"));
+  const ofDial = limitFailureLog(clock, (fields) => logger.warn(fields, "cannot connect to another broker with TLS"));
+  const port = { source, clock, acceptsPlaintext: config.tls.mode !== "require" };
+  // A failed handshake never leads to a connection without TLS, or an attacker could switch TLS off.
+  const dialsTls = config.tls.mode !== "allow";
+  return {
+    dial: dialsTls ? dialWith(new BrokerCredentials({ source, clock, onFailure: ofDial })) : dial,
+    verifiesNodes: dialsTls,
+    createClientServer: serverWith({ tls: { ...port, audience: "clients", onFailure: ofClient }, strangers }),
+    createPeerServer: serverWith({ tls: { ...port, audience: "brokers", onFailure: ofPeer } }),
+    certificateExpiries: () => source.expiries,
+    close: () => source.close(),
+  };
+}

@@ -1,0 +1,21 @@
+/** How a certificate names a broker. */
+
+export const BROKER_URI_PREFIX = "urn:quire:broker:";
+
+/**
+ * Returns what follows the prefix in each broker URI of a certificate.
+ *
+ * @param altNames the alternative names as Node lists them. Node escapes commas within a name, so no name can pass for two
+ */
+function brokerNames(altNames: string | undefined): string[] {
+  const prefix = `URI:${BROKER_URI_PREFIX}`;
+  return (altNames ?? "").split(", ").flatMap((name) => (name.startsWith(prefix) ? [name.slice(prefix.length)] : []));
+}
+
+export const hasBrokerUri = (altNames: string | undefined): boolean => brokerNames(altNames).length > 0;
+
+/** Returns the node id of a broker's certificate. Undefined unless the certificate names exactly one broker. */
+export function nodeIdIn(altNames: string | undefined): number | undefined {
+  const [name = "", ...others] = brokerNames(altNames);
+  return others.length === 0 && /^[1-9]\d{0,8}$/.test(name) ? Number(name) : undefined;
+}

@@ -1,0 +1,20 @@
+/** The limits that bound what a client can cost before it has logged in. `tls/tls-gate.ts` has those before the end of the handshake. */
+import { KIB, MIB } from "../base/limits.js";
+import type { UnfinishedLimits } from "./unfinished-requests.js";
+
+export interface StrangerLimits extends UnfinishedLimits {
+  /** The size of all headers of a call, as HTTP/2 counts it. A JWT with many roles fits. */
+  readonly headerBytes: number;
+  /** Clients queue further calls until one ends. */
+  readonly streamsPerConnection: number;
+  /** The time after which a connection without calls is closed. gRPC clients reconnect at their next call. */
+  readonly idleMs: number;
+}
+
+export const strangerLimits: StrangerLimits = {
+  headerBytes: 32 * KIB,
+  streamsPerConnection: 4_096,
+  idleMs: 120_000,
+  requestMs: 30_000,
+  unfinishedBytes: 256 * MIB,
+};

@@ -1,0 +1,121 @@
+import type { ServerHttp2Stream } from "node:http2";
+import { QuireError } from "../base/errors.js";
+import { KIB } from "../base/limits.js";
+import type { Clock, Timer } from "../base/ports.js";
+import { refuseStream } from "./refuse-stream.js";
+
+export interface UnfinishedLimits {
+  /** The time in which a request must arrive. */
+  readonly requestMs: number;
+  /** The memory of all unfinished requests of a server. */
+  readonly unfinishedBytes: number;
+}
+
+/** The moment until which a call counts as unfinished. */
+export type Finish =
+  /** The request has arrived, so that the login can be checked. */
+  | "request"
+  /** The handler of a bidirectional stream reads, which it does only after the login. */
+  | "handler"
+  /** The call has ended. For methods that need no login. */
+  | "close"
+  /** The call has ended, which may take any time. For the stream of health checks. */
+  | "never";
+
+/** Approximate memory of a call without its headers and messages, and of the objects for a received part of a message. */
+const CALL_BYTES = 16 * KIB;
+const CHUNK_BYTES = 256;
+/** The time for sending a refusal. */
+const ANSWER_MS_MAX = 500;
+
+interface Unfinished {
+  readonly stream: ServerHttp2Stream;
+  readonly timer: Timer | undefined;
+  bytes: number;
+}
+
+/**
+ * Bounds the time and the memory of calls whose login has not been checked. grpc-js collects the whole request of a unary call before any handler sees the
+ * headers, and waits for it without a limit. When the memory is used up, the oldest calls are refused, because an honest request arrives quickly.
+ */
+export class UnfinishedRequests {
+  readonly #clock: Clock;
+  readonly #limits: UnfinishedLimits;
+  readonly #calls = new Set<Unfinished>();
+  #bytes = 0;
+
+  constructor(clock: Clock, limits: UnfinishedLimits) {
+    this.#clock = clock;
+    this.#limits = limits;
+  }
+
+  add(stream: ServerHttp2Stream, finish: Finish, headerBytes: number): void {
+    const { requestMs } = this.#limits;
+    const timer = finish === "never" ? undefined : this.#clock.after(requestMs, () => this.#refuse(call, tooSlow(requestMs)));
+    const call: Unfinished = { stream, timer, bytes: 0 };
+    this.#calls.add(call);
+    stream.once("close", () => this.#release(call));
+    // grpc-js also resumes a new stream for a moment, and the stream of a refused call to discard its messages.
+    if (finish === "handler") stream.on("resume", () => stream.isPaused() || stream.writableEnded || this.#release(call));
+    this.#countReceived(call, finish);
+    this.#charge(call, CALL_BYTES + headerBytes);
+  }
+
+  /** Wraps `push`, because a paused stream fills its whole receive window without an event. */
+  #countReceived(call: Unfinished, finish: Finish): void {
+    const { stream } = call;
+    const { push } = stream;
+    let memory: ArrayBufferLike | undefined;
+    stream.push = (chunk: Buffer | null) => {
+      if (chunk !== null) {
+        // A chunk keeps all memory alive that was read from the socket together with it.
+        this.#charge(call, CHUNK_BYTES + (chunk.buffer === memory ? 0 : chunk.buffer.byteLength));
+        memory = this.#calls.has(call) ? chunk.buffer : undefined;
+      } else if (finish === "request") this.#release(call);
+      return push.call(stream, chunk);
+    };
+  }
+
+  #charge(call: Unfinished, bytes: number): void {
+    if (!this.#calls.has(call)) return;
+    call.bytes += bytes;
+    this.#bytes += bytes;
+    const { unfinishedBytes } = this.#limits;
+    for (const oldest of this.#calls) {
+      if (this.#bytes <= unfinishedBytes) return;
+      this.#refuse(oldest, tooMany(unfinishedBytes));
+    }
+  }
+
+  #refuse(call: Unfinished, error: QuireError): void {
+    this.#release(call);
+    const { stream } = call;
+    refuseStream(stream, error);
+    // Node reports a closed stream like the end of a request, at which grpc-js would run the handler of the refused call.
+    stream.push = (chunk: Buffer | null) => {
+      // Node still uses the stream after this call.
+      if (chunk === null) process.nextTick(() => stream.destroy());
+      return true;
+    };
+    // `destroy` would discard the answer, but `close` alone waits forever for a client that does not read.
+    stream.close();
+    const timer = this.#clock.after(ANSWER_MS_MAX, () => stream.destroy());
+    stream.once("close", () => timer.cancel());
+  }
+
+  #release(call: Unfinished): void {
+    if (!this.#calls.delete(call)) return;
+    call.timer?.cancel();
+    this.#bytes -= call.bytes;
+    Reflect.deleteProperty(call.stream, "push");
+  }
+}
+
+const tooSlow = (limitMs: number): QuireError =>
+  new QuireError("DEADLINE", `the request did not arrive completely within ${limitMs} ms, and was not carried out; try again`);
+
+const tooMany = (limit: number): QuireError =>
+  new QuireError("THROTTLED", `requests that have not arrived completely use ${limit} bytes on this broker, which is the limit; try again in a moment`, {
+    details: { limit },
+    retryAfterMs: 200,
+  });
