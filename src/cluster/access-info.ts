@@ -69,6 +69,8 @@ export interface SetUser {
   /** Absent: no change. */
   readonly roles?: readonly string[];
   readonly must?: "be-new" | "exist";
+  /** The command is refused with CONFLICT unless the user exists and has this `passwordIdMin`. */
+  readonly ifPasswordIdMin?: number;
 }
 
 export interface DeleteUser {
@@ -131,7 +133,7 @@ export interface AccessChange {
 
 /** Changes users, rules and quotas. Only the controller accepts these requests, like those of `ClusterAdmin`. */
 export interface AccessAdmin {
-  /** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, USER_NOT_FOUND, USER_ALREADY_EXISTS, TOKEN_NOT_FOUND, QUOTA_EXCEEDED */
+  /** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, USER_NOT_FOUND, USER_ALREADY_EXISTS, TOKEN_NOT_FOUND, QUOTA_EXCEEDED, CONFLICT */
   changeAccess(command: AccessCommand): Promise<AccessChange>;
   /** Returns an `AccessView.version` that includes every change that was acknowledged before the call. */
   newestAccessVersion(): Promise<number>;

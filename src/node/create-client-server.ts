@@ -24,7 +24,8 @@ export function createClientServer(context: BrokerContext, { routing, controlPla
   // Calls that wait for a quota leave half of the limit on calls to other clients.
   const waitingCallsMax = config.streams.perBrokerMax / 2;
   const quotas = new Quotas({ access: view.access, clock: ports.clock, logger: logger.child({ part: "quotas" }), metrics, waitingCallsMax });
-  const quotaStep = enforceQuotas(quotas, (address, closed) => server.whenDisconnected(address, closed));
+  const whenDisconnected = (address: string, closed: () => void): void => server.whenDisconnected(address, closed);
+  const quotaStep = enforceQuotas(quotas, whenDisconnected);
   const server: PublicServer = new PublicServer({
     routing,
     completeness: controlPlane.completeness.survey,
@@ -33,7 +34,7 @@ export function createClientServer(context: BrokerContext, { routing, controlPla
     listen,
     createServer: transport.createClientServer,
     metrics,
-    login: createLoginStep(context, routing),
+    login: createLoginStep(context, routing, whenDisconnected),
     steps: [...(config.auth.allowPlaintext ? [] : [refusePlaintextSecrets]), quotaStep, ...authorization, auditChanges(audit)],
     forwardedSteps: authorization,
     limits: {

@@ -1,11 +1,15 @@
 import type { Routing } from "../routing/routing.js";
 import type { CallStep } from "../rpc/call-pipeline.js";
-import { authenticate } from "../rpc/security/authenticate.js";
+import { type AuthenticateOptions, authenticate } from "../rpc/security/authenticate.js";
 import { Logins } from "../security/logins/logins.js";
 import type { BrokerContext } from "./broker-context.js";
 
 /** Returns the step that identifies the caller of each call; undefined if `auth.mode` is off. */
-export function createLoginStep({ config, logger, metrics, audit }: BrokerContext, { view, accessCatchUp, clock, time }: Routing): CallStep | undefined {
+export function createLoginStep(
+  { config, logger, metrics, audit }: BrokerContext,
+  { view, accessCatchUp, clock, time }: Routing,
+  whenDisconnected: AuthenticateOptions["whenDisconnected"],
+): CallStep | undefined {
   const { mode, administrators, allowPlaintext } = config.auth;
   if (mode === "off") return undefined;
   const logins = new Logins({
@@ -19,5 +23,5 @@ export function createLoginStep({ config, logger, metrics, audit }: BrokerContex
     metrics,
     logger: logger.child({ part: "logins" }),
   });
-  return authenticate(logins, { isRequired: mode === "required", allowPlaintext });
+  return authenticate(logins, { isRequired: mode === "required", allowPlaintext, whenDisconnected });
 }

@@ -58,10 +58,11 @@ export interface EdgeOptions extends LocalBrokerOptions {
   readonly limits?: Partial<EdgeLimits>;
   readonly leaderWaitMsMax?: number;
   readonly steps?: readonly CallStep[];
+  readonly login?: CallStep;
 }
 
 /** A broker with its real services on a free port, over fake replicas and a fake cluster view. */
-export async function startEdge(context: TestContext, { limits = {}, leaderWaitMsMax = 1_000, steps = [], ...options }: EdgeOptions = {}) {
+export async function startEdge(context: TestContext, { limits = {}, leaderWaitMsMax = 1_000, steps = [], login, ...options }: EdgeOptions = {}) {
   const { replicas, lead, ...broker } = createLocalBroker(context, options);
   const readiness = new FakeReadiness();
   const completeness = new FakeCompleteness();
@@ -83,6 +84,7 @@ export async function startEdge(context: TestContext, { limits = {}, leaderWaitM
     limits: { ...defaultLimits, recordBytesMax: 64 * KIB, ...limits },
     readiness,
     steps,
+    login,
   });
   await server.start();
   const { view } = broker;

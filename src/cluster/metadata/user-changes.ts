@@ -14,7 +14,10 @@ interface Occasion {
 type Passwords = Pick<StoredUser, "password" | "formerPassword" | "passwordIdMin">;
 
 export function userAfter(command: SetUser, known: StoredUser | undefined, occasion: Occasion): StoredUser {
-  const { user: name, must } = command;
+  const { user: name, must, ifPasswordIdMin } = command;
+  if (ifPasswordIdMin !== undefined && ifPasswordIdMin !== known?.passwordIdMin) {
+    throw new QuireError("CONFLICT", `user ${name} was deleted or got another password during this call; log in again`, { retryAfterMs: 100 });
+  }
   if (known === undefined && must === "exist") throw userNotFound(name);
   if (known !== undefined && must === "be-new") {
     throw new QuireError("USER_ALREADY_EXISTS", `user ${name} exists; choose another name, or change that user`, { details: { user: name } });

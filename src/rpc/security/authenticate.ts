@@ -1,25 +1,31 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
+import { KIB, MIB } from "../../base/limits.js";
 import type { Credentials, Login, LoginConnection } from "../../security/logins/login.js";
 import type { Logins } from "../../security/logins/logins.js";
-import { RecentMap } from "../../security/logins/recent-map.js";
 import { fetchService, queueService } from "../../wire/services.js";
 import type { ActiveCall } from "../active-call.js";
 import type { CallStep } from "../call-pipeline.js";
 import { credentialsOf } from "./call-credentials.js";
+import { retainedBytes } from "./retained-bytes.js";
 
 export interface AuthenticateOptions {
   /** Whether a call without credentials is refused. Wrong credentials are always refused. */
   readonly isRequired: boolean;
   readonly allowPlaintext: boolean;
+  readonly whenDisconnected: (address: string, closed: () => void) => void;
 }
 
 /** These calls can wait a long time for records, so a revocation ends them like streams. */
 const LONG_POLLS: ReadonlySet<string> = new Set([fetchService.Fetch.path, queueService.Take.path]);
+/** The maximum size of the requests that wait for their login. A failed login is slow on purpose, and a stranger must not fill the memory with it. */
+const WAITING_BYTES_MAX = 64 * MIB;
+/** Requests up to this size always wait, because the limit on calls bounds their memory. */
+const SMALL_REQUEST_BYTES = 16 * KIB;
 
 /** Sets `context.caller` from the credentials of a call, and ends a stream when they are revoked or expire. */
 export function authenticate(logins: Logins, options: AuthenticateOptions): CallStep {
-  const connectionOf = loginConnections();
+  const connectionOf = loginConnections(options);
+  const wait = waitingRoom();
   const accept = (call: ActiveCall, login: Login): void => {
     if (call.hasEnded) return;
     const { user: principal, credential, roles } = login;
@@ -37,22 +43,39 @@ export function authenticate(logins: Logins, options: AuthenticateOptions): Call
     }
     if (credentials === undefined) return undefined;
     const login = logins.logIn(credentials, connectionOf(call), call.context.signal);
-    return login instanceof Promise ? login.then((accepted) => accept(call, accepted)) : accept(call, login);
+    return login instanceof Promise ? wait(login, retainedBytes(call.request)).then((accepted) => accept(call, accepted)) : accept(call, login);
   };
 }
 
-/** Returns a function that returns the same object for all calls of a connection. A connection without TLS is known only by its address. */
-function loginConnections(): (call: ActiveCall) => LoginConnection {
-  const encrypted = new WeakMap<object, LoginConnection>();
-  const plain = new RecentMap<LoginConnection>(limits.connectionsPerServer);
-  return ({ connection, context }) => {
+/** Returns a function that returns the same object for all calls of a connection. */
+function loginConnections({ whenDisconnected }: AuthenticateOptions): (call: ActiveCall) => LoginConnection {
+  const connections = new Map<string, LoginConnection>();
+  return ({ context }) => {
     const { address } = context.caller;
-    const known = connection.isEncrypted ? encrypted.get(connection) : plain.get(address);
+    const known = connections.get(address);
     if (known !== undefined) return known;
     const created = { address, seen: new Set<string>() };
-    if (connection.isEncrypted) encrypted.set(connection, created);
-    else plain.set(address, created);
+    connections.set(address, created);
+    whenDisconnected(address, () => connections.delete(address));
     return created;
+  };
+}
+
+/** Returns a function that waits for a login if there is room for the request. Otherwise the login continues alone, so that a retry need not wait. */
+function waitingRoom(): (login: Promise<Login>, requestBytes: number) => Promise<Login> {
+  let waitingBytes = 0;
+  return (login, requestBytes) => {
+    const bytes = requestBytes <= SMALL_REQUEST_BYTES ? 0 : requestBytes;
+    if (bytes > 0 && waitingBytes >= WAITING_BYTES_MAX) {
+      // `Logins` has reported a refusal already.
+      login.catch(() => {});
+      const message = `requests of ${waitingBytes} bytes are waiting for their login; try again in a moment`;
+      throw new QuireError("THROTTLED", message, { details: { limit: WAITING_BYTES_MAX }, retryAfterMs: 200 });
+    }
+    waitingBytes += bytes;
+    return login.finally(() => {
+      waitingBytes -= bytes;
+    });
   };
 }
 

@@ -3,6 +3,7 @@
  * for users. A test compares the table with the `.proto` files.
  */
 import type { Permission } from "../../base/access.js";
+import { isTokenId } from "../../security/logins/api-token.js";
 import type { JoinEnter } from "../../wire/group-messages.js";
 import type { ProduceBatch } from "../../wire/messages.js";
 import type { WorkOpen } from "../../wire/queue-messages.js";
@@ -151,7 +152,11 @@ const SecurityService = {
   DeleteUser: { ...altersCluster, change: whole },
   ListUsers: filtered,
   CreateToken: { needs: ({ user }, _lookup, caller) => toCreateToken(user, caller), change: whole },
-  DeleteToken: { needs: ({ user }, _lookup, caller) => toDeleteToken(user, caller), change: whole },
+  DeleteToken: {
+    needs: ({ user }, _lookup, caller) => toDeleteToken(user, caller),
+    // A caller may send the token itself in place of its id.
+    change: ({ user, id }) => ({ user, id: isTokenId(id) ? id : undefined }),
+  },
   ChangeRules: { ...altersCluster, change: whole },
   ListRules: describesCluster,
   SetQuota: { ...altersCluster, change: whole },

@@ -25,9 +25,17 @@ export async function setUser(edge: Edge, request: messages.SetUserRequest, cont
     ...(mustExist && { must: "exist" }),
     ...(keepOldPasswordMs > 0 && { keepOldPasswordMs }),
     ...(password === "" && { password: null }),
+    ...(context.caller.principal === request.name && unlessRevoked(edge, request.name, context)),
   };
   const complete = password ? await withPassword(edge, command, passwordField(password, "password"), context) : command;
   return { user: (await changeAccess(edge, complete, context)).user ?? null };
+}
+
+/** Without this condition, a user's own call that is still in progress could undo the reset of its password, or its deletion. */
+function unlessRevoked({ view }: Edge, name: string, { caller }: CallContext): Pick<SetUser, "ifPasswordIdMin"> {
+  const user = view.access.user(name);
+  // An administrator with a certificate may create its own user. No password has the id 0.
+  return user === undefined && caller.credential === "certificate" ? {} : { ifPasswordIdMin: user?.passwordIdMin ?? 0 };
 }
 
 async function withPassword({ view, accessCatchUp }: Edge, command: SetUser, password: string, context: CallContext): Promise<SetUser> {

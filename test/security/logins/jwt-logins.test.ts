@@ -1,0 +1,135 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { SignJWT, UnsecuredJWT } from "jose";
+import type { JwtSettings } from "../../../src/security/logins/jwt-logins.js";
+import type { Login } from "../../../src/security/logins/login.js";
+import { refusal } from "../../support/refusals.js";
+import { until } from "../../support/until.js";
+import { connection, LoginFixture } from "./login-fixture.js";
+import { MockProvider, signingKey } from "./mock-provider.js";
+
+const MINUTE_MS = 60_000;
+const [first, second] = await Promise.all([signingKey("first"), signingKey("second", "RS256")]);
+
+async function start(context: TestContext, settings: (issuer: string) => Partial<JwtSettings> = () => ({})) {
+  const provider = await MockProvider.start(first);
+  context.after(() => provider.close());
+  const fixture = new LoginFixture({ issuer: provider.issuer, ...settings(provider.issuer) });
+  const { clock } = fixture;
+  const claims = (change: object = {}) => ({ iss: provider.issuer, aud: "quire", sub: "Ann", exp: clock.wallMs() / 1_000 + 3_600, ...change });
+  let hosts = 0;
+  /** Each login has a new address and comes a second after the last one, so that it waits neither for the throttle nor for a download. */
+  const logIn = async (secret: string | Promise<string>): Promise<Login> => {
+    clock.advance(1_000);
+    return await fixture.start({ kind: "jwt", secret: await secret }, connection(`10.0.0.${++hosts}:1`));
+  };
+  return { provider, fixture, clock, claims, logIn };
+}
+
+test("a JWT logs in with its user and roles, is verified once, and is refused from its expiry on", async (context) => {
+  const { provider, fixture, clock, claims, logIn } = await start(context);
+  const secret = await first.sign(claims({ aud: ["other", "quire"], groups: ["Dev Team", 7, "", "ops", "ops"], exp: clock.wallMs() / 1_000 + 100 }));
+  const login = await logIn(secret);
+  assert.deepEqual([login.user, login.credential, login.roles], ["oidc:Ann", "jwt", ["oidc:Dev Team", "oidc:ops"]]);
+  assert.equal(fixture.start({ kind: "jwt", secret }), login);
+  assert.deepEqual(provider.requests, ["/realm/.well-known/openid-configuration", "/realm/keys"]);
+
+  clock.advance(99_000);
+  assert.equal(login.refusal()?.reason, "CREDENTIALS_EXPIRED");
+  await refusal("CREDENTIALS_EXPIRED", () => logIn(secret));
+  await refusal("CREDENTIALS_EXPIRED", () => logIn(first.sign(claims({ exp: 1 }))));
+});
+
+test("each wrong JWT is refused with its problem", async (context) => {
+  const { clock, claims, logIn } = await start(context);
+  const publicKeyAsSecret = Buffer.from(JSON.stringify(first.jwk));
+  const wrong: [RegExp, string | Promise<string>][] = [
+    [/claim iss/, first.sign(claims({ iss: "https://other.example" }))],
+    [/claim aud/, first.sign(claims({ aud: "other" }))],
+    [/claim aud/, first.sign(claims({ aud: undefined }))],
+    [/claim exp/, first.sign(claims({ exp: undefined }))],
+    [/claim nbf/, first.sign(claims({ nbf: clock.wallMs() / 1_000 + 600 }))],
+    [/claim sub/, first.sign(claims({ sub: undefined }))],
+    [/claim sub/, first.sign(claims({ sub: "Ann\nBob" }))],
+    [/257 roles/, first.sign(claims({ groups: Array.from({ length: 257 }, (_, at) => `role-${at}`) }))],
+    [/signature/, (await signingKey("first")).sign(claims())],
+    [/not signed with a key of the provider/, second.sign(claims())],
+    [/algorithm/, new SignJWT(claims()).setProtectedHeader({ alg: "HS256", kid: "first" }).sign(publicKeyAsSecret)],
+    [/algorithm/, new UnsecuredJWT(claims()).encode()],
+    [/neither/, "not.a.jwt"],
+  ];
+  for (const [problem, secret] of wrong) assert.match((await refusal("CREDENTIALS_REFUSED", () => logIn(secret))).message, problem);
+});
+
+test("a new key works at once, and a withdrawn one ends its logins after the next download", async (context) => {
+  const { provider, clock, claims, logIn } = await start(context);
+  const secret = await first.sign(claims());
+  const old = await logIn(secret);
+  provider.keys = [first, second];
+  const rotated = await logIn(second.sign(claims()));
+  assert.equal(old.refusal(), undefined);
+
+  provider.keys = [second];
+  clock.advance(5 * MINUTE_MS);
+  await until(() => old.refusal()?.reason === "CREDENTIALS_REFUSED");
+  assert.equal(rotated.refusal(), undefined);
+  await refusal("CREDENTIALS_REFUSED", () => logIn(secret));
+});
+
+test("keys without ids rotate too", async (context) => {
+  const { provider, claims, logIn } = await start(context);
+  const [one, other] = await Promise.all([signingKey(undefined), signingKey(undefined)]);
+  provider.keys = [one];
+  await logIn(one.sign(claims()));
+  provider.keys = [one, other];
+  assert.equal((await logIn(other.sign(claims()))).user, "oidc:Ann");
+});
+
+test("while the provider is down, known keys work, and an unknown key gets an error that can be retried", async (context) => {
+  const { provider, fixture, clock, claims, logIn } = await start(context);
+  await logIn(first.sign(claims()));
+  provider.keys = [first, second];
+  provider.isDown = true;
+  clock.advance(60 * MINUTE_MS);
+  await logIn(first.sign(claims()));
+  await refusal("NOT_READY", () => logIn(second.sign(claims())));
+  assert.equal(fixture.warnings.length, 1);
+
+  provider.isDown = false;
+  await logIn(second.sign(claims()));
+});
+
+test("JWTs with unknown keys share a download, which waits for a second after the last one", async (context) => {
+  const { provider, fixture, clock, claims, logIn } = await start(context, (issuer) => ({ keysUrl: `${issuer}/keys` }));
+  await logIn(first.sign(claims()));
+  provider.keys = [second];
+  const secrets = await Promise.all(["a", "b", "c"].map((sub) => second.sign(claims({ sub }))));
+  const logins = Promise.all(secrets.map((secret) => fixture.start({ kind: "jwt", secret })));
+  await until(() => clock.timers > 0);
+  assert.equal(provider.requests.length, 1);
+  clock.advance(1_000);
+  await logins;
+  assert.deepEqual(provider.requests, ["/realm/keys", "/realm/keys"]);
+});
+
+test("a discovery document of another issuer, or with keys outside HTTP, is not followed", async (context) => {
+  const { provider, claims, logIn } = await start(context);
+  for (const discovery of [{ issuer: `${provider.issuer}/other` }, { jwks_uri: `data:application/json,${JSON.stringify({ keys: [first.jwk] })}` }]) {
+    provider.discovery = discovery;
+    await refusal("NOT_READY", () => logIn(first.sign(claims())));
+  }
+});
+
+test("claims can be nested, and an email address must not be unverified", async (context) => {
+  const { claims, logIn } = await start(context, () => ({ userClaim: "email", rolesClaim: "realm_access.roles" }));
+  const { user, roles } = await logIn(first.sign(claims({ email: "ann@example.com", realm_access: { roles: "ops" } })));
+  assert.deepEqual([user, roles], ["oidc:ann@example.com", ["oidc:ops"]]);
+  await refusal("CREDENTIALS_REFUSED", () => logIn(first.sign(claims({ email: "ann@example.com", email_verified: false }))));
+});
+
+test("a broker that has not read the metadata accepts only the JWT of an administrator", async (context) => {
+  const { fixture, claims, logIn } = await start(context);
+  fixture.view.ready = false;
+  await refusal("NOT_READY", () => logIn(first.sign(claims())));
+  assert.equal((await logIn(first.sign(claims({ sub: "boss" })))).user, "oidc:boss");
+});
