@@ -33,8 +33,10 @@ export class Stubs {
   readonly #clients = new Map<string, StubClient>();
   readonly #address: string;
   readonly #options: grpc.ChannelOptions;
+  readonly #credentials: grpc.ChannelCredentials;
 
-  constructor(address: string, options: grpc.ChannelOptions = {}) {
+  constructor(address: string, options: grpc.ChannelOptions = {}, credentials: grpc.ChannelCredentials = grpc.credentials.createInsecure()) {
+    this.#credentials = credentials;
     this.#address = address;
     this.#options = options;
   }
@@ -77,7 +79,7 @@ export class Stubs {
     let client = this.#clients.get(service);
     if (client === undefined) {
       const made = service.split("/").reduce((scope, part) => scope[part], (definitions as Message).quire.v1);
-      client = new made(this.#address, grpc.credentials.createInsecure(), this.#options) as StubClient;
+      client = new made(this.#address, this.#credentials, this.#options) as StubClient;
       this.#clients.set(service, client);
     }
     return client;
