@@ -8,7 +8,7 @@ const SHARE = 0.2;
 /** After a quiet time, starts that take this long together run without a pause. */
 const BURST_MS = 50;
 /** A longer start was interrupted, for example by a garbage collection. The waiting connections must not pay for that. */
-const COST_MS_MAX = 10;
+const COST_MS_MAX = 5;
 
 /**
  * Starts TLS handshakes in order, one in each turn of the event loop, and pauses when they have used their share of time. A handshake computes for about a

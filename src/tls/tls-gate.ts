@@ -107,6 +107,8 @@ export class TlsGate {
     const drop = (): void => this.#drop(arrival);
     const putBack = (): void => socket.off("data", received).off("end", drop).pause().unshift(early);
     const start = (): void => {
+      // The event of a closed socket comes later.
+      if (socket.destroyed) return;
       putBack();
       this.#enter(this.#inHandshake, arrival);
       this.#currentHandshaker().emit("connection", socket);

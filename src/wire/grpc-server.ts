@@ -36,7 +36,7 @@ export class GrpcServer extends Server implements RpcServer {
 
   constructor({ silenceMsMax = SILENCE_MS_MAX, ...options }: GrpcServerOptions, security: ServerSecurity = {}) {
     const guard = new ServerGuard(security);
-    super({ ...options, ...guard.options, interceptors: [refuseMalformed, ...guard.interceptors] });
+    super({ ...options, ...guard.options, interceptors: [...guard.interceptors, refuseMalformed] });
     this.#guard = guard;
     const internals = this as unknown as Internals;
     const create = internals.createHttp2Server.bind(this);

@@ -1,9 +1,11 @@
 import type { Http2Server, Http2Session, IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
+import type { Socket } from "node:net";
 import { type ChannelOptions, ServerInterceptingCall, type ServerInterceptor, type ServiceDefinition } from "@grpc/grpc-js";
 import { QuireError } from "../base/errors.js";
 import { type ConnectionSecurity, PLAINTEXT, securityOf } from "../tls/connection-security.js";
 import { TlsGate } from "../tls/tls-gate.js";
 import { setConnection } from "./call-connection.js";
+import { closeWhenIdle } from "./close-when-idle.js";
 import { plaintextRefuser, refuseStream } from "./refuse-stream.js";
 import type { ServerSecurity } from "./transport.js";
 import { type Finish, UnfinishedRequests } from "./unfinished-requests.js";
@@ -30,14 +32,15 @@ export class ServerGuard {
     this.#unfinished = strangers && new UnfinishedRequests(strangers.clock, strangers.limits);
   }
 
+  /** They must be the first interceptors of the server. */
   get interceptors(): ServerInterceptor[] {
-    return this.#gate === undefined ? [] : [this.#tellConnection];
+    return [...(this.#unfinished === undefined ? [] : [this.#unfinished.limitDecompression]), ...(this.#gate === undefined ? [] : [this.#tellConnection])];
   }
 
   /** The limits that grpc-js enforces. */
   get options(): ChannelOptions {
     const limits = this.#security.strangers?.limits;
-    return limits === undefined ? {} : { "grpc.max_concurrent_streams": limits.streamsPerConnection, "grpc.max_connection_idle_ms": limits.idleMs };
+    return limits === undefined ? {} : { "grpc.max_concurrent_streams": limits.streamsPerConnection };
   }
 
   addService(service: ServiceDefinition): void {
@@ -52,8 +55,16 @@ export class ServerGuard {
   guard(server: Http2Server): void {
     const { tls, strangers } = this.#security;
     if (tls === undefined && strangers === undefined) return;
+    // Node creates the session within the event of its connection, and then hides the socket behind a proxy.
+    let socket: Socket;
+    server.prependListener("connection", (arrived: Socket) => {
+      socket = arrived;
+    });
+    server.on("session", (session) => {
+      if (tls !== undefined) this.#sessions.set(session, securityOf(socket, tls.audience));
+      if (strangers !== undefined) closeWhenIdle(session, socket, { clock: strangers.clock, periodMs: strangers.limits.idleMs });
+    });
     this.#gate?.guard(server);
-    if (tls !== undefined) server.on("session", (session) => this.#sessions.set(session, securityOf(session.socket, tls.audience)));
     const listeners = server.listeners("stream");
     server.removeAllListeners("stream").on("stream", (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, flags: number, rawHeaders: string[] = []) => {
       if (!this.#admits(stream, headers[":path"] ?? "", rawHeaders)) return;

@@ -7,14 +7,14 @@ export interface StrangerLimits extends UnfinishedLimits {
   readonly headerBytes: number;
   /** Clients queue further calls until one ends. */
   readonly streamsPerConnection: number;
-  /** The time after which a connection without calls is closed. gRPC clients reconnect at their next call. */
+  /** A connection without calls is closed after this time at the earliest, and after twice this time at the latest. */
   readonly idleMs: number;
 }
 
 export const strangerLimits: StrangerLimits = {
   headerBytes: 32 * KIB,
   streamsPerConnection: 4_096,
-  idleMs: 120_000,
+  idleMs: 60_000,
   requestMs: 30_000,
   unfinishedBytes: 256 * MIB,
 };

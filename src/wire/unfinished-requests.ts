@@ -1,4 +1,5 @@
 import type { ServerHttp2Stream } from "node:http2";
+import { type ServerInterceptor, status } from "@grpc/grpc-js";
 import { QuireError } from "../base/errors.js";
 import { KIB } from "../base/limits.js";
 import type { Clock, Timer } from "../base/ports.js";
@@ -32,6 +33,14 @@ interface Unfinished {
   readonly stream: ServerHttp2Stream;
   readonly timer: Timer | undefined;
   bytes: number;
+  /** Resolves when the compressed messages that have arrived so far are decompressed. Undefined if there were none. */
+  decompressed?: Promise<unknown>;
+}
+
+/** The private parts of a call of grpc-js that this module uses. `test/wire/server-guard.test.ts` fails if a release of grpc-js no longer has them. */
+interface CallInternals {
+  readonly stream: ServerHttp2Stream;
+  decompressMessage(message: Buffer, encoding: string): Buffer | Promise<Buffer>;
 }
 
 /**
@@ -41,7 +50,8 @@ interface Unfinished {
 export class UnfinishedRequests {
   readonly #clock: Clock;
   readonly #limits: UnfinishedLimits;
-  readonly #calls = new Set<Unfinished>();
+  readonly #calls = new Map<ServerHttp2Stream, Unfinished>();
+  #lastDecompression: Promise<unknown> = Promise.resolve();
   #bytes = 0;
 
   constructor(clock: Clock, limits: UnfinishedLimits) {
@@ -53,16 +63,45 @@ export class UnfinishedRequests {
     const { requestMs } = this.#limits;
     const timer = finish === "never" ? undefined : this.#clock.after(requestMs, () => this.#refuse(call, tooSlow(requestMs)));
     const call: Unfinished = { stream, timer, bytes: 0 };
-    this.#calls.add(call);
+    this.#calls.set(stream, call);
     stream.once("close", () => this.#release(call));
     // grpc-js also resumes a new stream for a moment, and the stream of a refused call to discard its messages.
     if (finish === "handler") stream.on("resume", () => stream.isPaused() || stream.writableEnded || this.#release(call));
-    this.#countReceived(call, finish);
+    if (finish === "request") {
+      stream.once("end", () => {
+        if (call.decompressed === undefined) this.#release(call);
+        else void call.decompressed.then(() => this.#release(call));
+      });
+    }
+    this.#countReceived(call);
     this.#charge(call, CALL_BYTES + headerBytes);
   }
 
+  /**
+   * Decompresses the messages of unfinished calls one after the other, and counts the results. A few KiB of gzip can become a message of the maximum size, and
+   * grpc-js would decompress any number of them at once, in the threads that also write to the disk.
+   */
+  readonly limitDecompression: ServerInterceptor = (_method, intercepted) => {
+    const internals = intercepted as unknown as CallInternals;
+    const { stream, decompressMessage } = internals;
+    internals.decompressMessage = (message, encoding) => {
+      const call = encoding === "identity" ? undefined : this.#calls.get(stream);
+      if (call === undefined) return decompressMessage.call(internals, message, encoding);
+      const result = this.#lastDecompression.then(async () => {
+        const whole = stream.closed ? undefined : await decompressMessage.call(internals, message, encoding);
+        this.#charge(call, whole?.length ?? 0);
+        // grpc-js takes a rejection as the status of the call.
+        return whole === undefined || stream.closed ? Promise.reject({ code: status.CANCELLED, details: "the call has ended" }) : whole;
+      });
+      this.#lastDecompression = result.then(ignore, ignore);
+      call.decompressed = this.#lastDecompression;
+      return result;
+    };
+    return intercepted as ReturnType<ServerInterceptor>;
+  };
+
   /** Wraps `push`, because a paused stream fills its whole receive window without an event. */
-  #countReceived(call: Unfinished, finish: Finish): void {
+  #countReceived(call: Unfinished): void {
     const { stream } = call;
     const { push } = stream;
     let memory: ArrayBufferLike | undefined;
@@ -70,18 +109,18 @@ export class UnfinishedRequests {
       if (chunk !== null) {
         // A chunk keeps all memory alive that was read from the socket together with it.
         this.#charge(call, CHUNK_BYTES + (chunk.buffer === memory ? 0 : chunk.buffer.byteLength));
-        memory = this.#calls.has(call) ? chunk.buffer : undefined;
-      } else if (finish === "request") this.#release(call);
+        memory = this.#calls.has(stream) ? chunk.buffer : undefined;
+      }
       return push.call(stream, chunk);
     };
   }
 
   #charge(call: Unfinished, bytes: number): void {
-    if (!this.#calls.has(call)) return;
+    if (!this.#calls.has(call.stream)) return;
     call.bytes += bytes;
     this.#bytes += bytes;
     const { unfinishedBytes } = this.#limits;
-    for (const oldest of this.#calls) {
+    for (const oldest of this.#calls.values()) {
       if (this.#bytes <= unfinishedBytes) return;
       this.#refuse(oldest, tooMany(unfinishedBytes));
     }
@@ -104,12 +143,14 @@ export class UnfinishedRequests {
   }
 
   #release(call: Unfinished): void {
-    if (!this.#calls.delete(call)) return;
+    if (!this.#calls.delete(call.stream)) return;
     call.timer?.cancel();
     this.#bytes -= call.bytes;
     Reflect.deleteProperty(call.stream, "push");
   }
 }
+
+const ignore = (): void => {};
 
 const tooSlow = (limitMs: number): QuireError =>
   new QuireError("DEADLINE", `the request did not arrive completely within ${limitMs} ms, and was not carried out; try again`);

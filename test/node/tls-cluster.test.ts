@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { copyFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
+import { connect as connectSocket, createSecureContext } from "node:tls";
 import type { Logger } from "../../src/base/ports.js";
 import { freePorts } from "../../src/cli/local/free-ports.js";
 import { untilComplete } from "../../src/cli/status/until-complete.js";
@@ -16,7 +17,7 @@ import { until, WAIT_MS_MAX } from "../support/until.js";
 const brokers = new Map<number, RunningBroker>();
 // Registered before the fixture's hook, which removes the data folders.
 after(() => Promise.all([...brokers.values()].map((broker) => broker.stop())));
-const { connectTls, folder, ours, read } = await import("../tls/tls-fixture.js");
+const { connectTls, folder, HTTP2_PREFACE, ours, read } = await import("../tls/tls-fixture.js");
 
 const IDS = [1, 2, 3];
 const ports = await freePorts(6);
@@ -90,14 +91,28 @@ test("a cluster is founded by brokers in neighbouring steps of the change, and r
   await assert.rejects(connect({ brokers: addresses }), { reason: "ENCRYPTION_REQUIRED" });
 });
 
+test("records are acknowledged while a burst of connections waits for handshakes, of which many break off", async (context) => {
+  const quire = await client(context, read(caFile));
+  await replicate(quire);
+  const [{ leader } = assert.fail()] = await quire.topic("orders").partitions();
+  const options = { host: "127.0.0.1", port: portOf(leader ?? 1), secureContext: createSecureContext({ ca: read(caFile) }), ALPNProtocols: ["h2"] };
+  let [left, acknowledgedMeanwhile] = [100, 0];
+  for (let index = 0; index < 100; index++) {
+    const socket = connectSocket(options).on("error", () => {});
+    socket.once("close", () => (left -= 1));
+    socket.once(["connect", "keylog", "secureConnect", "data"][index % 4] as string, () => setImmediate(() => socket.destroy()));
+  }
+  for (; left > 0; acknowledgedMeanwhile++) await quire.topic("orders").send(acknowledged++);
+  assert.ok(acknowledgedMeanwhile > 1, "a record was acknowledged before the last handshake");
+});
+
 test("the brokers replicate through a change of their certificates and of the authority, and lose no connection", async (context) => {
   const next = await makeCertificates(join(folder, "next"), { brokers: IDS });
   const both = read(ours.caFile) + read(next.caFile);
   const quire = await client(context, both);
   await replicate(quire);
   const open = await connectTls(context, portOf(1), { ALPNProtocols: ["h2"] });
-  // The preface of HTTP/2 with empty settings.
-  open.resume().write(Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0"));
+  open.resume().write(HTTP2_PREFACE);
   lines.length = 0;
   const change = async (write: () => void): Promise<void> => {
     const from = lines.length;

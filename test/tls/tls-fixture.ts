@@ -14,6 +14,9 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 export const ours = await makeCertificates(join(folder, "ours"), { brokers: [1, 2, 3], users: ["ada"] });
 export const foreign = await makeCertificates(join(folder, "foreign"), { brokers: [1, 2], users: ["ada"] });
 
+/** The first bytes of a client of HTTP/2, with empty settings. */
+export const HTTP2_PREFACE = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
+
 export const read = (file: string): string => readFileSync(file, "utf8");
 export const pemOf = ({ certFile, keyFile }: CertificateFiles) => ({ cert: read(certFile), key: read(keyFile) });
 

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import http2 from "node:http2";
+import { connect } from "node:net";
 import { type TestContext, test } from "node:test";
+import { gzipSync } from "node:zlib";
 import type * as grpc from "@grpc/grpc-js";
 import { KIB, limits, MIB } from "../../src/base/limits.js";
 import { systemClock } from "../../src/base/system-ports.js";
@@ -14,7 +16,7 @@ import { fromGrpcError } from "../../src/wire/status.js";
 import { type StrangerLimits, strangerLimits } from "../../src/wire/stranger-limits.js";
 import { FakeClock } from "../support/fake-clock.js";
 import { until } from "../support/until.js";
-import { connectRaw, materialOf, ours, pemOf, read } from "../tls/tls-fixture.js";
+import { connectRaw, HTTP2_PREFACE, materialOf, ours, pemOf, read } from "../tls/tls-fixture.js";
 
 const [UNARY, BIDI, HEALTH_WATCH, REFLECTION] = ["/test.S/Unary", "/test.S/Bidi", "/grpc.test.S/Watch", "/grpc.test.S/Reflect"];
 const same = (bytes: Buffer): Buffer => bytes;
@@ -136,12 +138,42 @@ test("unfinished requests share a limited memory, in which the oldest give way",
     assert.match(await stalled.status, /^8 requests that have not arrived completely use 3145728 bytes/);
   }
   for (let count = 0; count < 4; count++) assert.equal(await complete(session, MIB), "0 OK");
-  await until(() => clock.timers === 0);
+  await until(() => clock.timers === 3, "only the timers of the connections are left");
 });
 
-test("a connection without calls is closed", async (context) => {
-  const session = (await serve(context, { idleMs: 50 })).open();
-  await once(session, "goaway");
+test("a compressed request is served, and counts with its decompressed size until it is complete", async (context) => {
+  const { open, unaryCalls } = await serve(context, { unfinishedBytes: 3 * MIB });
+  const body = gzipSync(Buffer.alloc(2 * MIB));
+  const compressed = Buffer.concat([message(body.length, 0).fill(1, 0, 1), body]);
+  const session = open();
+  const start = () => call(session, UNARY, { "grpc-encoding": "gzip" });
+  const [first, second] = [start(), start()];
+  for (const { stream } of [first, second]) stream.write(compressed);
+  assert.match(await first.status, /^8 requests that have not arrived completely/);
+  second.stream.end();
+  assert.equal(await second.status, "0 OK");
+  const many = Array.from({ length: 10 }, start);
+  for (const { stream } of many) stream.end(compressed);
+  assert.deepEqual(new Set(await Promise.all(many.map(({ status }) => status))), new Set(["0 OK"]));
+  assert.equal(unaryCalls.length, 11);
+});
+
+test("a connection without calls is closed, even if the client never closes its side", async (context) => {
+  const { server, port, clock, open, streams } = await serve(context);
+  const [idle, busy] = [open(), open()];
+  const { stream } = call(busy, BIDI);
+  const stubborn = connect({ host: "127.0.0.1", port, allowHalfOpen: true }).on("error", () => {});
+  context.after(() => stubborn.destroy());
+  stubborn.resume().write(HTTP2_PREFACE);
+  await until(() => server.connections === 3 && streams.length === 1);
+  streams[0]?.resume();
+  await until(() => clock.timers === 3, "only the timers of the connections are left");
+  clock.advance(strangerLimits.idleMs);
+  await until(() => idle.destroyed && stubborn.readableEnded);
+  clock.advance(strangerLimits.idleMs);
+  await until(() => server.connections === 1 && clock.timers === 1);
+  assert.deepEqual([busy.closed, stream.closed], [false, false]);
+  stream.close();
 });
 
 test("a server that stops does not wait for connections without a handshake", async (context) => {
