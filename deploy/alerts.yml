@@ -364,6 +364,39 @@ groups:
           effect: Consumers and workers get no later records of its partitions until it ends.
           first_step: Run `quire transaction list`, which names the program and the partitions, then `quire transaction abort ID`. If that fails, run `quire cluster status`.
 
+  - name: quire-security
+    interval: 5s
+    rules:
+      - alert: QuireCertificateExpires
+        expr: quire_certificate_expiry_timestamp_seconds - time() < 30 * 86400 > 3 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: A certificate of broker {{ $labels.instance }} ({{ $labels.kind }}) expires in {{ $value | humanizeDuration }}
+          cause: It has not been renewed, or the new files have not reached the broker.
+          effect: Once it has expired, clients and brokers cannot connect.
+          first_step: Run `quire certs renew`, for an authority with `--authority`, and copy the new files to the broker.
+
+      - alert: QuireCertificateExpiresNow
+        expr: quire_certificate_expiry_timestamp_seconds - time() <= 3 * 86400
+        labels:
+          severity: critical
+        annotations:
+          summary: A certificate of broker {{ $labels.instance }} ({{ $labels.kind }}) expires within three days, or has expired
+          cause: It has not been renewed, or the broker refuses the new files, which its log then says.
+          effect: Once it has expired, clients and brokers cannot connect.
+          first_step: Run `quire certs renew`, for an authority with `--authority`, and copy the new files to the broker.
+
+      - alert: QuireBrokerInsecure
+        expr: count by (cluster, missing) (quire_insecure == 1)
+        labels:
+          severity: warning
+        annotations:
+          summary: Brokers ({{ $value }}) listen beyond loopback and do not require {{ $labels.missing }}
+          cause: The cluster was set up without security, or the change to it is not finished.
+          effect: Everybody who reaches these brokers can read, change and delete records.
+          first_step: Run `quire cluster status`, which names the brokers and the settings.
+
   - name: quire-summary
     interval: 1s
     rules:

@@ -155,6 +155,9 @@ export const accessLimits = {
   clientIdLength: 128,
 } as const;
 
+/** A certificate is reported from this time before it expires. deploy/alerts.yml has the same time. */
+export const CERTIFICATE_WARNING_MS = 30 * 86_400_000;
+
 /** Defaults of the `timing` settings. Consensus counts time in ticks. */
 export const timing = {
   tickMs: 50,

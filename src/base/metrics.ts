@@ -313,6 +313,11 @@ export const metrics = {
     labels: [],
     help: "1 while this broker refuses records because its disk is full, otherwise 0.",
   },
+  quire_insecure: {
+    type: "gauge",
+    labels: ["missing"],
+    help: "1 if this broker listens beyond loopback and does not require what the label names (tls or logins), otherwise 0.",
+  },
   quire_memory_bytes: {
     type: "gauge",
     unit: "bytes",

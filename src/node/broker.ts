@@ -15,6 +15,7 @@ import { openDisk } from "./disk.js";
 import { endAll } from "./end-all.js";
 import { openAudit } from "./open-audit.js";
 import { recordDurations } from "./record-durations.js";
+import { reportExposure } from "./report-exposure.js";
 
 export interface StartOptions {
   readonly logger?: Logger;
@@ -70,6 +71,7 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
   try {
     const transport = await openBrokerTransport({ config, ports, logger, metrics });
     undo.push(async () => transport.close());
+    reportExposure(config, { logger, metrics });
     const addresses = await resolveAddresses(config, ports.freeAddress);
     const { audit, close: closeAudit } = await openAudit(config, clock, logger);
     undo.push(closeAudit);

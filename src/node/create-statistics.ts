@@ -4,6 +4,7 @@ import type { Clock } from "../base/ports.js";
 import type { LocalDataPlane } from "../broker/data-plane.js";
 import { reportOf } from "../broker/queues/queue-report.js";
 import type { LocalView } from "../cluster/local-view.js";
+import { exposureOf } from "../config/exposure.js";
 import type { OwnStatistics } from "../links/peer-handlers.js";
 import { peerService } from "../links/peer-service.js";
 import type { LocalReplicaManager } from "../replica/replica-manager.js";
@@ -48,6 +49,7 @@ export function createStatistics(context: BrokerContext, { view, replicas, dataP
   const { clock, processUsage } = ports;
   const all = (): ReturnType<LocalReplicaManager["all"]> => replicas.all();
   const resources = new ResourceMeter({ usage: processUsage, syncs: durations.syncs, disk: disk.space, reserveBytes: config.disk.reserveBytes, clock });
+  const { lacksTls, lacksLogins } = exposureOf(config);
   const own = new BrokerReporter({
     view,
     replicas,
@@ -59,6 +61,7 @@ export function createStatistics(context: BrokerContext, { view, replicas, dataP
     resources,
     streams: () => clientServer().streams,
     refusesRecords: () => disk.space.room !== "enough",
+    security: () => ({ lacksTls, lacksLogins, certificates: context.transport.certificateExpiries().map(({ kind, expiresMs }) => ({ kind, expiresMs })) }),
     httpAddress,
     release,
     clock,

@@ -26,7 +26,9 @@ export const listedTopics = ({ topics }: GroupProgress): readonly string[] => to
 export function brokerMessage({ info, isAlive, report, traffic }: BrokerState): Init<BrokerStatisticsMessage> {
   const { nodeId, address } = info;
   if (report === undefined) return { nodeId, address, alive: isAlive };
-  const { topics: _topics, groups: _groups, queues: _queues, followers: _followers, refusesRecords: _refuses, ...reported } = report;
+  const { topics: _topics, groups: _groups, queues: _queues, followers: _followers, refusesRecords: _refuses, ...rest } = report;
+  // Clients get these as problems.
+  const { lacksTls: _tls, lacksLogins: _logins, certificates: _certificates, ...reported } = rest;
   return { ...reported, nodeId, address, alive: isAlive, reported: true, traffic };
 }
 

@@ -20,7 +20,23 @@ export interface ResourceReport {
   readonly syncMs?: number | undefined;
 }
 
-export interface BrokerReport extends ResourceReport {
+/** What protects a broker. Brokers of releases without security report that nothing is lacking. */
+export interface SecurityReport {
+  /** Whether the broker listens beyond loopback, and accepts connections without TLS. */
+  readonly lacksTls: boolean;
+  /** Whether the broker listens beyond loopback, and serves callers without credentials. */
+  readonly lacksLogins: boolean;
+  readonly certificates: readonly CertificateReport[];
+}
+
+/** The certificate that expires first in one of a broker's files. */
+export interface CertificateReport {
+  /** `broker`, `authority` or `client_authority`. */
+  readonly kind: string;
+  readonly expiresMs: number;
+}
+
+export interface BrokerReport extends ResourceReport, SecurityReport {
   readonly httpAddress: string;
   readonly release: string;
   readonly startedMs: number;

@@ -6,7 +6,7 @@ import { runSliced, type Sliced } from "../broker/groups/sliced.js";
 import { earliestOffset } from "../broker/readable-range.js";
 import type { ClusterView } from "../cluster/view.js";
 import type { ReplicaManager } from "../replica/replica-ports.js";
-import type { BrokerReport, FollowerReport, PartitionReport, PartitionsQuery, TopicReport } from "./broker-report.js";
+import type { BrokerReport, FollowerReport, PartitionReport, PartitionsQuery, SecurityReport, TopicReport } from "./broker-report.js";
 import type { FollowerDelays } from "./follower-delays.js";
 import type { GroupLags, MeasuredLags } from "./group-lags.js";
 import type { IncompleteReplicas } from "./incomplete-replicas.js";
@@ -28,6 +28,7 @@ export interface BrokerReporterOptions {
   readonly streams: () => number;
   /** Whether this broker's disk is too full for records. */
   readonly refusesRecords: () => boolean;
+  readonly security: () => SecurityReport;
   readonly httpAddress: string;
   readonly release: string;
   readonly clock: Clock;
@@ -124,6 +125,7 @@ export class BrokerReporter {
     const sum = (key: "leaders" | "logBytes"): number => topics.reduce((total, topic) => total + topic[key], 0);
     const report: BrokerReport = {
       ...(await resources.report()),
+      ...this.#options.security(),
       httpAddress,
       release,
       startedMs: this.#startedMs,

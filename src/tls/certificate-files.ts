@@ -1,7 +1,7 @@
 import { readFile, stat } from "node:fs/promises";
 import { isDeepStrictEqual } from "node:util";
 import { QuireError, toQuireError } from "../base/errors.js";
-import { MIB } from "../base/limits.js";
+import { CERTIFICATE_WARNING_MS, MIB } from "../base/limits.js";
 import type { Clock, Logger, Timer } from "../base/ports.js";
 import { type CertificateExpiry, checkMaterial, type TlsFiles, unusableFile } from "./check-material.js";
 import type { MaterialSource, TlsMaterial } from "./tls-material.js";
@@ -14,8 +14,6 @@ export interface CertificateFilesOptions {
 }
 
 const DAY_MS = 86_400_000;
-/** A certificate is reported from this time before it expires. */
-export const EXPIRY_WARNING_MS = 30 * DAY_MS;
 const READ_INTERVAL_MS = 1_000;
 /** Changed files must be the same again after this time. A renewal replaces several files, one after the other. */
 const SETTLE_MS = 200;
@@ -119,7 +117,7 @@ export class CertificateFiles implements MaterialSource {
     const { clock, logger } = this.#options;
     for (const { kind, file, subject, expiresMs } of this.#expiries) {
       const leftMs = expiresMs - clock.wallMs();
-      if (leftMs > EXPIRY_WARNING_MS) continue;
+      if (leftMs > CERTIFICATE_WARNING_MS) continue;
       const fields = { kind, file, subject, expires: new Date(expiresMs).toISOString(), daysLeft: Math.max(0, Math.floor(leftMs / DAY_MS)) };
       const remedy = kind === "broker" ? "renew it" : "renew it, or remove it from the file if it is no longer used";
       logger.warn(fields, `a certificate ${leftMs < 0 ? "has expired" : "expires soon"}; ${remedy}`);

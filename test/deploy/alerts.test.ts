@@ -264,7 +264,35 @@ const transactionCases: readonly Case[] = [
   },
 ];
 
-const cases = [...clusterCases, ...brokerCases, ...groupCases, ...queueCases, ...transactionCases];
+const DAY = 86_400;
+const EXPIRY = 'quire_certificate_expiry_timestamp_seconds{instance="b2",kind="broker"}';
+const ofCertificate = { instance: "b2", kind: "broker" };
+
+const securityCases: readonly Case[] = [
+  {
+    claim: "a certificate is an alert from 30 days before it expires",
+    series: { [EXPIRY]: always(30 * DAY + 12) },
+    notAfter: 10,
+    after: 20,
+    alerts: [{ alert: "QuireCertificateExpires", labels: ofCertificate, summary: "A certificate of broker b2 (broker) expires in 29d 23h 59m 52s" }],
+  },
+  {
+    claim: "a certificate in its last three days is one critical alert",
+    series: { [EXPIRY]: always(3 * DAY) },
+    after: 10,
+    alerts: [
+      { alert: "QuireCertificateExpiresNow", labels: ofCertificate, summary: "A certificate of broker b2 (broker) expires within three days, or has expired" },
+    ],
+  },
+  {
+    claim: "brokers that lack the same protection are one alert",
+    series: { 'quire_insecure{instance="b1",missing="logins"}': always(1), 'quire_insecure{instance="b2",missing="logins"}': always(1) },
+    after: 10,
+    alerts: [{ alert: "QuireBrokerInsecure", labels: { missing: "logins" }, summary: "Brokers (2) listen beyond loopback and do not require logins" }],
+  },
+];
+
+const cases = [...clusterCases, ...brokerCases, ...groupCases, ...queueCases, ...transactionCases, ...securityCases];
 for (const { claim, series, after, notAfter, alerts } of cases) {
   test(claim, { skip }, () => {
     const before: [number, ExpectedAlert[]][] = notAfter === undefined ? [] : [[notAfter, []]];

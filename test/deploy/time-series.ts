@@ -71,6 +71,8 @@ function metricsOf(nodeId: number): Series {
     [`quire_elections_won_total{${own}}`]: always(7),
     [`quire_replicas_failed_total{${own}}`]: always(0),
     [`quire_requests_refused_total{${own},reason="NOT_LEADER"}`]: growing(0.1),
+    [`quire_insecure{${own},missing="logins"}`]: always(0),
+    [`quire_certificate_expiry_timestamp_seconds{${own},kind="broker"}`]: always(365 * 86_400),
     [`quire_disk_refuses_records{${own}}`]: always(0),
     [`quire_disk_full_seconds{${own}}`]: always(30 * 86_400),
     [`quire_journal_sync_duration_seconds_sum{${own}}`]: growing(0.2),

@@ -36,6 +36,7 @@ export function createOwnStatistics({ view, groups, replicas, dataPlane }: OwnSt
     resources: new ResourceMeter({ usage: undefined, syncs: new RecentDurations(), disk, reserveBytes: 100, clock }),
     streams: () => 0,
     refusesRecords: () => false,
+    security: () => ({ lacksTls: false, lacksLogins: false, certificates: [] }),
     httpAddress: "",
     release: "9.9.9",
     clock,

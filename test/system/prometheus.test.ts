@@ -9,6 +9,8 @@ import { TestCluster, until } from "./test-cluster.js";
 
 /** Exists only while the free space shrinks, over at least a minute. */
 const FORECAST = "quire_disk_full_seconds";
+/** Exists only with TLS. */
+const EXPIRY = "quire_certificate_expiry_timestamp_seconds";
 
 /** Sends records, some in transactions, and consumes them until it is stopped. One request is refused, because refusals have no time series before the first. */
 async function load(cluster: TestCluster): Promise<() => Promise<void>> {
@@ -35,7 +37,7 @@ async function load(cluster: TestCluster): Promise<() => Promise<void>> {
 /** Returns the queries without data, and the labels of legends that are missing in the data. */
 async function withoutData(prometheus: PrometheusServer, queries: typeof dashboardQueries): Promise<string[]> {
   const missing = queries
-    .filter(({ expression }) => !expression.includes(FORECAST))
+    .filter(({ expression }) => !expression.includes(FORECAST) && !expression.includes(EXPIRY))
     .map(async ({ title, expression, labels }) => {
       const [series] = await prometheus.series(expression);
       return series === undefined ? [`${title}: ${expression}`] : labels.filter((label) => !(label in series)).map((label) => `${title}: ${label}`);

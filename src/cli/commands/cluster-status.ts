@@ -11,6 +11,7 @@ import { jsonOption } from "../options/shared-options.js";
 import { paragraph, plural, print, printJson, printMessage, table } from "../output/print.js";
 import { showProgressBar } from "../output/progress-bar.js";
 import { isComplete, isUnreported, missingInCluster } from "../status/incomplete-replicas.js";
+import { type SecurityWarning, securityWarnings, warningLine } from "../status/security-warnings.js";
 import { untilComplete } from "../status/until-complete.js";
 import { upgradeAdvice } from "../status/upgrade-advice.js";
 
@@ -20,9 +21,12 @@ const INCOMPLETE = "Stop no other broker and replace no other disk until every r
 const UNREPORTED = "Brokers of release 0.1.0 do not report whether their replicas are complete. Nothing else is missing, so the next broker can be upgraded.";
 const WAIT_IS_ENDLESS = "--wait cannot end before all brokers of release 0.1.0 are upgraded; see quire cluster status without it";
 
+/** What `--json` prints. */
+type Status = ClusterDescription & { readonly warnings: readonly SecurityWarning[] };
+
 export const clusterStatusCommand = command({
   usage: "cluster status",
-  summary: "Show the brokers, replicas that are not complete, and the next step of an upgrade",
+  summary: "Show the brokers, replicas that are not complete, warnings about security, and the next step of an upgrade",
   options: {
     check: { type: "boolean", default: false, describe: "Print only the problems; exit code 3 if there are any, otherwise 0" },
     wait: { type: "boolean", default: false, describe: "Wait until every replica is complete" },
@@ -44,20 +48,33 @@ export const clusterStatusCommand = command({
       if (args.check || args.wait) throw new QuireError("INVALID_FIELD", "--watch excludes --check and --wait, which end by themselves");
       const report = {
         title: "quire cluster status",
-        get: (quire: Quire) => quire.cluster(),
-        json: (cluster: ClusterDescription) => cluster,
+        get: statusOf,
+        json: (status: Status) => status,
         text: statusText,
       };
       return showReport({ ...connection, watch: true, json: args.json }, report);
     }
-    const cluster = await withQuire(connection, (quire) => (args.wait ? waitUntilComplete(quire, waitMs) : quire.cluster()));
+    const cluster = await withQuire(connection, async (quire) =>
+      args.wait ? { ...(await waitUntilComplete(quire, waitMs)), warnings: await securityWarnings(quire) } : await statusOf(quire),
+    );
     const isUsable = cluster.leaderlessPartitions === 0 && cluster.controllerNodeId !== 0;
     if (args.check ? !isComplete(cluster) : !isUsable) process.exitCode = ExitCode.unavailable;
     if (args.json) printJson(cluster);
-    else if (args.check) for (const line of missingInCluster(cluster)) print(line);
+    else if (args.check) printProblems(cluster);
     else print(statusText(cluster));
   },
 });
+
+async function statusOf(quire: Quire): Promise<Status> {
+  const [cluster, warnings] = await Promise.all([quire.cluster(), securityWarnings(quire)]);
+  return { ...cluster, warnings };
+}
+
+/** Warnings go to standard error, because scripts take any line on standard output for a failure. */
+function printProblems(status: Status): void {
+  for (const line of missingInCluster(status)) print(line);
+  for (const warning of status.warnings) printMessage(warningLine(warning));
+}
 
 async function waitUntilComplete(quire: Quire, timeoutMs: number | undefined): Promise<ClusterDescription> {
   const signal = interruption();
@@ -95,14 +112,15 @@ function waitingText(cluster: ClusterDescription, missingBytes: number): string 
   return `${plural(incompleteReplicas, "replica")} incomplete${missingBytes > 0 ? `, ${formatBytes(missingBytes)} missing` : ""}${left}`;
 }
 
-function statusText(cluster: ClusterDescription): string {
-  const { clusterId, topics, partitions, brokers, controllerNodeId, featureLevel } = cluster;
+function statusText(cluster: Status): string {
+  const { clusterId, topics, partitions, brokers, controllerNodeId, featureLevel, warnings } = cluster;
   const missing = missingInCluster(cluster);
   const upgrade = upgradeAdvice(cluster);
   return [
     `Cluster ${clusterId}: ${plural(topics, "topic")}, ${plural(partitions, "partition")}, feature level ${featureLevel}`,
     ...[...missing, missing.length === 0 ? COMPLETE : isUnreported(cluster) ? UNREPORTED : INCOMPLETE].map(paragraph),
     ...(upgrade.length === 0 ? [] : ["", ...upgrade.map(paragraph)]),
+    ...(warnings.length === 0 ? [] : ["", ...warnings.map(warningLine).map(paragraph)]),
     "",
     table(
       ["BROKER", "CLIENTS", "BROKERS", "RACK", "STATE", "REPLICAS", "LEADS", ""],

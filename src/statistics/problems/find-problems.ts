@@ -5,6 +5,7 @@ import { groupProblems } from "./group-problems.js";
 import { replicasIncomplete } from "./incomplete-replicas.js";
 import { type Problem, severities } from "./problem.js";
 import { queueProblems } from "./queue-problems.js";
+import { securityProblems } from "./security-problems.js";
 import { slowBrokers } from "./slow-brokers.js";
 
 const KINDS = Object.keys(severities);
@@ -21,6 +22,7 @@ export function findProblems(findings: Findings): readonly Problem[] {
     ...replicasIncomplete(findings, explained),
     ...groupProblems(findings),
     ...queueProblems(findings),
+    ...securityProblems(findings),
   ];
   return all.sort((a, b) => KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind) || a.sinceMs - b.sinceMs);
 }

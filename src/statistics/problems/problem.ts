@@ -6,11 +6,13 @@ export const severities = {
   CONTROLLER_MISSING: "critical",
   PARTITIONS_LEADERLESS: "critical",
   DISK_FULL: "critical",
+  CERTIFICATE_EXPIRED: "critical",
   BROKER_DOWN: "critical",
   BROKER_SILENT: "critical",
   BROKER_SLOW: "warning",
   DISK_FULL_SOON: "warning",
   REPLICAS_INCOMPLETE: "warning",
+  CERTIFICATE_EXPIRING: "warning",
   GROUP_STUCK: "warning",
   GROUP_BEHIND: "warning",
   GROUP_UNCONSUMED: "warning",
@@ -19,6 +21,7 @@ export const severities = {
   QUEUE_KEYS_HELD: "warning",
   QUEUE_BEHIND: "warning",
   QUEUE_DEAD_LETTERS: "warning",
+  BROKER_INSECURE: "warning",
 } as const;
 
 export type ProblemKind = keyof typeof severities;

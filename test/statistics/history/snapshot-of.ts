@@ -44,6 +44,9 @@ export function snapshotOf({ topics = { orders: 1 }, topicId, groups = {}, start
     logBytes: 0,
     streams: 0,
     refusesRecords: false,
+    lacksTls: false,
+    lacksLogins: false,
+    certificates: [],
     topics:
       at > 0
         ? []

@@ -23,6 +23,7 @@ const HEALTHY: BrokerReport = {
   ...{ httpAddress: "", release: "9.9.9", startedMs: BEGIN_MS - 3_600_000 },
   ...{ leaders: 0, replicas: 0, logBytes: 0, streams: 0 },
   ...{ memoryBytes: 50_000_000, cpu: 0.1, eventLoopDelayMs: 10, syncMs: 5, refusesRecords: false },
+  ...{ lacksTls: false, lacksLogins: false, certificates: [] },
   ...{ topics: [{ ...sized("orders", 0), leaders: 2 }], groups: [], queues: [], followers: [] },
 };
 

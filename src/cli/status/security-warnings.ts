@@ -1,0 +1,19 @@
+/** The problems of security that `quire cluster status` shows. They never change its exit code, because scripts wait for it between restarts. */
+import type { Problem, Quire } from "../../client/index.js";
+
+export type SecurityWarning = Pick<Problem, "kind" | "summary" | "remedy">;
+
+const KINDS: readonly string[] = ["CERTIFICATE_EXPIRED", "CERTIFICATE_EXPIRING", "BROKER_INSECURE"];
+/** A broker waits for a second for others that do not report. */
+const STATISTICS_MS_MAX = 3_000;
+
+/** Returns none if there are no statistics, as with brokers of release 0.1.0: the rest of the status matters most when a cluster is in trouble. */
+export async function securityWarnings(quire: Quire): Promise<SecurityWarning[]> {
+  const statistics = await quire
+    .statistics()
+    .cluster({ timeoutMs: STATISTICS_MS_MAX })
+    .catch(() => undefined);
+  return (statistics?.problems ?? []).filter(({ kind }) => KINDS.includes(kind)).map(({ kind, summary, remedy }) => ({ kind, summary, remedy }));
+}
+
+export const warningLine = ({ summary, remedy }: SecurityWarning): string => `Warning: ${summary}. ${remedy}.`;
