@@ -5,14 +5,17 @@
  */
 import { parseArgs } from "node:util";
 import { measureCommits } from "./commits.js";
+import { measureConnectionFlood } from "./connection-flood.js";
 import { measureConsumerFaults } from "./consumer-faults.js";
 import { measureFailover, measureFirstRecord, measureRestart } from "./failover.js";
 import { printFigure } from "./figures.js";
 import { measureGroup } from "./groups.js";
+import { measureManyUsers } from "./many-users.js";
 import { measureMemory, measureMemoryOfPartitions } from "./memory.js";
 import { measureMonitoringCost } from "./monitoring-cost.js";
 import { measureQueueFaults } from "./queue-faults.js";
 import { measureScrapes } from "./scrapes.js";
+import { measureSecurityCost } from "./security-cost.js";
 import { measureTransfers } from "./transfers.js";
 import { withCluster } from "./with-cluster.js";
 import { measureWordCount } from "./word-count.js";
@@ -39,6 +42,9 @@ const MEASUREMENTS: Readonly<Record<string, () => Promise<void>>> = {
     await measureScrapes({ partitions: 10_000, groups: 1_000 });
   },
   monitoring: () => measureMonitoringCost(options.against),
+  security: measureSecurityCost,
+  users: measureManyUsers,
+  flood: measureConnectionFlood,
 };
 
 /** They run only if they are named, because they take as long as `--minutes` or `--kills` says. */

@@ -4,12 +4,15 @@
  */
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
 import { after, before, type TestContext, test } from "node:test";
+import { withSecuredCluster } from "../../scripts/measure/secured-cluster.js";
+import { holderFiles } from "../../src/cli/certs/certificate-folder.js";
 import { freePorts } from "../../src/cli/local/free-ports.js";
 import { protoRoot } from "../support/load-proto.js";
+import { methodExamples } from "../system/method-examples.js";
 import { TestCluster } from "../system/test-cluster.js";
 
 const GRPCURL = "github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.4";
@@ -98,6 +101,29 @@ test("the Python example works next to Google's packages, which define google/rp
   const copies = `mkdir -p theirs/google/rpc ours && cp ${theirs}/{status,error_details}.proto theirs/google/rpc && cp -r proto/google ours`;
   await run(context, `${copies} && ${buf} breaking theirs --against ours`, folder);
 });
+
+test("a Python program logs in over TLS, and meets each refusal of a secured cluster", { skip: lacks("python3") }, async (context) => {
+  const examples = join(folder, "proto", "examples", "python");
+  if (!existsSync(join(examples, "quire"))) return context.skip("the stubs for Python were not generated");
+  await withSecuredCluster("logins", async ({ cluster: { addresses: brokers }, admin, caFile, certificateFolder }) => {
+    await admin.security.createUser("billing");
+    const { secret } = await admin.security.createToken({ user: "billing" });
+    const [example = ""] = commandsOf("Logins").map((command) => command.replace("broker-1.example:9701", brokers[0] ?? "").replace("ca.crt", caFile));
+    assert.equal(await run(context, example.replace("quire_…", secret), examples), "logged in as billing with a token\n");
+    const filesOf = (user: string) => holderFiles(certificateFolder, { kind: "user", name: user });
+    const forbidden = methodExamples(1).flatMap(([method, request, needs]) => (needs.length > 0 && !("namedProducerId" in request) ? [[method, request]] : []));
+    const given = { brokers, caFile, admin: filesOf("admin"), stranger: filesOf("stranger"), forbidden };
+    writeFileSync(join(examples, "given.json"), JSON.stringify(given, inProtobufJson));
+    cpSync(join(protoRoot, "..", "test", "languages", "refusals.py"), join(examples, "refusals.py"));
+    assert.match((await run(context, "python refusals.py given.json", examples)) ?? "", /forbidden requests were refused by each broker/);
+  });
+});
+
+/** Writes bytes and field masks in the JSON form of Protobuf. */
+function inProtobufJson(key: string, value: { readonly type?: string; readonly data: number[] }): unknown {
+  if (key === "updateMask") return "settings.retentionMs";
+  return value?.type === "Buffer" ? Buffer.from(value.data).toString("base64") : value;
+}
 
 test("the Go example works next to Google's packages and with a broker down", { skip: lacks("go") }, async (context) => {
   await followManual(context, "Go");

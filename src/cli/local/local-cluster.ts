@@ -15,6 +15,8 @@ export interface LocalClusterOptions {
   readonly http?: boolean;
   /** Further flags of `quire server`, for every broker. */
   readonly flags?: readonly string[];
+  /** Further flags for one broker. */
+  readonly flagsOf?: (nodeId: number) => readonly string[];
   /** Arguments of Node itself, for every broker. */
   readonly nodeArguments?: readonly string[];
   /** Called with each line that a broker prints. */
@@ -56,6 +58,7 @@ export class LocalCluster {
             ...["--listen", `127.0.0.1:${client}`, "--peer-listen", `127.0.0.1:${peer}`, "--log-format", "json"],
             ...(options.flags?.includes("--http-listen") ? [] : ["--http-listen", httpAddresses[at] ?? "off"]),
             ...(options.flags ?? []),
+            ...(options.flagsOf?.(nodeId) ?? []),
           ],
           ...(options.nodeArguments === undefined ? {} : { nodeArguments: options.nodeArguments }),
           onLine: (line) => options.onLine?.(nodeId, line),

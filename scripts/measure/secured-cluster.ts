@@ -1,0 +1,67 @@
+import { execFile } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { holderFiles } from "../../src/cli/certs/certificate-folder.js";
+import { LocalCluster } from "../../src/cli/local/local-cluster.js";
+import { untilComplete } from "../../src/cli/status/until-complete.js";
+import { connect, type Quire } from "../../src/client/index.js";
+
+const QUIRE = fileURLToPath(new URL("../../src/cli/quire.js", import.meta.url));
+const NODE_IDS = [1, 2, 3];
+const COMPLETE_TIMEOUT_MS = 300_000;
+/** The flags of deploy/quire.service. */
+const NODE_ARGUMENTS = ["--max-semi-space-size=4", "--heap-growing-percent=30", "--initial-old-space-size=72", "--no-allocation-site-pretenuring"];
+
+/** `logins` includes TLS. */
+export type Protection = "none" | "tls" | "logins";
+
+export interface SecuredCluster {
+  readonly cluster: LocalCluster;
+  /** A client that may do everything. */
+  readonly admin: Quire;
+  readonly caFile: string;
+  /** Has the folders `user-admin` and `user-stranger`, each with `user.crt` and `user.key`. */
+  readonly certificateFolder: string;
+}
+
+/** Runs the command line, and returns its output. */
+export async function runQuire(args: readonly string[], variables: Readonly<Record<string, string>> = {}): Promise<string> {
+  return (await promisify(execFile)(process.execPath, [QUIRE, ...args], { env: { ...process.env, ...variables } })).stdout;
+}
+
+/** Runs `run` with a new cluster of three brokers whose certificates `quire certs` has made, and removes the cluster afterwards. */
+export async function withSecuredCluster<Result>(protection: Protection, run: (secured: SecuredCluster) => Promise<Result>): Promise<Result> {
+  const folder = mkdtempSync(join(tmpdir(), "quire-measure-"));
+  const certificateFolder = join(folder, "certificates");
+  let cluster: LocalCluster | undefined;
+  let admin: Quire | undefined;
+  try {
+    if (protection !== "none") await makeCertificates(certificateFolder);
+    const flagsOf = (nodeId: number): string[] => flagsFor(protection, certificateFolder, nodeId);
+    cluster = await LocalCluster.start({ folder, brokers: NODE_IDS.length, flagsOf, nodeArguments: NODE_ARGUMENTS });
+    const { caFile, certFile, keyFile } = holderFiles(certificateFolder, { kind: "user", name: "admin" });
+    admin = await connect({ brokers: cluster.addresses, ...(protection !== "none" && { tls: { caFile, certFile, keyFile } }) });
+    await untilComplete(admin, { brokers: NODE_IDS.length, timeoutMs: COMPLETE_TIMEOUT_MS });
+    return await run({ cluster, admin, caFile, certificateFolder });
+  } finally {
+    await admin?.close();
+    await cluster?.stop();
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+async function makeCertificates(folder: string): Promise<void> {
+  await runQuire(["certs", "init", "--folder", folder]);
+  const holders = [...NODE_IDS.map((id) => ["--broker", String(id), "--host", "127.0.0.1"]), ["--user", "admin"], ["--user", "stranger"]];
+  await Promise.all(holders.map((holder) => runQuire(["certs", "issue", ...holder, "--folder", folder])));
+}
+
+function flagsFor(protection: Protection, folder: string, nodeId: number): string[] {
+  if (protection === "none") return [];
+  const { caFile, certFile, keyFile } = holderFiles(folder, { kind: "broker", nodeId, hosts: [] });
+  const tls = ["--tls-cert-file", certFile, "--tls-key-file", keyFile, "--tls-ca-file", caFile];
+  return protection === "tls" ? tls : [...tls, "--tls-client-ca-file", caFile, "--auth-mode", "required", "--auth-administrators", "admin"];
+}
