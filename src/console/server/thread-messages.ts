@@ -1,7 +1,7 @@
 /** The messages between a broker and the thread that serves its console. */
 import type { MetricFamily } from "../../observe/metric-family.js";
-import type { ConsoleSecurity } from "../console-security.js";
 import type { TlsMaterial } from "../../tls/tls-material.js";
+import type { ConsoleSecurity } from "../console-security.js";
 import type { BrokerState } from "./broker-probes.js";
 
 /** What the thread needs to start. */
