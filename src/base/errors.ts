@@ -70,7 +70,8 @@ export const REASONS = {
   RECONFIGURATION_IN_PROGRESS: row("FAILED_PRECONDITION", "wait"),
   // The caller is not known, or lacks a permission.
   CREDENTIALS_REQUIRED: row("UNAUTHENTICATED", "never"),
-  CREDENTIALS_REFUSED: row("UNAUTHENTICATED", "never"),
+  /** `details.problem` is set if the broker cannot verify the client certificate. */
+  CREDENTIALS_REFUSED: row("UNAUTHENTICATED", "never", "problem"),
   CREDENTIALS_EXPIRED: row("UNAUTHENTICATED", "never"),
   /** The call carries a secret on a connection without TLS. */
   ENCRYPTION_REQUIRED: row("UNAUTHENTICATED", "never"),

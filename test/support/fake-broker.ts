@@ -9,7 +9,7 @@ import type { ListGroupsRequest, ResetOffsetsRequest } from "../../src/wire/grou
 import type { Init, ProduceBatch, ProduceResponse, ProduceResult, RecordBatch, StatusMessage } from "../../src/wire/messages.js";
 import type { Handlers } from "../../src/wire/method.js";
 import { adminService, clusterService, fetchService, groupService, produceService, statisticsService } from "../../src/wire/services.js";
-import { fromStatus, toStatus } from "../../src/wire/status.js";
+import { fromStatus, toServiceError, toStatus } from "../../src/wire/status.js";
 import { answerUnary } from "./answer-unary.js";
 import { FakeCluster, type FakeNode, offsetOf } from "./fake-cluster.js";
 import { FakeSubscriptions } from "./fake-subscriptions.js";
@@ -92,6 +92,7 @@ class FakeBroker implements FakeNode {
   }
 
   #produce(call: Parameters<Handlers<typeof produceService>["Produce"]>[0]): void {
+    this.cluster.produceStreams += 1;
     let turn = Promise.resolve();
     // The broker ignores all batches after the one that broke the connection.
     let isBroken = false;
@@ -161,7 +162,8 @@ class FakeBroker implements FakeNode {
     };
     return {
       GetMetadata: (call, callback) => {
-        callback(null, { metadata: view(call.request.topics) });
+        if (cluster.metadataRefusal !== undefined) callback(toServiceError(cluster.metadataRefusal));
+        else callback(null, { metadata: view(call.request.topics) });
       },
       WatchMetadata: (call) => {
         const { topics, namedOnly } = call.request;

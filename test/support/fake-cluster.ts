@@ -98,6 +98,11 @@ export class FakeCluster {
     return this.brokers.map((broker) => broker.address);
   }
 
+  /** The number of Produce streams that clients have opened. */
+  produceStreams = 0;
+  /** The answer to every GetMetadata request. */
+  metadataRefusal: QuireError | undefined;
+
   broker(nodeId: number): FakeNode {
     return this.brokers[nodeId - 1] as FakeNode;
   }

@@ -22,6 +22,8 @@ export interface ChosenCluster extends ProfileSettings {
   readonly brokers: readonly string[];
   readonly password?: string | undefined;
   readonly jwt?: string | undefined;
+  /** Whether QUIRE_USER names a user for whom there is no other credential than a password. */
+  readonly needsPassword?: boolean;
   readonly clientId?: string | undefined;
 }
 
@@ -66,6 +68,7 @@ export function chooseCluster(flags: ClusterFlags, environment: NodeJS.ProcessEn
     password,
     token: hasOtherIdentity ? token : stored.token,
     jwt,
+    needsPassword: user !== stored.user && (token ?? jwt ?? certFile) === undefined,
     clientId: variable("QUIRE_CLIENT_ID"),
   };
 }
@@ -75,6 +78,7 @@ export function clusterOptions(cluster: ChosenCluster): ClusterOptions {
   const { brokers, tls, caFile, certFile, keyFile, serverName, allowPlaintext, user, password, token, jwt, clientId } = cluster;
   if ([password, token, jwt].filter((secret) => secret !== undefined).length > 1) refuse("set only one of QUIRE_PASSWORD, QUIRE_TOKEN and QUIRE_JWT");
   if (password !== undefined && user === undefined) refuse("QUIRE_PASSWORD is set without a user; set QUIRE_USER");
+  if (cluster.needsPassword === true && password === undefined) refuse("QUIRE_USER is set without QUIRE_PASSWORD; set both, or run quire login");
   return {
     brokers,
     tls: tls === true && { caFile, certFile, keyFile, serverName },

@@ -63,8 +63,9 @@ export function identifiedChannel(channel: Channel, credentials: Credentials, cl
 
 function afterCertificateRefusal({ tls }: Channel, error: QuireError): QuireError {
   if (tls?.renewCertificate() === true) return new PassingError(error);
-  // A broker ignores a certificate that it cannot verify, because the client may have another credential.
-  return (error.reason === "CREDENTIALS_REQUIRED" ? tls?.certificateRefusal() : undefined) ?? error;
+  // A broker completes the handshake with any certificate, because the calls may have another credential. Without `tls.clientCaFile`, it asks for none.
+  const isUnverified = error.reason === "CREDENTIALS_REQUIRED" || error.details["problem"] !== undefined;
+  return (isUnverified ? tls?.certificateRefusal() : undefined) ?? error;
 }
 
 function observe(call: EventEmitter, observer: Observer): EventEmitter {

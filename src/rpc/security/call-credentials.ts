@@ -20,7 +20,8 @@ export function credentialsOf({ headers, connection }: ActiveCall, { allowPlaint
   const { certificate, certificateProblem: problem } = connection;
   if (certificate !== undefined) return { kind: "certificate", user: certificate.user, expiresMs: certificate.expiresMs };
   if (problem === undefined) return undefined;
-  throw new QuireError(problem.includes("expired") ? "CREDENTIALS_EXPIRED" : "CREDENTIALS_REFUSED", `the client certificate is not accepted: ${problem}`);
+  const message = `the client certificate is not accepted: ${problem}`;
+  throw problem.includes("expired") ? new QuireError("CREDENTIALS_EXPIRED", message) : new QuireError("CREDENTIALS_REFUSED", message, { details: { problem } });
 }
 
 /** Parses the header by RFC 7617 and RFC 6750. */

@@ -1,0 +1,75 @@
+/** The commands for logins, users, tokens, rules and quotas, at a real broker that requires TLS and logins. */
+import assert from "node:assert/strict";
+import { readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { after, describe, test } from "node:test";
+import { type QuireResult, type RunQuireOptions, runQuire } from "../support/run-quire.js";
+import { startSecureBroker } from "./secure-broker.js";
+
+const { cluster, certificates, admin, stop } = await startSecureBroker();
+after(stop);
+const [address = ""] = cluster.addresses;
+const { certFile, keyFile } = certificates.user("admin");
+const environment = { QUIRE_BROKERS: address, QUIRE_CA_FILE: certificates.caFile, QUIRE_CERT_FILE: certFile, QUIRE_KEY_FILE: keyFile };
+
+/** Runs a command, by default as the administrator, and checks its exit code. */
+async function quire(line: string, options: RunQuireOptions = {}, code = 0): Promise<QuireResult> {
+  const result = await runQuire(line.split(" "), { environment, input: "", ...options });
+  assert.equal(result.code, code, `${line}: ${result.stderr}`);
+  return result;
+}
+const json = async (line: string, options?: RunQuireOptions): Promise<unknown> => JSON.parse((await quire(`${line} --json`, options)).stdout);
+
+describe("the commands for access", { concurrency: 2 }, () => {
+  test("login stores a token that later commands use, and logout revokes it", async () => {
+    const own = { environment: { XDG_CONFIG_HOME: cluster.folder } };
+    const path = join(cluster.folder, "quire", "profiles", "default.yaml");
+    const login = `login ann --brokers ${address} --ca-file ${certificates.caFile}`;
+    await quire("user create ann --role shop", { input: "the password\n" });
+    await admin.topic("orders").create();
+    assert.match((await quire(`login ann --brokers ${address}`, { ...own, input: "the password" }, 6)).stderr, /unknown authority; set --ca-file/);
+    await quire(login, { ...own, input: "another password" }, 6);
+    await quire(login, { ...own, input: "the password\n" });
+    await quire("login", { ...own, input: "the password\n" });
+    const tokens = async (): Promise<number | undefined> => (await admin.security.users({ prefix: "ann" }))[0]?.tokens.length;
+    assert.equal(await tokens(), 1, "the second login has revoked the first token");
+    assert.equal(statSync(path).mode & 0o777, 0o600);
+    assert.doesNotMatch(readFileSync(path, "utf8"), /the password/);
+
+    await quire("produce orders", { ...own, input: "1\n" }, 6);
+    await quire("rule allow role:shop write --topic ord*");
+    await quire("produce orders", { ...own, input: "1\n" });
+    assert.match((await quire("whoami", own)).stdout, /^User +ann, by token\n[\s\S]*\nrole:shop +allow +write +topic +ord\*\n$/);
+    assert.match((await quire(`whoami --brokers ${address.replace("127.0.0.1", "localhost")}`, own, 6)).stderr, /profile default was not used/);
+
+    await quire("logout", own);
+    assert.equal(await tokens(), 0);
+    assert.match((await quire("cluster status --wait", own, 6)).stderr, /quire login/);
+  });
+
+  test("tokens, rules, quotas and users are changed and listed", async () => {
+    await admin.security.createUser("bot", { password: "the password" });
+    assert.deepEqual(await json("user update bot --no-password --role a --role b"), { name: "bot", roles: ["a", "b"], hasPassword: false, tokens: [] });
+    const secret = (await quire("token create --user bot --lifetime 1h")).stdout.trim();
+    const [{ id }] = (await json("token list", { environment: { ...environment, QUIRE_TOKEN: secret } })) as [{ id: string }];
+    await quire(`token delete ${id} --user bot`);
+
+    await quire("rule deny bot read --topic t --group g");
+    await quire("rule remove bot read --topic t", {}, 4);
+    await quire("rule remove bot read --topic t --deny");
+    assert.deepEqual(await json("rule list bot"), [{ principal: "user:bot", deny: true, operation: "read", resource: "group", name: "g" }]);
+
+    await quire("quota set --user bot --bytes-in 10MiB --connections 8");
+    assert.match((await quire("quota list")).stdout, /\nbot +– +10 MiB( +–){4} +8\n$/);
+    await quire("quota delete --user bot");
+    assert.deepEqual(await admin.security.quotas(), []);
+    await quire("user delete bot");
+    assert.deepEqual(await json("user list --prefix bot"), []);
+  });
+
+  test("the workers of a benchmark log in like the command", async () => {
+    const { totals, options } = (await json("bench end-to-end --partitions 1 --rate 100 --duration 200ms --warm-up 0ms --tls")) as Record<string, object>;
+    assert.equal(Reflect.get(totals ?? {}, "missing"), 0);
+    assert.ok(!("tls" in (options ?? {})));
+  });
+});
