@@ -65,7 +65,7 @@ def basic(user, password):
 
 admin = channel(given["brokers"][0], given["admin"])
 plain = [channel(address) for address in given["brokers"]]
-change = lambda name, **fields: call(admin, f"SecurityService.{name}", fields)
+change = lambda method, **fields: call(admin, f"SecurityService.{method}", fields)
 call(admin, "AdminService.CreateTopic", {"topic": {"name": "shop", "partitions": 3}})
 call(admin, "QueueService.ConfigureQueue", {"topic": "shop", "group": "mailer"})
 change("SetUser", name="python", password="pässword: long")
