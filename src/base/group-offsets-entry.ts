@@ -1,4 +1,5 @@
 import { assert, assertSafeInteger } from "./assert.js";
+import { corruptEntry, readEntryNumber } from "./corrupt-entry.js";
 import { QuireError } from "./errors.js";
 import { type Offset, offset } from "./ids.js";
 
@@ -53,19 +54,19 @@ export function encodeGroupOffsetsEntry({ nowMs, changes }: GroupOffsetsEntry): 
   return body;
 }
 
-/** @throws QuireError UNSUPPORTED for the format of a newer release */
+/** @throws QuireError UNSUPPORTED for the format of a newer release; LOG_CORRUPT */
 export function decodeGroupOffsetsEntry(body: Buffer): GroupOffsetsEntry {
-  assert(body.length >= HEAD_BYTES, "a groupOffsets entry has a head");
+  if (body.length < HEAD_BYTES) throw corruptEntry("a groupOffsets entry lacks its head");
   if (body[0] !== VERSION) throw newer(`a groupOffsets entry has version ${body[0]}`);
   const changes: GroupOffsetChange[] = [];
   for (let at = HEAD_BYTES; at < body.length; ) {
     const length = body[at + 1] ?? 0;
     const end = at + CHANGE_BYTES + length;
-    assert(length > 0 && end <= body.length, "a change in a groupOffsets entry is complete");
-    changes.push(readChange(body[at] ?? 0, body.toString("latin1", at + 2, at + 2 + length), readInt64(body, end - 16), readInt64(body, end - 8)));
+    if (length === 0 || end > body.length) throw corruptEntry("a change in a groupOffsets entry is incomplete");
+    changes.push(readChange(body[at] ?? 0, body.toString("latin1", at + 2, at + 2 + length), readEntryNumber(body, end - 16), readEntryNumber(body, end - 8)));
     at = end;
   }
-  return { nowMs: readInt64(body, 1), changes };
+  return { nowMs: readEntryNumber(body, 1), changes };
 }
 
 const lastNumberOf = (change: GroupOffsetChange): number => (change.kind === "claim" ? change.since : change.kind === "forget" ? 0 : change.offset);
@@ -89,4 +90,3 @@ const newer = (what: string): QuireError => new QuireError("UNSUPPORTED", `${wha
 
 const writeInt64 = (into: Buffer, at: number, value: number): number =>
   into.writeBigInt64LE(BigInt(assertSafeInteger(value, "number in a groupOffsets entry")), at);
-const readInt64 = (from: Buffer, at: number): number => assertSafeInteger(Number(from.readBigInt64LE(at)), "number in a groupOffsets entry");

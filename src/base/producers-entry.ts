@@ -1,4 +1,5 @@
-import { assert, assertSafeInteger } from "./assert.js";
+import { assertSafeInteger } from "./assert.js";
+import { corruptEntry, readEntryNumber } from "./corrupt-entry.js";
 
 /** The content of a `producers` entry: the current time, and the idempotent producers that the partition forgets. */
 export interface ProducersEntry {
@@ -18,10 +19,10 @@ export function encodeProducersEntry({ nowMs, forgotten }: ProducersEntry): Buff
   return body;
 }
 
+/** @throws QuireError LOG_CORRUPT */
 export function decodeProducersEntry(body: Buffer): ProducersEntry {
-  assert(body.length >= 8 && body.length % 8 === 0, () => `a producers entry has a multiple of 8 bytes, not ${body.length}`);
-  const read = (at: number): number => assertSafeInteger(Number(body.readBigInt64LE(at)), "number in a producers entry");
+  if (body.length < 8 || body.length % 8 !== 0) throw corruptEntry(`a producers entry has a multiple of 8 bytes, not ${body.length}`);
   const forgotten: number[] = [];
-  for (let at = 8; at < body.length; at += 8) forgotten.push(read(at));
-  return { nowMs: read(0), forgotten };
+  for (let at = 8; at < body.length; at += 8) forgotten.push(readEntryNumber(body, at));
+  return { nowMs: readEntryNumber(body, 0), forgotten };
 }

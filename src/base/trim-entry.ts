@@ -1,4 +1,5 @@
-import { assert, assertSafeInteger } from "./assert.js";
+import { assertSafeInteger } from "./assert.js";
+import { corruptEntry, readEntryNumber } from "./corrupt-entry.js";
 import { type Offset, offset } from "./ids.js";
 
 /** Encodes the body of a `trim` entry: the first offset to keep, as a little-endian int64. */
@@ -8,7 +9,8 @@ export function encodeTrimEntry(before: Offset): Buffer {
   return body;
 }
 
+/** @throws QuireError LOG_CORRUPT */
 export function decodeTrimEntry(body: Buffer): Offset {
-  assert(body.length === 8, () => `a trim entry has 8 bytes, not ${body.length}`);
-  return offset(assertSafeInteger(Number(body.readBigInt64LE()), "trim offset"));
+  if (body.length !== 8) throw corruptEntry(`a trim entry has 8 bytes, not ${body.length}`);
+  return offset(readEntryNumber(body, 0));
 }

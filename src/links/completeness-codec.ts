@@ -24,6 +24,9 @@ const Lead = { committed: varintField(1), voter: varintField(2), readQuorum: var
 const Lagging = { replicaSetId: varintField(1), replica: bytesField(2) } as const;
 const State = { nodeId: varintField(1), condition: varintField(2), missingRecords: varintField(3), missingBytes: varintField(4) } as const;
 
+/** The sizes of the smallest valid items: see `ProtoReader.item`. */
+const BytesMin = { own: 4, lagging: 6 } as const;
+
 export const completenessRequestCodec: Codec<readonly ReplicaSetId[]> = {
   encode: (ids) => encode(writeIds, ids as readonly ReplicaSetId[]),
   decode(bytes) {
@@ -50,8 +53,8 @@ export const completenessReportCodec: Codec<CompletenessReport> = {
     const own: OwnReplica[] = [];
     const lagging: IncompleteReplica[] = [];
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-      if (tag === Report.own) own.push(readOwn(reader.message()));
-      else if (tag === Report.lagging) lagging.push(readLagging(reader.message()));
+      if (tag === Report.own) own.push(readOwn(reader.item(BytesMin.own)));
+      else if (tag === Report.lagging) lagging.push(readLagging(reader.item(BytesMin.lagging)));
       else reader.skip(tag);
     }
     return { own, lagging };

@@ -112,6 +112,9 @@ const HelloField = {
 const LeadershipsField = { full: varintField(1), leaderships: bytesField(2) } as const;
 const LeadershipField = { replicaSetId: varintField(1), term: varintField(2), leads: varintField(3) } as const;
 
+/** The sizes of the smallest valid items: see `ProtoReader.item`. */
+const BytesMin = { envelope: 6, leadership: 4 } as const;
+
 export const encodePeerMessage = (message: OutgoingMessage): Buffer => encode(writeMessage, message);
 
 function writeMessage(sink: Sink, message: OutgoingMessage): void {
@@ -160,7 +163,7 @@ export function decodePeerMessage(bytes: Buffer): IncomingMessage {
   let notes: string[] | undefined;
   const envelopes: (ReplicaEnvelope | SnapshotPart)[] = [];
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-    if (tag === Message.envelopes) envelopes.push(readEnvelope(reader.message()));
+    if (tag === Message.envelopes) envelopes.push(readEnvelope(reader.item(BytesMin.envelope)));
     else if (tag === Message.hello) hello = readHello(reader.message());
     else if (tag === Message.leaderships) leaderships = readLeaderships(reader.message());
     else if (tag === Message.diskRoom) diskRoom = DISK_ROOMS[reader.int32()];
@@ -193,7 +196,7 @@ function readLeaderships(reader: ProtoReader): LeadershipsMessage {
   const leaderships: Leadership[] = [];
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === LeadershipsField.full) full = reader.bool();
-    else if (tag === LeadershipsField.leaderships) leaderships.push(readLeadership(reader.message()));
+    else if (tag === LeadershipsField.leaderships) leaderships.push(readLeadership(reader.item(BytesMin.leadership)));
     else reader.skip(tag);
   }
   return { full, leaderships };

@@ -43,6 +43,8 @@ class LayoutScan {
   #count = 0;
 
   constructor(body: Buffer, count: number) {
+    // A record takes at least two bytes.
+    if (2 * count > body.length) throw new QuireError("CORRUPT_BATCH", `the batch states ${count} records, which do not fit into its ${body.length} bytes`);
     this.layout = { ends: new Int32Array(count), keys: new Int32Array(count) };
     this.#body = body;
     this.#cursor = new RecordsCursor(body);

@@ -22,6 +22,9 @@ const Response = {
   leader: bytesField(5),
 } as const;
 
+/** The sizes of the smallest valid items: see `ProtoReader.item`. */
+const BytesMin = { batch: 6 } as const;
+
 export const fetchRequestCodec: Codec<FetchRequest> = {
   encode: (request) => encode(writeRequest, request),
   decode(bytes) {
@@ -58,7 +61,7 @@ export const fetchResponseCodec: Codec<FetchResponse> = {
     const batches: RecordBatch[] = [];
     const response = { batches, highWatermark: 0, logStartOffset: 0, nextOffset: 0, leader: null as PartitionLeaderMessage | null };
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-      if (tag === Response.batches) batches.push(readBatch(reader.message()));
+      if (tag === Response.batches) batches.push(readBatch(reader.item(BytesMin.batch)));
       else if (tag === Response.highWatermark) response.highWatermark = reader.integer();
       else if (tag === Response.logStartOffset) response.logStartOffset = reader.integer();
       else if (tag === Response.nextOffset) response.nextOffset = reader.integer();

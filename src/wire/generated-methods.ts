@@ -1,6 +1,8 @@
 /** The codecs that protobufjs generates for all methods of the `.proto` files. `messages.ts` contains the rules by which messages are deserialized. */
+
 import protobuf from "protobufjs/light.js";
 import { assert } from "../base/assert.js";
+import { checkLists } from "./check-lists.js";
 import { type MethodDescriptor, services, types } from "./descriptors.js";
 
 /** The definition of a gRPC method. Its messages are plain objects. */
@@ -28,7 +30,11 @@ const generatedMethod = (path: string, { request, response, requestStream, respo
   requestStream,
   responseStream,
   requestSerialize: (message) => serialize(typeNamed(request), message),
-  requestDeserialize: (bytes) => deserialize(typeNamed(request), bytes),
+  requestDeserialize(bytes) {
+    // The lists in requests between brokers can have an item for every partition.
+    if (!path.startsWith("/quire.internal.")) checkLists(typeNamed(request), bytes);
+    return deserialize(typeNamed(request), bytes);
+  },
   responseSerialize: (message) => serialize(typeNamed(response), message),
   responseDeserialize: (bytes) => deserialize(typeNamed(response), bytes),
 });

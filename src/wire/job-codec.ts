@@ -40,13 +40,13 @@ export function readBatchJob(reader: ProtoReader): BatchJob {
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Job.position) job.position = reader.int32();
     else if (tag === Job.keyHash) job.keyHash = reader.fixed32();
-    else if (tag === Job.options) job.options = readOptions(reader.message());
+    else if (tag === Job.options) job.options = readJobOptions(reader.message());
     else reader.skip(tag);
   }
   return job;
 }
 
-function readOptions(reader: ProtoReader): JobOptions {
+export function readJobOptions(reader: ProtoReader): JobOptions {
   const options = { priority: 0, delayMs: 0, deliverAtMs: 0, expiresAtMs: 0, jobId: "", deduplicateMs: 0, tenant: "" };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Options.priority) options.priority = reader.int32();

@@ -54,27 +54,33 @@ export class MalformedRequest {
 }
 
 type Codecs<Service> = {
-  readonly [Name in keyof Service]?: Service[Name] extends Method<infer Request, infer Response>
-    ? { readonly request: Codec<Request>; readonly response: Codec<Response> }
-    : never;
+  readonly [Name in keyof Service]?: Service[Name] extends Method<infer Request, infer Response> ? HandWritten<Request, Response> : never;
 };
+
+interface HandWritten<Request, Response> {
+  readonly request?: Codec<Request>;
+  readonly response?: Codec<Response>;
+  /** Replaces only the decoder of requests, and may pass parts of a request to the generated one. */
+  readonly decodeRequest?: (bytes: Buffer, generated: (bytes: Buffer) => Request) => Request;
+}
 
 /**
  * Returns the definition of a service. Methods that are not in `codecs` get generated codecs.
  * @param name the full name of the service, such as `quire.v1.FetchService`
  */
 export function service<Service>(name: string, codecs: Codecs<Service> = {}): Service {
-  const handWritten = codecs as Record<string, { readonly request: Codec<object>; readonly response: Codec<object> } | undefined>;
+  const handWritten = codecs as Record<string, HandWritten<object, object> | undefined>;
   const methods = Object.entries(generatedMethods(name)).map(([methodName, method]) => {
-    const codec = handWritten[methodName];
+    const { request, response, decodeRequest } = handWritten[methodName] ?? {};
+    const generated = checked(method.requestDeserialize);
     return [
       methodName,
       {
         ...method,
-        requestSerialize: codec?.request.encode ?? method.requestSerialize,
-        requestDeserialize: refusing(codec?.request.decode ?? checked(method.requestDeserialize)),
-        responseSerialize: codec?.response.encode ?? method.responseSerialize,
-        responseDeserialize: codec?.response.decode ?? checked(method.responseDeserialize),
+        requestSerialize: request?.encode ?? method.requestSerialize,
+        requestDeserialize: refusing(request?.decode ?? (decodeRequest === undefined ? generated : (bytes) => decodeRequest(bytes, generated))),
+        responseSerialize: response?.encode ?? method.responseSerialize,
+        responseDeserialize: response?.decode ?? checked(method.responseDeserialize),
       },
     ];
   });

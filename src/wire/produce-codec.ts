@@ -32,13 +32,16 @@ const Result = {
   participant: varintField(7),
 } as const;
 
+/** The sizes of the smallest valid items: see `ProtoReader.item`. */
+const BytesMin = { batch: 11, job: 4, result: 6 } as const;
+
 export const produceRequestCodec: Codec<ProduceRequest> = {
   encode: (request) => encode(writeRequest, request),
   decode(bytes) {
     const reader = new ProtoReader(bytes);
     const batches: ProduceBatch[] = [];
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-      if (tag === Request.batches) batches.push(readProduceBatch(reader.message()));
+      if (tag === Request.batches) batches.push(readProduceBatch(reader.item(BytesMin.batch)));
       else reader.skip(tag);
     }
     return { batches };
@@ -86,7 +89,7 @@ function readProduceBatch(reader: ProtoReader): ProduceBatch {
     else if (tag === Batch.run) item.run = reader.integer();
     else if (tag === Batch.batch) item.batch = readBatch(reader.message());
     else if (tag === Batch.transactional) item.transactional = reader.bool();
-    else if (tag === Batch.jobs) item.jobs.push(readBatchJob(reader.message()));
+    else if (tag === Batch.jobs) item.jobs.push(readBatchJob(reader.item(BytesMin.job)));
     else reader.skip(tag);
   }
   return item;
@@ -99,7 +102,7 @@ export const produceResponseCodec: Codec<ProduceResponse> = {
     const results: ProduceResult[] = [];
     let throttle: Throttle | undefined;
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-      if (tag === Response.results) results.push(readResult(reader.message()));
+      if (tag === Response.results) results.push(readResult(reader.item(BytesMin.result)));
       else if (tag === Response.throttle) throttle = readThrottle(reader.message());
       else reader.skip(tag);
     }

@@ -14,6 +14,9 @@ export class MalformedError extends Error {
 
 const TWO_TO_32 = 2 ** 32;
 const GROUP_DEPTH_MAX = 32;
+/** Room for items that are too small to be valid. A handler refuses a few thousand of them with a more precise error. */
+const TINY_ITEMS_BYTES = 131_072;
+const NO_BYTES = Buffer.alloc(0);
 
 /** Reads protobuf fields from a part of a buffer. Bytes are returned as slices of the buffer, without a copy. */
 export class ProtoReader {
@@ -23,8 +26,12 @@ export class ProtoReader {
   /** The lower and the upper 32 bits of the varint that `#varint` has read last. */
   #low = 0;
   #high = 0;
+  /** The reader of the outermost message, which counts the items of all nested lists. */
+  readonly #root: ProtoReader;
+  #itemBytes = 0;
 
-  constructor(buffer: Buffer, position = 0, end = buffer.length) {
+  constructor(buffer: Buffer, position = 0, end = buffer.length, root?: ProtoReader) {
+    this.#root = root ?? this;
     this.buffer = buffer;
     this.position = position;
     this.end = end;
@@ -94,7 +101,7 @@ export class ProtoReader {
   /** Returns a slice, which keeps the whole buffer in memory. */
   bytes(): Buffer {
     const start = this.span();
-    return this.buffer.subarray(start, this.position);
+    return start === this.position ? NO_BYTES : this.buffer.subarray(start, this.position);
   }
 
   string(): string {
@@ -105,7 +112,19 @@ export class ProtoReader {
   /** Returns a reader for the nested message at the current position, and skips the message. */
   message(): ProtoReader {
     const start = this.span();
-    return new ProtoReader(this.buffer, start, this.position);
+    return new ProtoReader(this.buffer, start, this.position, this.#root);
+  }
+
+  /**
+   * Like `message`, for an item of a list. An empty item takes two bytes and becomes an object of a hundred or more. A message is therefore refused as soon as
+   * it has more items than fit into it if they are valid.
+   *
+   * @param bytesMin the size of the smallest valid item with its tag and length, without the items of its own lists
+   */
+  item(bytesMin: number): ProtoReader {
+    this.#root.#itemBytes += bytesMin;
+    if (this.#root.#itemBytes > this.buffer.length + TINY_ITEMS_BYTES) throw this.#malformed("has too many items that lack required fields");
+    return this.message();
   }
 
   /** Skips the value of the field whose tag was just read. */

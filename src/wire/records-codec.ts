@@ -266,9 +266,12 @@ export class RecordsCursor {
   }
 }
 
-function readHeader(reader: ProtoReader): Header {
-  let key = "";
-  let value = reader.buffer.subarray(0, 0);
+/** Shared, because a record can have half a million empty headers. */
+const EMPTY_HEADER: Header = { key: "", value: Buffer.alloc(0) };
+
+export function readHeader(reader: ProtoReader): Header {
+  if (reader.position === reader.end) return EMPTY_HEADER;
+  let { key, value } = EMPTY_HEADER;
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === HeaderField.key) key = reader.string();
     else if (tag === HeaderField.value) value = reader.bytes();

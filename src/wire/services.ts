@@ -1,5 +1,7 @@
 /** The definitions of the public services. The methods that carry batches have hand-written codecs, which are faster than the generated ones. */
+
 import type * as admin from "./admin-messages.js";
+import { decodeAppendRequest, decodeTransactRequest } from "./append-codec.js";
 import type * as data from "./data-messages.js";
 import { fetchRequestCodec, fetchResponseCodec } from "./fetch-codec.js";
 import type * as group from "./group-messages.js";
@@ -22,6 +24,7 @@ export type ProduceService = {
 };
 export const produceService = service<ProduceService>("quire.v1.ProduceService", {
   Produce: { request: produceRequestCodec, response: produceResponseCodec },
+  Append: { decodeRequest: decodeAppendRequest },
 });
 
 export type FetchService = {
@@ -107,7 +110,7 @@ export type TransactionService = {
   readonly EndTransactions: BidiMethod<transaction.EndTransactionsRequest, transaction.EndTransactionsResponse>;
   readonly ListTransactions: UnaryMethod<messages.Empty, transaction.ListTransactionsResponse>;
 };
-export const transactionService = service<TransactionService>("quire.v1.TransactionService");
+export const transactionService = service<TransactionService>("quire.v1.TransactionService", { Transact: { decodeRequest: decodeTransactRequest } });
 
 export type SecurityService = {
   readonly GetCaller: UnaryMethod<messages.Empty, security.GetCallerResponse>;

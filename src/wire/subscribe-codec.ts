@@ -38,6 +38,9 @@ const Started = { subscriptionId: varintField(1), offset: varintField(2), leader
 const CaughtUp = { subscriptionId: varintField(1), offset: varintField(2) } as const;
 const End = { subscriptionId: varintField(1), error: bytesField(2), leader: bytesField(3) } as const;
 
+/** The sizes of the smallest valid items: see `ProtoReader.item`. */
+const BytesMin = { batch: 6 } as const;
+
 export const subscribeRequestCodec: Codec<SubscribeRequest> = {
   encode: (request) => encode(writeRequest, request),
   decode(bytes) {
@@ -175,7 +178,7 @@ function readBatches(reader: ProtoReader): SubscribeBatches {
   const step = { subscriptionId: 0, batches, highWatermark: 0 };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Batches.subscriptionId) step.subscriptionId = reader.integer();
-    else if (tag === Batches.batches) batches.push(readBatch(reader.message()));
+    else if (tag === Batches.batches) batches.push(readBatch(reader.item(BytesMin.batch)));
     else if (tag === Batches.highWatermark) step.highWatermark = reader.integer();
     else reader.skip(tag);
   }

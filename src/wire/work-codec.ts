@@ -49,6 +49,9 @@ const Lease = {
 const Result = { id: varintField(1), late: bytesField(2), lost: bytesField(3), settled: bytesField(4), error: bytesField(5), leader: bytesField(6) } as const;
 const NO_BYTES = Buffer.alloc(0);
 
+/** The sizes of the smallest valid items: see `ProtoReader.item`. A result can be smaller, but a broker sends at most 13,108 in one message. */
+const BytesMin = { settlement: 7, lease: 7, result: 8 } as const;
+
 export const workRequestCodec: Codec<WorkRequest> = {
   encode: (request) => encode(writeRequest, request),
   decode(bytes) {
@@ -57,7 +60,7 @@ export const workRequestCodec: Codec<WorkRequest> = {
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
       if (tag === Request.open) request.open = readOpen(reader.message());
       else if (tag === Request.creditTotal) request.creditTotal = reader.integer();
-      else if (tag === Request.settlements) request.settlements.push(readSettlement(reader.message()));
+      else if (tag === Request.settlements) request.settlements.push(readSettlement(reader.item(BytesMin.settlement)));
       else if (tag === Request.ping) request.ping = reader.integer();
       else if (tag === Request.leave) request.leave = reader.bool();
       else reader.skip(tag);
@@ -126,11 +129,11 @@ export const workResponseCodec: Codec<WorkResponse> = {
     const reader = new ProtoReader(bytes);
     const response: Draft<WorkResponse> = { reminders: [], leases: [], lost: [], cancelled: [], results: [], pong: 0 };
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-      if (tag === Response.reminders) response.reminders.push(readLeasedJobs(reader.message()));
-      else if (tag === Response.leases) response.leases.push(readLease(reader.message()));
-      else if (tag === Response.lost) response.lost.push(readLeasedJobs(reader.message()));
-      else if (tag === Response.cancelled) response.cancelled.push(readLeasedJobs(reader.message()));
-      else if (tag === Response.results) response.results.push(readResult(reader.message()));
+      if (tag === Response.reminders) response.reminders.push(readLeasedJobs(reader.item(BytesMin.lease)));
+      else if (tag === Response.leases) response.leases.push(readLease(reader.item(BytesMin.lease)));
+      else if (tag === Response.lost) response.lost.push(readLeasedJobs(reader.item(BytesMin.lease)));
+      else if (tag === Response.cancelled) response.cancelled.push(readLeasedJobs(reader.item(BytesMin.lease)));
+      else if (tag === Response.results) response.results.push(readResult(reader.item(BytesMin.result)));
       else if (tag === Response.pong) response.pong = reader.integer();
       else if (tag === Response.waitingPriority) response.waitingPriority = reader.int32();
       else if (tag === Response.throttle) response.throttle = readThrottle(reader.message());

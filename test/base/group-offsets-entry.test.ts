@@ -37,7 +37,7 @@ test("the format of a newer release is refused, and an incomplete entry is a bro
   };
   await refusal("UNSUPPORTED", () => decodeGroupOffsetsEntry(changed(0, 2)));
   await refusal("UNSUPPORTED", () => decodeGroupOffsetsEntry(changed(9, 5)));
-  for (const end of [0, 8, 10, body.length - 1]) assert.throws(() => decodeGroupOffsetsEntry(body.subarray(0, end)), { name: "InvariantError" });
+  for (const end of [0, 8, 10, body.length - 1]) assert.throws(() => decodeGroupOffsetsEntry(body.subarray(0, end)), { reason: "LOG_CORRUPT" });
 });
 
 test("the longest group name fits into an entry, and a longer name is a broken invariant", () => {

@@ -6,6 +6,7 @@ import { fetchRequestCodec, fetchResponseCodec } from "../../src/wire/fetch-code
 import type { Codec } from "../../src/wire/method.js";
 import { produceRequestCodec, produceResponseCodec } from "../../src/wire/produce-codec.js";
 import { MalformedError } from "../../src/wire/proto-reader.js";
+import { produceService, transactionService } from "../../src/wire/services.js";
 import { subscribeRequestCodec, subscribeResponseCodec } from "../../src/wire/subscribe-codec.js";
 import { workRequestCodec, workResponseCodec } from "../../src/wire/work-codec.js";
 import { loadProto, publicProtoFiles } from "../support/load-proto.js";
@@ -136,3 +137,19 @@ test("groups that are nested too deeply are refused", () => {
   const open = Buffer.from("c33e", "hex");
   assert.throws(() => fetchRequestCodec.decode(Buffer.concat(Array.from({ length: 10_000 }, () => open))), /nests groups too deeply/);
 });
+
+for (const [service, name, method, arbitrary] of [
+  ["ProduceService", "Append", produceService.Append, arbitraries.appendRequest],
+  ["TransactionService", "Transact", transactionService.Transact, arbitraries.transactRequest],
+] as const) {
+  test(`${name}: the hand-written decoder reads the same as the generated one`, () => {
+    const { encode, decode } = generated(service, name, "request");
+    const withoutMarks = (message: object): unknown => JSON.parse(JSON.stringify(message, (key, value) => (key.startsWith("_") ? undefined : value)));
+    fc.assert(
+      fc.property(arbitrary as fc.Arbitrary<object>, (message) => {
+        const bytes = Buffer.concat([unknownFields, encode(message)]);
+        assert.deepEqual(withoutMarks(method.requestDeserialize(bytes)), withoutMarks(decode(bytes)));
+      }),
+    );
+  });
+}

@@ -127,3 +127,27 @@ export const workResponse = withOptional(
   "waitingPriority",
   int32,
 );
+
+const appendRecord = fc.record(
+  { key: bytes, value: bytes, headers: fc.array(record({ key: text, value: bytes }), { maxLength: 2 }), timestampMs: int64, job: orNull(jobOptions) },
+  { requiredKeys: [] },
+);
+const appendRecords = fc.array(appendRecord, { maxLength: 3 });
+export const appendRequest = fc.record(
+  {
+    topic: text,
+    partition: int32,
+    records: appendRecords,
+    acks: int32,
+    producerId: int64,
+    producerEpoch: int32,
+    baseSequence: int32,
+    byPartition: fc.boolean(),
+    transactional: fc.boolean(),
+  },
+  { requiredKeys: [] },
+);
+export const transactRequest = record({
+  topics: fc.array(fc.record({ topic: text, partition: int32, records: appendRecords }, { requiredKeys: [] }), { maxLength: 3 }),
+  progress: orNull(record({ jobTokens: fc.array(text, { maxLength: 2 }) })),
+});

@@ -1,4 +1,5 @@
 /** The entries of participants and coordinators have the same format: a version byte, and a list of steps as JSON. */
+import { readEntrySteps } from "../../base/corrupt-entry.js";
 import { checkVersion } from "../queues/state/job-index.js";
 
 const VERSION = 1;
@@ -6,8 +7,8 @@ const VERSION = 1;
 /** @param steps each step as JSON */
 export const encodeSteps = (steps: readonly string[]): Buffer => Buffer.from(`${String.fromCharCode(VERSION)}[${steps.join(",")}]`);
 
-/** @throws QuireError UNSUPPORTED for the entry of a newer release */
+/** @throws QuireError UNSUPPORTED for the entry of a newer release; LOG_CORRUPT */
 export function decodeSteps<Step>(body: Buffer): Step[] {
   checkVersion("an entry of transactions", body[0] ?? 0, VERSION);
-  return JSON.parse(body.toString("utf8", 1)) as Step[];
+  return readEntrySteps(body) as Step[];
 }

@@ -147,11 +147,21 @@ export function readGroup(bytes: Buffer, at: number): GroupExtent | undefined {
   const count = bytes.readUInt32LE(at + 16);
   const tableAt = at + GROUP_HEADER_BYTES;
   const bodyAt = tableAt + count * PART_BYTES;
-  if (bodyAt > bytes.length) return undefined;
+  if (bodyAt > bytes.length || !isPlausibleTable(bytes, at, bodyAt)) return undefined;
   const checksum = crc32(bytes.subarray(tableAt, bodyAt), crc32(bytes.subarray(at, at + CRC_AT)));
   if (bytes.readUInt32LE(at + CRC_AT) !== checksum) return undefined;
   const parts = Array.from({ length: count }, (_, i) => readPart(bytes, tableAt + i * PART_BYTES));
   return { group: readInt64(bytes, at + 8), parts, bodyAt, end: bodyAt + bytes.readUInt32LE(at + 20) };
+}
+
+/**
+ * Whether the header has 0 where each row has its number of frames, and no row has. A table then has no header as a row. Recovery looks for groups at every
+ * position, also within records, and could otherwise be made to checksum the same bytes thousands of times.
+ */
+function isPlausibleTable(bytes: Buffer, at: number, tableEnd: number): boolean {
+  if (bytes.readUInt32LE(at + 24) !== 0) return false;
+  for (let row = at + GROUP_HEADER_BYTES; row < tableEnd; row += PART_BYTES) if (bytes.readUInt32LE(row + 24) === 0) return false;
+  return true;
 }
 
 function readPart(bytes: Buffer, at: number): PartExtent {

@@ -50,14 +50,19 @@ const chunkFor = (bytes: number): number => Math.min(Math.max(bytes, CHUNK_BYTES
  * Returns options that limit the output to `bytesMax`. For outputs below 4 MiB, the chunk has room for one more byte, because zlib would otherwise need a
  * second chunk to find the end.
  */
-const boundedBy = (bytesMax: number): object => ({ maxOutputLength: bytesMax, chunkSize: chunkFor(bytesMax + 1) });
+const boundedBy = (bytesMax: number, possibleBytes = bytesMax): object => ({
+  maxOutputLength: bytesMax,
+  chunkSize: chunkFor(Math.min(bytesMax, possibleBytes) + 1),
+});
 
 /** Level 3 saves about 90% of the bytes that level 6 would save, in less than half the time. */
 const GZIP_LEVEL = 3;
+/** The most output for one byte of input (zlib.net/zlib_tech.html). A batch can state any size, so the stated size alone must not decide an allocation. */
+const DEFLATE_GROWTH_MAX = 1_032;
 
 const gzip: Codec = {
   compress: (body) => zip(zlib.gzip, body, { level: GZIP_LEVEL, chunkSize: chunkFor(body.length / 2) }),
-  uncompress: (body, bytesMax) => zip(zlib.gunzip, body, boundedBy(bytesMax)),
+  uncompress: (body, bytesMax) => zip(zlib.gunzip, body, boundedBy(bytesMax, body.length * DEFLATE_GROWTH_MAX)),
 };
 
 /** The zstd functions of `node:zlib`, which exist since Node 22.15. */

@@ -1,7 +1,8 @@
 /** Writes and reads the binary formats of queue groups: unsigned LEB128 numbers up to 2^53, little-endian 32-bit hashes, and bytes after their length. */
-import { assert } from "../../../base/assert.js";
+import { corruptEntry } from "../../../base/corrupt-entry.js";
 
 const NUMBER_BYTES_MAX = 8;
+const SCALE_MAX = 128 ** (NUMBER_BYTES_MAX - 1);
 
 export class ByteWriter {
   #buffer = Buffer.allocUnsafe(256);
@@ -51,6 +52,7 @@ export class ByteWriter {
   }
 }
 
+/** Its methods throw a `QuireError` LOG_CORRUPT if the bytes are invalid. */
 export class ByteReader {
   readonly #buffer: Buffer;
   #position = 0;
@@ -71,7 +73,7 @@ export class ByteReader {
     let value = 0;
     for (let scale = 1; ; scale *= 128) {
       const byte = this.#buffer[this.#position++];
-      assert(byte !== undefined, "a number is complete");
+      if (byte === undefined || scale > SCALE_MAX) throw corruptEntry("a number is incomplete or too long");
       if (byte < 128) return value + byte * scale;
       value += (byte - 128) * scale;
     }
@@ -84,6 +86,7 @@ export class ByteReader {
 
   hash(): number {
     this.#position += 4;
+    if (this.#position > this.#buffer.length) throw corruptEntry("a hash is incomplete");
     return this.#buffer.readInt32LE(this.#position - 4);
   }
 
@@ -91,7 +94,7 @@ export class ByteReader {
   bytes(): Buffer {
     const length = this.number();
     this.#position += length;
-    assert(this.#position <= this.#buffer.length, "bytes are complete");
+    if (this.#position > this.#buffer.length) throw corruptEntry("bytes are incomplete");
     return this.#buffer.subarray(this.#position - length, this.#position);
   }
 

@@ -4,6 +4,7 @@
  * Format (`bytes.ts`): the version 1, the id of a schedule or 0, the time of its occurrence if there is an id, then the jobs until the end. A job has its
  * position, the priority and flags as one number, and the fields that the flags name.
  */
+import { corruptEntry } from "../../../base/corrupt-entry.js";
 import { QuireError } from "../../../base/errors.js";
 import { ByteReader, ByteWriter } from "./bytes.js";
 
@@ -63,14 +64,18 @@ function writeJob(writer: ByteWriter, { position, priority, dueMs, expiresMs, ke
   writer.number(uniqueUntilMs);
 }
 
-/** @throws QuireError UNSUPPORTED for the index of a newer release */
+/** @throws QuireError UNSUPPORTED for the index of a newer release; LOG_CORRUPT */
 export function decodeJobIndex(bytes: Buffer): JobIndex {
   const reader = new ByteReader(bytes);
   checkVersion("a record index", reader.number(), VERSION);
   const scheduleId = reader.number();
   const occurrence = scheduleId === 0 ? undefined : { scheduleId, timeMs: reader.number() };
   const jobs: IndexedJob[] = [];
-  while (reader.hasMore) jobs.push(readJob(reader));
+  while (reader.hasMore) {
+    const job = readJob(reader);
+    if (job.position <= (jobs.at(-1)?.position ?? -1)) throw corruptEntry("the positions in a record index do not rise");
+    jobs.push(job);
+  }
   return { occurrence, jobs };
 }
 

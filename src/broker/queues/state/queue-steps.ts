@@ -2,6 +2,7 @@
  * The steps that change the state of queue groups. An entry of kind `queueSteps` is a version byte and a list of steps as JSON, with `offsets` as differences.
  * A step is checked when it is applied, because other steps may have been applied since the leader chose it. It then skips the offsets that it does not fit.
  */
+import { corruptEntry, readEntrySteps } from "../../../base/corrupt-entry.js";
 import { fromDifferences, toDifferences } from "./bytes.js";
 import { checkVersion } from "./job-index.js";
 
@@ -91,8 +92,12 @@ export function encodeSteps(steps: readonly QueueStep[]): Buffer {
   return Buffer.from(String.fromCharCode(VERSION) + JSON.stringify(steps.map((step) => mapOffsets(step, toDifferences))));
 }
 
-/** @throws QuireError UNSUPPORTED for the entry of a newer release */
+/** @throws QuireError UNSUPPORTED for the entry of a newer release; LOG_CORRUPT */
 export function decodeSteps(body: Buffer): QueueStep[] {
   checkVersion("an entry of queue groups", body[0] ?? 0, VERSION);
-  return (JSON.parse(body.toString("utf8", 1)) as QueueStep[]).map((step) => mapOffsets(step, fromDifferences));
+  return readEntrySteps(body).map((step) => {
+    if ("offsets" in step && !(Array.isArray(step.offsets) && step.offsets.every(Number.isInteger)))
+      throw corruptEntry("the offsets of a step are not numbers");
+    return mapOffsets(step as QueueStep, fromDifferences);
+  });
 }
