@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MIB } from "../../src/base/limits.js";
+import { logTargets } from "./log-targets.js";
+import { growthDuring } from "./memory.js";
+import { drawFrom, mutate } from "./mutator.js";
+import { seeds } from "./seeds.js";
+import { attempt, type Target } from "./target.js";
+import { wireTargets } from "./wire-targets.js";
+
+const INPUTS_PER_SEED = 150;
+/** The second term is for the tiny items that any message may have, and for what V8 allocates when it compiles. */
+const bytesMax = ({ memoryPerByte = 100 }: Target, input: Buffer): number => memoryPerByte * input.length + MIB;
+
+async function check(target: Target, input: Buffer): Promise<void> {
+  const run = (): Promise<unknown> => attempt(target, input);
+  if ((await growthDuring(run, false)) <= bytesMax(target, input)) return;
+  const bytes = await growthDuring(run, true);
+  assert.ok(bytes <= bytesMax(target, input), `${input.length} bytes take ${bytes} bytes of memory`);
+}
+
+for (const target of [...wireTargets, ...logTargets]) {
+  test(`${target.name}: damaged bytes are parsed or refused with a known error, in bounded memory`, async () => {
+    const valid = await target.valid();
+    for (const bytes of valid) assert.notEqual(await target.parse(bytes), undefined);
+    for (const seed of seeds) {
+      const draw = drawFrom(seed);
+      for (let round = 0; round < INPUTS_PER_SEED; round++) {
+        const input = mutate(valid, draw);
+        if (draw(4) > 0) target.reseal?.(input);
+        await check(target, input).catch((cause: unknown) => {
+          throw new Error(`QUIRE_FUZZ_SEED=${seed} repeats this input, which begins with ${input.toString("hex", 0, 200)}: ${cause}`, { cause });
+        });
+      }
+    }
+  });
+}

@@ -1,0 +1,97 @@
+/** The parsers for the content of logs, which comes from a disk or from another broker. */
+import { crc32 } from "../../src/base/crc32.js";
+import { decodeFrames, frameBytes, writeFrame } from "../../src/base/frame-codec.js";
+import { decodeGroupOffsetsEntry, encodeGroupOffsetsEntry } from "../../src/base/group-offsets-entry.js";
+import { nodeId, offset, replicaId, replicaSetId } from "../../src/base/ids.js";
+import { decodeProducersEntry, encodeProducersEntry } from "../../src/base/producers-entry.js";
+import { decodeTrimEntry, encodeTrimEntry } from "../../src/base/trim-entry.js";
+import { decodeCarriedRecords, encodeCarried } from "../../src/broker/queues/state/carried-entry.js";
+import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../../src/broker/queues/state/job-index.js";
+import * as queueSteps from "../../src/broker/queues/state/queue-steps.js";
+import * as transactionSteps from "../../src/broker/transactions/steps-codec.js";
+import { decodeConfiguration, encodeConfiguration } from "../../src/replica/configuration-codec.js";
+import {
+  decodeFileHeader,
+  encodeFileHeader,
+  encodeGroup,
+  GROUP_HEADER_BYTES,
+  PART_BYTES,
+  readFrames,
+  readGroup,
+} from "../../src/storage/journal/journal-codec.js";
+import { frames } from "../support/frames.js";
+import type { Target } from "./target.js";
+
+const someFrames = frames(1, 3, { versions: "mixed" });
+
+function encodedFrames(): Buffer[] {
+  const each = someFrames.map((frame) => {
+    const bytes = Buffer.alloc(frameBytes(frame));
+    writeFrame(bytes, 0, frame);
+    return bytes;
+  });
+  return [...each, Buffer.concat(each)];
+}
+
+/** The positions are those in the table of `frame-codec.ts`. */
+function resealFrames(bytes: Buffer, from = 0): void {
+  for (let at = from; at + 100 <= bytes.length; ) {
+    const bodyAt = at + (bytes[at + 4] === 1 ? 100 : 128);
+    if (bodyAt > bytes.length) return;
+    const indexEnd = bodyAt + (bytes[at + 4] === 1 ? 0 : bytes.readUInt32LE(at + 108));
+    const end = indexEnd + bytes.readUInt32LE(at + 12);
+    if (indexEnd > bodyAt) bytes.writeUInt32LE(crc32(bytes.subarray(bodyAt, indexEnd)), at + 112);
+    bytes.writeUInt32LE(crc32(bytes.subarray(indexEnd, end)), at + 8);
+    bytes.writeUInt32LE(crc32(bytes.subarray(at, bodyAt - 4)), bodyAt - 4);
+    at = end;
+  }
+}
+
+function journalGroups(): Buffer[] {
+  const bytes = Buffer.alloc(2_000);
+  const parts = [1, 2].map((id) => ({ replicaSetId: replicaSetId(id), replicaId: replicaId(id), frames: someFrames.slice(id) }));
+  return [bytes.subarray(0, encodeGroup(bytes, 7, parts))];
+}
+
+function resealGroup(bytes: Buffer): void {
+  if (bytes.length < GROUP_HEADER_BYTES) return;
+  const tableEnd = GROUP_HEADER_BYTES + bytes.readUInt32LE(16) * PART_BYTES;
+  bytes.writeUInt32LE(crc32(bytes.subarray(GROUP_HEADER_BYTES, tableEnd), crc32(bytes.subarray(0, 28))), 28);
+  resealFrames(bytes, tableEnd);
+}
+
+function readJournalGroup(bytes: Buffer): unknown {
+  const extent = readGroup(bytes, 0);
+  return extent && readFrames(bytes, extent);
+}
+
+const job: IndexedJob = { position: 0, priority: 3, dueMs: 2 ** 40, expiresMs: 9, key: -5, tenant: 6, jobId: "id", uniqueUntilMs: 7, isDuplicate: false };
+const carried = [10, 12].map((at) => ({ offset: at, baseTimestampMs: 2 ** 40, acceptedMs: 3, job: at === 10 ? job : undefined, bytes: Buffer.from("record") }));
+const voters = { voters: [1, 2, 3].map((id) => ({ replicaId: replicaId(id), nodeId: nodeId(id) })), w: 2, r: 2 };
+const grant = { kind: "grant", group: 1, lease: 2, worker: "w", leaseMs: 500, offsets: [4, 5, 9] } as const;
+const commit = { kind: "commit", group: "billing", generation: 2, offset: offset(9) } as const;
+
+const entry = (name: string, parse: Target["parse"], valid: Buffer): Target => ({
+  name,
+  parse,
+  valid: () => [valid],
+  refusals: ["LOG_CORRUPT", "UNSUPPORTED"],
+});
+
+export const logTargets: readonly Target[] = [
+  { name: "frames", valid: encodedFrames, parse: decodeFrames, reseal: resealFrames, refusals: ["CORRUPT_BATCH"] },
+  { name: "a journal group", valid: journalGroups, parse: readJournalGroup, reseal: resealGroup, refusals: [] },
+  { name: "the header of a journal file", valid: () => [encodeFileHeader({ number: 2, follows: 1 })], parse: decodeFileHeader, refusals: [] },
+  entry("a configuration", decodeConfiguration, encodeConfiguration({ ...voters, learners: [], incoming: voters, basis: 4 })),
+  entry("a trim entry", decodeTrimEntry, encodeTrimEntry(offset(5))),
+  entry("a producers entry", decodeProducersEntry, encodeProducersEntry({ nowMs: 5, forgotten: [1, 2] })),
+  entry("an entry of group offsets", decodeGroupOffsetsEntry, encodeGroupOffsetsEntry({ nowMs: 5, changes: [commit, commit] })),
+  entry("a record index", decodeJobIndex, encodeJobIndex({ occurrence: { scheduleId: 1, timeMs: 2 }, jobs: [job, { ...job, position: 1, jobId: "" }] })),
+  entry("carried records", decodeCarriedRecords, encodeCarried({ from: 8, to: 20 }, carried)),
+  entry("steps of queue groups", queueSteps.decodeSteps, queueSteps.encodeSteps([grant, { kind: "drain", group: 1 }])),
+  entry(
+    "steps of transactions",
+    (bytes) => transactionSteps.decodeSteps<{ kind: string }>(bytes).map(({ kind }) => kind),
+    transactionSteps.encodeSteps(['{"kind":"end","ids":[1]}']),
+  ),
+];

@@ -1,0 +1,160 @@
+/** The parsers for bytes from the network. */
+import fc from "fast-check";
+import { QuireError } from "../../src/base/errors.js";
+import { logIndex, nodeId, replicaId, replicaSetId, term } from "../../src/base/ids.js";
+import { Compression } from "../../src/base/record-batch.js";
+import { walkRecords } from "../../src/base/records-walk.js";
+import { checkBatch } from "../../src/broker/check-batch.js";
+import { completenessReportCodec, completenessRequestCodec } from "../../src/links/completeness-codec.js";
+import { decodePeerMessage, encodePeerMessage, parcelsOf } from "../../src/links/peer-message-codec.js";
+import { SnapshotAssembler } from "../../src/links/snapshot-assembler.js";
+import { recordCodec } from "../../src/node/record-codec.js";
+import { decodePageToken, encodePageToken } from "../../src/rpc/page-token.js";
+import { jobToken, parseJobToken } from "../../src/rpc/queues/job-token.js";
+import { readBatch, readStatus, writeBatch, writeStatusFields } from "../../src/wire/batch-codec.js";
+import { loadCodec } from "../../src/wire/compression/codecs.js";
+import { lz4FrameBytes } from "../../src/wire/compression/lz4-frame.js";
+import { uncompressBatch } from "../../src/wire/compression/uncompress-batch.js";
+import { fetchRequestCodec, fetchResponseCodec } from "../../src/wire/fetch-codec.js";
+import { type Codec, MalformedRequest } from "../../src/wire/method.js";
+import { produceRequestCodec, produceResponseCodec } from "../../src/wire/produce-codec.js";
+import { ProtoReader } from "../../src/wire/proto-reader.js";
+import { encode } from "../../src/wire/proto-writer.js";
+import { RecordsCursor, RecordsEncoder } from "../../src/wire/records-codec.js";
+import { produceService, transactionService } from "../../src/wire/services.js";
+import { fromStatus, toStatus } from "../../src/wire/status.js";
+import { subscribeRequestCodec, subscribeResponseCodec } from "../../src/wire/subscribe-codec.js";
+import { workRequestCodec, workResponseCodec } from "../../src/wire/work-codec.js";
+import { envelope, snapshotEnvelope } from "../links/peer-arbitraries.js";
+import { batchOf } from "../support/batches.js";
+import * as messages from "../wire/message-arbitraries.js";
+import { samples, type Target } from "./target.js";
+
+const ofCodec = <Message>(name: string, { encode: write, decode }: Codec<Message>, arbitrary: fc.Arbitrary<object>): Target => ({
+  name,
+  valid: () => samples(arbitrary).map((message) => write(message as never)),
+  parse: decode,
+  refusals: ["malformed"],
+});
+
+function ofRequest(name: string, method: typeof produceService.Append | typeof transactionService.Transact, arbitrary: fc.Arbitrary<object>): Target {
+  const decode = (bytes: Buffer): object => {
+    const request = method.requestDeserialize(bytes);
+    if (request instanceof MalformedRequest) throw request.error;
+    return request;
+  };
+  return { ...ofCodec(name, { encode: method.requestSerialize, decode }, arbitrary), refusals: ["INVALID_FIELD"] };
+}
+
+const throttled = (arbitrary: fc.Arbitrary<object>) => arbitrary.map((message) => ({ ...message, throttle: { quota: "connections", limit: 9, delayMs: 300 } }));
+
+function bodies(): Buffer[] {
+  const record = fc.tuple(
+    fc.option(messages.text, { nil: undefined }),
+    messages.bytes,
+    fc.integer(),
+    fc.array(fc.record({ key: messages.text, value: messages.text }), { maxLength: 2 }),
+  );
+  return samples(fc.array(record, { minLength: 1, maxLength: 3 })).map((records) => {
+    const encoder = new RecordsEncoder();
+    for (const fields of records) encoder.append(...fields);
+    return encoder.take();
+  });
+}
+
+function readRecords(body: Buffer): unknown {
+  const cursor = new RecordsCursor(body);
+  let largest: readonly unknown[] = [];
+  while (cursor.next()) {
+    const headers = cursor.headers();
+    if (headers.length >= largest.length) largest = headers;
+  }
+  return largest;
+}
+
+/** A compressed body follows the size that its batch states, in four bytes. */
+const compressed = (name: "gzip" | "lz4"): Target => ({
+  name: `a batch compressed with ${name}`,
+  async valid() {
+    const codec = await loadCodec(name);
+    const plain = [...bodies().slice(0, 5), Buffer.alloc(70_000, "abc")];
+    return await Promise.all(plain.map(async (body) => Buffer.concat([Buffer.from(Int32Array.of(body.length).buffer), await codec.compress(body)])));
+  },
+  parse: (bytes) => uncompressBatch("it", { compression: Compression[name], uncompressedBytes: bytes.length < 4 ? 0 : bytes.readInt32LE() }, bytes.subarray(4)),
+  refusals: ["CORRUPT_BATCH"],
+  // Twice the highest compression of the format, because the parts of the output are joined.
+  memoryPerByte: 2 * (name === "gzip" ? 1_032 : 255),
+});
+
+function peerMessages(): Buffer[] {
+  const hello = { protocolVersion: 1, clusterId: "cluster", nodeId: 1, incarnation: "first", toNodeId: 2, peerAddress: "host:1", featureLevel: 5 };
+  const leaderships = { full: true, leaderships: [{ replicaSetId: replicaSetId(1), term: term(2), leads: true }] };
+  const envelopes = [...samples(envelope), snapshotEnvelope(40)].map((each) => ({ parcels: parcelsOf(each) }));
+  return [...envelopes, { hello, leaderships, diskRoom: "low", wallMs: 1, notes: ["note"] } as const].map(encodePeerMessage);
+}
+
+function receivePeerMessage(bytes: Buffer): unknown {
+  const message = decodePeerMessage(bytes);
+  const assembler = new SnapshotAssembler();
+  for (const each of message.envelopes) if ("part" in each) assembler.accept(each);
+  return message;
+}
+
+const leading = { committed: logIndex(3), voters: [replicaId(1), replicaId(2)], readQuorum: 2 };
+const report = {
+  own: [{ replicaSetId: replicaSetId(1), replicaId: replicaId(2), term: term(3), match: logIndex(4), condition: "unknown", leading }],
+  lagging: [{ replicaSetId: replicaSetId(1), nodeId: nodeId(2), condition: "unknown", missing: { records: 1, bytes: 2 } }],
+};
+const status = toStatus(new QuireError("THROTTLED", "wait", { details: { limit: 1 }, retryAfterMs: 1_500, fields: [{ field: "a", description: "b" }] }));
+
+export const wireTargets: readonly Target[] = [
+  ofCodec("ProduceRequest", produceRequestCodec, messages.produceRequest),
+  ofCodec("ProduceResponse", produceResponseCodec, throttled(messages.produceResponse)),
+  ofCodec("FetchRequest", fetchRequestCodec, messages.fetchRequest),
+  ofCodec("FetchResponse", fetchResponseCodec, messages.fetchResponse),
+  ofCodec("SubscribeRequest", subscribeRequestCodec, messages.subscribeRequest),
+  ofCodec("SubscribeResponse", subscribeResponseCodec, throttled(messages.subscribeResponse)),
+  ofCodec("WorkRequest", workRequestCodec, messages.workRequest),
+  ofCodec("WorkResponse", workResponseCodec, throttled(messages.workResponse)),
+  ofRequest("AppendRequest", produceService.Append, messages.appendRequest),
+  ofRequest("TransactRequest", transactionService.Transact, messages.transactRequest),
+  ofCodec("a request for completeness", completenessRequestCodec, fc.array(fc.maxSafeNat())),
+  ofCodec("a report of completeness", completenessReportCodec, fc.constant(report)),
+  {
+    name: "a status",
+    valid: () => [encode(writeStatusFields, status)],
+    parse: (bytes) => fromStatus(readStatus(new ProtoReader(bytes))),
+    refusals: ["malformed"],
+  },
+  {
+    name: "a record batch",
+    valid: () => [["a"], ["b", "c".repeat(200)]].map((values) => encode(writeBatch, batchOf(values, { crc32: undefined }))),
+    parse: (bytes) => checkBatch(readBatch(new ProtoReader(bytes)), { recordBytesMax: 1_000, batchBytesMax: 50_000 }),
+    refusals: ["malformed", "CORRUPT_BATCH", "INVALID_FIELD", "RECORD_TOO_LARGE", "BATCH_TOO_LARGE", "UNSUPPORTED"],
+  },
+  { name: "the top level of records", valid: bodies, parse: walkRecords, refusals: [] },
+  { name: "records", valid: bodies, parse: readRecords, refusals: ["CORRUPT_BATCH"] },
+  {
+    name: "the layout of jobs",
+    valid: bodies,
+    // Nobody has checked the number of records that a compressed batch states.
+    parse: (body) => recordCodec.layout(body, walkRecords(body)?.records ?? 1_000_000),
+    refusals: ["CORRUPT_BATCH"],
+  },
+  compressed("gzip"),
+  compressed("lz4"),
+  { name: "the size of an LZ4 frame", valid: compressed("lz4").valid, parse: (bytes) => lz4FrameBytes(bytes.subarray(4), 0), refusals: [] },
+  { name: "a message between brokers", valid: peerMessages, parse: receivePeerMessage, refusals: ["malformed", "CORRUPT_BATCH", "LOG_CORRUPT"] },
+  {
+    name: "a page token",
+    valid: () => [Buffer.from(encodePageToken({ after: "orders", prefix: "o" }), "base64url")],
+    parse: (bytes) => decodePageToken(bytes.toString("base64url"), "o"),
+    refusals: ["INVALID_PAGE_TOKEN"],
+  },
+  {
+    name: "a job token",
+    valid: () => [Buffer.from(jobToken({ group: 1, partition: 20, leaseId: 2 ** 30, offset: 400 }))],
+    parse: (bytes) => parseJobToken(bytes.toString(), "token"),
+    refusals: ["INVALID_FIELD"],
+  },
+];
