@@ -9,6 +9,8 @@ export interface Caller {
   readonly credential?: CredentialKind;
   /** The roles that the caller's JWT names. The roles of stored users are in the cluster metadata. */
   readonly roles?: readonly string[];
+  /** The name that a client with a login gives itself, for the audit log. Nobody checks it. The console names the address of its browser here. */
+  readonly clientId?: string;
   /** The caller's `host:port`, as seen by the broker that received the call first. Empty for a broker's own calls. */
   readonly address: string;
 }

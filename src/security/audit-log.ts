@@ -37,8 +37,8 @@ export class AuditLog {
   }
 }
 
-function lineOf({ event, caller: { principal, credential, address }, fields }: AuditEvent): Readonly<Record<string, unknown>> {
-  const line = { event, user: principal ?? null, credential, address, ...fields };
+function lineOf({ event, caller: { principal, credential, address, clientId }, fields }: AuditEvent): Readonly<Record<string, unknown>> {
+  const line = { event, user: principal ?? null, credential, address, ...(clientId !== undefined && { clientId }), ...fields };
   const object = JSON.stringify(fields["object"]) ?? "";
   return object.length <= OBJECT_LENGTH_MAX ? line : { ...line, object: undefined, objectBeginning: object.slice(0, OBJECT_LENGTH_MAX) };
 }

@@ -6,6 +6,7 @@ import { fetchService, queueService } from "../../wire/services.js";
 import type { ActiveCall } from "../active-call.js";
 import type { CallStep } from "../call-pipeline.js";
 import { credentialsOf } from "./call-credentials.js";
+import { clientIdOf } from "./client-id.js";
 import { retainedBytes } from "./retained-bytes.js";
 
 export interface AuthenticateOptions {
@@ -29,7 +30,7 @@ export function authenticate(logins: Logins, options: AuthenticateOptions): Call
   const accept = (call: ActiveCall, login: Login): void => {
     if (call.hasEnded) return;
     const { user: principal, credential, roles } = login;
-    call.context = { ...call.context, caller: { ...call.context.caller, principal, credential, ...(roles && { roles }) } };
+    call.context = { ...call.context, caller: { ...call.context.caller, principal, credential, ...(roles && { roles }), ...namedClient(call) } };
     if (call.isStream || LONG_POLLS.has(call.method)) call.onEnd(logins.watch(login, (error) => call.end(error)));
   };
   return (call) => {
@@ -47,14 +48,19 @@ export function authenticate(logins: Logins, options: AuthenticateOptions): Call
   };
 }
 
+function namedClient(call: ActiveCall): { readonly clientId?: string } {
+  const clientId = clientIdOf(call);
+  return clientId === "" ? {} : { clientId };
+}
+
 /** Returns a function that returns the same object for all calls of a connection. */
 function loginConnections({ whenDisconnected }: AuthenticateOptions): (call: ActiveCall) => LoginConnection {
   const connections = new Map<string, LoginConnection>();
-  return ({ context }) => {
-    const { address } = context.caller;
+  return (call) => {
+    const { address } = call.context.caller;
     const known = connections.get(address);
     if (known !== undefined) return known;
-    const created = { address, seen: new Set<string>() };
+    const created = { address, ...namedClient(call), seen: new Set<string>() };
     connections.set(address, created);
     whenDisconnected(address, () => connections.delete(address));
     return created;

@@ -1,15 +1,14 @@
 import type { Throttle } from "../../base/access.js";
-import { accessLimits } from "../../base/limits.js";
 import type { CountedConnection } from "../../security/quotas/connection-counts.js";
 import type { Meter, Usage } from "../../security/quotas/meter.js";
 import type { Quotas } from "../../security/quotas/quotas.js";
 import { acceptsNotices, throttleHeaders } from "../../wire/throttle.js";
 import type { ActiveCall } from "../active-call.js";
 import type { CallStep } from "../call-pipeline.js";
+import { clientIdOf } from "./client-id.js";
 import { isExempt, usageOf } from "./method-usage.js";
 import { StreamQuota } from "./stream-quota.js";
 
-const CLIENT_ID_KEY = "quire-client-id";
 /** The part of its deadline that a call keeps for its work: one half, up to this time. */
 const WORK_MS = 1_000;
 /** The longest wait of a server stream for its first message. Clients give up a silent stream soon after. */
@@ -55,10 +54,4 @@ function awaitTurn({ room }: Quotas, call: ActiveCall, meter: Meter, usage: Usag
       resolve();
     });
   });
-}
-
-function clientIdOf({ headers }: ActiveCall): string {
-  const id = headers.get(CLIENT_ID_KEY)[0]?.toString() ?? "";
-  // No quota can name a longer id, and the broker would have to keep it in memory.
-  return id.length <= accessLimits.clientIdLength ? id : "";
 }

@@ -27,15 +27,15 @@ export class LoginReports {
   accepted({ user, credential, roles, tokenId, key }: Login, connection: LoginConnection): void {
     if (!isFirst(key, connection)) return;
     this.#options.metrics.counter("quire_logins_total", { credential }).add();
-    const caller = { principal: user, credential, address: connection.address, ...(roles && { roles }) };
+    const caller = { principal: user, credential, ...originOf(connection), ...(roles && { roles }) };
     this.#options.audit({ event: "login", caller, fields: tokenId === undefined ? {} : { tokenId } });
   }
 
   /** Reports credentials that were checked and not accepted. */
-  refused(error: QuireError, credentials: Credentials, { address }: LoginConnection): void {
+  refused(error: QuireError, credentials: Credentials, connection: LoginConnection): void {
     const { kind: credential } = credentials;
     this.#count(error, credential);
-    const caller = { principal: this.#userOf(credentials), credential, address };
+    const caller = { principal: this.#userOf(credentials), credential, ...originOf(connection) };
     this.#options.audit({ event: "login-refused", caller, fields: { reason: error.reason, problem: error.message } });
   }
 
@@ -43,7 +43,7 @@ export class LoginReports {
   refusedUnchecked(error: QuireError, credential: CredentialKind | undefined, connection: LoginConnection): void {
     this.#count(error, credential);
     if (!isFirst(error.reason, connection)) return;
-    const caller = { principal: undefined, address: connection.address, ...(credential && { credential }) };
+    const caller = { principal: undefined, ...originOf(connection), ...(credential && { credential }) };
     this.#options.audit({ event: "login-refused", caller, fields: { reason: error.reason, problem: error.message } });
   }
 
@@ -58,6 +58,8 @@ export class LoginReports {
     return (credentials.kind === "password" ? access.user(credentials.user) : access.userOfToken(idOfToken(credentials.secret) ?? ""))?.name;
   }
 }
+
+const originOf = ({ address, clientId }: LoginConnection) => ({ address, ...(clientId !== undefined && { clientId }) });
 
 function isFirst(key: string, { seen }: LoginConnection): boolean {
   if (seen.has(key)) return false;

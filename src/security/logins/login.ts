@@ -35,6 +35,8 @@ export interface Login {
 export interface LoginConnection {
   /** The client's `host:port`. */
   readonly address: string;
+  /** The client id in the first call of the connection. */
+  readonly clientId?: string;
   /** The keys of the latest logins on this connection, and of refusals that are audited only once. `Logins` maintains it. */
   readonly seen: Set<string>;
 }
