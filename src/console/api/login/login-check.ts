@@ -1,5 +1,5 @@
 import type { Clock, Logger } from "../../../base/ports.js";
-import { type Caller, type Quire, QuireError } from "../../../client/index.js";
+import { type Caller, type Quire, QuireError, type Reason } from "../../../client/index.js";
 import { HttpError } from "../api-error.js";
 import type { Login } from "../client-options.js";
 import { SharedClient } from "../shared-client.js";
@@ -8,7 +8,8 @@ import { LoginThrottle } from "./login-throttle.js";
 /** Each check needs a client, and a password costs a broker some processor time. */
 const CHECKS_MAX = 16;
 const CALLER_TIMEOUT_MS = 4_000;
-const USER_LENGTH_MAX = 128;
+/** These failures say nothing against the credentials. A timeout is not among them, because brokers delay their answers to wrong passwords. */
+const UNCHECKED: readonly Reason[] = ["BROKER_UNREACHABLE", "TLS_FAILED", "NOT_READY"];
 
 export interface LoginCheckOptions {
   readonly connect: (login: Login) => Promise<Quire>;
@@ -46,7 +47,7 @@ export class LoginCheck {
   /** @throws HttpError 429 after too many failures of the address, 503; QuireError if the cluster refuses the credentials or does not answer */
   async check(login: Login): Promise<CheckedLogin> {
     const { connect, clock, logger, idleMs, admit } = this.#options;
-    const { address, credentials } = login;
+    const { address } = login;
     if (this.#checks >= CHECKS_MAX) throw new HttpError(503, `${CHECKS_MAX} logins are under way; try again in a moment`);
     const waitSeconds = Math.ceil(this.#throttle.attempt(address) / 1_000);
     if (waitSeconds > 0) throw new HttpError(429, `too many logins from ${address} have failed; try again in ${waitSeconds} s`);
@@ -60,10 +61,9 @@ export class LoginCheck {
       return { caller, client };
     } catch (thrown) {
       await client.close();
-      // Every other failure counts, because a broker that slows the console down may have seen the password without answering in time.
-      if (thrown instanceof QuireError && (thrown.reason === "BROKER_UNREACHABLE" || thrown.reason === "TLS_FAILED")) this.#throttle.forgive(address);
-      const user = "user" in credentials ? credentials.user.slice(0, USER_LENGTH_MAX) : undefined;
-      logger.warn({ address, user, reason: thrown instanceof QuireError ? thrown.reason : "HTTP" }, "a login has failed");
+      if (thrown instanceof QuireError && UNCHECKED.includes(thrown.reason)) this.#throttle.forgive(address);
+      // The name may be a password in the wrong field. The audit log has it if the user exists.
+      logger.warn({ address, reason: thrown instanceof QuireError ? thrown.reason : "HTTP" }, "a login has failed");
       throw thrown;
     } finally {
       this.#checks -= 1;

@@ -55,7 +55,7 @@ test("a logout ends the session and its client, and the log has its story withou
   assert.deepEqual([(await send("/api/topics", ada)).status, cluster.openClients], [401, 0]);
   const who = { user: "ada", address: "127.0.0.1" };
   assert.deepEqual(log, [
-    { ...who, reason: "CREDENTIALS_REFUSED", message: "a login has failed" },
+    { address: who.address, reason: "CREDENTIALS_REFUSED", message: "a login has failed" },
     { ...who, message: "a user has logged in" },
     { ...who, path: "/api/topics/orders/delete", message: "a user asks for a change" },
     { ...who, cause: "logout", message: "a session has ended" },
