@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { settingNames, settings } from "../../src/config/settings.js";
 
-const pages = ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "deploy/README.md", "proto/README.md"].concat(
+const pages = ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "deploy/README.md", "proto/README.md"].concat(
   ["docs", "src", "test"].flatMap((folder) => readdirSync(folder, { recursive: true, encoding: "utf8" }).map((file) => join(folder, file))),
 );
 
