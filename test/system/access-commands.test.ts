@@ -29,7 +29,7 @@ describe("the commands for access", { concurrency: 2 }, () => {
     await admin.topic("orders").create();
     assert.match((await quire(`login ann --brokers ${address}`, { ...own, input: "the password" }, 6)).stderr, /unknown authority; set --ca-file/);
     await quire(login, { ...own, input: "another password" }, 6);
-    await quire(login, { ...own, input: "the password\n" });
+    assert.equal((await quire(`${login} --profile default`, { ...own, input: "the password\n" })).stderr, "");
     await quire("login", { ...own, input: "the password\n" });
     const tokens = async (): Promise<number | undefined> => (await admin.security.users({ prefix: "ann" }))[0]?.tokens.length;
     assert.equal(await tokens(), 1, "the second login has revoked the first token");

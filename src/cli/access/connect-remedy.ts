@@ -30,7 +30,9 @@ function adviceFor({ reason }: QuireError, cluster: ChosenCluster, profile: Prof
     return [`profile ${name} was not used, because it is for ${settings.brokers.join(", ")}`];
   }
   const login = `quire login${isChosen ? ` --profile ${name}` : ""}`;
-  if (reason === "CREDENTIALS_REQUIRED") return [`run ${login}, or set QUIRE_TOKEN, or QUIRE_USER and QUIRE_PASSWORD`];
+  if (reason === "CREDENTIALS_REQUIRED") return ["a script can set QUIRE_TOKEN, or QUIRE_USER and QUIRE_PASSWORD"];
+  if (reason === "ENCRYPTION_REQUIRED" && cluster.tls !== true)
+    return ["for a private authority, give its certificate with --ca-file; for a public one, --tls is enough"];
   const isStored = cluster.token !== undefined && cluster.token === settings?.token;
   return isStored && reason.startsWith("CREDENTIALS_") ? [`the token is from profile ${name}; run ${login} again`] : [];
 }

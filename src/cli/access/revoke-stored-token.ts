@@ -7,11 +7,11 @@ const ALREADY_INVALID: readonly Reason[] = ["CREDENTIALS_REFUSED", "CREDENTIALS_
 
 /** Revokes the token of a profile at the profile's own brokers, regardless of flags and variables. Returns false if the token was not valid any more. */
 export async function revokeStoredToken(profile: Profile, timeout: string): Promise<boolean> {
-  const cluster = chooseCluster({}, {}, profile);
-  const { token = "", user } = cluster;
+  const { token = "", user } = profile.settings ?? {};
   // A token is `quire_`, its id, `_` and its secret part.
   const id = /^quire_([0-9a-f]{16})_/.exec(token)?.[1];
   if (id === undefined) return false;
+  const cluster = chooseCluster({}, {}, profile);
   try {
     await withConnection({ cluster, profile }, timeout, (quire) => quire.security.deleteToken(id, user === undefined ? {} : { user }));
     return true;

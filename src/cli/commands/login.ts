@@ -30,7 +30,7 @@ export const loginCommand = command({
     ["$0 login ci --profile staging < password.txt", "in a script"],
     [
       "QUIRE_TOKEN=… $0 topic list --brokers quire-1.example:9701 --ca-file ca.crt",
-      "without a profile: all commands take the TLS options, and QUIRE_TOKEN, QUIRE_JWT, or QUIRE_USER with QUIRE_PASSWORD",
+      "all commands take the TLS options, and QUIRE_TOKEN, QUIRE_JWT, or QUIRE_USER and QUIRE_PASSWORD",
     ],
   ],
   async run(args) {

@@ -1,3 +1,4 @@
+import { QuireError } from "../../base/errors.js";
 import { lifetimeMsOf } from "../access/access-options.js";
 import { formatValidity } from "../access/access-output.js";
 import { command } from "../command-line/command.js";
@@ -19,9 +20,16 @@ export const tokenCreateCommand = command({
   examples: [['QUIRE_TOKEN=$($0 token create --user billing --description "invoice service")', "standard output has only the token"]],
   async run(args) {
     const options = { ...ifGiven("user", args.user), ...ifGiven("description", args.description), ...ifGiven("lifetimeMs", lifetimeMsOf(args.lifetime)) };
-    const token = await withQuire(args, (quire) => quire.security.createToken(options));
+    const token = await withQuire(args, (quire) => quire.security.createToken(options).catch(rethrowWithRemedy));
     if (args.json) return printJson({ ...token, secret: token.secret });
     printMessage(`Token ${token.id} is ${formatValidity(token.expiresMs)}. Keep it now, because it cannot be shown again.`);
     print(token.secret);
   },
 });
+
+/** After `quire login`, commands use a token. A token cannot create another one, which would outlive its revocation. */
+function rethrowWithRemedy(thrown: unknown): never {
+  if (!(thrown instanceof QuireError) || thrown.reason !== "PERMISSION_DENIED") throw thrown;
+  const remedy = "users can create their own tokens with a password or a certificate, but not with a token; set QUIRE_PASSWORD for this command";
+  throw new QuireError(thrown.reason, `${thrown.message}\n${remedy}`, { details: thrown.details, cause: thrown });
+}
