@@ -122,8 +122,8 @@ export class Connections {
    */
   async #checkCredential({ client }: Connection, deadline: number): Promise<void> {
     const failure = await callUnary(client, securityService.GetCaller, {}, { deadline }).catch(toQuireError);
-    // A broker of an older release does not know the method.
-    if (failure instanceof QuireError && failure.reason !== "UNSUPPORTED") throw failure;
+    // Other failures say nothing about the credential: an older release does not know the method, and a quota can delay it.
+    if (failure instanceof QuireError && failure.status === "UNAUTHENTICATED") throw failure;
   }
 
   /** Whether TLS fails with every known broker. Resolves as soon as one of them has another outcome. */
