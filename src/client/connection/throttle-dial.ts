@@ -18,7 +18,7 @@ interface ThrottleOptions {
 const METHODS = ["makeUnaryRequest", "makeServerStreamRequest", "makeBidiStreamRequest"] as const;
 type Deserialize = (bytes: Buffer) => { readonly throttle?: Throttle | null };
 
-/** Returns a `dial` whose channels pass the notices in all response headers and messages to `onThrottle`. */
+/** Returns a `dial` whose channels pass the notices in all response headers and messages to `onThrottle`. @internal */
 export function throttleDial(dial: Dial, { onThrottle, logger }: ThrottleOptions): Dial {
   if (onThrottle === undefined) return dial;
   return (address, options, tls) => {
