@@ -53,10 +53,12 @@ export class CheckedLoad implements AsyncDisposable {
   /**
    * Checks that no send was refused, and that all acknowledged records are unchanged at their offsets, in order for
    * each key.
+   *
+   * @param topic the same topic of another client, if the sending one is closed
    */
-  async check(): Promise<void> {
+  async check(topic = this.#topic): Promise<void> {
     const read: ReadLine[] = [];
-    for await (const record of this.#topic.read({ from: "earliest", to: "latest" })) read.push(lineOf(record));
+    for await (const record of topic.read({ from: "earliest", to: "latest" })) read.push(lineOf(record));
     const verdict = this.#ledger.compare(read);
     assert.deepEqual(verdict.differences, []);
     assert.deepEqual(this.#failures, []);

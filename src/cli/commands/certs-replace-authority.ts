@@ -17,7 +17,8 @@ export const certsReplaceAuthorityCommand = command({
   ],
   async run({ step, folder, days, json, "new-key": hasNewKey }) {
     if (step === "add") {
-      const next = "Copy ca.crt to all brokers and all clients, and restart the clients that have read the old one. Then: quire certs replace-authority switch";
+      const next =
+        "Copy ca.crt to all brokers and all clients. Restart the clients that read it only once; Quire's own rereads a caFile. Then: quire certs replace-authority switch";
       return printWritten(await addAuthority(folder, validFor(AUTHORITY_DAYS)), { json, next: [next] });
     }
     if (step === "switch") {

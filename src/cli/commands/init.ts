@@ -32,6 +32,6 @@ export const initCommand = command({
     const plan = planCluster({ hosts, root, portBase: checkPortBase(args["port-base"]) });
     const { files, profile } = await writeCluster(plan, { root, administrator });
     if (args.json) printJson({ files, profile });
-    else print(`${writtenTable(files)}\n\nNext steps:\n\n${nextSteps(plan, { root, profile })}`);
+    else print(`${writtenTable(files)}\n\nNext steps:\n\n${nextSteps(plan, { root, profile, administrator })}`);
   },
 });

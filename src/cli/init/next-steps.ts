@@ -6,12 +6,20 @@ import { type ClusterPlan, SETTINGS_FOLDER, settingsFileOf } from "./cluster-pla
 
 type Step = readonly [text: string, commands: readonly string[]];
 
+const PROGRAM_COMMANDS = ["quire user create shop --no-password", "quire rule allow shop write --topic orders", "quire token create --user shop"];
+
 const quoted = (word: string): string => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 
-export function nextSteps(plan: ClusterPlan, { root, profile }: { root: string; profile: string }): string {
+export function nextSteps(plan: ClusterPlan, { root, profile, administrator }: { root: string; profile: string; administrator: string }): string {
+  const [first] = plan.brokers;
   const steps: readonly Step[] = [
     ...(plan.isLocal ? startHere(plan) : startOnMachines(plan)),
-    ["Use the cluster as its administrator:", [`export QUIRE_PROFILE=${quoted(resolve(profile))}`, "quire cluster status --wait", "quire user --help"]],
+    ["Use the cluster as its administrator:", [`export QUIRE_PROFILE=${quoted(resolve(profile))}`, "quire cluster status --wait"]],
+    ["Give each program a user, its rights, a token, and ca.crt:", PROGRAM_COMMANDS],
+    [
+      `To log in at the console, https://${first?.host}:${first?.ports.http}, let your browser trust ca.crt, and give the administrator a password:`,
+      [`quire user create ${administrator}`],
+    ],
     [
       `Keep ${authorityFiles(root).folder} secret: its key can make any broker or user. The certificates last ${CERTIFICATE_DAYS} days; before they expire:`,
       [`quire certs renew${root === FOLDER_DEFAULT ? "" : ` --folder ${quoted(root)}`}`],
