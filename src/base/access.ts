@@ -17,6 +17,8 @@ export interface Permission {
   readonly resource: Resource;
   /** Empty for the cluster. With a final `*`, the permission is for all names with this prefix. */
   readonly name: string;
+  /** Present if the request has an id in place of the name, such as `queue 7`. A refusal then reveals the name only to a user who may describe it. */
+  readonly via?: string | undefined;
 }
 
 /** What one user may do. */

@@ -4,6 +4,8 @@ import type { Audit, AuditEvent } from "./audit.js";
 
 /** The object of a change comes from a request, which can have megabytes. */
 const OBJECT_LENGTH_MAX = 256 * KIB;
+/** An invalid request has changed nothing, and any user can send one about its own tokens. */
+const INVALID_OBJECT_LENGTH_MAX = KIB;
 /** The maximum number of refusals in one second. Anybody can cause them, and must not be able to fill the disk or to displace other lines. */
 const REFUSALS_PER_SECOND = 100;
 
@@ -40,5 +42,6 @@ export class AuditLog {
 function lineOf({ event, caller: { principal, credential, address, clientId }, fields }: AuditEvent): Readonly<Record<string, unknown>> {
   const line = { event, user: principal ?? null, credential, address, ...(clientId !== undefined && { clientId }), ...fields };
   const object = JSON.stringify(fields["object"]) ?? "";
-  return object.length <= OBJECT_LENGTH_MAX ? line : { ...line, object: undefined, objectBeginning: object.slice(0, OBJECT_LENGTH_MAX) };
+  const lengthMax = String(fields["outcome"]).startsWith("INVALID_") ? INVALID_OBJECT_LENGTH_MAX : OBJECT_LENGTH_MAX;
+  return object.length <= lengthMax ? line : { ...line, object: undefined, objectBeginning: object.slice(0, lengthMax) };
 }

@@ -39,9 +39,11 @@ export class UserPermissions implements Permissions {
   refusal(needed: readonly Permission[]): QuireError | undefined {
     const missing = needed.find((permission) => !this.allows(permission));
     if (missing === undefined) return undefined;
-    const error = permissionDenied(this.#options.caller.principal, missing);
-    this.#options.denied(error);
-    return error;
+    const { caller, denied } = this.#options;
+    const error = permissionDenied(caller.principal, missing);
+    denied(error);
+    const isHidden = missing.via !== undefined && !this.allows({ ...missing, operation: "describe" });
+    return isHidden ? permissionDenied(caller.principal, { ...missing, name: "" }) : error;
   }
 
   watch(changed: () => void): void {
@@ -67,10 +69,11 @@ export class UserPermissions implements Permissions {
   }
 }
 
-function permissionDenied(user: string, { operation, resource, name: given }: Permission): QuireError {
+function permissionDenied(user: string, { operation, resource, name: given, via }: Permission): QuireError {
   // The name is not checked yet, and may be as long as a request.
   const name = given.slice(0, limits.topicNameLength + 1);
-  const object = resource === "cluster" ? "the cluster" : `${resource} ${JSON.stringify(name)}`;
+  const named = name === "" && via !== undefined ? `the ${resource} of ${via}` : `${resource} ${JSON.stringify(name)}`;
+  const object = resource === "cluster" ? "the cluster" : named;
   const message = `user ${user} may not ${operation} ${object}; "quire whoami" shows its rules, and an administrator changes them with "quire rule"`;
   return new QuireError("PERMISSION_DENIED", message, { details: { user, operation, resource, name } });
 }

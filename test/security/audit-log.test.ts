@@ -24,6 +24,16 @@ test("a flood of refusals is counted, and displaces no change", async () => {
   );
 });
 
+test("an invalid request, which any user can send, makes only a short line", () => {
+  const lengths: number[] = [];
+  const log = new AuditLog(new FakeClock(), (line) => lengths.push(JSON.stringify(line).length));
+  for (const outcome of ["INVALID_FIELD", "OK"]) log.record({ event: "change", caller, fields: { object: { description: "x".repeat(100_000) }, outcome } });
+  assert.deepEqual(
+    lengths.map((length) => Math.round(length / 10_000)),
+    [0, 10],
+  );
+});
+
 function folderOf(context: TestContext): string {
   const folder = mkdtempSync(join(tmpdir(), "quire-audit-"));
   context.after(() => rmSync(folder, { recursive: true, force: true }));

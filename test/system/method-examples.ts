@@ -41,7 +41,11 @@ const dataExamples = (namedId: number): Example[] => [
   ["QueueService.RenewLeases", { workers: [{ queueId: 999, workerId: "w" }] }, []],
   ["QueueService.ConfigureQueue", { topic, group: "new" }, ["read topic shop", "read group new"]],
   ["QueueService.ConfigureQueue", { ...queue, settings: { failuresMax: 7 } }, onQueue("alter")],
-  ["QueueService.ConfigureQueue", { ...queue, settings: { deadLetterTopic: "grave" } }, [...onQueue("alter"), "write topic grave", "create topic grave"]],
+  [
+    "QueueService.ConfigureQueue",
+    { ...queue, settings: { deadLetterTopic: "grave" } },
+    ["alter group mailer", "read topic shop", "write topic grave", "create topic grave"],
+  ],
   ["QueueService.DescribeQueue", queue, onQueue("describe")],
   ["QueueService.ListQueues", {}, []],
   ["QueueService.DeleteQueue", { topic, group: "old" }, ["delete group old", "describe topic shop"]],
@@ -84,8 +88,8 @@ const adminExamples: Example[] = [
   ["SecurityService.CreateToken", { user: "new" }, ["alter cluster"]],
   // The callers of these examples log in with tokens.
   ["SecurityService.CreateToken", {}, ["alter cluster"]],
-  ["SecurityService.DeleteToken", { user: "new", id: "none" }, ["alter cluster"]],
-  ["SecurityService.DeleteToken", { id: "none" }, []],
+  ["SecurityService.DeleteToken", { user: "new", id: "0123456789abcdef" }, ["alter cluster"]],
+  ["SecurityService.DeleteToken", { id: "0123456789abcdef" }, []],
   ["SecurityService.DeleteUser", { name: "new" }, ["alter cluster"]],
   ["SecurityService.ListUsers", {}, []],
   ["SecurityService.ChangeRules", { remove: [{ principal: "user:*", operation: "alter", resource: "cluster" }] }, ["alter cluster"]],

@@ -69,7 +69,9 @@ test("every broker refuses a call that lacks any one of its permissions", async 
   const check = async ({ method, request, needs, lacking }: (typeof cases)[number]): Promise<void> => {
     const user = await userWith(...needs.filter((need) => need !== lacking));
     const [operation, resource, name = ""] = lacking.split(" ");
-    const refusal = { ...DENIED, details: { user: user.name, operation, resource, name } };
+    // A name is not revealed to a user who has sent only its id.
+    const isHidden = /queueId|"1\.0\.1\.0"/.test(JSON.stringify(request)) || (resource === "producer" && !("name" in request));
+    const refusal = { ...DENIED, details: { user: user.name, operation, resource, name: isHidden ? "" : name } };
     await Promise.all([0, 1, 2].map((broker) => assert.rejects(user.ask(method, request, broker), refusal, `${method} without ${lacking}`)));
   };
   while (cases.length > 0) await Promise.all(cases.splice(0, 8).map(check));
@@ -131,6 +133,29 @@ test("lists and descriptions leave out what the user may not see", async () => {
     (await user.ask("SecurityService.ListUsers", {})).users.map(({ name }: Message) => name),
     [user.name],
   );
+});
+
+test("a refusal names what an id stands for only in the audit log, and to a user who may see it", async () => {
+  const refusalsOf = async (user: Awaited<ReturnType<typeof userWith>>): Promise<string> => {
+    const calls = [
+      user.ask("QueueService.Settle", { results: [{ token: "1.0.1.0" }] }),
+      user.ask("TransactionService.RegisterProducer", { namedProducerId: namedId }),
+    ];
+    const errors: QuireError[] = await Promise.all(calls.map((call) => call.catch((error) => error)));
+    return JSON.stringify(errors.map(({ message, details }) => [message, details]));
+  };
+  const user = await userWith();
+  await until("the line", async () => {
+    assert.doesNotMatch(await refusalsOf(user), /mailer|shop|till/);
+    return auditLines().some((line) => line["user"] === user.name && line["name"] === "mailer");
+  });
+  assert.doesNotMatch(await refusalsOf(await userWith("read group *")), /shop/);
+  assert.match(await refusalsOf(await userWith("describe group mailer", "describe producer till")), /mailer.*till/);
+});
+
+test("a name that looks like a prefix is refused without a search of all rules", async () => {
+  const user = await userWith();
+  await assert.rejects(user.ask("ClusterService.GetMetadata", { topics: ["shop", "sh*"] }), { reason: "INVALID_NAME" });
 });
 
 test("a watcher of the metadata learns only of its topics, and gets a new snapshot when its rules change", async () => {

@@ -7,6 +7,7 @@ import type { Audit } from "../../security/audit.js";
 import { UserPermissions } from "../../security/user-permissions.js";
 import type { ActiveCall } from "../active-call.js";
 import type { CallStep } from "../call-pipeline.js";
+import { refuseField } from "../validate.js";
 import { methodTable } from "./method-table.js";
 
 export interface AuthorizeOptions {
@@ -40,10 +41,17 @@ export function authorize(routing: Routing, { administrators, audit }: Authorize
       if (row.waits === true) endWhenWithdrawn(call, permissions, needed);
     };
     const needed = needs();
+    refusePrefixes(needed);
     if (routing.view.controller === undefined || needed.every((permission) => permissions.allows(permission))) return admit(needed);
     // Another broker may have acknowledged a new rule that has not arrived here yet.
     return routing.accessCatchUp.run().then(() => admit(needs()));
   };
+}
+
+/** Only the pattern of a Join stream may be a prefix. Its decision reads all rules of the user, and a request can have thousands of names. */
+function refusePrefixes(needed: readonly Permission[]): void {
+  const prefix = needed.find(({ name }) => name.endsWith("*"));
+  if (prefix !== undefined) refuseField(prefix.resource, `is ${JSON.stringify(prefix.name.slice(0, 150))}`, "use a name without *", "INVALID_NAME");
 }
 
 function endWhenWithdrawn(call: ActiveCall, permissions: UserPermissions, needed: readonly Permission[]): void {

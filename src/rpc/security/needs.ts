@@ -19,26 +19,31 @@ export const onCluster = (operation: Operation): Permission => ({ operation, res
 export interface QueueName {
   readonly topic: string;
   readonly group: string;
+  /** See `Permission.via`. */
+  readonly via?: string;
 }
 
 /** Queue groups of different topics can have the same name, so every operation also needs a permission on the topic. */
-export const onQueue = (operation: Operation, { topic, group }: QueueName): Permission[] => [
-  onGroup(operation, group),
-  onTopic(operation === "read" ? "read" : "describe", topic),
+export const onQueue = (operation: Operation, { topic, group, via }: QueueName): Permission[] => [
+  { ...onGroup(operation, group), via },
+  { ...onTopic(operation === "read" ? "read" : "describe", topic), via },
 ];
 
 /** @throws QuireError GROUP_NOT_FOUND, or NOT_READY if this broker does not know the id yet */
 export function queueOf({ queues }: Lookup, id: number): QueueName {
   const { topic, name } = queues.view.group(id) ?? queues.queue(id).info;
-  return { topic, group: name };
+  return { topic, group: name, via: `queue ${id}` };
 }
 
-export const toListJobs = ({ topic, group }: QueueName): Permission[] => [onGroup("describe", group), onTopic("read", topic)];
+export const toListJobs = ({ topic, group, via }: QueueName): Permission[] => [
+  { ...onGroup("describe", group), via },
+  { ...onTopic("read", topic), via },
+];
 
 /** The id of a named producer needs the same permission as its name, because a batch with a higher epoch would fence the owner. */
 export function asProducer({ view }: Lookup, producerId: number): Permission[] {
   const name = producerId === 0 ? undefined : view.producerName(producerId);
-  return name === undefined ? [] : [onProducer(name)];
+  return name === undefined ? [] : [{ ...onProducer(name), via: `id ${producerId}` }];
 }
 
 /** @throws QuireError as `queueOf`; INVALID_FIELD for a token */
@@ -50,7 +55,7 @@ export function toProgress(progress: ProgressMessage | null, lookup: Lookup): Pe
 
 /**
  * Every worker configures its queue group when it starts. Creating a group therefore needs only the permissions of a worker, and so does a request that changes
- * nothing. Brokers write dead letters in their own name, so naming a topic for them needs the permission to write there.
+ * nothing. Brokers write dead letters in their own name, so naming a topic for them needs the permissions to read the jobs and to write there.
  */
 export function toConfigureQueue({ topic, name, create, settings }: Omit<ConfigureQueue, "kind">, { view, queues }: Lookup): Permission[] {
   const known = queues.view.groupsOf(topic).find((group) => group.name === name);
@@ -61,7 +66,8 @@ export function toConfigureQueue({ topic, name, create, settings }: Omit<Configu
   const needed = onQueue(operation, { topic, group: name });
   const { deadLetterTopic = before.deadLetterTopic } = settings;
   if (deadLetterTopic === before.deadLetterTopic) return needed;
-  return [...needed, onTopic("write", deadLetterTopic), ...(view.topic(deadLetterTopic) === undefined ? [onTopic("create", deadLetterTopic)] : [])];
+  const toCreate = view.topic(deadLetterTopic) === undefined ? [onTopic("create", deadLetterTopic)] : [];
+  return [onTopic("read", topic), ...needed, onTopic("write", deadLetterTopic), ...toCreate];
 }
 
 const unlessOwn = (user: string, { principal }: Caller): Permission[] => (user === "" || user === principal ? [] : [onCluster("alter")]);
