@@ -5,7 +5,7 @@ import type { CertificateExpiry } from "../tls/check-material.js";
 import { limitFailureLog } from "../tls/failure-log.js";
 import { BrokerCredentials } from "../wire/broker-credentials.js";
 import { dialWith } from "../wire/grpc-channel.js";
-import { strangerLimits } from "../wire/stranger-limits.js";
+import { STRANGER_CONNECTIONS_MAX, strangerLimits } from "../wire/stranger-limits.js";
 import type { CreateServer, Dial, ServerSecurity } from "../wire/transport.js";
 import type { BrokerPorts } from "./broker-ports.js";
 
@@ -36,7 +36,7 @@ export async function openBrokerTransport({ config, ports, logger: parent, metri
     (security: ServerSecurity): CreateServer =>
     (options) =>
       ports.createServer(options, security);
-  const strangers = { clock, limits: strangerLimits };
+  const strangers = { clock, limits: { ...strangerLimits, ...(config.auth.mode === "required" && { connections: STRANGER_CONNECTIONS_MAX }) } };
   if (config.tls.certFile === "") {
     const createClientServer = serverWith(config.auth.mode === "off" ? {} : { strangers });
     return { dial, verifiesNodes: false, createClientServer, createPeerServer: ports.createServer, certificateExpiries: () => [], close() {} };

@@ -53,7 +53,8 @@ export class PublicServer {
     this.#edge = { ...routing, completeness, statistics, logger, limits, metrics: edgeMetrics };
     const streams = new Map<string, number>();
     this.#limitCalls = limitCalls(limits, streams);
-    const login = options.login === undefined ? [] : [options.login];
+    const loggedIn: CallStep = ({ context }) => this.#server.loggedIn?.(context.caller.address);
+    const login = options.login === undefined ? [] : [options.login, loggedIn];
     const allSteps = [countRefusedCalls(edgeMetrics), this.#limitCalls, acceptForwardedFromOldBrokers(routing.view), ...login, ...steps];
     this.#calls = new CallPipeline(this.#edge, allSteps);
     addPublicServices(this.#server, this.#edge, this.#calls, this.#subscribeMemory);

@@ -63,6 +63,10 @@ export class GrpcServer extends Server implements RpcServer {
     this.#sessions.whenClosed(address, closed);
   }
 
+  loggedIn(address: string): void {
+    this.#guard.loggedIn(address);
+  }
+
   get connections(): number {
     return this.#connections;
   }

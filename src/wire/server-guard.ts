@@ -7,6 +7,7 @@ import { TlsGate } from "../tls/tls-gate.js";
 import { setConnection } from "./call-connection.js";
 import { closeWhenIdle } from "./close-when-idle.js";
 import { plaintextRefuser, refuseStream } from "./refuse-stream.js";
+import { StrangerConnections } from "./stranger-connections.js";
 import type { ServerSecurity } from "./transport.js";
 import { type Finish, UnfinishedRequests } from "./unfinished-requests.js";
 
@@ -20,6 +21,7 @@ export class ServerGuard {
   readonly #security: ServerSecurity;
   readonly #gate: TlsGate | undefined;
   readonly #unfinished: UnfinishedRequests | undefined;
+  readonly #strangers: StrangerConnections | undefined;
   readonly #sessions = new WeakMap<Http2Session, ConnectionSecurity>();
   readonly #finishes = new Map<string, Finish>();
   /** The connection of the newest stream. grpc-js runs the interceptors within the event of that stream. */
@@ -30,6 +32,7 @@ export class ServerGuard {
     this.#security = security;
     this.#gate = tls && new TlsGate({ ...tls, refusePlaintext: plaintextRefuser(tls.audience === "brokers" ? REMEDY_OF_BROKERS : REMEDY_OF_CLIENTS) });
     this.#unfinished = strangers && new UnfinishedRequests(strangers.clock, strangers.limits);
+    this.#strangers = strangers?.limits.connections === undefined ? undefined : new StrangerConnections(strangers.limits.connections);
   }
 
   /** They must be the first interceptors of the server. */
@@ -62,6 +65,7 @@ export class ServerGuard {
     });
     server.on("session", (session) => {
       if (tls !== undefined) this.#sessions.set(session, securityOf(socket, tls.audience));
+      this.#strangers?.add(socket);
       if (strangers !== undefined) closeWhenIdle(session, socket, { clock: strangers.clock, periodMs: strangers.limits.idleMs });
     });
     this.#gate?.guard(server);
@@ -71,6 +75,10 @@ export class ServerGuard {
       this.#arriving = (stream.session && this.#sessions.get(stream.session)) ?? PLAINTEXT;
       for (const listener of listeners) listener.call(server, stream, headers, flags);
     });
+  }
+
+  loggedIn(address: string): void {
+    this.#strangers?.loggedIn(address);
   }
 
   close(): void {

@@ -9,7 +9,12 @@ export interface StrangerLimits extends UnfinishedLimits {
   readonly streamsPerConnection: number;
   /** A connection without calls is closed after this time at the earliest, and after twice this time at the latest. */
   readonly idleMs: number;
+  /** The number of connections without a login. Absent if clients need none. */
+  readonly connections?: number;
 }
+
+/** Together with the connections before and in their handshakes, they leave room below `limits.connectionsPerServer`. */
+export const STRANGER_CONNECTIONS_MAX = 2_000;
 
 export const strangerLimits: StrangerLimits = {
   headerBytes: 32 * KIB,

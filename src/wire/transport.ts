@@ -40,6 +40,8 @@ export interface RpcServer extends Pick<Server, "addService" | "bindAsync" | "tr
   readonly connections: number;
   /** Calls `closed` when the connection from `address`, the peer of a call, is closed. Absent if the network has no lasting connections. */
   whenDisconnected?(address: string, closed: () => void): void;
+  /** Exempts the connection from `address` from the limit on connections without a login. */
+  loggedIn?(address: string): void;
 }
 
 /** Only the adapter for a real network uses it. */

@@ -176,6 +176,21 @@ test("a connection without calls is closed, even if the client never closes its 
   stream.close();
 });
 
+test("above the limit, the oldest connection without a login is closed, even if it watches the health", async (context) => {
+  const { server, open, streams } = await serve(context, { connections: 2 });
+  const watch = async (scheme: string) => {
+    const [session, count] = [open(scheme), streams.length];
+    call(session, HEALTH_WATCH).stream.end(message(0));
+    await until(() => streams.length > count);
+    return session;
+  };
+  const user = await watch("https");
+  server.loggedIn(streams[0]?.getPeer() ?? "");
+  const strangers = [await watch("https"), await watch("http"), await watch("https"), await watch("https")];
+  await until(() => strangers.slice(0, 2).every(({ destroyed }) => destroyed));
+  for (const session of [user, ...strangers.slice(2)]) assert.equal(await complete(session), "0 OK");
+});
+
 test("a server that stops does not wait for connections without a handshake", async (context) => {
   const clock = new FakeClock();
   const { server, port } = await serve(context, {}, { clock });
