@@ -138,6 +138,19 @@ test("the next transaction of a producer is aborted when its stream has ended", 
   assert.deepEqual(await read("orphaned"), []);
 });
 
+test("a client recovers after somebody else has aborted a much later epoch of its producer", async () => {
+  await create("disturbed");
+  const client = await cluster.connect();
+  const send = (value: number) => client.transaction((each) => each.send(client.topic("disturbed"), value));
+  // The client changes its timeout, and with it its producer, until it has measured some transactions.
+  const values = Array.from({ length: 30 }, (_, value) => value);
+  for (const value of values) await send(value);
+  const { batches } = await ask("FetchService.Fetch", { topic: "disturbed", uncommitted: true });
+  await ask("TransactionService.EndTransaction", { producerId: batches.at(-1).producerId, epoch: 1_000_000 });
+  await send(30);
+  assert.deepEqual(await read("disturbed"), [...values, 30]);
+});
+
 test("a new instance of a name fences the transactions of the earlier one", async () => {
   await create("fenced");
   const { producerId: namedProducerId, epoch: namedProducerEpoch } = await ask("ProduceService.InitProducer", { name: "billing" });

@@ -89,28 +89,27 @@ export class RegisteredProducers {
     await this.#end(producer, false, participants.slice(0, transactionLimits.participants), CALL_MS_MIN);
   }
 
-  /** Returns the error of the request. A producer whose transaction is known to be decided is used again. */
+  /**
+   * Returns the error of the request. A producer is used again only if the request has succeeded. After a refused commit, its next epochs may be aborted too:
+   * anybody who writes with its id and a later epoch makes that epoch time out, which aborts all earlier ones.
+   */
   async #end(producer: RegisteredProducer, commit: boolean, participants: readonly number[], timeoutMs: number): Promise<QuireError | undefined> {
     const { metadata, streams, ports } = this.#parts;
     const { producerId, epoch } = producer;
     // Every broker forwards the request.
     const address = producer.coordinator || (metadata.addresses()[0] as string);
-    let error: QuireError | undefined;
     try {
       const answer = await streams.end(address, { producerId, epoch, commit, participants }, timeoutMs);
       producer.coordinator = answer.coordinator?.address ?? "";
     } catch (thrown) {
-      error = toQuireError(thrown);
-      if (error.reason !== "TRANSACTION_ABORTED") {
-        const addresses = metadata.addresses();
-        producer.coordinator = addresses[(addresses.indexOf(address) + 1) % addresses.length] as string;
-        return error;
-      }
+      const addresses = metadata.addresses();
+      producer.coordinator = addresses[(addresses.indexOf(address) + 1) % addresses.length] as string;
+      return toQuireError(thrown);
     }
     producer.epoch += 1;
     producer.usedMs = ports.clock.monotonicMs();
     if (producer.epoch < limits.sequenceMax) this.#idle.push(producer);
-    return error;
+    return undefined;
   }
 }
 
