@@ -47,14 +47,26 @@ describe("the commands for access", { concurrency: 2 }, () => {
     assert.match((await quire("cluster status --wait", own, 6)).stderr, /quire login/);
   });
 
+  test("a login with a password leaves a profile with a certificate as it is", async () => {
+    const path = join(cluster.folder, "admin.yaml");
+    await quire(`login --profile ${path}`);
+    const before = readFileSync(path, "utf8");
+    const { stderr } = await quire("login ann", { environment: { QUIRE_PROFILE: path }, input: "the password\n" }, 2);
+    assert.match(stderr, /logs in with a certificate; .* --profile/);
+    assert.equal(readFileSync(path, "utf8"), before);
+  });
+
   test("tokens, rules, quotas and users are changed and listed", async () => {
     await admin.security.createUser("bot", { password: "the password" });
     assert.deepEqual(await json("user update bot --no-password --role a --role b"), { name: "bot", roles: ["a", "b"], hasPassword: false, tokens: [] });
     const secret = (await quire("token create --user bot --lifetime 1h")).stdout.trim();
     const [{ id }] = (await json("token list", { environment: { ...environment, QUIRE_TOKEN: secret } })) as [{ id: string }];
-    await quire(`token delete ${id} --user bot`);
+    await quire(`token delete ${id}`);
+    await quire(`token delete ${id}`, {}, 4);
+    await quire(`token delete ${(await admin.security.createToken({ user: "bot" })).id} --user bot`);
 
-    await quire("rule deny bot read --topic t --group g");
+    assert.match((await quire("rule allow bo read --topic t")).stderr, /There is no user bo yet/);
+    assert.equal((await quire("rule deny bot read --topic t --group g")).stderr, "");
     await quire("rule remove bot read --topic t", {}, 4);
     await quire("rule remove bot read --topic t --deny");
     assert.deepEqual(await json("rule list bot"), [{ principal: "user:bot", deny: true, operation: "read", resource: "group", name: "g" }]);

@@ -36,7 +36,9 @@ export const loginCommand = command({
   async run(args) {
     const lifetimeMs = lifetimeMsOf(args.lifetime);
     const profile = await readProfile(args.profile);
-    const cluster = await withCredential(clusterFor(args, profile), args.user);
+    const chosen = clusterFor(args, profile);
+    if (args.user !== undefined || chosen.password !== undefined) protectCertificate(profile);
+    const cluster = await withCredential(chosen, args.user);
     const { user, token } = await withConnection({ cluster, profile }, args.timeout, (quire) => logIn(quire, cluster, profile, lifetimeMs));
     // The profile no longer has the former token, so this is the last chance to revoke it.
     await revokeStoredToken(profile, args.timeout).catch((thrown: unknown) => printMessage(`The former token stays valid: ${toQuireError(thrown).message}`));
@@ -57,6 +59,12 @@ function clusterFor(flags: ClusterFlags, profile: Profile): ChosenCluster {
   }
   const cluster = chooseCluster(flags, process.env, { ...profile, settings: (isSame && settings) || {} });
   return { ...cluster, tls: cluster.tls ?? cluster.allowPlaintext !== true, token: undefined, jwt: undefined };
+}
+
+/** A token would take precedence over the certificate, for example in the administrator's profile of `quire init`. @throws QuireError INVALID_SETTING */
+function protectCertificate({ path, settings }: Profile): void {
+  if (settings?.certFile === undefined || settings.token !== undefined) return;
+  throw new QuireError("INVALID_SETTING", `profile ${path} logs in with a certificate; for a login with a password, name another profile with --profile`);
 }
 
 /** @throws QuireError INVALID_FIELD */
