@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { QuireError, toQuireError } from "../base/errors.js";
 import { CERTIFICATE_WARNING_MS, MIB } from "../base/limits.js";
 import type { Clock, Logger, Timer } from "../base/ports.js";
-import { type CertificateExpiry, checkMaterial, type TlsFiles, unusableFile } from "./check-material.js";
+import { type CertificateExpiry, checkMaterial, checkSameCluster, type TlsFiles, unusableFile } from "./check-material.js";
 import type { MaterialSource, TlsMaterial } from "./tls-material.js";
 
 export interface CertificateFilesOptions {
@@ -96,6 +96,7 @@ export class CertificateFiles implements MaterialSource {
   #load(material: TlsMaterial): string {
     if (isDeepStrictEqual(material, this.#material)) return "";
     try {
+      checkSameCluster({ loaded: this.#material, changed: material }, this.#options.files);
       this.#expiries = this.#check(material);
     } catch (thrown) {
       return toQuireError(thrown).message;

@@ -61,6 +61,22 @@ export function checkMaterial(material: TlsMaterial, { files, nodeId, nowMs }: E
   return expiries;
 }
 
+/**
+ * Refuses files that share no authority with those in use, such as the files of another cluster. The open links would hide the mistake, while new clients and
+ * restarted brokers could no longer connect.
+ *
+ * @throws QuireError INVALID_SETTING
+ */
+export function checkSameCluster({ loaded, changed }: { readonly loaded: TlsMaterial; readonly changed: TlsMaterial }, files: TlsFiles): void {
+  const [before = [], after = []] = [loaded, changed].map(({ ca }) => certificatesIn(ca, files, "caFile"));
+  if (after.some(({ publicKey }) => before.some((known) => known.publicKey.equals(publicKey)))) return;
+  throw unusableFile(
+    files,
+    "caFile",
+    "has none of the authorities in use; change the authority in the steps of quire certs replace-authority, or restart the broker",
+  );
+}
+
 /** OpenSSL ignores a damaged end of a file, so a half-written list of authorities would silently lose some. */
 function certificatesIn(pem: string, files: TlsFiles, name: keyof TlsFiles): Certificates {
   const blocks = pem.split(/(?=-----BEGIN )/).filter((block) => block.startsWith("-----BEGIN CERTIFICATE"));

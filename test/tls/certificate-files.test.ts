@@ -102,6 +102,15 @@ test("a half-written or missing file keeps the old material", async (context) =>
   assert.match(warnings.join("\n"), /^.*incomplete or damaged.*\n.*tls\.key does not exist.*$/);
 });
 
+test("a running broker refuses the files of another cluster", async (context) => {
+  const { loaded, warnings, readTwice } = await open(context, copyTo(join(folder, "mixed-up"), good));
+  const before = loaded.material;
+  copyTo(join(folder, "mixed-up"), { ...good, ...foreign.broker(1), caFile: foreign.caFile });
+  await readTwice();
+  assert.equal(loaded.material, before);
+  assert.match(warnings.join(), /has none of the authorities in use/);
+});
+
 test("files are reloaded when a symbolic link to their folder is replaced, as Kubernetes does", async (context) => {
   const volume = join(folder, "volume");
   copyTo(join(volume, "..1"), good);
@@ -110,13 +119,14 @@ test("files are reloaded when a symbolic link to their folder is replaced, as Ku
   const { loaded, warnings, readTwice } = await open(context, filesIn(volume));
   const followed: string[] = [];
   loaded.follow(({ cert }) => followed.push(cert));
-  copyTo(join(volume, "..2"), { ...good, ...foreign.broker(1), caFile: foreign.caFile });
+  const renewed = await ours.issue({ broker: 1 });
+  copyTo(join(volume, "..2"), { ...good, ...renewed });
   symlinkSync("..2", join(volume, "..next"));
   renameSync(join(volume, "..next"), join(volume, "..data"));
   rmSync(join(volume, "..1"), { recursive: true });
   await readTwice();
   await readTwice();
-  assert.deepEqual(followed, [read(good.certFile), read(foreign.broker(1).certFile)]);
+  assert.deepEqual(followed, [read(good.certFile), read(renewed.certFile)]);
   assert.deepEqual(warnings, []);
 });
 
