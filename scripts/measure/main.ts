@@ -15,7 +15,7 @@ import { measureMemory, measureMemoryOfPartitions } from "./memory.js";
 import { measureMonitoringCost } from "./monitoring-cost.js";
 import { measureQueueFaults } from "./queue-faults.js";
 import { measureScrapes } from "./scrapes.js";
-import { measureSecurityCost } from "./security-cost.js";
+import { measureSecurityLatency, measureSecurityThroughput } from "./security-cost.js";
 import { measureTransfers } from "./transfers.js";
 import { withCluster } from "./with-cluster.js";
 import { measureWordCount } from "./word-count.js";
@@ -42,7 +42,8 @@ const MEASUREMENTS: Readonly<Record<string, () => Promise<void>>> = {
     await measureScrapes({ partitions: 10_000, groups: 1_000 });
   },
   monitoring: () => measureMonitoringCost(options.against),
-  security: measureSecurityCost,
+  "security-throughput": measureSecurityThroughput,
+  "security-latency": measureSecurityLatency,
   users: measureManyUsers,
   flood: measureConnectionFlood,
 };

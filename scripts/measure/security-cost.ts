@@ -1,53 +1,86 @@
+/** Measures what TLS costs, and what logins and rules cost in addition. The three kinds of cluster take turns, and each figure compares those of one round. */
 import type { BenchResult } from "../../src/cli/bench/result.js";
+import { connect, type Quire } from "../../src/client/index.js";
 import { median, printFigure } from "./figures.js";
 import { type Protection, runQuire, type SecuredCluster, withSecuredCluster } from "./secured-cluster.js";
 
-const ROUNDS = 5;
 const PROTECTIONS: readonly Protection[] = ["none", "tls", "logins"];
-const THROUGHPUT = ["end-to-end", "--record-bytes", "1KiB", "--warm-up", "5s", "--duration", "6s"];
-const ONE_AT_A_TIME = ["produce", "--record-bytes", "1KiB", "--partitions", "1", "--under-way", "1", "--warm-up", "5s", "--duration", "3s"];
+const THROUGHPUT = { rounds: 5, bench: ["bench", "end-to-end", "--record-bytes", "1KiB", "--warm-up", "5s", "--duration", "6s", "--json"] };
+/** The turns are short, because the speed of a machine can change by more than the measured difference within seconds. */
+const LATENCY = { warmUpRounds: 50, rounds: 100, sendsPerTurn: 100 };
+const VALUE = "x".repeat(1_024);
 
-interface Run {
-  readonly megabytesPerSecond: number;
-  readonly p50Ms: number;
+type Round = Record<Protection, number>;
+
+export async function measureSecurityThroughput(): Promise<void> {
+  const rounds = await inTurns(THROUGHPUT.rounds, (protection) => withSecuredCluster(protection, (secured) => megabytesPerSecond(protection, secured)));
+  print("no security: MB/s end to end at 1 KiB", rounds, ({ none }) => none);
+  print("TLS: share of that", rounds, ({ none, tls }) => tls / none);
+  print("logins and 1,000 rules: share of that with TLS", rounds, ({ tls, logins }) => logins / tls);
 }
 
-/** Measures what TLS costs, and what logins and rules cost in addition. The three kinds of cluster take turns, and each figure compares those of one round. */
-export async function measureSecurityCost(): Promise<void> {
-  const rounds: Record<Protection, Run>[] = [];
-  for (let round = 0; round < ROUNDS; round++) {
-    const runs: Partial<Record<Protection, Run>> = {};
-    for (const protection of round % 2 === 0 ? PROTECTIONS : [...PROTECTIONS].reverse()) {
-      runs[protection] = await withSecuredCluster(protection, (secured) => runLoads(protection, secured));
-    }
-    rounds.push(runs as Record<Protection, Run>);
+/** All three clusters run for the whole time. */
+export async function measureSecurityLatency(): Promise<void> {
+  const rounds = await withClient("none", (none) => withClient("tls", (tls) => withClient("logins", (logins) => sendInTurns({ none, tls, logins }))));
+  print("no security: p50 of one 1 KiB record at a time, ms", rounds, ({ none }) => none);
+  print("TLS: added to that, ms", rounds, ({ none, tls }) => tls - none);
+  print("logins and 1,000 rules: added to that with TLS, ms", rounds, ({ tls, logins }) => logins - tls);
+}
+
+async function inTurns(count: number, measure: (protection: Protection) => Promise<number>): Promise<Round[]> {
+  const rounds: Round[] = [];
+  while (rounds.length < count) {
+    const round = { none: 0, tls: 0, logins: 0 };
+    for (const protection of rounds.length % 2 === 0 ? PROTECTIONS : [...PROTECTIONS].reverse()) round[protection] = await measure(protection);
+    rounds.push(round);
   }
-  const print = (what: string, of: (runs: Record<Protection, Run>) => number): void => {
-    const values = rounds.map(of);
-    printFigure(what, `${median(values).toFixed(2)} (median of ${values.map((value) => value.toFixed(2)).join(", ")})`);
-  };
-  print("no security: MB/s end to end at 1 KiB", ({ none }) => none.megabytesPerSecond);
-  print("TLS: share of that", ({ none, tls }) => tls.megabytesPerSecond / none.megabytesPerSecond);
-  print("logins and 1,000 rules: share of that with TLS", ({ tls, logins }) => logins.megabytesPerSecond / tls.megabytesPerSecond);
-  print("no security: p50 of one record at a time, ms", ({ none }) => none.p50Ms);
-  print("TLS: added to that, ms", ({ none, tls }) => tls.p50Ms - none.p50Ms);
-  print("logins and 1,000 rules: added to that with TLS, ms", ({ tls, logins }) => logins.p50Ms - tls.p50Ms);
+  return rounds;
 }
 
-async function runLoads(protection: Protection, secured: SecuredCluster): Promise<Run> {
+function print(what: string, rounds: readonly Round[], of: (round: Round) => number): void {
+  const values = rounds.map(of).sort((a, b) => a - b);
+  const [low, high] = [0.25, 0.75].map((share) => values[Math.floor(values.length * share)]?.toFixed(2));
+  printFigure(what, `${median(values).toFixed(2)} (median of ${values.length} rounds; quartiles ${low} and ${high})`);
+}
+
+async function megabytesPerSecond(protection: Protection, secured: SecuredCluster): Promise<number> {
   const variables = {
     QUIRE_BROKERS: secured.cluster.addresses.join(","),
     ...(protection !== "none" && { QUIRE_CA_FILE: secured.caFile }),
     ...(protection === "logins" && { QUIRE_TOKEN: await createRestrictedUser(secured) }),
   };
-  const bench = async (args: readonly string[]) => {
-    const { phases } = JSON.parse(await runQuire(["bench", ...args, "--json"], variables)) as BenchResult;
-    return phases.find(({ name }) => name === "measured");
-  };
-  return {
-    megabytesPerSecond: (await bench(THROUGHPUT))?.consumed?.megabytesPerSecond ?? Number.NaN,
-    p50Ms: (await bench(ONE_AT_A_TIME))?.acknowledgementMs?.p50 ?? Number.NaN,
-  };
+  const { phases } = JSON.parse(await runQuire(THROUGHPUT.bench, variables)) as BenchResult;
+  return phases.find(({ name }) => name === "measured")?.consumed?.megabytesPerSecond ?? Number.NaN;
+}
+
+function withClient<Result>(protection: Protection, run: (quire: Quire) => Promise<Result>): Promise<Result> {
+  return withSecuredCluster(protection, async (secured) => {
+    const quire = await connect({
+      brokers: secured.cluster.addresses,
+      ...(protection !== "none" && { tls: { caFile: secured.caFile } }),
+      ...(protection === "logins" && { token: await createRestrictedUser(secured) }),
+    });
+    try {
+      await quire.topic("load").create({ partitions: 1, replicas: 3 });
+      return await run(quire);
+    } finally {
+      await quire.close();
+    }
+  });
+}
+
+async function sendInTurns(clients: Record<Protection, Quire>): Promise<Round[]> {
+  const rounds = await inTurns(LATENCY.warmUpRounds + LATENCY.rounds, async (protection) => {
+    const topic = clients[protection].topic<string>("load");
+    const times: number[] = [];
+    while (times.length < LATENCY.sendsPerTurn) {
+      const beganMs = performance.now();
+      await topic.send(VALUE);
+      times.push(performance.now() - beganMs);
+    }
+    return median(times);
+  });
+  return rounds.slice(LATENCY.warmUpRounds);
 }
 
 /** Returns the token of a user who is no administrator, so that rules decide each of its batches. */
