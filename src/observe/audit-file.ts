@@ -6,7 +6,7 @@ import type { Logger } from "../base/ports.js";
 const WAITING_LENGTH_MAX = 8 * MIB;
 
 /**
- * Appends JSON lines to a file that only its owner can read. The file is opened anew for each write, so that logrotate can rename it without a signal. Lines
+ * Appends JSON lines to a file that only its owner can read. The file is reopened for each write, so that logrotate can rename it without a signal. Lines
  * that cannot be written go to the broker's log, because a full disk must neither stop the broker nor hide a change.
  */
 export class AuditFile {

@@ -19,7 +19,7 @@ export interface UserPermissionsOptions {
 export class UserPermissions implements Permissions {
   readonly #options: UserPermissionsOptions;
   #version = -1;
-  /** The rules of each principal of the user that has any. A new array after each change of these rules, and only then. */
+  /** One list for each of the user's principals that has rules. The array is replaced only when these rules change. */
   #ruleLists: readonly (readonly AccessRule[])[] = [];
 
   constructor(options: UserPermissionsOptions) {

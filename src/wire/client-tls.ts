@@ -24,7 +24,7 @@ interface LoadedTls {
 const lastLoaded = new WeakMap<ClientTls, LoadedTls>();
 
 /**
- * Reads the files anew. If they are unusable, returns the last usable state, because a renewal replaces the key and the certificate one after the other.
+ * Reads the files again. If they are unusable, returns the last usable state, because a renewal replaces the key and the certificate one after the other.
  *
  * @throws Error if the settings have never been usable. The message contains no part of a key.
  * @internal

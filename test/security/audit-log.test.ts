@@ -40,7 +40,7 @@ function folderOf(context: TestContext): string {
   return folder;
 }
 
-test("the audit file has one line for each event, is private, and begins anew after it was renamed", async (context) => {
+test("the audit file has one line for each event, is private, and is created again after it was renamed", async (context) => {
   const path = join(folderOf(context), "audit.log");
   const file = await AuditFile.open(path, silentLogger);
   for (const name of ["a", "b\n{}"]) file.write({ name });
