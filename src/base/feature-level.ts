@@ -9,9 +9,10 @@
  * | 3 | Queue groups and schedules, their entries and snapshot section, and record indexes in frames. |
  * | 4 | Transactions, their entries and snapshot sections, and the expiry of producer names. |
  * | 5 | Users, tokens, access rules and quotas in the cluster metadata. |
+ * | 6 | Moves of replicas, states and removal of brokers, other voters of the metadata, compaction, and appends at a given offset. |
  */
 export const OLDEST_FEATURE_LEVEL = 1;
-export const NEWEST_FEATURE_LEVEL = 5;
+export const NEWEST_FEATURE_LEVEL = 6;
 
 /** A broker that supports this feature level accepts forwarded requests at its peer address. */
 export const PEER_FORWARDING_LEVEL = 2;
@@ -21,3 +22,5 @@ export const QUEUES_LEVEL = 3;
 export const TRANSACTIONS_LEVEL = 4;
 
 export const SECURITY_LEVEL = 5;
+
+export const OPERATIONS_LEVEL = 6;

@@ -14,6 +14,11 @@ export interface BrokerInfo {
   readonly peerAddress: string;
   /** Empty if the broker has no rack. */
   readonly rack: string;
+  /**
+   * Absent for a broker in normal service. A `drained` broker keeps its replicas, and leads a partition only if no other broker can. A `leaving` broker is
+   * drained too, gets no new replicas, and is removed from the cluster when it has none left.
+   */
+  readonly state?: "drained" | "leaving";
 }
 
 export interface TopicSettings {
@@ -54,6 +59,17 @@ export interface PartitionInfo {
   readonly replicaSetId: ReplicaSetId;
   /** The first replica is the preferred leader. */
   readonly replicas: readonly ReplicaAssignment[];
+  /** Present while the partition moves to other brokers. */
+  readonly move?: PartitionMove;
+}
+
+export interface PartitionMove {
+  /** The brokers that have the replicas when the move is complete, starting with the preferred leader. */
+  readonly target: readonly NodeId[];
+  /** New replicas that are being filled. They count in no quorum, and are not in `PartitionInfo.replicas` yet. Empty while the move waits for its turn. */
+  readonly joining: readonly ReplicaAssignment[];
+  /** Former replicas that may still vote or lead. They are not in `PartitionInfo.replicas` any more. */
+  readonly leaving: readonly ReplicaAssignment[];
 }
 
 export interface TopicInfo extends TopicSpec {
@@ -193,6 +209,8 @@ export interface TopicRequest {
 }
 export interface TopicChange {
   readonly partitions?: number;
+  /** Another number of replicas starts a move of every partition. W and R then default to the majority. */
+  readonly replicas?: number;
   readonly writeQuorum?: number;
   readonly readQuorum?: number;
   readonly settings?: Partial<TopicSettings>;
