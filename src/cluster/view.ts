@@ -2,6 +2,7 @@
  * The ports of the control plane: a broker's view of its cluster, and the requests that change the cluster. Topics and brokers come from the
  * replicated metadata. Leaders are soft state that the leaders themselves announce; the highest term wins.
  */
+import type { Cleanup } from "../base/cleanup.js";
 import type { NodeId, ReplicaId, ReplicaSetId, Term } from "../base/ids.js";
 import type { IdentityView } from "./access-info.js";
 
@@ -38,6 +39,15 @@ export interface TopicSettings {
   readonly flushIntervalMs: number;
   /** The maximum size of the body of a batch. */
   readonly batchBytesMax: number;
+  /**
+   * `delete`, the default: retention removes records. `compact`: compaction keeps the latest record of each key, and retention does not apply.
+   * `compact-delete`: both remove records. This setting and the next two are absent unless they were set; `compactionOf` supplies their defaults.
+   */
+  readonly cleanup?: Cleanup;
+  /** The minimum age of a record that compaction removes. */
+  readonly compactionLagMs?: number;
+  /** How long a tombstone, a record with a key and without a value, stays after the earlier records of its key were removed. */
+  readonly tombstoneRetentionMs?: number;
 }
 
 export interface TopicSpec {

@@ -1,0 +1,26 @@
+/** The settings that decide which records a topic removes, and their defaults. Brokers and clients share them. */
+
+export const CLEANUPS = ["delete", "compact", "compact-delete"] as const;
+export type Cleanup = (typeof CLEANUPS)[number];
+
+export const TOMBSTONE_RETENTION_MS_DEFAULT = 86_400_000;
+
+interface CleanupSettings {
+  readonly cleanup?: Cleanup | undefined;
+  readonly compactionLagMs?: number | undefined;
+  readonly tombstoneRetentionMs?: number | undefined;
+}
+
+export interface CompactionSettings {
+  readonly compactionLagMs: number;
+  readonly tombstoneRetentionMs: number;
+}
+
+/** Returns the settings of compaction with their defaults; undefined for a topic that is not compacted. */
+export function compactionOf(settings: CleanupSettings): CompactionSettings | undefined {
+  const { cleanup = "delete", compactionLagMs = 0, tombstoneRetentionMs = TOMBSTONE_RETENTION_MS_DEFAULT } = settings;
+  return cleanup === "delete" ? undefined : { compactionLagMs, tombstoneRetentionMs };
+}
+
+/** Whether a topic deletes records by age and size. */
+export const hasRetention = ({ cleanup }: CleanupSettings): boolean => cleanup !== "compact";
