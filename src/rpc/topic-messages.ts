@@ -6,7 +6,7 @@ import type { TopicDescription } from "../routing/topics.js";
 import { type CreateTopicRequest, FlushMode, type TopicMessage, type TopicSettingsMessage, type UpdateTopicRequest } from "../wire/admin-messages.js";
 import type { Init } from "../wire/messages.js";
 
-export type NumericSetting = Exclude<keyof TopicSettings, "flush">;
+export type NumericSetting = Exclude<keyof TopicSettings, "flush" | "cleanup" | "compactionLagMs" | "tombstoneRetentionMs">;
 
 /** The names of the numeric settings in admin.proto. */
 export const settingFields: Readonly<Record<NumericSetting, string>> = {
