@@ -67,6 +67,8 @@ export const REASONS = {
   /** The program uses a transaction of the client after its end, or inside another one. */
   INVALID_TRANSACTION: row("FAILED_PRECONDITION", "never"),
   CLUSTER_MISMATCH: row("FAILED_PRECONDITION", "never"),
+  /** Only brokers receive this error: the receiver was removed from the cluster. */
+  BROKER_REMOVED: row("FAILED_PRECONDITION", "never", "nodeId"),
   RECONFIGURATION_IN_PROGRESS: row("FAILED_PRECONDITION", "wait"),
   // The caller is not known, or lacks a permission.
   CREDENTIALS_REQUIRED: row("UNAUTHENTICATED", "never"),
@@ -116,6 +118,7 @@ export const REASONS = {
   GROUP_NOT_FOUND: row("NOT_FOUND", "never", "topic partition group memberId generation"),
   PRODUCER_NOT_FOUND: row("NOT_FOUND", "never", "producerId"),
   SCHEDULE_NOT_FOUND: row("NOT_FOUND", "never", "topic schedule"),
+  BROKER_NOT_FOUND: row("NOT_FOUND", "never", "nodeId"),
   USER_NOT_FOUND: row("NOT_FOUND", "never", "user"),
   TOKEN_NOT_FOUND: row("NOT_FOUND", "never", "user id"),
   USER_ALREADY_EXISTS: row("ALREADY_EXISTS", "never", "user"),

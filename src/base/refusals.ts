@@ -74,6 +74,17 @@ export const usersNotEnabled = (featureLevel: number): QuireError =>
     { details: { featureLevel: SECURITY_LEVEL } },
   );
 
+export const brokerNotFound = (nodeId: NodeId): QuireError =>
+  new QuireError("BROKER_NOT_FOUND", `the cluster has no broker ${nodeId}; "quire cluster status" shows its brokers`, { details: { nodeId } });
+
+/** The answer to a broker that uses the data folder with which it was removed. */
+export const brokerRemoved = (nodeId: number): QuireError =>
+  new QuireError(
+    "BROKER_REMOVED",
+    `broker ${nodeId} was removed from the cluster, and its data folder is no longer needed; to add the broker again, empty the folder and start it with the setting join`,
+    { details: { nodeId } },
+  );
+
 export const queueNotFound = (topic: string, group: string): QuireError =>
   new QuireError("GROUP_NOT_FOUND", `topic ${topic} has no queue group ${group}; a worker creates it, and "quire queue list" shows the existing ones`, {
     details: { topic, group },

@@ -20,6 +20,8 @@ export interface BrokerInfo {
    * drained too, gets no new replicas, and is removed from the cluster when it has none left.
    */
   readonly state?: "drained" | "leaving";
+  /** The broker that takes the replicas of a leaving broker, if one was named. It belongs to the cluster and is not leaving. */
+  readonly successor?: NodeId;
 }
 
 export interface TopicSettings {
@@ -171,7 +173,8 @@ export interface ClusterAdmin {
    * replicas are replaced by new ones. Idempotent.
    * @param featureLevel the newest feature level that the broker supports
    * @throws QuireError CONFLICT while the broker with the former disk is running, or if the feature level is raised meanwhile; CLUSTER_MISMATCH for a disk that
-   * was replaced; FEATURE_LEVEL_UNSUPPORTED if the broker does not support the cluster's feature level; INVALID_FIELD; QUOTA_EXCEEDED
+   * was replaced; BROKER_REMOVED for the disk of a removed broker; FEATURE_LEVEL_UNSUPPORTED if the broker does not support the cluster's feature level;
+   * INVALID_FIELD; QUOTA_EXCEEDED
    */
   registerBroker(broker: BrokerInfo, featureLevel: number): Promise<BrokerRegistration>;
   /**

@@ -1,7 +1,9 @@
 import { QuireError } from "../../base/errors.js";
-import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
+import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import type { NodeId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
+import type { BrokerState, BrokersAdmin } from "../broker-info.js";
+import { unfitSuccessor } from "../metadata/check-leaving.js";
 import type { BrokerInfo, BrokerRegistration, ClusterAdmin, ClusterView } from "../view.js";
 import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
@@ -11,13 +13,37 @@ type Options = Pick<ControllerOptions, "view" | "logger">;
 /** The maximum number of brokers that an error message names. Messages are cut to about a kilobyte when they are sent. */
 const BROKERS_NAMED_MAX = 10;
 
-export const brokersAdmin = (leader: MetadataLeader, options: Options): Pick<ClusterAdmin, "registerBroker" | "raiseFeatureLevel"> => ({
+export const brokersAdmin = (leader: MetadataLeader, options: Options): BrokersAdmin & Pick<ClusterAdmin, "registerBroker" | "raiseFeatureLevel"> => ({
   async registerBroker(broker, featureLevel) {
     leader.check();
     return await register(leader, options, broker, featureLevel);
   },
   raiseFeatureLevel: () => leader.confirmRefusals(() => raiseFeatureLevel(leader, options)),
+  setBrokerState: (nodeId, state, { successor } = {}) => leader.confirmRefusals(() => setState(leader, options, { nodeId, state, successor })),
 });
+
+interface StateRequest {
+  readonly nodeId: NodeId;
+  readonly state: BrokerState;
+  readonly successor: NodeId | undefined;
+}
+
+async function setState(leader: MetadataLeader, { view, logger }: Options, { nodeId, state, successor }: StateRequest): Promise<void> {
+  if (view.featureLevel < OPERATIONS_LEVEL) {
+    throw new QuireError(
+      "FEATURE_LEVEL_UNSUPPORTED",
+      `draining and removing brokers need feature level ${OPERATIONS_LEVEL}, and the cluster has level ${view.featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+      { details: { featureLevel: OPERATIONS_LEVEL } },
+    );
+  }
+  if (successor !== undefined && successor !== view.broker(nodeId)?.successor) {
+    if (state !== "leaving") throw unfitSuccessor(nodeId, successor, "only a leaving broker has a successor");
+    if (successor !== nodeId && view.broker(successor) !== undefined && !view.isAlive(successor))
+      throw unfitSuccessor(nodeId, successor, "it is not connected; start it first, or choose another broker");
+  }
+  await leader.propose({ kind: "set-broker-state", nodeId, state, ...(state === "leaving" && successor !== undefined && { successor }) });
+  logger.info({ nodeId, state, successor }, "state of a broker set");
+}
 
 async function register(leader: MetadataLeader, { view, logger }: Options, broker: BrokerInfo, featureLevel: number): Promise<BrokerRegistration> {
   checkBroker(broker);

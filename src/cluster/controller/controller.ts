@@ -2,6 +2,7 @@ import type { NodeId } from "../../base/ids.js";
 import type { Clock, Logger, Random } from "../../base/ports.js";
 import type { ReplicaManager } from "../../replica/replica-ports.js";
 import type { AccessAdmin } from "../access-info.js";
+import type { BrokersAdmin } from "../broker-info.js";
 import type { LocalView } from "../local-view.js";
 import type { MetadataMachine } from "../metadata/metadata-machine.js";
 import type { QueuesAdmin } from "../queue-info.js";
@@ -25,7 +26,7 @@ export interface ControllerOptions {
   readonly logger: Logger;
 }
 
-export type Controller = ClusterAdmin & QueuesAdmin & AccessAdmin & ProducerNamesAdmin & ReturnType<typeof groupsAdmin>;
+export type Controller = ClusterAdmin & BrokersAdmin & QueuesAdmin & AccessAdmin & ProducerNamesAdmin & ReturnType<typeof groupsAdmin>;
 
 /**
  * Creates the interface through which a broker changes the cluster. Every broker has one, but only the metadata's leader accepts changes to the metadata. The

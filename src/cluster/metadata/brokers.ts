@@ -2,8 +2,11 @@ import { QuireError } from "../../base/errors.js";
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
+import { brokerNotFound, brokerRemoved } from "../../base/refusals.js";
+import type { BrokerState } from "../broker-info.js";
 import type { FoundingRecord } from "../formation/cluster-membership.js";
 import type { BrokerInfo, BrokerRegistration } from "../view.js";
+import { checkEnoughStay, checkSuccessor, hasPartitionsOn } from "./check-leaving.js";
 import { raisedMeanwhile } from "./cluster-feature-level.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
 
@@ -24,12 +27,48 @@ interface RegisterBroker {
   readonly featureLevel?: number;
 }
 
+interface SetBrokerState {
+  readonly kind: "set-broker-state";
+  readonly nodeId: NodeId;
+  readonly state: BrokerState;
+  readonly successor?: NodeId;
+}
+
+/** Chooses the brokers that should vote on the metadata. The controller then changes the configuration of the metadata's replica set. */
+interface SetMetadataVoters {
+  readonly kind: "set-metadata-voters";
+  readonly voters: readonly NodeId[];
+}
+
+/** Deletes a leaving broker that nothing depends on any more. */
+interface RemoveBroker {
+  readonly kind: "remove-broker";
+  readonly nodeId: NodeId;
+}
+
+interface SavedBrokers {
+  readonly brokers: readonly StoredBroker[];
+  readonly retired: readonly (readonly [string, NodeId])[];
+  /** Absent while the founders are the voters. This is always so below `OPERATIONS_LEVEL`. */
+  readonly voters?: readonly NodeId[];
+  /** Absent until a broker is removed. */
+  readonly removed?: readonly string[];
+}
+
+const BROKERS_CHANGED = { ...NO_CHANGE, brokers: true };
+const MEMBERS_CHANGED = { ...BROKERS_CHANGED, replicaSets: [METADATA_REPLICA_SET] };
+
 export class Brokers implements MetadataSection {
   readonly #brokers = new Map<NodeId, StoredBroker>();
   /** The incarnations of replaced disks, each with its broker's node id. A broker with one of these incarnations cannot register. */
   readonly #retired = new Map<string, NodeId>();
+  /** The incarnations of all disks that removed brokers have had. */
+  readonly #removed = new Set<string>();
+  readonly #founders: readonly NodeId[];
+  #voters: readonly NodeId[] | undefined;
 
   constructor({ founders }: FoundingRecord) {
+    this.#founders = founders.map(({ nodeId }) => nodeId);
     for (const { replicaId: metadataReplicaId, ...broker } of founders) this.#brokers.set(broker.nodeId, { ...broker, metadataReplicaId });
   }
 
@@ -39,33 +78,91 @@ export class Brokers implements MetadataSection {
       this.#checkIncarnation(broker);
       if (featureLevel < context.sections.featureLevel.level) throw raisedMeanwhile(broker.nodeId);
       if (former?.incarnation !== broker.incarnation) return this.#registerDisk(broker, former, context);
-      this.#brokers.set(broker.nodeId, { ...broker, metadataReplicaId: former.metadataReplicaId });
-      return { result: { metadataReplicaId: former.metadataReplicaId }, change: { ...NO_CHANGE, brokers: true } };
+      this.#brokers.set(broker.nodeId, { ...former, ...broker });
+      return { result: { metadataReplicaId: former.metadataReplicaId }, change: BROKERS_CHANGED };
     },
+    "set-broker-state": (command: SetBrokerState, context: ApplyContext): Applied<undefined> => this.#setState(command, context),
+    "set-metadata-voters": (command: SetMetadataVoters): Applied<undefined> => this.#setVoters(command),
+    "remove-broker": (command: RemoveBroker, context: ApplyContext): Applied<undefined> => this.#remove(command, context),
   };
 
   get all(): ReadonlyMap<NodeId, StoredBroker> {
     return this.#brokers;
   }
 
+  /** The brokers that should vote on the metadata. The configuration of the metadata's replica set follows a change with a delay. */
+  get voters(): readonly NodeId[] {
+    return this.#voters ?? this.#founders;
+  }
+
+  isRemoved(incarnation: string): boolean {
+    return this.#removed.has(incarnation);
+  }
+
   isRetired(incarnation: string): boolean {
     return this.#retired.has(incarnation);
   }
 
-  save(): { readonly brokers: readonly StoredBroker[]; readonly retired: readonly (readonly [string, NodeId])[] } {
-    return { brokers: [...this.#brokers.values()], retired: [...this.#retired] };
+  save(): SavedBrokers {
+    return {
+      brokers: [...this.#brokers.values()],
+      retired: [...this.#retired],
+      ...(this.#voters !== undefined && { voters: this.#voters }),
+      ...(this.#removed.size > 0 && { removed: [...this.#removed] }),
+    };
   }
 
-  restore({ brokers, retired }: ReturnType<Brokers["save"]>): void {
+  restore({ brokers, retired, voters, removed = [] }: SavedBrokers): void {
     this.#brokers.clear();
     for (const broker of brokers) this.#brokers.set(broker.nodeId, broker);
     for (const [incarnation, nodeId] of retired) this.#retired.set(incarnation, nodeId);
+    for (const incarnation of removed) this.#removed.add(incarnation);
+    this.#voters = voters;
+  }
+
+  #setState({ nodeId, state, successor }: SetBrokerState, { sections }: ApplyContext): Applied<undefined> {
+    const former = this.#get(nodeId);
+    // A script that drains each broker before it stops must not cancel a removal.
+    if (former.state === "leaving" && state !== "active" && successor === undefined) return { result: undefined, change: NO_CHANGE };
+    if (state === "leaving") {
+      if (successor !== undefined) checkSuccessor({ nodeId, successor }, this.#brokers);
+      checkEnoughStay(nodeId, this.#brokers.values(), sections.topics.all.values());
+      for (const { successor: named, ...other } of this.#brokers.values()) if (named === nodeId) this.#brokers.set(other.nodeId, other);
+    }
+    const { state: _state, successor: _successor, ...active } = former;
+    this.#brokers.set(nodeId, { ...active, ...(state !== "active" && { state }), ...(successor !== undefined && { successor }) });
+    return { result: undefined, change: BROKERS_CHANGED };
+  }
+
+  #setVoters({ voters }: SetMetadataVoters): Applied<undefined> {
+    for (const nodeId of voters) if (this.#get(nodeId).state === "leaving") throw changedMeanwhile(nodeId);
+    this.#voters = voters;
+    return { result: undefined, change: MEMBERS_CHANGED };
+  }
+
+  #remove({ nodeId }: RemoveBroker, { sections }: ApplyContext): Applied<undefined> {
+    const { state, incarnation } = this.#get(nodeId);
+    if (state !== "leaving" || this.voters.includes(nodeId) || hasPartitionsOn(nodeId, sections.topics.all.values())) throw changedMeanwhile(nodeId);
+    this.#brokers.delete(nodeId);
+    this.#removed.add(incarnation);
+    for (const [former, owner] of this.#retired) {
+      if (owner !== nodeId) continue;
+      this.#retired.delete(former);
+      this.#removed.add(former);
+    }
+    return { result: undefined, change: MEMBERS_CHANGED };
+  }
+
+  #get(nodeId: NodeId): StoredBroker {
+    const broker = this.#brokers.get(nodeId);
+    if (broker === undefined) throw brokerNotFound(nodeId);
+    return broker;
   }
 
   #registerDisk(broker: BrokerInfo, former: StoredBroker | undefined, { sections }: ApplyContext): Applied<BrokerRegistration> {
     if (former === undefined) this.#checkCount();
     const metadataReplicaId = sections.replicaIds.newReplicaId();
-    this.#brokers.set(broker.nodeId, { ...broker, metadataReplicaId });
+    this.#brokers.set(broker.nodeId, { ...former, ...broker, metadataReplicaId });
     if (former !== undefined) this.#retired.set(former.incarnation, broker.nodeId);
     const replaced = former === undefined ? NO_CHANGE : sections.topics.replaceReplicas(broker.nodeId, sections.replicaIds);
     return {
@@ -75,6 +172,7 @@ export class Brokers implements MetadataSection {
   }
 
   #checkIncarnation({ nodeId, incarnation }: BrokerInfo): void {
+    if (this.#removed.has(incarnation)) throw brokerRemoved(nodeId);
     if (!this.#retired.has(incarnation)) return;
     throw new QuireError(
       "CLUSTER_MISMATCH",
@@ -91,3 +189,6 @@ export class Brokers implements MetadataSection {
     );
   }
 }
+
+const changedMeanwhile = (nodeId: NodeId): QuireError =>
+  new QuireError("CONFLICT", `the state or the duties of broker ${nodeId} changed at the same time; try again`, { retryAfterMs: 100 });

@@ -1,8 +1,9 @@
 import { QuireError } from "../../base/errors.js";
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type ReplicaSetId } from "../../base/ids.js";
+import { majority } from "../../base/quorum-settings.js";
 import type { Configuration, Member } from "../../replica/replica-ports.js";
-import { type FoundingRecord, metadataInitial } from "../formation/cluster-membership.js";
+import type { FoundingRecord } from "../formation/cluster-membership.js";
 import { unknownCommand } from "./metadata-command.js";
 import type { Applied, MetadataSection } from "./metadata-section.js";
 import { createSections, type MetadataCommand, type MetadataSections } from "./metadata-sections.js";
@@ -80,17 +81,17 @@ export class MetadataState {
   }
 
   /**
-   * Returns the target configuration of the metadata's own replica set. The founders are voters, even after their disks were replaced. All other brokers are
-   * learners.
+   * Returns the target configuration of the metadata's own replica set. The chosen brokers are voters, even after their disks were replaced. All other brokers
+   * are learners.
    */
   #metadataTarget(): TargetConfiguration {
     const voters: Member[] = [];
     const learners: Member[] = [];
-    const founders = new Set(this.founding.founders.map((founder) => founder.nodeId));
-    for (const { nodeId, metadataReplicaId } of this.#sections.brokers.all.values()) {
-      (founders.has(nodeId) ? voters : learners).push({ replicaId: metadataReplicaId, nodeId });
+    const { brokers } = this.#sections;
+    for (const { nodeId, metadataReplicaId } of brokers.all.values()) {
+      (brokers.voters.includes(nodeId) ? voters : learners).push({ replicaId: metadataReplicaId, nodeId });
     }
-    const { w, r } = metadataInitial(this.founding);
-    return { voters, w, r, learners };
+    const quorum = majority(voters.length);
+    return { voters, w: quorum, r: quorum, learners };
   }
 }

@@ -1,0 +1,48 @@
+/** The conditions under which a broker may begin to leave the cluster, and under which it may be removed. */
+import { COORDINATOR_TOPIC } from "../../base/coordinator-topic.js";
+import { QuireError } from "../../base/errors.js";
+import type { NodeId } from "../../base/ids.js";
+import type { BrokerInfo, PartitionInfo, TopicInfo } from "../view.js";
+
+/** @throws QuireError NOT_ENOUGH_BROKERS if the brokers that stay cannot hold the metadata or all replicas of a topic */
+export function checkEnoughStay(nodeId: NodeId, brokers: Iterable<BrokerInfo>, topics: Iterable<TopicInfo>): void {
+  const staying = [...brokers].filter((broker) => broker.nodeId !== nodeId && broker.state !== "leaving").length;
+  if (staying === 0) {
+    throw new QuireError("NOT_ENOUGH_BROKERS", `broker ${nodeId} cannot leave, because no broker would remain; add a broker first`, {
+      details: { replicas: 1, brokers: 0 },
+    });
+  }
+  const tooWide = [...topics].filter(({ replicas }) => replicas > staying);
+  // The coordinators' topic is named first, because fewer replicas of the other topics would not help.
+  const topic = tooWide.find(({ name }) => name === COORDINATOR_TOPIC) ?? tooWide[0];
+  if (topic === undefined) return;
+  const remain = `only ${staying} ${staying === 1 ? "broker" : "brokers"} would remain`;
+  const others = tooWide.length > 1 ? ` (${tooWide.length} topics have too many)` : "";
+  const why =
+    topic.name === COORDINATOR_TOPIC
+      ? `the coordinators of transactions have ${topic.replicas} replicas, and ${remain}; add a broker first`
+      : `topic ${topic.name} has ${topic.replicas} replicas${others}, and ${remain}; add a broker first, or run: quire topic update ${topic.name} --replicas ${staying}`;
+  throw new QuireError("NOT_ENOUGH_BROKERS", `broker ${nodeId} cannot leave: ${why}`, { details: { replicas: topic.replicas, brokers: staying } });
+}
+
+/** @throws QuireError INVALID_FIELD */
+export function checkSuccessor({ nodeId, successor }: { readonly nodeId: NodeId; readonly successor: NodeId }, brokers: ReadonlyMap<NodeId, BrokerInfo>): void {
+  if (successor === nodeId) throw unfitSuccessor(nodeId, successor, "it is the same broker; to give a broker a new disk, restart it with an empty data folder");
+  const broker = brokers.get(successor);
+  if (broker === undefined) throw unfitSuccessor(nodeId, successor, "it does not belong to the cluster; start it with the setting join first");
+  if (broker.state === "leaving") throw unfitSuccessor(nodeId, successor, "it is leaving the cluster itself; choose another broker");
+}
+
+export function unfitSuccessor(nodeId: NodeId, successor: NodeId, why: string): QuireError {
+  const description = `broker ${successor} cannot replace broker ${nodeId}: ${why}`;
+  return new QuireError("INVALID_FIELD", description, { details: { nodeId: successor }, fields: [{ field: "successor", description }] });
+}
+
+/** Whether a partition has a replica on the broker, or will get one. */
+export function hasPartitionsOn(nodeId: NodeId, topics: Iterable<TopicInfo>): boolean {
+  const isThere = (replica: { readonly nodeId: NodeId }): boolean => replica.nodeId === nodeId;
+  const names = ({ replicas, move }: PartitionInfo): boolean =>
+    replicas.some(isThere) || (move !== undefined && (move.target.includes(nodeId) || move.joining.some(isThere) || move.leaving.some(isThere)));
+  for (const { assignments } of topics) if (assignments.some(names)) return true;
+  return false;
+}
