@@ -3,7 +3,7 @@
 export const CLEANUPS = ["delete", "compact", "compact-delete"] as const;
 export type Cleanup = (typeof CLEANUPS)[number];
 
-export const TOMBSTONE_RETENTION_MS_DEFAULT = 86_400_000;
+const TOMBSTONE_RETENTION_MS_DEFAULT = 86_400_000;
 
 interface CleanupSettings {
   readonly cleanup?: Cleanup | undefined;
@@ -24,3 +24,7 @@ export function compactionOf(settings: CleanupSettings): CompactionSettings | un
 
 /** Whether a topic deletes records by age and size. */
 export const hasRetention = ({ cleanup }: CleanupSettings): boolean => cleanup !== "compact";
+
+/** Whether a request needs the feature level of compaction. `cleanup: "delete"` does not, because every topic of a lower level behaves like that. */
+export const usesCompaction = ({ cleanup = "delete", compactionLagMs, tombstoneRetentionMs }: CleanupSettings = {}): boolean =>
+  cleanup !== "delete" || compactionLagMs !== undefined || tombstoneRetentionMs !== undefined;

@@ -1,7 +1,7 @@
 /** Errors that several parts of a broker throw, with the same message and details everywhere. */
 
 import { QuireError } from "./errors.js";
-import { QUEUES_LEVEL, SECURITY_LEVEL, TRANSACTIONS_LEVEL } from "./feature-level.js";
+import { OPERATIONS_LEVEL, QUEUES_LEVEL, SECURITY_LEVEL, TRANSACTIONS_LEVEL } from "./feature-level.js";
 import type { NodeId, Term } from "./ids.js";
 
 export const topicNotFound = (topic: string): QuireError =>
@@ -65,6 +65,13 @@ export const transactionsNotEnabled = (featureLevel: number): QuireError =>
     "FEATURE_LEVEL_UNSUPPORTED",
     `transactions need feature level ${TRANSACTIONS_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
     { details: { featureLevel: TRANSACTIONS_LEVEL } },
+  );
+
+export const compactionNotEnabled = (featureLevel: number): QuireError =>
+  new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `compaction needs feature level ${OPERATIONS_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    { details: { featureLevel: OPERATIONS_LEVEL } },
   );
 
 export const usersNotEnabled = (featureLevel: number): QuireError =>

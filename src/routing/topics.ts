@@ -1,6 +1,8 @@
 import type { CallContext } from "../base/call-context.js";
+import { usesCompaction } from "../base/cleanup.js";
+import { OPERATIONS_LEVEL } from "../base/feature-level.js";
 import type { NodeId, Offset } from "../base/ids.js";
-import { metadataNotRead, topicNotFound } from "../base/refusals.js";
+import { compactionNotEnabled, metadataNotRead, topicNotFound } from "../base/refusals.js";
 import type { ClusterView, PartitionInfo, PartitionLeader, TopicChange, TopicInfo, TopicPartition, TopicRequest } from "../cluster/view.js";
 import { awaitView } from "./await-view.js";
 import type { Routing } from "./routing.js";
@@ -35,6 +37,7 @@ const VISIBLE_MS_MAX = 10_000;
  */
 export async function createTopic(routing: Routing, request: TopicRequest, context: CallContext): Promise<TopicDescription> {
   const { view, admin, forwarder } = routing;
+  checkControllerKnows(view, request.settings);
   const created = await forwarder.run(context, {
     to: "controller",
     writes: true,
@@ -51,6 +54,7 @@ export async function createTopic(routing: Routing, request: TopicRequest, conte
 /** Changes a topic. Then waits for at most `VISIBLE_MS_MAX` until this broker's cluster view shows the change, and a leader for each new partition. */
 export async function updateTopic(routing: Routing, name: string, change: TopicChange, context: CallContext): Promise<TopicDescription> {
   const { view, admin, forwarder } = routing;
+  checkControllerKnows(view, change.settings);
   const partitionsBefore = view.topic(name)?.partitions ?? 0;
   const updated = await forwarder.run(context, {
     to: "controller",
@@ -116,6 +120,14 @@ export function trim({ dataPlane, forwarder }: Routing, at: TopicPartition, befo
 /** @throws QuireError NOT_READY until this broker has read the cluster metadata */
 export function checkReady(view: ClusterView): void {
   if (!view.ready) throw metadataNotRead(view.self);
+}
+
+/** A controller of an earlier release would ignore the settings of compaction, and retention would delete the records. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
+function checkControllerKnows(view: ClusterView, settings: TopicRequest["settings"]): void {
+  if (!usesCompaction(settings) || view.featureLevel >= OPERATIONS_LEVEL) return;
+  checkReady(view);
+  // A cluster view can be behind. If all brokers know the settings, the controller decides.
+  if (view.brokers().some(({ nodeId }) => (view.featureLevelOf(nodeId) ?? 0) < OPERATIONS_LEVEL)) throw compactionNotEnabled(view.featureLevel);
 }
 
 const hasLeaders = (view: ClusterView, partitions: readonly PartitionInfo[] | undefined): boolean =>

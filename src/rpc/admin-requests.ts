@@ -1,8 +1,16 @@
 /** Checks and converts the requests of `AdminService` that create and change topics. */
+import type { Cleanup } from "../base/cleanup.js";
 import { limits } from "../base/limits.js";
 import { describeBounds, isWithin, topicBounds } from "../base/number-bounds.js";
 import type { TopicChange, TopicRequest, TopicSettings } from "../cluster/view.js";
-import { type CreateTopicRequest, FlushMode, type TopicMessage, type TopicSettingsMessage, type UpdateTopicRequest } from "../wire/admin-messages.js";
+import {
+  type CreateTopicRequest,
+  cleanupFrom,
+  FlushMode,
+  type TopicMessage,
+  type TopicSettingsMessage,
+  type UpdateTopicRequest,
+} from "../wire/admin-messages.js";
 import { type NumericSetting, settingFields } from "./topic-messages.js";
 import { count, integer, refuseField, required, topicName } from "./validate.js";
 
@@ -38,6 +46,7 @@ function parseSettings(message: TopicSettingsMessage): Partial<TopicSettings> {
     if (value !== undefined) settings[key] = checkSetting(key, value);
   }
   if (message.flushMode !== FlushMode.unspecified) settings.flush = flushMode(message.flushMode);
+  if (message.cleanup !== 0) settings.cleanup = cleanup(message.cleanup);
   return settings;
 }
 
@@ -53,8 +62,11 @@ function flushMode(value: number): TopicSettings["flush"] {
   return refuseField("topic.settings.flush_mode", `is ${value}, which this broker does not know`, "use 1 (batch) or 2 (interval)");
 }
 
+const cleanup = (value: number): Cleanup =>
+  cleanupFrom(value) ?? refuseField("topic.settings.cleanup", `is ${value}, which this broker does not know`, "use 1 (delete), 2 (compact) or 3 (both)");
+
 const settingOfPath = new Map<string, NumericSetting>(numericSettings.map((key) => [`settings.${settingFields[key]}`, key]));
-const paths = ["partitions", "write_quorum", "read_quorum", "settings.flush_mode", ...settingOfPath.keys()];
+const paths = ["partitions", "write_quorum", "read_quorum", "settings.flush_mode", "settings.cleanup", ...settingOfPath.keys()];
 
 /** Returns the changes to the fields that the update mask names. @throws QuireError INVALID_FIELD, INVALID_NAME */
 export function parseUpdateTopic(request: UpdateTopicRequest): { name: string; change: TopicChange } {
@@ -80,6 +92,9 @@ function changeOne(change: Mutable<TopicChange> & { settings: Partial<Mutable<To
       return;
     case "settings.flush_mode":
       change.settings.flush = flushMode(topic.settings?.flushMode ?? 0);
+      return;
+    case "settings.cleanup":
+      change.settings.cleanup = cleanup(topic.settings?.cleanup ?? 0);
       return;
   }
   const key = settingOfPath.get(path);

@@ -1,12 +1,21 @@
 /** Converts topics to messages and back. */
+import { compactionOf } from "../base/cleanup.js";
 import { QuireError } from "../base/errors.js";
 import { nodeId, term } from "../base/ids.js";
 import type { TopicChange, TopicRequest, TopicSettings } from "../cluster/view.js";
 import type { TopicDescription } from "../routing/topics.js";
-import { type CreateTopicRequest, FlushMode, type TopicMessage, type TopicSettingsMessage, type UpdateTopicRequest } from "../wire/admin-messages.js";
+import {
+  type CreateTopicRequest,
+  cleanupFrom,
+  cleanupNumber,
+  FlushMode,
+  type TopicMessage,
+  type TopicSettingsMessage,
+  type UpdateTopicRequest,
+} from "../wire/admin-messages.js";
 import type { Init } from "../wire/messages.js";
 
-export type NumericSetting = Exclude<keyof TopicSettings, "flush" | "cleanup" | "compactionLagMs" | "tombstoneRetentionMs">;
+export type NumericSetting = Exclude<keyof TopicSettings, "flush" | "cleanup">;
 
 /** The names of the numeric settings in admin.proto. */
 export const settingFields: Readonly<Record<NumericSetting, string>> = {
@@ -16,6 +25,8 @@ export const settingFields: Readonly<Record<NumericSetting, string>> = {
   segmentAgeMs: "segment_age_ms",
   flushIntervalMs: "flush_interval_ms",
   batchBytesMax: "batch_bytes_max",
+  compactionLagMs: "compaction_lag_ms",
+  tombstoneRetentionMs: "tombstone_retention_ms",
 };
 
 export const topicMessage = (topic: TopicDescription): Init<TopicMessage> => ({
@@ -25,7 +36,7 @@ export const topicMessage = (topic: TopicDescription): Init<TopicMessage> => ({
   replicas: topic.replicas,
   writeQuorum: topic.writeQuorum,
   readQuorum: topic.readQuorum,
-  settings: settingsMessage(topic.settings),
+  settings: settingsMessage({ ...topic.settings, ...compactionOf(topic.settings) }),
   createdMs: topic.createdMs,
   version: topic.version,
   partitionStates: topic.partitionStates.map(({ partition, leader, replicas }) => ({
@@ -40,6 +51,7 @@ export const topicMessage = (topic: TopicDescription): Init<TopicMessage> => ({
 export function topicFrom(message: TopicMessage | null): TopicDescription {
   if (message === null) throw new QuireError("INTERNAL", "the controller's answer lacks the topic");
   const { settings } = message;
+  const cleanup = cleanupFrom(settings?.cleanup);
   return {
     name: message.name,
     topicId: message.topicId,
@@ -55,6 +67,9 @@ export function topicFrom(message: TopicMessage | null): TopicDescription {
       flush: settings?.flushMode === FlushMode.interval ? "interval" : "batch",
       flushIntervalMs: settings?.flushIntervalMs ?? 0,
       batchBytesMax: settings?.batchBytesMax ?? 0,
+      ...(cleanup !== undefined && { cleanup }),
+      ...(settings?.compactionLagMs !== undefined && { compactionLagMs: settings.compactionLagMs }),
+      ...(settings?.tombstoneRetentionMs !== undefined && { tombstoneRetentionMs: settings.tombstoneRetentionMs }),
     },
     createdMs: message.createdMs,
     version: message.version,
@@ -78,12 +93,13 @@ export function updateTopicMessage(name: string, { settings = {}, ...numbers }: 
   if (numbers.writeQuorum !== undefined) paths.push("write_quorum");
   if (numbers.readQuorum !== undefined) paths.push("read_quorum");
   if (settings.flush !== undefined) paths.push("settings.flush_mode");
+  if (settings.cleanup !== undefined) paths.push("settings.cleanup");
   for (const key of Object.keys(settingFields) as NumericSetting[]) if (settings[key] !== undefined) paths.push(`settings.${settingFields[key]}`);
   return { topic: { name, ...numbers, settings: settingsMessage(settings) }, updateMask: { paths } };
 }
 
 const flushModes = { batch: FlushMode.batch, interval: FlushMode.interval } as const;
 
-function settingsMessage({ flush, ...numbers }: Partial<TopicSettings>): Init<TopicSettingsMessage> {
-  return { ...numbers, flushMode: flush === undefined ? FlushMode.unspecified : flushModes[flush] };
+function settingsMessage({ flush, cleanup, ...numbers }: Partial<TopicSettings>): Init<TopicSettingsMessage> {
+  return { ...numbers, flushMode: flush === undefined ? FlushMode.unspecified : flushModes[flush], cleanup: cleanupNumber(cleanup) };
 }

@@ -1,7 +1,15 @@
 /** The messages of quire/v1/admin.proto, quire/v1/cluster.proto and quire/v1/replica.proto. */
+import { CLEANUPS, type Cleanup } from "../base/cleanup.js";
 import type { GeneratedMessage } from "./generated-message.js";
 
 export const FlushMode = { unspecified: 0, batch: 1, interval: 2 } as const;
+
+const CLEANUP_NUMBERS: Readonly<Record<Cleanup, number>> = { delete: 1, compact: 2, "compact-delete": 3 };
+
+export const cleanupNumber = (cleanup: Cleanup | undefined): number => (cleanup === undefined ? 0 : CLEANUP_NUMBERS[cleanup]);
+
+/** Returns undefined for CLEANUP_UNSPECIFIED, and for a number that this release does not know. */
+export const cleanupFrom = (value: number | undefined): Cleanup | undefined => CLEANUPS.find((cleanup) => CLEANUP_NUMBERS[cleanup] === value);
 
 export type ReplicaStateMessage = GeneratedMessage<"ReplicaState">;
 export type TopicMessage = GeneratedMessage<"Topic">;

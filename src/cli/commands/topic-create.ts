@@ -20,6 +20,7 @@ export const topicCreateCommand = command({
   },
   examples: [
     ["$0 topic create orders --partitions 6", "with three replicas, or fewer if there are fewer brokers"],
+    ["$0 topic create prices --cleanup compact", "keeps the latest record of each key"],
     ["$0 topic create audit --replicas 5 --write-quorum 4 --read-quorum 3", "quire topic explain --replicas 5 … first shows what this means"],
   ],
   async run(args) {

@@ -1,4 +1,6 @@
+import { compactionOf } from "../../base/cleanup.js";
 import { QuireError } from "../../base/errors.js";
+import { explainCompaction } from "../../base/explain-compaction.js";
 import { type DurabilitySettings, explainDurability } from "../../base/explain-durability.js";
 import { majority } from "../../base/quorum-settings.js";
 import type { PartitionDescription, TopicDescription } from "../../client/index.js";
@@ -9,7 +11,7 @@ import { currentToleranceText, explanationText } from "../explain/explanation-te
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
 import { flushOptions, replicationOptions } from "../options/topic-settings.js";
-import { print, printJson } from "../output/print.js";
+import { paragraph, print, printJson } from "../output/print.js";
 
 const REPLICAS_DEFAULT = 3;
 const FLUSH_INTERVAL_MS_DEFAULT = 1_000;
@@ -34,6 +36,8 @@ export const topicExplainCommand = command({
     if (args.json) return printJson({ ...settings, ...explanation, ...(now.length > 0 && { now }) });
     const title = name === undefined ? "These settings" : isUnchanged ? `Topic ${name}` : `Topic ${name} with these settings`;
     print(explanationText(title, settings, explanation));
+    const compaction = topic && compactionOf(topic.settings);
+    if (compaction !== undefined) print(`\n${paragraph(`Compaction ${explainCompaction(compaction)}`)}`);
     if (now.length > 0) print(`\n${currentToleranceText(now)}`);
   },
 });

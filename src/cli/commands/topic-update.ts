@@ -1,5 +1,6 @@
+import { compactionOf, hasRetention } from "../../base/cleanup.js";
 import { QuireError } from "../../base/errors.js";
-import type { TopicDescription } from "../../client/index.js";
+import type { TopicDescription, TopicSettings } from "../../client/index.js";
 import { command } from "../command-line/command.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption, topicArgument, yesOption } from "../options/shared-options.js";
@@ -25,7 +26,7 @@ export const topicUpdateCommand = command({
     ["$0 topic update orders --partitions 12 --yes", "without confirmation"],
   ],
   async run(args) {
-    refuseBareTime(args["retention-time"]);
+    for (const option of ["retention-time", "compaction-lag", "tombstone-retention"] as const) refuseBareTime(option, args[option]);
     const settings = topicSettingsFrom(args);
     const quorums = { ...ifGiven("writeQuorum", args["write-quorum"]), ...ifGiven("readQuorum", args["read-quorum"]) };
     const change = { ...ifGiven("partitions", args.partitions), ...quorums, settings };
@@ -37,6 +38,8 @@ export const topicUpdateCommand = command({
       const before = await topic.describe();
       const { partitions = 0 } = args;
       if (partitions > before.partitions && !(await isConfirmed({ question: growth(before, partitions), word: args.topic, yes: args.yes }))) return undefined;
+      const removal = newRemoval(before, settings);
+      if (removal !== undefined && !(await isConfirmed({ question: removal, word: args.topic, yes: args.yes }))) return undefined;
       return { before, after: await topic.update(change) };
     });
     if (changed === undefined) return;
@@ -50,13 +53,28 @@ export const topicUpdateCommand = command({
  * retention time that is a thousand times too short deletes nearly everything. 0 needs no unit, because it means no
  * limit.
  */
-function refuseBareTime(time: string | undefined): void {
+function refuseBareTime(option: string, time: string | undefined): void {
   if (time === undefined || time === "0" || !/^\s*\d[\d_,.]*\s*$/.test(time)) return;
-  throw new QuireError("INVALID_FIELD", `--retention-time ${time} has no unit; write it as ${time}s, ${time}h or ${time}ms`);
+  throw new QuireError("INVALID_FIELD", `--${option} ${time} has no unit; write it as ${time}s, ${time}h or ${time}ms`);
 }
 
-const growth = ({ name, partitions }: TopicDescription, more: number): string =>
-  `This changes topic ${name} from ${partitions} to ${more} partitions. Keys go to other partitions than before, and partitions cannot be removed.`;
+function growth({ name, partitions, settings }: TopicDescription, more: number): string {
+  const change = `This changes topic ${name} from ${partitions} to ${more} partitions. Keys go to other partitions than before, and partitions cannot be removed.`;
+  return compactionOf(settings) === undefined
+    ? change
+    : `${change} Compaction keeps the last record of a key in its former partition, even after a tombstone in the new one.`;
+}
+
+/** Returns a warning if another `cleanup` begins to remove records that the topic has kept so far. */
+function newRemoval({ name, settings: before }: TopicDescription, change: TopicSettings): string | undefined {
+  const after = { ...before, ...change };
+  if (compactionOf(before) === undefined && compactionOf(after) !== undefined) {
+    return `This permanently removes all records of topic ${name} that have a later record with the same key.`;
+  }
+  const hasLimit = after.retentionMs !== 0 || after.retentionBytes !== 0;
+  if (hasRetention(before) || !hasRetention(after) || !hasLimit) return undefined;
+  return `This lets retention delete the old records of topic ${name}, even the latest record of a key.`;
+}
 
 function difference(before: TopicDescription, after: TopicDescription): string {
   const former = new Map(settingRows(before));

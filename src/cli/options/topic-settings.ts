@@ -1,4 +1,5 @@
 /** The settings of a topic: as options of commands, and as rows of a table. */
+import { CLEANUPS, type CompactionSettings, compactionOf, hasRetention } from "../../base/cleanup.js";
 import { QuireError } from "../../base/errors.js";
 import type { TopicDescription, TopicSettings } from "../../client/index.js";
 import { formatBytes, formatDuration, parseBytes, parseDuration } from "../../config/units.js";
@@ -29,18 +30,27 @@ export const flushOptions = {
 export const topicSettingOptions = {
   "retention-time": text("How long records are kept, such as 7d. 0: without limit"),
   "retention-size": text("Size above which a partition deletes its oldest records, such as 10GiB. 0: no limit"),
+  cleanup: { choices: CLEANUPS, describe: "Remove old records by retention (delete), keep the latest record of each key (compact), or do both" },
+  "compaction-lag": text("With compaction: minimum age of a record that is removed, such as 1h. Default: 0"),
+  "tombstone-retention": text("With compaction: how long readers can still see that a key was deleted. Default: 24h"),
   "segment-size": text("Size at which the next segment file begins, such as 128MiB"),
   "segment-age": text("Age at which the next segment file begins, such as 7d. 0: no limit"),
   ...flushOptions,
   "batch-size": text("Maximum size of a batch, such as 2MiB"),
 } as const;
 
-type SettingArgs = { readonly [Name in keyof typeof topicSettingOptions]: string | undefined } & { readonly flush: TopicSettings["flush"] | undefined };
+type SettingArgs = { readonly [Name in keyof typeof topicSettingOptions]: string | undefined } & {
+  readonly flush: TopicSettings["flush"] | undefined;
+  readonly cleanup: TopicSettings["cleanup"] | undefined;
+};
 
 /** @throws QuireError INVALID_FIELD */
 export const topicSettingsFrom = (args: SettingArgs): TopicSettings => ({
   ...ifGiven("retentionMs", parsed("retention-time", args["retention-time"], parseDuration, "7d")),
   ...ifGiven("retentionBytes", parsed("retention-size", args["retention-size"], parseBytes, "10GiB")),
+  ...ifGiven("cleanup", args.cleanup),
+  ...ifGiven("compactionLagMs", parsed("compaction-lag", args["compaction-lag"], parseDuration, "1h")),
+  ...ifGiven("tombstoneRetentionMs", parsed("tombstone-retention", args["tombstone-retention"], parseDuration, "24h")),
   ...ifGiven("segmentBytes", parsed("segment-size", args["segment-size"], parseBytes, "128MiB")),
   ...ifGiven("segmentAgeMs", parsed("segment-age", args["segment-age"], parseDuration, "7d")),
   ...ifGiven("flush", args.flush),
@@ -67,12 +77,20 @@ function parsed(flag: string, given: string | undefined, parse: (text: string) =
 /** Returns the partitions, quorums and settings of a topic, as rows of a table. */
 export function settingRows({ partitions, replicas, writeQuorum, readQuorum, settings }: TopicDescription): (readonly [name: string, value: string])[] {
   const { flush = "batch", flushIntervalMs = 0, retentionMs = 0, retentionBytes = 0, segmentBytes = 0, segmentAgeMs = 0, batchBytesMax = 0 } = settings;
+  const compaction = compactionOf(settings);
+  const retention = `${retentionMs === 0 ? "forever" : formatDuration(retentionMs)}, ${retentionBytes === 0 ? "any size" : formatBytes(retentionBytes)}`;
   return [
     ["partitions", String(partitions)],
     ["quorum", `N=${replicas} W=${writeQuorum} R=${readQuorum}`],
     ["flush", flush === "batch" ? "batch: before acknowledgement" : `interval: within ${formatDuration(flushIntervalMs)}`],
-    ["retention", `${retentionMs === 0 ? "forever" : formatDuration(retentionMs)}, ${retentionBytes === 0 ? "any size" : formatBytes(retentionBytes)}`],
+    ["retention", hasRetention(settings) ? retention : "does not apply"],
+    ["compaction", compaction === undefined ? "off" : compactionText(compaction)],
     ["segments", `${formatBytes(segmentBytes)}, ${segmentAgeMs === 0 ? "any age" : formatDuration(segmentAgeMs)}`],
     ["largest batch", formatBytes(batchBytesMax)],
   ];
+}
+
+function compactionText({ compactionLagMs, tombstoneRetentionMs }: CompactionSettings): string {
+  const lag = compactionLagMs === 0 ? "" : ` after ${formatDuration(compactionLagMs)}`;
+  return `latest record of each key${lag}, tombstones for ${formatDuration(tombstoneRetentionMs)}`;
 }

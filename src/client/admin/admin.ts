@@ -1,5 +1,8 @@
+import { CLEANUPS, usesCompaction } from "../../base/cleanup.js";
 import { QuireError } from "../../base/errors.js";
+import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import { checkTopicName } from "../../base/names.js";
+import { compactionNotEnabled } from "../../base/refusals.js";
 import type { TopicMessage } from "../../wire/admin-messages.js";
 import { adminService, clusterService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
@@ -18,7 +21,7 @@ import {
 
 const LIMIT_NAMES = ["timeoutMs", "signal"];
 const COUNT_NAMES = ["partitions", "replicas", "writeQuorum", "readQuorum"] as const;
-const SETTING_NAMES = [...NUMBER_SETTINGS, "flush"] as const;
+const SETTING_NAMES = [...NUMBER_SETTINGS, "flush", "cleanup"] as const;
 const UPDATE_NAMES = ["partitions", "writeQuorum", "readQuorum", "settings"] as const;
 const CREATE_NAMES = [...UPDATE_NAMES, "replicas", "validateOnly", "ifNotExists", ...LIMIT_NAMES];
 const PAGE_SIZE = 1_000;
@@ -38,6 +41,7 @@ export class Admin {
     checkNames("create", options, CREATE_NAMES);
     checkNames("settings", options.settings ?? {}, SETTING_NAMES);
     checkNumbers(options);
+    await this.#checkCompaction(options);
     const { partitions, replicas, writeQuorum, readQuorum, settings } = options;
     const topic = { name, partitions, replicas, writeQuorum, readQuorum, settings: settingsMessage(settings ?? {}) };
     let mayBeCreated = false;
@@ -78,6 +82,7 @@ export class Admin {
     checkNames("update", change, [...UPDATE_NAMES, ...LIMIT_NAMES]);
     checkNames("settings", change.settings ?? {}, SETTING_NAMES);
     checkNumbers(change);
+    await this.#checkCompaction(change);
     const { partitions, writeQuorum, readQuorum, settings = {} } = change;
     const topicPaths = UPDATE_NAMES.filter((field) => field !== "settings" && change[field] !== undefined).map(snakeCase);
     const settingPaths = SETTING_NAMES.filter((field) => settings[field] !== undefined).map(
@@ -131,6 +136,14 @@ export class Admin {
     }
   }
 
+  /** A broker of an earlier release would ignore the settings of compaction, and retention would delete the records. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
+  async #checkCompaction(options: UpdateTopicOptions): Promise<void> {
+    if (!usesCompaction(options.settings) || this.#metadata.cache.featureLevel >= OPERATIONS_LEVEL) return;
+    const { metadata } = await this.#metadata.calls.call(clusterService.GetMetadata, { pageSize: 1 }, this.#limits(options));
+    const featureLevel = Math.max(1, metadata?.featureLevel ?? 0);
+    if (featureLevel < OPERATIONS_LEVEL) throw compactionNotEnabled(featureLevel);
+  }
+
   #limits(limits: CallLimits): CallLimits {
     return { timeoutMs: this.#adminTimeoutMs, ...pickLimits(limits) };
   }
@@ -163,6 +176,9 @@ function checkNumbers(options: CreateTopicOptions): void {
   for (const name of NUMBER_SETTINGS) checkWholeNumber(`settings.${name}`, settings[name], 0);
   if (settings.flush !== undefined && settings.flush !== "batch" && settings.flush !== "interval") {
     refuse("settings.flush", `settings.flush is ${JSON.stringify(settings.flush)}; use "batch" or "interval"`);
+  }
+  if (settings.cleanup !== undefined && !CLEANUPS.includes(settings.cleanup)) {
+    refuse("settings.cleanup", `settings.cleanup is ${JSON.stringify(settings.cleanup)}; use "delete", "compact" or "compact-delete"`);
   }
 }
 

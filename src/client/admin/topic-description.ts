@@ -1,4 +1,4 @@
-import { FlushMode, type TopicMessage } from "../../wire/admin-messages.js";
+import { cleanupFrom, cleanupNumber, FlushMode, type TopicMessage } from "../../wire/admin-messages.js";
 import type { CallLimits } from "../connection/calls.js";
 import { type ReplicaDescription, replicaDescription } from "./cluster-description.js";
 
@@ -32,6 +32,17 @@ export interface TopicSettings {
   readonly flushIntervalMs?: number;
   /** The maximum size of a batch in bytes. 1 KiB to 2 MiB; default 2 MiB. A broker can have a lower limit. */
   readonly batchBytesMax?: number;
+  /**
+   * Determines which records are removed. The offsets of the others never change.
+   * - `delete` (default): the oldest records, by `retentionMs` and `retentionBytes`.
+   * - `compact`: records that have a later record with the same key. Retention does not apply.
+   * - `compact-delete`: both.
+   */
+  readonly cleanup?: "delete" | "compact" | "compact-delete";
+  /** The minimum age in milliseconds of a record that compaction removes. 0 (default) to 100 years. */
+  readonly compactionLagMs?: number;
+  /** The time in milliseconds for which a tombstone stays after compaction has removed the earlier records of its key. 1 s to 100 years; default 24 hours. */
+  readonly tombstoneRetentionMs?: number;
 }
 
 export interface CreateTopicOptions extends CallLimits {
@@ -105,11 +116,20 @@ export interface DescribeTopicOptions extends CallLimits {
   readonly replicaStates?: boolean;
 }
 
-export const NUMBER_SETTINGS = ["retentionMs", "retentionBytes", "segmentBytes", "segmentAgeMs", "flushIntervalMs", "batchBytesMax"] as const;
+export const NUMBER_SETTINGS = [
+  "retentionMs",
+  "retentionBytes",
+  "segmentBytes",
+  "segmentAgeMs",
+  "flushIntervalMs",
+  "batchBytesMax",
+  "compactionLagMs",
+  "tombstoneRetentionMs",
+] as const;
 
 /** @internal */
-export function settingsMessage({ flush, ...numbers }: TopicSettings): Partial<NonNullable<TopicMessage["settings"]>> {
-  return { ...numbers, flushMode: flush === undefined ? FlushMode.unspecified : FlushMode[flush] };
+export function settingsMessage({ flush, cleanup, ...numbers }: TopicSettings): Partial<NonNullable<TopicMessage["settings"]>> {
+  return { ...numbers, flushMode: flush === undefined ? FlushMode.unspecified : FlushMode[flush], cleanup: cleanupNumber(cleanup) };
 }
 
 /** @internal */
@@ -121,9 +141,10 @@ export function topicDescription(topic: TopicMessage): TopicDescription {
     const value = settings?.[name];
     if (value !== undefined) numbers[name] = value;
   }
+  const cleanup = cleanupFrom(settings?.cleanup);
   return {
     ...rest,
-    settings: { ...numbers, flush: settings?.flushMode === FlushMode.interval ? "interval" : "batch" },
+    settings: { ...numbers, flush: settings?.flushMode === FlushMode.interval ? "interval" : "batch", ...(cleanup !== undefined && { cleanup }) },
     partitionStates: partitionStates.map(({ partition, replicaNodeIds, leaderNodeId, term, replicaStates }) => ({
       partition,
       replicas: replicaNodeIds,

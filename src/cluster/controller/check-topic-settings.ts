@@ -1,5 +1,8 @@
+import { CLEANUPS, usesCompaction } from "../../base/cleanup.js";
 import { QuireError } from "../../base/errors.js";
+import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import { describeBounds, isWithin, topicBounds } from "../../base/number-bounds.js";
+import { compactionNotEnabled } from "../../base/refusals.js";
 import type { TopicSettings } from "../view.js";
 
 /** @throws QuireError INVALID_SETTING for an invalid value or an unknown setting */
@@ -8,6 +11,9 @@ export function checkTopicSettings(settings: Partial<TopicSettings>): void {
     if (value === undefined) continue;
     if (name === "flush") {
       if (value !== "batch" && value !== "interval") throw invalid(name, `is ${JSON.stringify(value)}; it must be "batch" or "interval"`);
+    } else if (name === "cleanup") {
+      if (!CLEANUPS.some((cleanup) => cleanup === value))
+        throw invalid(name, `is ${JSON.stringify(value)}; it must be "delete", "compact" or "compact-delete"`);
     } else if (Object.hasOwn(topicBounds, name)) {
       const bounds = topicBounds[name as keyof typeof topicBounds];
       if (typeof value !== "number" || !isWithin(value, bounds))
@@ -16,6 +22,18 @@ export function checkTopicSettings(settings: Partial<TopicSettings>): void {
       throw invalid(name, "is not a topic setting");
     }
   }
+}
+
+/**
+ * Returns the settings as a metadata command contains them. Undefined values are left out, because they would overwrite defaults or present settings. Below
+ * the feature level of compaction, commands have the format that brokers of earlier releases know.
+ *
+ * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
+ */
+export function settingsAtLevel(settings: Partial<TopicSettings>, featureLevel: number): Partial<TopicSettings> {
+  const hasCleanup = featureLevel >= OPERATIONS_LEVEL;
+  if (!hasCleanup && usesCompaction(settings)) throw compactionNotEnabled(featureLevel);
+  return Object.fromEntries(Object.entries(settings).filter(([name, value]) => value !== undefined && (hasCleanup || name !== "cleanup")));
 }
 
 const invalid = (name: string, why: string): QuireError =>

@@ -6,8 +6,8 @@ import { checkTopicName } from "../../base/names.js";
 import { checkQuorum, majority } from "../../base/quorum-settings.js";
 import { metadataNotRead, topicNotFound } from "../../base/refusals.js";
 import type { CreateTopic, StoredTopic } from "../metadata/topics.js";
-import type { ClusterAdmin, TopicChange, TopicInfo, TopicRequest, TopicSettings, TopicSpec } from "../view.js";
-import { checkTopicSettings } from "./check-topic-settings.js";
+import type { ClusterAdmin, TopicChange, TopicInfo, TopicRequest, TopicSpec } from "../view.js";
+import { checkTopicSettings, settingsAtLevel } from "./check-topic-settings.js";
 import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
 import { candidatesFor, place } from "./placement.js";
@@ -60,7 +60,7 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
     added: partitions === topic.partitions ? [] : placePartitions(options, partitions - topic.partitions, topic.replicas),
     ...(writeQuorum !== undefined && { writeQuorum }),
     ...(readQuorum !== undefined && { readQuorum }),
-    ...(settings !== undefined && { settings: withoutUndefined(settings) }),
+    ...(settings !== undefined && { settings: settingsAtLevel(settings, options.view.featureLevel) }),
   });
   options.logger.info({ topic: name, change }, "topic changed");
   return updated;
@@ -79,7 +79,7 @@ function specOf(request: TopicRequest, { view, topicDefaults }: Options): TopicS
     replicas,
     writeQuorum,
     readQuorum,
-    settings: { ...topicDefaults, ...withoutUndefined(request.settings ?? {}) },
+    settings: { ...topicDefaults, ...settingsAtLevel(request.settings ?? {}, view.featureLevel) },
   };
 }
 
@@ -105,10 +105,6 @@ export function topicOf(view: ControllerOptions["view"], name: string): StoredTo
   if (topic !== undefined) return topic;
   throw view.ready ? topicNotFound(name) : metadataNotRead(view.self);
 }
-
-/** Removes undefined values, which would overwrite defaults or present settings. */
-const withoutUndefined = (settings: Partial<TopicSettings>): Partial<TopicSettings> =>
-  Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
 
 function checkPartitions(partitions: number): void {
   if (Number.isInteger(partitions) && partitions >= 1 && partitions <= limits.partitionsPerTopic) return;

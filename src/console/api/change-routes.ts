@@ -1,9 +1,19 @@
+import { CLEANUPS } from "../../base/cleanup.js";
 import type { CreateTopicOptions, Quire, ResetGroupOptions, ResetPartition, TopicSettings, UpdateTopicOptions } from "../../client/index.js";
 import { Fields, given } from "./fields.js";
 import type { ResetAnswer } from "./messages.js";
 import type { ApiRequest, Route } from "./routes.js";
 
-const NUMBER_SETTINGS = ["retentionMs", "retentionBytes", "segmentBytes", "segmentAgeMs", "flushIntervalMs", "batchBytesMax"] as const;
+const NUMBER_SETTINGS = [
+  "retentionMs",
+  "retentionBytes",
+  "segmentBytes",
+  "segmentAgeMs",
+  "flushIntervalMs",
+  "batchBytesMax",
+  "compactionLagMs",
+  "tombstoneRetentionMs",
+] as const;
 const UPDATE_FIELDS = ["partitions", "writeQuorum", "readQuorum", "settings"] as const;
 const CREATE_FIELDS = [...UPDATE_FIELDS, "name", "replicas", "validateOnly", "ifNotExists"] as const;
 const TOPICS_PER_RESET = 1_000;
@@ -61,13 +71,13 @@ function createTopic(quire: Quire, fields: Fields) {
 
 function updateOptions(fields: Fields): UpdateTopicOptions {
   const [partitions, writeQuorum, readQuorum] = [fields.wholeNumber("partitions"), fields.wholeNumber("writeQuorum"), fields.wholeNumber("readQuorum")];
-  return given({ partitions, writeQuorum, readQuorum, settings: settingsOf(fields.object("settings", [...NUMBER_SETTINGS, "flush"])) });
+  return given({ partitions, writeQuorum, readQuorum, settings: settingsOf(fields.object("settings", [...NUMBER_SETTINGS, "flush", "cleanup"])) });
 }
 
 function settingsOf(fields: Fields | undefined): TopicSettings | undefined {
   if (fields === undefined) return undefined;
   const numbers = Object.fromEntries(NUMBER_SETTINGS.map((name) => [name, fields.wholeNumber(name)]));
-  return given({ ...numbers, flush: fields.oneOf("flush", ["batch", "interval"]) });
+  return given({ ...numbers, flush: fields.oneOf("flush", ["batch", "interval"]), cleanup: fields.oneOf("cleanup", CLEANUPS) });
 }
 
 async function resetGroup(quire: Quire, { group, body }: ApiRequest): Promise<ResetAnswer> {

@@ -18,6 +18,7 @@ function CreateTopic() {
   const name = useSignal("");
   const partitions = useSignal(6);
   const replicas = useSignal(Math.min(REPLICAS, brokers ?? REPLICAS));
+  const isCompacted = useSignal(false);
   const needed = onTopic("create", name.value);
   const isForbidden = name.value !== "" && lacks(needed);
   return (
@@ -46,6 +47,16 @@ function CreateTopic() {
         <NumberField id="new-replicas" value={replicas} max={brokers} />
         <small>Copies of each partition, on different brokers. This cannot be changed later.</small>
       </label>
+      <label class="check">
+        <input
+          type="checkbox"
+          checked={isCompacted.value}
+          onChange={({ currentTarget }) => {
+            isCompacted.value = currentTarget.checked;
+          }}
+        />
+        Keep the latest record of each key, instead of deleting records by age
+      </label>
       <p>
         {name.value === "" ? "The topic" : <code>{name.value}</code>} gets {plural(partitions.value, "partition")}. {survival(replicas.value)}
       </p>
@@ -58,7 +69,12 @@ function CreateTopic() {
         action="Create"
         isReady={name.value !== "" && !isForbidden && partitions.value >= 1 && replicas.value >= 1}
         run={async () => {
-          const { name: created } = await post<TopicDescription>("/topics", { name: name.value, partitions: partitions.value, replicas: replicas.value });
+          const { name: created } = await post<TopicDescription>("/topics", {
+            name: name.value,
+            partitions: partitions.value,
+            replicas: replicas.value,
+            ...(isCompacted.value && { settings: { cleanup: "compact" } }),
+          });
           navigate(links.topic(created));
         }}
       />

@@ -1,3 +1,5 @@
+import { compactionOf, hasRetention } from "../../../base/cleanup.js";
+import { explainCompaction } from "../../../base/explain-compaction.js";
 import { explainDurability } from "../../../base/explain-durability.js";
 import type { TopicDescription } from "../../../client/index.js";
 import { formatDay } from "../model/format.js";
@@ -14,17 +16,26 @@ export function TopicSettings({ topic }: { readonly topic: TopicDescription }) {
   const { settings, replicas: n, writeQuorum: w, readQuorum: r, createdMs } = topic;
   const flush = settings.flush ?? "batch";
   const { sentences } = explainDurability({ quorum: { n, w, r }, flush, flushIntervalMs: settings.flushIntervalMs ?? FLUSH_INTERVAL_MS_DEFAULT });
+  const compaction = compactionOf(settings);
   return (
     <section>
       <header class="section-head">
         <h2>Settings</h2>
-        <ActionButton needs={onTopic("alter", topic.name)} onClick={() => changeRetention(topic)}>
-          Change retention
-        </ActionButton>
+        {hasRetention(settings) && (
+          <ActionButton needs={onTopic("alter", topic.name)} onClick={() => changeRetention(topic)}>
+            Change retention
+          </ActionButton>
+        )}
       </header>
       <dl class="sentences">
         <dt>Records are kept</dt>
-        <dd>{retention(settings)}</dd>
+        <dd>{hasRetention(settings) ? retention(settings) : "until compaction removes them."}</dd>
+        {compaction !== undefined && (
+          <>
+            <dt>Compaction</dt>
+            <dd>{explainCompaction(compaction)}</dd>
+          </>
+        )}
         {sentences.map(({ about, text }) => (
           <>
             <dt>{about}</dt>
