@@ -21,5 +21,9 @@ export const EntryKind = {
   carriedRecords: 10,
   /** Changes to the state of a coordinator of transactions. From feature level 4 on. */
   coordinatorSteps: 11,
+  /** Offsets without records in a partition that is a copy. From feature level 6 on. */
+  gap: 12,
+  /** The topics of which a partition is a copy. From feature level 6 on. */
+  origins: 13,
 } as const;
 export type EntryKindCode = (typeof EntryKind)[keyof typeof EntryKind];

@@ -66,6 +66,10 @@ export const REASONS = {
   ALREADY_PROCESSED: row("FAILED_PRECONDITION", "never", "topic partition group committed"),
   /** The program uses a transaction of the client after its end, or inside another one. */
   INVALID_TRANSACTION: row("FAILED_PRECONDITION", "never"),
+  /** The partition does not end at the offset that a copy expects. */
+  END_OFFSET_MISMATCH: row("FAILED_PRECONDITION", "never", "topic partition endOffset"),
+  /** The partition has records that do not come from the source of a copy. */
+  NOT_A_COPY: row("FAILED_PRECONDITION", "never", "topic partition origin copiedEndOffset endOffset"),
   CLUSTER_MISMATCH: row("FAILED_PRECONDITION", "never"),
   /** Only brokers receive this error: the receiver was removed from the cluster. */
   BROKER_REMOVED: row("FAILED_PRECONDITION", "never", "nodeId"),

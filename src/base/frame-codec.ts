@@ -35,12 +35,13 @@
  * | at | bytes | field |
  * | --- | --- | --- |
  * | 96 | 8 | accepted time, ms since 1970 |
- * | 104 | 4 | offset span |
+ * | 104 | 4 | offset span, low 32 bits |
  * | 108 | 4 | size of the record index |
  * | 112 | 4 | CRC-32 of the record index |
  * | 116 | 1 | body format: 0 for an entry without records, 1 for Quire records |
  * | 117 | 1 | flags: 1 for records of a transaction |
- * | 118 | 6 | 0, reserved |
+ * | 118 | 2 | 0, reserved |
+ * | 120 | 4 | offset span, high 32 bits; 0 unless kind is `gap` |
  * | 124 | 4 | CRC-32 of bytes 0 to 123 |
  *
  * Later versions must keep the magic, the position of the version, and the CRC-32 of bytes 0 to 123 at position 124. Otherwise, brokers that do not
@@ -71,6 +72,7 @@ export const FRAME_BODY_BYTES_MAX: number = limits.peerMessageBytes;
 const KIND_MAX = Math.max(...Object.values(EntryKind));
 const BODY_FORMAT_MAX = Math.max(...Object.values(BodyFormat));
 const TRANSACTIONAL = 1;
+const SPAN_HIGH = 2 ** 32;
 
 /** The write group of a frame, and the frame's position in it. In the journal, the journal group takes the place of the write group. */
 export interface WriteGroupMark {
@@ -146,12 +148,13 @@ function writeVersion2Fields(into: Buffer, at: number, frame: Frame): void {
   const indexBytes = frame.recordIndex?.bytes.length ?? 0;
   assert(indexBytes + frame.body.length <= FRAME_BODY_BYTES_MAX, () => `a frame's record index of ${indexBytes} bytes is too large`);
   writeInt64(into, at + 96, frame.acceptedTimeMs);
-  into.writeUInt32LE(frame.offsetSpan, at + 104);
+  into.writeUInt32LE(frame.offsetSpan % SPAN_HIGH, at + 104);
   into.writeUInt32LE(indexBytes, at + 108);
   into.writeUInt32LE(frame.recordIndex?.crc32 ?? 0, at + 112);
   into[at + 116] = frame.bodyFormat;
   into[at + 117] = frame.isTransactional ? TRANSACTIONAL : 0;
-  into.fill(0, at + 118, at + 124);
+  into.writeUInt16LE(0, at + 118);
+  into.writeUInt32LE(Math.floor(frame.offsetSpan / SPAN_HIGH), at + 120);
 }
 
 function assertFitsVersion1(frame: Frame): void {
@@ -187,7 +190,7 @@ function readFields(from: Buffer, at: number, version: FrameVersion): FrameHeade
     term: term(readInt64(from, at + 56)),
     kind,
     baseOffset: offset(readInt64(from, at + 64)),
-    offsetSpan: isVersion2 ? from.readUInt32LE(at + 104) : batch.recordCount,
+    offsetSpan: isVersion2 ? readOffsetSpan(from, at) : batch.recordCount,
     acceptedTimeMs: isVersion2 ? readInt64(from, at + 96) : 0,
     bodyFormat: isVersion2 ? ((from[at + 116] ?? 0) as BodyFormatCode) : bodyFormatOf(kind),
     isTransactional: isVersion2 && from[at + 117] === TRANSACTIONAL,
@@ -199,6 +202,11 @@ function readFields(from: Buffer, at: number, version: FrameVersion): FrameHeade
     group: readInt64(from, at + 40),
     groupPosition: from.readUInt32LE(at + 36),
   };
+}
+
+function readOffsetSpan(from: Buffer, at: number): number {
+  const low = from.readUInt32LE(at + 104);
+  return from[at + 5] === EntryKind.gap ? low + from.readUInt32LE(at + 120) * SPAN_HIGH : low;
 }
 
 function readBatchHeader(from: Buffer, at: number): RecordBatchHeader {

@@ -25,7 +25,7 @@ export interface Frame {
   readonly kind: EntryKindCode;
   /** The offset of the first record. For an entry without records, the offset that the next record gets. */
   readonly baseOffset: Offset;
-  /** The number of offsets that the entry takes. Equals the record count in version 1. */
+  /** The number of offsets that the entry takes. Equals the record count, except in an entry of kind `gap`. */
   readonly offsetSpan: number;
   /** The cluster time at which the leader appended the entry, in milliseconds since 1970. 0 in version 1. */
   readonly acceptedTimeMs: number;

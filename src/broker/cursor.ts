@@ -209,6 +209,9 @@ export class Cursor {
           taken.push(frame);
           this.#position = next;
         }
+      } else if (frame.kind === EntryKind.gap) {
+        if (endOffsetOf(frame) > end) break;
+        this.#position = offset(Math.max(this.#position, endOffsetOf(frame)));
       }
       this.#index = indexPlus(frame.index, 1);
     }

@@ -2,11 +2,13 @@
  * The interface of the data plane for the gRPC services: requests to write and read partitions. If another broker leads the partition, a request is refused
  * with NOT_LEADER or LEADER_UNKNOWN. Every refusal is a QuireError.
  */
+
 import type { NodeId, Offset, Term } from "../base/ids.js";
 import type { BatchJob, Duplicate } from "../base/job-options.js";
 import type { AcksName, RecordBatchHeader } from "../base/record-batch.js";
 import type { TopicPartition } from "../cluster/view.js";
 import type { Frame } from "../storage/log.js";
+import type { Copies } from "./copies/copies-port.js";
 import type { GroupOffsets } from "./group-offsets/group-offsets-port.js";
 
 /** A batch to be written, before `checkBatch` has checked it. */
@@ -58,6 +60,8 @@ export interface FetchRequest extends ReadTarget {
   /** The number of readable bytes to wait for. The wait ends after `waitMsMax` at the latest. */
   readonly bytesMin: number;
   readonly waitMsMax: number;
+  /** Whether the wait also ends when only offsets without records were passed. */
+  readonly endsWithProgress?: boolean;
 }
 
 export interface FetchResult {
@@ -93,7 +97,7 @@ export interface PartitionReader {
   close(): void;
 }
 
-export interface DataPlane extends GroupOffsets {
+export interface DataPlane extends GroupOffsets, Copies {
   /**
    * Writes a batch. `done` is called exactly once with the outcome, possibly before this function returns.
    *

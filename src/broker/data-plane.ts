@@ -5,6 +5,9 @@ import type { TopicPartition } from "../cluster/view.js";
 import type { Replica } from "../replica/replica-ports.js";
 import type { SegmentInfo } from "../storage/log.js";
 import { type ConfirmOptions, withConfirmedRange } from "./confirm-read.js";
+import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "./copies/copies-port.js";
+import { type ReadCopyOptions, readCopy } from "./copies/read-copy.js";
+import { type WriteCopyOptions, writeCopy } from "./copies/write-copy.js";
 import type { DataPlane, FetchRequest, FetchResult, PartitionReader, Position, ProduceRequest, ProduceResult, ReadTarget } from "./data-plane-port.js";
 import { Deadlines } from "./deadlines.js";
 import { type FetchOptions, fetch } from "./fetch.js";
@@ -57,6 +60,8 @@ export class LocalDataPlane implements DataPlane {
   readonly #inflight: InflightBytes;
   readonly #produce: ProduceOptions;
   readonly #fetch: FetchOptions;
+  readonly #readCopy: ReadCopyOptions;
+  readonly #writeCopy: WriteCopyOptions;
   readonly #groupOffsets: LocalGroupOffsets;
   readonly #confirm: ConfirmOptions;
 
@@ -78,6 +83,8 @@ export class LocalDataPlane implements DataPlane {
     const commitSeconds = metrics.histogram("quire_commit_duration_seconds", {});
     this.#produce = { ...shared, ...room, ...modules, inflight: this.#inflight, recordBytesMax, batchBytesMax, commitSeconds };
     this.#fetch = { ...shared, reads: new ReadMetrics(options), waitersMax: fetchWaitersMax, waiters: 0 };
+    this.#readCopy = { view, fetch: this.#fetch, records: options.records, queues: this.queues };
+    this.#writeCopy = { ...this.#produce, view, queues: this.queues };
   }
 
   get inflightBytes(): number {
@@ -98,6 +105,14 @@ export class LocalDataPlane implements DataPlane {
 
   fetch(request: FetchRequest, signal: AbortSignal): Promise<FetchResult> {
     return withConfirmedRange(this.#confirm, request, () => fetch(this.#fetch, request, signal));
+  }
+
+  readCopy(request: CopyRead, signal: AbortSignal): Promise<CopyReadResult> {
+    return withConfirmedRange(this.#confirm, request, () => readCopy(this.#readCopy, request, signal));
+  }
+
+  writeCopy(request: CopyWrite, timeoutMs: number): Promise<CopyWriteResult> {
+    return writeCopy(this.#writeCopy, request, timeoutMs);
   }
 
   reader(at: ReadTarget, start: Offset): PartitionReader {

@@ -45,7 +45,7 @@ export async function fetch(options: FetchOptions, request: FetchRequest, signal
     }
     partial = fetchResult(options.partitions, replica, cursor, [...frames]);
     const waitMs = waitUntilMs - options.clock.monotonicMs();
-    if (bytes >= request.bytesMin || waitMs <= 0) return partial;
+    if (bytes >= request.bytesMin || waitMs <= 0 || (request.endsWithProgress === true && cursor.position > request.offset)) return partial;
     // The caller may have aborted the fetch during the read. A signal that is already aborted would not end the wait.
     if (cursor.position >= cursor.end(replica) && !signal.aborted) await waitForChange(options, replica, cursor, { waitMs, signal });
   }

@@ -74,6 +74,10 @@ export class PartitionState implements StateMachine, ModuleStates {
       case EntryKind.records:
         this.#applyBatch(frame);
         return;
+      case EntryKind.gap:
+        this.#nextOffset = endOffsetOf(frame);
+        this.#applyToModules(frame);
+        return;
       case EntryKind.trim:
         this.#trim(decodeTrimEntry(frame.body));
         return;

@@ -4,6 +4,7 @@ import { type NodeId, offset, type Term } from "../base/ids.js";
 import type { Duplicate } from "../base/job-options.js";
 import type { Clock, Histogram } from "../base/ports.js";
 import type { RecordBatchHeader } from "../base/record-batch.js";
+import type { TopicPartition } from "../cluster/view.js";
 import { type Committed, EntryKind, type Placed, type Replica } from "../replica/replica-ports.js";
 import { checkBatch } from "./check-batch.js";
 import { type ConfirmOptions, confirm } from "./confirm-read.js";
@@ -149,7 +150,7 @@ function admit(options: ProduceOptions, request: ProduceRequest): Admitted {
   if (admission.kind !== "next") return { replica, batch, sequences, admission, intake, indexed: undefined };
   checkPriority(options, request);
   const indexed = request.jobs && intake?.index(request.batch, request.jobs);
-  checkRoom(options, request, replica);
+  checkRoom(options, request, request.batch.body.length, replica);
   return { replica, batch, sequences, admission, intake, indexed };
 }
 
@@ -183,7 +184,12 @@ function admissionOf(sequences: SequenceCheck, batch: RecordBatchHeader): Admiss
  * Refuses a batch unless W replicas, including this one, have free disk space. A batch that cannot be committed would also block the entries after it, such as
  * a `trim` entry that frees space. A broker that is down counts as having space, unless the disk of another replica is full.
  */
-function checkRoom({ hasRoom, hasRoomAt, isAlive, partitions }: ProduceOptions, { topic, partition, batch }: ProduceRequest, { configuration }: Replica): void {
+export function checkRoom(
+  { hasRoom, hasRoomAt, isAlive, partitions }: ProduceOptions,
+  { topic, partition }: TopicPartition,
+  bytes: number,
+  { configuration }: Replica,
+): void {
   const refuseFull = (brokers: readonly NodeId[]): void => {
     const disks = brokers.length === 1 ? `the disk of broker ${brokers[0]} is` : `the disks of brokers ${brokers.join(", ")} are`;
     throw new QuireError(
@@ -202,7 +208,7 @@ function checkRoom({ hasRoom, hasRoomAt, isAlive, partitions }: ProduceOptions, 
     const available = voters.filter(({ nodeId }) => nodeId === partitions.self || (isAlive(nodeId) && hasRoomAt(nodeId)));
     if (available.length < w) refuseFull(full.map(({ nodeId }) => nodeId));
   }
-  if (!hasRoom(batch.body.length)) refuseFull([partitions.self]);
+  if (!hasRoom(bytes)) refuseFull([partitions.self]);
 }
 
 /**

@@ -17,5 +17,5 @@ export const readableOffset = (replica: Replica): Offset =>
 
 const NONE = new OffsetSet();
 
-/** Returns the offsets of the records of aborted transactions. The result is reliable only from the earliest offset on. */
-export const abortedOffsets = (replica: Replica): Pick<OffsetSet, "size" | "has" | "count" | "nextGap"> => findState(replica, AbortedOffsets)?.offsets ?? NONE;
+/** Returns the offsets of the records of aborted transactions, and the gaps of a copy. The result is reliable only from the earliest offset on. */
+export const abortedOffsets = (replica: Replica): Pick<OffsetSet, "has" | "count" | "nextGap"> => findState(replica, AbortedOffsets) ?? NONE;

@@ -19,6 +19,7 @@ import type { Consumer } from "./consume/consumer.js";
 import { Consumers } from "./consume/consumers.js";
 import type { Handler, TransactionalHandler } from "./consume/handler.js";
 import { MemberHandles } from "./consume/member-handles.js";
+import { Copier } from "./copy/copier.js";
 import { checkNames } from "./option-checks.js";
 import { Producer } from "./produce/producer.js";
 import { TopicWriter } from "./produce/topic-writer.js";
@@ -180,6 +181,11 @@ export class Quire implements AsyncDisposable {
   ): Promise<TransactionResult<Returned>> {
     checkTransactionsEnabled(this.#metadata);
     return await this.#transactionRunner.run(run, options);
+  }
+
+  /** Returns the object that copies partitions with their offsets. @internal */
+  copier(): Copier {
+    return new Copier(this.#metadata, this.#ports);
   }
 
   /** Returns the object that lists and aborts open transactions. */

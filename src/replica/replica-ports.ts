@@ -17,6 +17,8 @@ export interface Proposal {
   readonly recordIndex?: RecordIndex | undefined;
   /** Requires feature level 4. */
   readonly isTransactional?: boolean | undefined;
+  /** The number of offsets that an entry of kind `gap` takes. */
+  readonly offsetSpan?: number;
   readonly body: Buffer;
 }
 

@@ -1,6 +1,7 @@
 import type { CallContext } from "../base/call-context.js";
 import type { QuireError } from "../base/errors.js";
 import type { NodeId, Offset } from "../base/ids.js";
+import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../broker/copies/copies-port.js";
 import type { FetchRequest } from "../broker/data-plane-port.js";
 import type { CommittedOffsetQuery, OffsetCommit } from "../broker/group-offsets/group-offsets-port.js";
 import type { AccessChange, AccessCommand } from "../cluster/access-info.js";
@@ -37,6 +38,9 @@ export interface RemoteBroker {
   initProducer(name: string): Promise<ProducerInfo>;
   reserveProducerIds(count: number): Promise<ProducerInfo>;
   fetch(request: FetchRequest): Promise<FetchedRecords>;
+  /** These two require feature level 6. */
+  readCopy(request: CopyRead): Promise<CopyReadResult>;
+  writeCopy(request: CopyWrite): Promise<CopyWriteResult>;
   /** Returns one outcome for each query, in the same order. Takes at most `limits.offsetsPerRequest` queries. */
   listOffsets(queries: readonly OffsetQuery[]): Promise<readonly (ListedOffset | QuireError)[]>;
 

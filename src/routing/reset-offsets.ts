@@ -13,7 +13,7 @@ import type { Routing } from "./routing.js";
 export interface OffsetReset {
   readonly group: string;
   readonly partitions: readonly TopicPartition[];
-  readonly position: Position;
+  readonly positionOf: (at: TopicPartition) => Position;
   /** Whether to look up the offsets without changing them. */
   readonly validateOnly: boolean;
 }
@@ -35,7 +35,7 @@ export interface ResetResult extends TopicPartition {
  */
 export async function resetOffsets(
   routing: Routing,
-  { group: name, partitions, position, validateOnly }: OffsetReset,
+  { group: name, partitions, positionOf, validateOnly }: OffsetReset,
   context: CallContext,
 ): Promise<ResetResult[]> {
   const group = routing.groups.group(name);
@@ -44,7 +44,7 @@ export async function resetOffsets(
   const before = await committedOffsets(routing, queries, context);
   const targets = await listOffsets(
     routing,
-    partitions.map((at) => ({ ...at, position })),
+    partitions.map((at) => ({ ...at, position: positionOf(at) })),
     context,
   );
   const results = partitions.map((at, i): ResetResult => {

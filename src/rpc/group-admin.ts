@@ -3,6 +3,7 @@
 import { type CallContext, maySee } from "../base/call-context.js";
 import { limits, MIB } from "../base/limits.js";
 import { partitionNotFound, topicNotFound } from "../base/refusals.js";
+import type { Position } from "../broker/data-plane-port.js";
 import type { GroupInfo } from "../cluster/group-info.js";
 import type { ClusterView, TopicPartition } from "../cluster/view.js";
 import * as routing from "../routing/change-group.js";
@@ -17,7 +18,7 @@ import { type Edge, partRefused } from "./edge.js";
 import { bytesOfName, listedTopics, summaryMessage } from "./group-messages.js";
 import { decodePageToken, encodePageToken } from "./page-token.js";
 import { fitErrors, fitting, responseBytesMax } from "./response-size.js";
-import { count, groupName, integerOr, partitionNumber, positionField, refuseField, required, topicName } from "./validate.js";
+import { count, groupName, integerOr, offsetField, partitionNumber, positionField, refuseField, required, topicName } from "./validate.js";
 
 const TOPICS_MAX = 1_000;
 const PAGE_BYTES_MAX = 2 * MIB;
@@ -53,11 +54,23 @@ export async function deleteGroup(edge: Edge, request: DeleteGroupRequest, conte
 export async function resetOffsets(edge: Edge, request: ResetOffsetsRequest, context: CallContext): Promise<Init<ResetOffsetsResponse>> {
   const group = groupName(request.group, "group");
   count(request.topics, "topics", 1, TOPICS_MAX);
-  const position = positionField(required(request.position, "position"), "position");
+  const positionOf = parsePositions(request);
   checkReady(edge.view);
   const topics = request.topics.map(({ topic }, i) => topicName(topic, `topics[${i}].topic`));
   const partitions = await edge.topicLookup.withNewest(topics, context, () => partitionsOf(edge.view, request));
-  return { answers: answersOf(edge, await resetEach(edge, { group, partitions, position, validateOnly: request.validateOnly }, context)) };
+  return { answers: answersOf(edge, await resetEach(edge, { group, partitions, positionOf, validateOnly: request.validateOnly }, context)) };
+}
+
+/** Returns the function that finds the new position of a partition: its own offset, or else the position of the request. */
+function parsePositions({ topics, position }: ResetOffsetsRequest): (at: TopicPartition) => Position {
+  const own = new Map<string, Position>();
+  for (const [i, { topic, partitions, offsets }] of topics.entries()) {
+    if (offsets.length > 0) count(offsets, `topics[${i}].offsets`, partitions.length, partitions.length);
+    for (const [k, offset] of offsets.entries())
+      own.set(`${topic}/${partitions[k]}`, { kind: "offset", offset: offsetField(offset, `topics[${i}].offsets[${k}]`) });
+  }
+  const common = topics.every(({ offsets }) => offsets.length > 0) ? undefined : positionField(required(position, "position"), "position");
+  return ({ topic, partition }) => required(own.get(`${topic}/${partition}`) ?? common, "position");
 }
 
 /**

@@ -2,6 +2,7 @@ import type { CallContext } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
 import { type NodeId, type Offset, offset } from "../base/ids.js";
 import { Acks } from "../base/record-batch.js";
+import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../broker/copies/copies-port.js";
 import type { FetchRequest } from "../broker/data-plane-port.js";
 import type { CommittedOffsetQuery, OffsetCommit } from "../broker/group-offsets/group-offsets-port.js";
 import type { AccessChange, AccessCommand } from "../cluster/access-info.js";
@@ -23,6 +24,7 @@ import {
   accessPeerService,
   adminService,
   clusterService,
+  copyService,
   fetchService,
   groupService,
   produceService,
@@ -127,6 +129,14 @@ export class GrpcRemoteBroker implements RemoteBroker {
       nextOffset: offset(nextOffset),
       leader: leaderFrom(leader),
     };
+  }
+
+  readCopy(request: CopyRead): Promise<CopyReadResult> {
+    return this.#call(copyService.ReadCopy, request);
+  }
+
+  writeCopy(request: CopyWrite): Promise<CopyWriteResult> {
+    return this.#call(copyService.WriteCopy, request);
   }
 
   async listOffsets(queries: readonly OffsetQuery[]): Promise<readonly (ListedOffset | QuireError)[]> {

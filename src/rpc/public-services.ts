@@ -10,6 +10,7 @@ import {
   accessPeerService,
   adminService,
   clusterService,
+  copyService,
   fetchService,
   groupService,
   produceService,
@@ -25,6 +26,7 @@ import * as admin from "./admin-service.js";
 import { append } from "./append.js";
 import type { CallPipeline } from "./call-pipeline.js";
 import { getClusterDescription, getMetadata, watchMetadata } from "./cluster-service.js";
+import { readCopy, writeCopy } from "./copy-service.js";
 import { describeGroup } from "./describe-group.js";
 import type { Edge } from "./edge.js";
 import { FETCH_DEADLINE_MS, fetch, listOffsets } from "./fetch-service.js";
@@ -107,6 +109,7 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
     Subscribe: calls.bidi((stream) => new SubscribeStream(edge, subscribeMemory, stream)),
     ListOffsets: reads(LOOKUP_MS, listOffsets),
   });
+  add(copyService, { ReadCopy: reads(FETCH_DEADLINE_MS, readCopy), WriteCopy: writes(APPEND_MS, writeCopy) });
   add(groupService, {
     Join: calls.bidi((stream) => new JoinStream(edge, startOffsets, stream)),
     CommitOffsets: writes(APPEND_MS, commitOffsets),

@@ -1,6 +1,7 @@
 import type { MessageTypeDefinition } from "@grpc/proto-loader";
 import type { ProtoGrpcType as AdminProto } from "./generated/admin.js";
 import type { ProtoGrpcType as ClusterProto } from "./generated/cluster.js";
+import type { ProtoGrpcType as CopyProto } from "./generated/copy.js";
 import type { ProtoGrpcType as FetchProto } from "./generated/fetch.js";
 import type { ProtoGrpcType as GroupProto } from "./generated/group.js";
 import type { ProtoGrpcType as ProduceProto } from "./generated/produce.js";
@@ -11,6 +12,7 @@ import type { ProtoGrpcType as TransactionProto } from "./generated/transaction.
 
 type Definitions = (AdminProto &
   ClusterProto &
+  CopyProto &
   FetchProto &
   GroupProto &
   ProduceProto &

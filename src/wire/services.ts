@@ -2,6 +2,7 @@
 
 import type * as admin from "./admin-messages.js";
 import { decodeAppendRequest, decodeTransactRequest } from "./append-codec.js";
+import type * as copy from "./copy-messages.js";
 import type * as data from "./data-messages.js";
 import { fetchRequestCodec, fetchResponseCodec } from "./fetch-codec.js";
 import type * as group from "./group-messages.js";
@@ -36,6 +37,12 @@ export const fetchService = service<FetchService>("quire.v1.FetchService", {
   Fetch: { request: fetchRequestCodec, response: fetchResponseCodec },
   Subscribe: { request: subscribeRequestCodec, response: subscribeResponseCodec },
 });
+
+export type CopyService = {
+  readonly ReadCopy: UnaryMethod<copy.ReadCopyRequest, copy.ReadCopyResponse>;
+  readonly WriteCopy: UnaryMethod<copy.WriteCopyRequest, copy.WriteCopyResponse>;
+};
+export const copyService = service<CopyService>("quire.v1.CopyService");
 
 export type GroupService = {
   readonly Join: BidiMethod<group.JoinRequest, group.JoinResponse>;

@@ -1,3 +1,4 @@
+import { readCopy, writeCopy } from "../../src/routing/copies.js";
 import type { TestContext } from "node:test";
 import type { CallContext } from "../../src/base/call-context.js";
 import { QuireError } from "../../src/base/errors.js";
@@ -39,6 +40,8 @@ function remoteBroker(routing: Routing, { caller, signal, remainingMs }: CallCon
     initProducer: (name) => ids.initNamed(name, context),
     reserveProducerIds: (count) => ids.reserve(count, context),
     fetch: (request) => fetch(routing, request, context),
+    readCopy: (request) => readCopy(routing, request, context),
+    writeCopy: (request) => writeCopy(routing, request, context),
     listOffsets: (queries) => listOffsets(routing, queries, context),
     commitOffsets: (commits) => commitOffsets(routing, commits, context),
     committedOffsets: (queries) => committedOffsets(routing, queries, context),

@@ -8,6 +8,7 @@ export const protoRoot = fileURLToPath(new URL("../../../proto", import.meta.url
 export const publicProtoFiles = [
   "quire/v1/produce.proto",
   "quire/v1/fetch.proto",
+  "quire/v1/copy.proto",
   "quire/v1/group.proto",
   "quire/v1/queue.proto",
   "quire/v1/transaction.proto",

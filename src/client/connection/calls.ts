@@ -20,6 +20,14 @@ export interface CallLimits {
   readonly signal?: AbortSignal;
 }
 
+interface Attempts {
+  readonly onOutcomeUnknown?: (() => void) | undefined;
+  /** Collects the addresses of brokers that do not know the method. Without it, the first such broker ends the call. */
+  readonly older?: Set<string>;
+  /** The address for the first attempt. */
+  readonly first?: string | undefined;
+}
+
 /**
  * Makes unary calls. Any broker can answer them, because brokers forward requests to the broker in charge. A failed call can therefore be retried at another
  * broker.
@@ -65,12 +73,21 @@ export class Calls {
     return this.#call(method, request, limits, { older: new Set() });
   }
 
-  /** @param older collects the addresses of brokers that do not know the method; without it, the first such broker ends the call */
+  /** Like `call`, for a request with much data that may be repeated. The first attempt goes to the broker at `address`, which saves the forwarding. */
+  callAt<Request, Response>(
+    address: string | undefined,
+    method: UnaryMethod<Request, Response>,
+    request: Init<Request>,
+    limits: CallLimits,
+  ): Promise<Response> {
+    return this.#call(method, request, limits, { first: address });
+  }
+
   async #call<Request, Response>(
     method: UnaryMethod<Request, Response>,
     request: Init<Request>,
     limits: CallLimits,
-    { onOutcomeUnknown, older }: { readonly onOutcomeUnknown?: (() => void) | undefined; readonly older?: Set<string> },
+    { onOutcomeUnknown, older, first }: Attempts,
   ): Promise<Response> {
     const { clock, random } = this.#ports;
     const signal = limits.signal === undefined ? this.#closing : AbortSignal.any([limits.signal, this.#closing]);
@@ -80,7 +97,7 @@ export class Calls {
       limits.signal?.throwIfAborted();
       if (this.#closing.aborted) throw closedError();
       const addresses = without(this.#addresses(), older);
-      const address = this.#choose(addresses, attempt);
+      const address = this.#choose(addresses, attempt, first);
       let isSent = false;
       try {
         const remainingMs = Math.max(1, deadlineMs - clock.monotonicMs());
@@ -112,7 +129,8 @@ export class Calls {
     }
   }
 
-  #choose(addresses: readonly string[], attempt: number): string {
+  #choose(addresses: readonly string[], attempt: number, first: string | undefined): string {
+    if (attempt === 1 && first !== undefined) return first;
     if (this.#preferred !== undefined && addresses.includes(this.#preferred)) return this.#preferred;
     return addresses[(attempt - 1) % addresses.length] as string;
   }

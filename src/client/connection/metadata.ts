@@ -1,7 +1,8 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { topicNotFound } from "../../base/refusals.js";
 import type { TopicMetadata } from "../../wire/admin-messages.js";
-import type { PartitionLeaderMessage } from "../../wire/messages.js";
+import type { Init, PartitionLeaderMessage } from "../../wire/messages.js";
+import type { UnaryMethod } from "../../wire/method.js";
 import { clusterService } from "../../wire/services.js";
 import { abortable, pause } from "../abortable.js";
 import { isRefusal } from "../access/refusal.js";
@@ -158,6 +159,17 @@ export class Metadata {
   async newest(name: string, limits: CallLimits = {}): Promise<TopicRoute> {
     this.follow(name);
     return (await this.#fetch(name, limits)) ?? (await this.topic(name, limits));
+  }
+
+  /** Makes a call about one partition, at its leader if that is known. Follows the topic from now on. @internal */
+  callLeader<Request, Response>(
+    { topic, partition }: { readonly topic: string; readonly partition: number },
+    method: UnaryMethod<Request, Response>,
+    request: Init<Request>,
+    limits: CallLimits,
+  ): Promise<Response> {
+    this.follow(topic);
+    return this.calls.callAt(this.cache.leader(topic, partition)?.address, method, request, limits);
   }
 
   /** Returns the addresses of the known brokers, connected ones first, and then the addresses from the option `brokers`. */

@@ -54,6 +54,14 @@ const FetchService = {
   ListOffsets: { needs: ({ queries }) => queries.map(({ topic }) => onTopic("describe", topic)) },
 } satisfies ServiceRows<services.FetchService>;
 
+const CopyService = {
+  ReadCopy: { needs: ({ topic }) => [onTopic("read", topic)], waits: true },
+  // Unlike a producer, the caller chooses offsets and can leave any number of them unused.
+  WriteCopy: {
+    needs: ({ topic, queuePositions }) => [onTopic("write", topic), onTopic("alter", topic), ...queuePositions.map(({ group }) => onGroup("alter", group))],
+  },
+} satisfies ServiceRows<services.CopyService>;
+
 const GroupService = {
   Join: { steps: { enter: toEnter, heartbeat: follows, holding: follows, leave: follows } },
   CommitOffsets: { needs: ({ group, commits }) => [onGroup("read", group), ...commits.map(({ topic }) => onTopic("read", topic))] },
@@ -201,7 +209,7 @@ const byPath = (prefix: string, services: Record<string, Record<string, CallRow<
 
 /** The rows by the path of their method. */
 export const methodTable: ReadonlyMap<string, CallRow<never> | StreamRow> = new Map([
-  ...byPath("quire.v1", { ProduceService, FetchService, GroupService, TransactionService, QueueService }),
+  ...byPath("quire.v1", { ProduceService, FetchService, CopyService, GroupService, TransactionService, QueueService }),
   ...byPath("quire.v1", { ClusterService, AdminService, StatisticsService, SecurityService }),
   ...byPath("quire.internal.v1", { QueuePeerService, TransactionPeerService, AccessPeerService }),
 ]);

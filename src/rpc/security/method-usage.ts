@@ -1,10 +1,12 @@
 /** What the calls and messages of each method use of a quota. A unary call or a server stream that is not listed here is one request. */
+import type { CopiedBatch } from "../../base/copied-batch.js";
 import { limits } from "../../base/limits.js";
 import type { Usage } from "../../security/quotas/meter.js";
+import type { ReadCopyResponse, WriteCopyRequest } from "../../wire/copy-messages.js";
 import type { AppendRecord, AppendRequest } from "../../wire/data-messages.js";
 import type { FetchResponse, Init, ProduceRequest, RecordBatch, SubscribeRequest, SubscribeResponse } from "../../wire/messages.js";
 import type { TakeResponse } from "../../wire/queue-messages.js";
-import { fetchService, produceService, queueService, securityService, transactionService } from "../../wire/services.js";
+import { copyService, fetchService, produceService, queueService, securityService, transactionService } from "../../wire/services.js";
 import type { TransactRequest } from "../../wire/transaction-messages.js";
 
 export interface Amount {
@@ -42,6 +44,8 @@ const USAGES: Readonly<Record<string, MethodUsage>> = {
     request: ({ step }: SubscribeRequest) => (step === "credit" ? undefined : REQUEST),
     response: (message: Init<SubscribeResponse>) => ("batches" in message ? ofBatches(message.batches?.batches ?? []) : undefined),
   },
+  [copyService.ReadCopy.path]: { request: () => READ, response: ({ batches = [] }: Init<ReadCopyResponse>) => ofCopies(batches) },
+  [copyService.WriteCopy.path]: { request: ({ batches }: WriteCopyRequest) => write(ofCopies(batches)) },
   [queueService.Take.path]: { request: () => READ, response: ({ jobs = [] }: Init<TakeResponse>) => ofRecords(jobs) },
 };
 
@@ -63,6 +67,8 @@ function ofBatches(batches: readonly (Init<RecordBatch> | null)[]): Amount {
   }
   return { records, bytes };
 }
+
+const ofCopies = (batches: readonly Init<CopiedBatch>[]): Amount => ofBatches(batches.map(({ recordCount, records }) => ({ recordCount, body: records })));
 
 function ofRecords(records: readonly Init<Pick<AppendRecord, "key" | "value" | "headers">>[]): Amount {
   let bytes = 0;

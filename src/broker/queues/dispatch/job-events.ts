@@ -36,7 +36,10 @@ export class JobEvents {
   appended(): void {
     const { replica } = this.#partition;
     const end = readableOffset(replica);
-    if (this.isWatched) for (let offset = this.#next; offset < end; offset++) if (!abortedOffsets(replica).has(offset)) this.#push("waiting", offset, {});
+    if (this.isWatched) {
+      const aborted = abortedOffsets(replica);
+      for (let offset = aborted.nextGap(this.#next); offset < end; offset = aborted.nextGap(offset + 1)) this.#push("waiting", offset, {});
+    }
     this.#next = end;
   }
 

@@ -53,6 +53,11 @@ export class GroupState {
     return this.tried.bytes + this.dead.holdingBytes >= queueLimits.triedBytesPerPartition;
   }
 
+  /** Whether no worker holds a job. */
+  get isUnworked(): boolean {
+    return this.leases.size === 0;
+  }
+
   isUnfinished(offset: number): boolean {
     return offset >= this.#next || this.#unfinished.has(offset);
   }

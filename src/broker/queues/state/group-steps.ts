@@ -79,6 +79,9 @@ export class GroupSteps {
       case "cancel":
         this.#each(step.offsets, (offset) => this.#cancel(offset));
         break;
+      case "follow":
+        this.#follow(step.before);
+        break;
       case "drain":
         this.#drain();
         break;
@@ -99,6 +102,20 @@ export class GroupSteps {
     for (const offset of group.tried.all.keys()) if (offset < before) group.tried.delete(offset);
     for (let offset = group.dead.offsets.next(0); offset < before; offset = group.dead.offsets.next(offset)) group.dead.remove(offset);
     group.finish(0, before, "discarded");
+    this.#context.observer?.cleared();
+  }
+
+  /** Changes only jobs without a lease or a history, and nothing while workers use the group. */
+  #follow(before: number): void {
+    const group = this.#group;
+    if (!group.isUnworked) return;
+    const end = Math.min(before, this.#context.nextOffset);
+    let from = 0;
+    for (const tried of [...group.tried.all.keys()].filter((offset) => offset < end).sort((a, b) => a - b)) {
+      group.finish(from, tried, "done");
+      from = tried + 1;
+    }
+    group.finish(from, end, "done");
     this.#context.observer?.cleared();
   }
 

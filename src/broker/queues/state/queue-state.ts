@@ -247,7 +247,9 @@ export class QueueState implements ModuleState {
       this.#removeRange(logStartOffset, Number.POSITIVE_INFINITY);
       this.#carriedTo = Math.min(this.#carriedTo, logStartOffset);
     }
-    const aborted = this.#states?.find(AbortedOffsets)?.offsets;
+    const { offsets: aborted, wideGaps } = this.#states?.find(AbortedOffsets) ?? {};
+    // Wide gaps come first, because `omit` stores the unfinished offsets before a range, which must not include one.
+    for (const gap of wideGaps?.all ?? []) group.omit(gap.from, gap.to);
     for (let start = aborted?.next(logStartOffset) ?? nextOffset; aborted !== undefined && start < nextOffset; start = aborted.next(aborted.nextGap(start))) {
       group.omit(start, aborted.nextGap(start));
     }

@@ -67,6 +67,8 @@ export type GroupStep =
   | JobsStep<"forget">
   /** Finishes waiting jobs. A running job is finished when its lease ends. */
   | JobsStep<"cancel">
+  /** Counts the jobs before an offset as done, because they are finished in the source of this copy. From feature level 6 on. */
+  | { readonly kind: "follow"; readonly group: number; readonly before: number }
   /** Discards all jobs that wait. */
   | { readonly kind: "drain"; readonly group: number };
 

@@ -1,0 +1,35 @@
+/** The terms of copies that keep their offsets, which brokers and the client share. copy.proto describes the fields. */
+import { MIB } from "./limits.js";
+
+export interface CopiedBatch {
+  readonly baseOffset: number;
+  readonly recordCount: number;
+  readonly baseTimestampMs: number;
+  readonly maxTimestampMs: number;
+  readonly compression: number;
+  readonly uncompressedBytes: number;
+  readonly priority: number;
+  readonly crc32: number;
+  /** The body of the batch. */
+  readonly records: Buffer;
+  /** The record index of the batch, which only brokers read. Empty if no record has options for queue groups. */
+  readonly jobs: Buffer;
+}
+
+/** All jobs of the queue group before the offset are finished. */
+export interface QueuePosition {
+  readonly group: string;
+  readonly offset: number;
+}
+
+export const copyLimits = {
+  readBytes: MIB,
+  waitMs: 60_000,
+  batchesPerWrite: 10_000,
+  origins: 16,
+  originLength: 64,
+  /** The highest end of a copy. Half of the safe integers remain for the records that producers append later. */
+  offset: 2 ** 52,
+} as const;
+
+export const batchEnd = ({ baseOffset, recordCount }: CopiedBatch): number => baseOffset + recordCount;

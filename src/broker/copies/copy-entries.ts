@@ -1,0 +1,108 @@
+/** Turns a request to write a copy into log entries. */
+import { batchEnd, type CopiedBatch } from "../../base/copied-batch.js";
+import { crc32 } from "../../base/crc32.js";
+import { EntryKind } from "../../base/entry-kind.js";
+import { QuireError } from "../../base/errors.js";
+import { offset } from "../../base/ids.js";
+import { limits, queueLimits } from "../../base/limits.js";
+import type { RecordBatchHeader, RecordIndex } from "../../base/record-batch.js";
+import { encodeTrimEntry } from "../../base/trim-entry.js";
+import type { Proposal, Replica } from "../../replica/replica-ports.js";
+import { type BatchLimits, checkBatch } from "../check-batch.js";
+import { findState } from "../partition-state.js";
+import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../queues/state/job-index.js";
+import { QueueState } from "../queues/state/queue-state.js";
+import { earliestOffset } from "../readable-range.js";
+import { AbortedOffsets } from "../transactions/participant/aborted-offsets.js";
+import type { CopyWrite } from "./copies-port.js";
+import { COPIED_EPOCH } from "./copy-state.js";
+
+const NO_BODY = Buffer.alloc(0);
+const WIDE_GAPS_MAX = 100_000;
+
+/**
+ * Returns the entries for a partition that ends at `end`: the batches, and a gap wherever offsets are left out.
+ *
+ * @throws QuireError as `checkBatch`; INVALID_FIELD for the options of jobs; QUOTA_EXCEEDED
+ */
+export function copyEntries(request: CopyWrite, replica: Replica, end: number, batchLimits: BatchLimits): Proposal[] {
+  if ((findState(replica, AbortedOffsets)?.wideGaps.all.length ?? 0) >= WIDE_GAPS_MAX) {
+    throw full(request, WIDE_GAPS_MAX, "long ranges of unused offsets; trim the partition");
+  }
+  const entries: Proposal[] = [];
+  let next = end;
+  const skipTo = (to: number): void => {
+    if (to > next) entries.push({ kind: EntryKind.gap, offsetSpan: to - next, body: NO_BODY });
+    next = to;
+  };
+  if (request.logStartOffset > end && earliestOffset(replica) === end) {
+    skipTo(request.logStartOffset);
+    entries.push({ kind: EntryKind.trim, body: encodeTrimEntry(offset(next)) });
+  }
+  for (const batch of request.batches) {
+    skipTo(batch.baseOffset);
+    const header = checkedHeader(batch, batchLimits);
+    entries.push({ kind: EntryKind.records, batch: header, recordIndex: recordIndexOf(request, batch, replica), body: batch.records });
+    next = batchEnd(batch);
+  }
+  skipTo(request.endOffset);
+  return entries;
+}
+
+/** The ids of producers mean nothing in another cluster, so a copied batch has none. */
+function checkedHeader(batch: CopiedBatch, batchLimits: BatchLimits): RecordBatchHeader {
+  const { recordCount, compression, baseTimestampMs, maxTimestampMs, priority, uncompressedBytes, records: body } = batch;
+  const header = checkBatch(
+    {
+      recordCount,
+      compression,
+      baseTimestampMs,
+      maxTimestampMs,
+      producerId: 0,
+      producerEpoch: 0,
+      baseSequence: 0,
+      priority,
+      crc32: batch.crc32,
+      uncompressedBytes,
+      body,
+    },
+    batchLimits,
+  );
+  return Object.assign(header, { producerEpoch: COPIED_EPOCH });
+}
+
+/** Checks the options of jobs and encodes them anew, because a replica stops if it cannot apply them. The id of a schedule is left out like that of a producer. */
+function recordIndexOf(request: CopyWrite, batch: CopiedBatch, replica: Replica): RecordIndex | undefined {
+  if (batch.jobs.length === 0) return undefined;
+  const given = checkedJobs(batch);
+  if (given.length === 0) return undefined;
+  const state = findState(replica, QueueState);
+  if ((state?.marks.offsets.size ?? 0) >= queueLimits.marksPerPartition && given.some(({ dueMs }) => dueMs !== 0)) {
+    throw full(request, queueLimits.marksPerPartition, "delayed records; wait until some are finished or expired");
+  }
+  // Without workers, a copy may keep more job ids than its source. To lose further ids is better than to stop the copy.
+  const hasRoomForIds = (state?.jobIds.size ?? 0) < queueLimits.jobIdsPerPartition;
+  const bytes = encodeJobIndex({ occurrence: undefined, jobs: hasRoomForIds ? given : given.map((job) => ({ ...job, jobId: "" })) });
+  return { bytes, crc32: crc32(bytes) };
+}
+
+function checkedJobs({ jobs: bytes, recordCount, baseOffset }: CopiedBatch): readonly IndexedJob[] {
+  const isValid = ({ position, priority, dueMs, expiresMs, uniqueUntilMs, jobId }: IndexedJob): boolean =>
+    position < recordCount &&
+    priority <= queueLimits.priority &&
+    Math.max(dueMs, expiresMs, uniqueUntilMs) <= limits.timestampMsMax &&
+    Buffer.byteLength(jobId) <= queueLimits.nameBytes;
+  let problem = "a job has a position or an option that is out of range";
+  try {
+    const { jobs } = decodeJobIndex(bytes);
+    if (jobs.every(isValid)) return jobs;
+  } catch (thrown) {
+    if (!(thrown instanceof QuireError) || thrown.reason === "UNSUPPORTED") throw thrown;
+    problem = "they cannot be decoded";
+  }
+  const description = `of the batch at offset ${baseOffset} are invalid: ${problem}; pass the bytes from ReadCopy unchanged`;
+  throw new QuireError("INVALID_FIELD", `the jobs ${description}`, { fields: [{ field: "batches.jobs", description }] });
+}
+
+const full = ({ topic, partition }: CopyWrite, limit: number, what: string): QuireError =>
+  new QuireError("QUOTA_EXCEEDED", `${topic}/${partition} has reached its limit of ${limit} ${what}`, { details: { limit }, retryAfterMs: 1_000 });

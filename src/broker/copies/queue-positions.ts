@@ -1,0 +1,29 @@
+/** The positions of queue groups, which are all of their state that a copy has. */
+import type { QueuePosition } from "../../base/copied-batch.js";
+import { EntryKind } from "../../base/entry-kind.js";
+import type { QueueGroupInfo } from "../../cluster/queue-info.js";
+import type { Proposal, Replica } from "../../replica/replica-ports.js";
+import { findState } from "../partition-state.js";
+import { QueueState } from "../queues/state/queue-state.js";
+import { encodeSteps, type QueueStep } from "../queues/state/queue-steps.js";
+import { readableOffset } from "../readable-range.js";
+
+/** Returns the first unfinished offset of each group that has begun in the partition. */
+export function queuePositionsOf(replica: Replica, groups: readonly QueueGroupInfo[]): QueuePosition[] {
+  const states = findState(replica, QueueState)?.groups;
+  return groups.flatMap(({ id, name }) => {
+    const state = states?.get(id);
+    return state === undefined ? [] : { group: name, offset: Math.min(state.nextUnfinished(0), readableOffset(replica)) };
+  });
+}
+
+/** Returns the entry that moves groups forward to their positions, or none if it would change nothing. */
+export function queuePositionEntries(replica: Replica, groups: readonly QueueGroupInfo[], positions: readonly QueuePosition[]): Proposal[] {
+  const states = findState(replica, QueueState)?.groups;
+  const steps = positions.flatMap(({ group: name, offset }): QueueStep[] => {
+    const id = groups.find((group) => group.name === name)?.id;
+    const state = id === undefined ? undefined : states?.get(id);
+    return id !== undefined && state?.isUnworked === true && state.nextUnfinished(0) < offset ? [{ kind: "follow", group: id, before: offset }] : [];
+  });
+  return steps.length === 0 ? [] : [{ kind: EntryKind.queueSteps, body: encodeSteps(steps) }];
+}

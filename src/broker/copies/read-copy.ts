@@ -1,0 +1,110 @@
+import { type CopiedBatch, copyLimits } from "../../base/copied-batch.js";
+import { crc32 } from "../../base/crc32.js";
+import { QuireError } from "../../base/errors.js";
+import { endOffsetOf, type Frame } from "../../base/frame.js";
+import { offset } from "../../base/ids.js";
+import { Compression } from "../../base/record-batch.js";
+import type { ClusterView } from "../../cluster/view.js";
+import type { Replica } from "../../replica/replica-ports.js";
+import type { FetchResult } from "../data-plane-port.js";
+import { type FetchOptions, fetch } from "../fetch.js";
+import { findState } from "../partition-state.js";
+import type { LocalQueues } from "../queues/local-queues.js";
+import type { RecordCodec } from "../queues/record-codec.js";
+import { decodeJobIndex, encodeJobIndex } from "../queues/state/job-index.js";
+import { earliestOffset } from "../readable-range.js";
+import { copiedPartition } from "./copied-partition.js";
+import type { CopyRead, CopyReadResult } from "./copies-port.js";
+import { CopyState } from "./copy-state.js";
+import { queuePositionsOf } from "./queue-positions.js";
+
+export interface ReadCopyOptions {
+  readonly view: ClusterView;
+  readonly fetch: FetchOptions;
+  readonly records: RecordCodec;
+  readonly queues: Pick<LocalQueues, "view">;
+}
+
+const NO_JOBS = Buffer.alloc(0);
+
+/** Returns committed batches from exactly the requested offset on, or from the log start offset if that is higher. */
+export async function readCopy(options: ReadCopyOptions, request: CopyRead, signal: AbortSignal): Promise<CopyReadResult> {
+  const served = (): Replica => copiedPartition({ view: options.view, partitions: options.fetch.partitions }, request);
+  const { from, fetched } = await fetchRetained(options, served, request, signal);
+  // The topic may have been replaced during the wait.
+  const replica = served();
+  const state = {
+    logStartOffset: fetched.logStartOffset,
+    endOffset: fetched.readableOffset,
+    origins: findState(replica, CopyState)?.origins ?? [],
+    queuePositions: request.withQueuePositions ? queuePositionsOf(replica, options.queues.view.groupsOf(request.topic)) : [],
+  };
+  if (request.maxBytes === 0) return { ...state, batches: [], nextOffset: from };
+  const [first] = fetched.frames;
+  if (first === undefined || first.baseOffset >= from) return { ...state, batches: fetched.frames.map(copiedBatch), nextOffset: fetched.nextOffset };
+  const rest = await restOf(options, first, from);
+  return { ...state, batches: [rest], nextOffset: from + rest.recordCount };
+}
+
+/** Fetches from the first offset that retention has left, even if retention moves on meanwhile. */
+async function fetchRetained(
+  options: ReadCopyOptions,
+  served: () => Replica,
+  { topic, partition, offset: wanted, maxBytes, maxWaitMs }: CopyRead,
+  signal: AbortSignal,
+): Promise<{ from: number; fetched: FetchResult }> {
+  for (;;) {
+    const from = offset(Math.max(wanted, earliestOffset(served())));
+    const request = {
+      topic,
+      partition,
+      offset: from,
+      bytesMax: Math.max(1, maxBytes),
+      bytesMin: 1,
+      waitMsMax: from > wanted ? 0 : maxWaitMs,
+      endsWithProgress: true,
+    };
+    try {
+      return { from, fetched: await fetch(options.fetch, request, signal) };
+    } catch (thrown) {
+      if (!(thrown instanceof QuireError && thrown.reason === "OFFSET_OUT_OF_RANGE" && from < earliestOffset(served()))) throw thrown;
+    }
+  }
+}
+
+const copiedBatch = ({ baseOffset, batch, body, recordIndex }: Frame): CopiedBatch => ({
+  baseOffset,
+  recordCount: batch.recordCount,
+  baseTimestampMs: batch.baseTimestampMs,
+  maxTimestampMs: batch.maxTimestampMs,
+  compression: batch.compression,
+  uncompressedBytes: batch.uncompressedBytes,
+  priority: batch.priority,
+  crc32: batch.crc32,
+  records: body,
+  jobs: recordIndex?.bytes ?? NO_JOBS,
+});
+
+/** Returns the records of a batch from an offset on, uncompressed. If they are too large for one batch, the next read gets the others. */
+async function restOf({ records: codec, fetch: { clock } }: ReadCopyOptions, frame: Frame, from: number): Promise<CopiedBatch> {
+  const body = frame.batch.compression === Compression.none ? frame.body : await codec.uncompress(frame);
+  const { ends } = await codec.layoutInSlices(body, frame.batch.recordCount, () => new Promise((resolve) => clock.soon(resolve)));
+  const first = from - frame.baseOffset;
+  const start = ends[first - 1] as number;
+  let recordCount = 1;
+  while (from + recordCount < endOffsetOf(frame) && (ends[first + recordCount] as number) - start <= copyLimits.readBytes) recordCount += 1;
+  const records = body.subarray(start, ends[first + recordCount - 1]);
+  const jobs = (frame.recordIndex === undefined ? [] : decodeJobIndex(frame.recordIndex.bytes).jobs)
+    .filter(({ position }) => position >= first && position < first + recordCount)
+    .map((job) => ({ ...job, position: job.position - first }));
+  return {
+    ...copiedBatch(frame),
+    baseOffset: from,
+    recordCount,
+    compression: Compression.none,
+    uncompressedBytes: records.length,
+    crc32: crc32(records),
+    records,
+    jobs: jobs.length === 0 ? NO_JOBS : encodeJobIndex({ occurrence: undefined, jobs }),
+  };
+}

@@ -1,0 +1,134 @@
+import { assert } from "../../base/assert.js";
+import { EntryKind } from "../../base/entry-kind.js";
+import { QuireError } from "../../base/errors.js";
+import { FRAME_HEADER_BYTES_MAX } from "../../base/frame-codec.js";
+import type { ClusterView } from "../../cluster/view.js";
+import type { Committed, Proposal, Replica } from "../../replica/replica-ports.js";
+import { confirm } from "../confirm-read.js";
+import { findState } from "../partition-state.js";
+import { checkRoom, type ProduceOptions } from "../produce.js";
+import type { LocalQueues } from "../queues/local-queues.js";
+import { earliestOffset } from "../readable-range.js";
+import { copiedPartition } from "./copied-partition.js";
+import type { CopyWrite, CopyWriteResult } from "./copies-port.js";
+import { copyEntries } from "./copy-entries.js";
+import { CopyState, encodeOrigins } from "./copy-state.js";
+import { queuePositionEntries } from "./queue-positions.js";
+
+export interface WriteCopyOptions extends ProduceOptions {
+  readonly view: ClusterView;
+  readonly queues: ProduceOptions["queues"] & Pick<LocalQueues, "view">;
+}
+
+/**
+ * Appends batches at their offsets if the log ends where the request expects it. The check and the proposals happen without a wait between them, so no other
+ * entry can take one of the offsets.
+ */
+export async function writeCopy(options: WriteCopyOptions, request: CopyWrite, timeoutMs: number): Promise<CopyWriteResult> {
+  const { expectedEndOffset, origins } = request;
+  let replica = copiedPartition(options, request);
+  if (origins.length > 0 && replica.highWatermark === 0 && (findState(replica, CopyState)?.origins.length ?? 0) === 0) {
+    await append(options, request, { replica, entries: [{ kind: EntryKind.origins, body: encodeOrigins(origins) }], timeoutMs });
+    replica = copiedPartition(options, request);
+  }
+  checkOrigin(request, replica);
+  const end = replica.log.endOffset;
+  if (expectedEndOffset !== undefined && expectedEndOffset !== end) {
+    // A leader that was replaced without noticing would name an old end.
+    await confirm(options, request, replica);
+    throw endMismatch(request, end);
+  }
+  const copies = expectedEndOffset === undefined ? [] : copyEntries(request, replica, end, options);
+  const entries = [...copies, ...queuePositionEntries(replica, options.queues.view.groupsOf(request.topic), request.queuePositions)];
+  if (entries.length > 0) await append(options, request, { replica, entries, timeoutMs });
+  else await confirm(options, request, replica);
+  if (copies.length > 0) return { endOffset: request.endOffset, logStartOffset: earliestOffset(replica) };
+  checkOrigin(request, replica);
+  return { endOffset: replica.highWatermark, logStartOffset: earliestOffset(replica) };
+}
+
+/** @throws QuireError NOT_A_COPY */
+function checkOrigin({ topic, partition, origins: [wanted] }: CopyWrite, replica: Replica): void {
+  if (wanted === undefined) return;
+  const { origins: [origin = ""] = [], copiedEnd = 0 } = findState(replica, CopyState) ?? {};
+  const endOffset = replica.highWatermark;
+  if (origin === wanted && copiedEnd === endOffset) return;
+  const problem =
+    origin === wanted
+      ? `was a copy up to offset ${copiedEnd}, where a producer has written to it`
+      : origin === ""
+        ? `has records of its own, up to offset ${endOffset}`
+        : `is a copy of the topic with the id ${origin}, not ${wanted}`;
+  throw new QuireError("NOT_A_COPY", `${topic}/${partition} ${problem}; copy into another topic, or delete this one`, {
+    details: { topic, partition, origin, copiedEndOffset: copiedEnd, endOffset },
+  });
+}
+
+const endMismatch = ({ topic, partition, expectedEndOffset }: CopyWrite, endOffset: number): QuireError =>
+  new QuireError(
+    "END_OFFSET_MISMATCH",
+    `${topic}/${partition} ends at offset ${endOffset}, not at ${expectedEndOffset}; nothing was written; continue from its end`,
+    {
+      details: { topic, partition, endOffset },
+    },
+  );
+
+interface Append {
+  readonly replica: Replica;
+  readonly entries: readonly Proposal[];
+  readonly timeoutMs: number;
+}
+
+/** Proposes entries in a row, and resolves when all are applied. */
+function append(options: WriteCopyOptions, at: CopyWrite, { replica, entries, timeoutMs }: Append): Promise<void> {
+  const { topic, partition } = at;
+  const bytes = entries.reduce((sum, { body, recordIndex }) => sum + FRAME_HEADER_BYTES_MAX + body.length + (recordIndex?.bytes.length ?? 0), 0);
+  checkRoom(options, at, bytes, replica);
+  options.inflight.take(bytes);
+  const unknown = (why: string): QuireError =>
+    new QuireError("WRITE_OUTCOME_UNKNOWN", `the copy to ${topic}/${partition} ${why}; a part of it may be written, and sending it again does no harm`, {
+      details: { topic, partition, timeoutMs },
+    });
+  return options.deadlines.within<void>(
+    timeoutMs,
+    () => unknown(`was not confirmed within ${timeoutMs} ms`),
+    (resolve, reject) =>
+      proposeAll(options, replica, entries, (failure, isPartial) => {
+        options.inflight.give(bytes);
+        if (failure === undefined) resolve();
+        else reject(isPartial ? unknown(`was interrupted (${failure.message})`) : options.partitions.explain(at, failure));
+      }),
+  );
+}
+
+/** Calls `done` when every proposed entry has its outcome. Proposes nothing after a refused entry, because the later ones would get its offsets. */
+function proposeAll(
+  { traffic }: WriteCopyOptions,
+  replica: Replica,
+  entries: readonly Proposal[],
+  done: (failure: Error | undefined, isPartial: boolean) => void,
+): void {
+  let open = 1;
+  let placedCount = 0;
+  let isPartial = false;
+  let failure: Error | undefined;
+  const close = (): void => {
+    if (--open === 0) done(failure, isPartial);
+  };
+  const placed = (): void => {
+ placedCount += 1;
+ };
+  for (const [position, entry] of entries.entries()) {
+    open += 1;
+    const settle = (outcome: Committed | Error): void => {
+      if (outcome instanceof Error) failure ??= outcome;
+      else isPartial = true;
+      if (!(outcome instanceof Error) && entry.batch !== undefined) traffic.written(replica.replicaSetId, entry.batch.recordCount, entry.body.length);
+      close();
+    };
+    replica.propose(entry, settle, { placed });
+    if (failure !== undefined || replica.failure !== undefined) break;
+    assert(placedCount === position + 1, "a copy is not proposed from a callback of its replica");
+  }
+  close();
+}

@@ -1,0 +1,106 @@
+import { batchEnd, type CopiedBatch, copyLimits, type QueuePosition } from "../../base/copied-batch.js";
+import { QuireError } from "../../base/errors.js";
+import { limits as sharedLimits } from "../../base/limits.js";
+import type { Clock } from "../../base/ports.js";
+import type { WriteCopyRequest } from "../../wire/copy-messages.js";
+import type { Init } from "../../wire/messages.js";
+import { copyService } from "../../wire/services.js";
+import { pause } from "../abortable.js";
+import type { CallLimits } from "../connection/calls.js";
+import type { Metadata } from "../connection/metadata.js";
+import type { CopiedPartition, CopiedRange } from "./copier.js";
+
+const WRITE_MS = 30_000;
+const MISMATCH_PAUSE_MS = 50;
+/** An upper bound for the encoded fields of a batch, apart from its records and jobs. */
+const BATCH_FIELDS_BYTES = 80;
+
+/** Appends batches to one partition at their own offsets. Calls of `write` must not overlap. */
+export class CopyWriter {
+  readonly #metadata: Metadata;
+  readonly #clock: Clock;
+  readonly #target: Required<CopiedPartition> & { readonly origins: readonly string[] };
+  #endOffset = 0;
+  #logStartOffset = 0;
+
+  constructor(metadata: Metadata, clock: Clock, { topic, topicId = "", partition }: CopiedPartition, origins: readonly string[]) {
+    this.#metadata = metadata;
+    this.#clock = clock;
+    this.#target = { topic, topicId, partition, origins };
+  }
+
+  /** The committed end of the partition according to the last answer. */
+  get endOffset(): number {
+    return this.#endOffset;
+  }
+
+  get logStartOffset(): number {
+    return this.#logStartOffset;
+  }
+
+  /** Asks the leader for `endOffset`. @throws QuireError NOT_A_COPY */
+  findEnd(limits: CallLimits = {}): Promise<void> {
+    return this.#send({}, limits);
+  }
+
+  /**
+   * Makes the partition end at `range.nextOffset` or later. The range must contain all records from `endOffset` on, and may have any size. Batches that the
+   * partition already has are skipped, whether a retry or another writer has appended them.
+   *
+   * @throws QuireError NOT_A_COPY; END_OFFSET_MISMATCH if the partition ends inside a batch; the errors of a write
+   */
+  async write(range: CopiedRange, limits: CallLimits = {}): Promise<void> {
+    const patienceMs = limits.timeoutMs ?? WRITE_MS;
+    let progressMs = this.#clock.monotonicMs();
+    while (this.#endOffset < range.nextOffset) {
+      const before = this.#endOffset;
+      const request = this.#nextRequest(range);
+      try {
+        await this.#send(request, limits);
+      } catch (thrown) {
+        const isMismatch = thrown instanceof QuireError && thrown.reason === "END_OFFSET_MISMATCH";
+        if (!isMismatch || this.#clock.monotonicMs() - progressMs > patienceMs) throw thrown;
+        // The end in the error may include entries that never commit.
+        await this.findEnd(limits);
+        if (this.#endOffset === before) await pause(this.#clock, MISMATCH_PAUSE_MS, limits.signal ?? new AbortController().signal);
+      }
+      if (this.#endOffset > before) progressMs = this.#clock.monotonicMs();
+    }
+  }
+
+  /** Lets queue groups count their jobs before these offsets as done. A group that does not exist, or whose workers hold jobs here, is left as it is. */
+  setQueuePositions(queuePositions: readonly QueuePosition[], limits: CallLimits = {}): Promise<void> {
+    return this.#send({ queuePositions }, limits);
+  }
+
+  #nextRequest({ batches: all, nextOffset, logStartOffset = 0 }: CopiedRange): Init<WriteCopyRequest> {
+    const expectedEndOffset = this.#endOffset;
+    const missing = all.filter((batch) => batchEnd(batch) > expectedEndOffset);
+    const firstOffset = missing[0]?.baseOffset ?? nextOffset;
+    if (firstOffset < expectedEndOffset) {
+      const { topic, partition } = this.#target;
+      throw new QuireError("END_OFFSET_MISMATCH", `${topic}/${partition} ends at offset ${expectedEndOffset}, inside the batch that begins at ${firstOffset}`, {
+        details: { topic, partition, endOffset: expectedEndOffset },
+      });
+    }
+    const batches = missing.slice(0, fitting(missing));
+    const endOffset = missing[batches.length]?.baseOffset ?? nextOffset;
+    return { expectedEndOffset, batches, endOffset, logStartOffset: Math.min(logStartOffset, firstOffset) };
+  }
+
+  async #send(request: Init<WriteCopyRequest>, limits: CallLimits): Promise<void> {
+    const answer = await this.#metadata.callLeader(this.#target, copyService.WriteCopy, { ...this.#target, ...request }, { timeoutMs: WRITE_MS, ...limits });
+    this.#endOffset = Math.max(this.#endOffset, answer.endOffset);
+    this.#logStartOffset = Math.max(this.#logStartOffset, answer.logStartOffset);
+  }
+}
+
+/** Returns how many of the first batches fit into one request: at least one. */
+function fitting(batches: readonly CopiedBatch[]): number {
+  let bytes = 0;
+  const tooMany = batches.findIndex(({ records, jobs }, at) => {
+    bytes += records.length + jobs.length + BATCH_FIELDS_BYTES;
+    return at > 0 && (bytes > sharedLimits.batchBytes || at >= copyLimits.batchesPerWrite);
+  });
+  return tooMany < 0 ? batches.length : tooMany;
+}

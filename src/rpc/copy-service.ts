@@ -1,0 +1,63 @@
+import { type CallContext, maySee } from "../base/call-context.js";
+import { batchEnd, copyLimits } from "../base/copied-batch.js";
+import { limits } from "../base/limits.js";
+import type { CopyTarget, CopyWrite } from "../broker/copies/copies-port.js";
+import * as routing from "../routing/copies.js";
+import type { ReadCopyRequest, ReadCopyResponse, WriteCopyRequest, WriteCopyResponse } from "../wire/copy-messages.js";
+import type { Init } from "../wire/messages.js";
+import type { Edge } from "./edge.js";
+import { count, groupName, integer, integerOr, offsetField, partitionNumber, refuseField, topicName } from "./validate.js";
+
+export async function readCopy(edge: Edge, request: ReadCopyRequest, context: CallContext): Promise<Init<ReadCopyResponse>> {
+  const read = {
+    ...parseTarget(request),
+    offset: offsetField(request.offset, "offset"),
+    maxBytes: integer(request.maxBytes, "max_bytes", 0, copyLimits.readBytes),
+    maxWaitMs: integer(request.maxWaitMs, "max_wait_ms", 0, copyLimits.waitMs),
+    withQueuePositions: request.withQueuePositions,
+  };
+  const result = await routing.readCopy(edge, read, context);
+  return { ...result, queuePositions: result.queuePositions.filter(({ group }) => maySee(context, "group", group)) };
+}
+
+export async function writeCopy(edge: Edge, request: WriteCopyRequest, context: CallContext): Promise<Init<WriteCopyResponse>> {
+  const { origins, queuePositions } = request;
+  count(origins, "origins", 0, copyLimits.origins);
+  for (const [i, origin] of origins.entries()) checkId(origin, `origins[${i}]`, 1);
+  count(queuePositions, "queue_positions", 0, limits.groupsPerPartition);
+  for (const [i, { group, offset }] of queuePositions.entries()) {
+    groupName(group, `queue_positions[${i}].group`);
+    offsetField(offset, `queue_positions[${i}].offset`);
+  }
+  return await routing.writeCopy(edge, { ...parseTarget(request), ...parseOffsets(request), origins, queuePositions }, context);
+}
+
+function parseTarget({ topic, topicId, partition }: CopyTarget): CopyTarget {
+  checkId(topicId, "topic_id", 0);
+  return { topic: topicName(topic, "topic"), topicId, partition: partitionNumber(partition, "partition") };
+}
+
+function checkId({ length }: string, field: string, lengthMin: number): void {
+  if (length < lengthMin || length > copyLimits.originLength)
+    refuseField(field, `has ${length} characters`, `use the id of a topic, of 1 to ${copyLimits.originLength} characters`);
+}
+
+/** Checks that the offsets of a request rise. */
+function parseOffsets(request: WriteCopyRequest): Pick<CopyWrite, "expectedEndOffset" | "batches" | "endOffset" | "logStartOffset"> {
+  const { expectedEndOffset, batches, logStartOffset } = request;
+  if (expectedEndOffset === undefined) {
+    if (batches.length > 0 || request.endOffset !== 0 || logStartOffset !== 0)
+      refuseField("expected_end_offset", "is missing", "set it to write or skip offsets");
+    return { expectedEndOffset, batches, endOffset: 0, logStartOffset };
+  }
+  count(batches, "batches", 0, copyLimits.batchesPerWrite);
+  let next: number = offsetField(expectedEndOffset, "expected_end_offset");
+  for (const [i, batch] of batches.entries()) {
+    const recordCount = integer(batch.recordCount, `batches[${i}].record_count`, 1, limits.batchRecords);
+    integer(batch.baseOffset, `batches[${i}].base_offset`, next, copyLimits.offset - recordCount);
+    next = batchEnd(batch);
+  }
+  const endOffset = integerOr(request.endOffset, "end_offset", next, copyLimits.offset, next);
+  integer(logStartOffset, "log_start_offset", 0, batches[0]?.baseOffset ?? endOffset);
+  return { expectedEndOffset, batches, endOffset, logStartOffset };
+}
