@@ -92,6 +92,13 @@ export const brokerRemoved = (nodeId: number): QuireError =>
     { details: { nodeId } },
   );
 
+export const operationsNotEnabled = (featureLevel: number): QuireError =>
+  new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `moving replicas and removing brokers need feature level ${OPERATIONS_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    { details: { featureLevel: OPERATIONS_LEVEL } },
+  );
+
 export const queueNotFound = (topic: string, group: string): QuireError =>
   new QuireError("GROUP_NOT_FOUND", `topic ${topic} has no queue group ${group}; a worker creates it, and "quire queue list" shows the existing ones`, {
     details: { topic, group },

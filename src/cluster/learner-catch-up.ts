@@ -7,6 +7,9 @@ interface Round {
   readonly sinceMs: number;
 }
 
+/** The time limit of a round. It must be longer than the longest pause between two checks. Otherwise, a learner could complete a round in time, but be checked too late. */
+const ROUND_MS_MAX = 2_000;
+
 /**
  * Decides whether a learner has caught up. It has caught up if it has all committed entries. Under load, this may never happen. It is therefore also enough if,
  * within the time limit of a round, the learner receives all entries that the leader had when the round began (Ongaro's dissertation, section 4.2.1).
@@ -15,7 +18,7 @@ export class LearnerCatchUp {
   readonly #roundMsMax: number;
   readonly #rounds = new Map<ReplicaSetId, Map<ReplicaId, Round>>();
 
-  constructor(roundMsMax: number) {
+  constructor(roundMsMax = ROUND_MS_MAX) {
     this.#roundMsMax = roundMsMax;
   }
 

@@ -3,6 +3,7 @@
  * their decisions.
  */
 import type { ReplicaId } from "../base/ids.js";
+import { limits } from "../base/limits.js";
 import type { Configuration, Member } from "../replica/replica-ports.js";
 import type { TargetConfiguration } from "./metadata/metadata-state.js";
 
@@ -12,7 +13,7 @@ export interface ReplicaSituation {
   /** The replica on this broker's disk; undefined if there is none. */
   readonly stored: ReplicaId | undefined;
   readonly running: boolean;
-  /** Whether the metadata proves that the replica set was deleted. A set that is only missing may be new, because the metadata may be old. */
+  /** Whether the metadata proves that the replica set was deleted, or that the stored replica has moved away. A set that is only missing may be new, because the metadata may be old. */
   readonly deleted: boolean;
   /** Whether this broker's replica of the cluster metadata has caught up. */
   readonly fresh: boolean;
@@ -21,7 +22,7 @@ export interface ReplicaSituation {
 export type ReplicaAction = "none" | "start" | "remove" | "wait";
 
 /**
- * Returns the next action for this broker's replica. The action is `remove` only if the replica set was deleted, and a blank replica is created only if the
+ * Returns the next action for this broker's replica. The action is `remove` only if the metadata proves that it is not needed, and a blank replica is created only if the
  * metadata is fresh. After a restart, the metadata is old for a while: it may lack the broker's newest replicas and still contain former ones. If a replica
  * were deleted or created again because of old metadata, it would forget its votes.
  */
@@ -47,15 +48,32 @@ export type ConfigurationPlan =
  */
 export function planConfiguration(current: Configuration, goal: TargetConfiguration, isCaughtUp: (replica: ReplicaId) => boolean): ConfigurationPlan {
   if (current.incoming !== undefined) return { kind: "wait" };
-  const isVoter = (member: Member): boolean => current.voters.some((voter) => voter.replicaId === member.replicaId);
-  const voters = nextVoters(current, goal, (member) => isVoter(member) || isCaughtUp(member.replicaId));
-  const late = goal.voters.filter((member) => !voters.includes(member));
-  const learners = [...late, ...goal.learners];
+  const voters = nextVoters(current, goal, (member) => includes(current.voters, member) || isCaughtUp(member.replicaId));
+  const late = goal.voters.filter((member) => !includes(voters, member));
+  const learners = [...late, ...goal.learners.filter((member) => !includes(voters, member))];
   // W and R are chosen for a certain number of voters. With another number, they could be unsafe or invalid.
   const quorums = voters.length === goal.voters.length ? goal : current;
   const target = { voters, w: quorums.w, r: quorums.r, learners };
-  if (!equal(current, target)) return { kind: "reconfigure", target };
+  if (!equal(current, target) || (current.basis ?? 0) < (goal.basis ?? 0)) return { kind: "reconfigure", target };
   return late.length === 0 ? { kind: "done" } : { kind: "wait" };
+}
+
+/**
+ * Adapts a plan that takes the vote from the leader. A leader that removes itself leaves its followers waiting for an election. It therefore first adds the new
+ * voters beside itself, and then hands its leadership to one of them, which removes it. With one more voter, R rises by one, so that the quorums stay valid.
+ */
+export function planExit(
+  plan: ConfigurationPlan,
+  current: Configuration,
+  leader: ReplicaId,
+): ConfigurationPlan | { readonly kind: "hand-over"; readonly candidates: readonly Member[] } {
+  const self = current.voters.find(({ replicaId }) => replicaId === leader);
+  if (plan.kind !== "reconfigure" || self === undefined || includes(plan.target.voters, self)) return plan;
+  const { voters, learners, w, r } = plan.target;
+  const candidates = voters.filter((member) => includes(current.voters, member));
+  if (candidates.length === voters.length) return { kind: "hand-over", candidates };
+  if (voters.length === limits.replicasPerPartition) return candidates.length > 0 ? { kind: "hand-over", candidates } : plan;
+  return { kind: "reconfigure", target: { voters: [...voters, self], w, r: r + 1, learners: learners.filter(({ replicaId }) => replicaId !== leader) } };
 }
 
 /** Returns the voters for the next step. A broker's former replica stays a voter until the new replica may vote. */
@@ -73,5 +91,6 @@ function nextVoters(current: Configuration, goal: TargetConfiguration, mayVote: 
 const equal = (a: TargetConfiguration, b: TargetConfiguration): boolean =>
   a.w === b.w && a.r === b.r && sameMembers(a.voters, b.voters) && sameMembers(a.learners, b.learners);
 
-const sameMembers = (a: readonly Member[], b: readonly Member[]): boolean =>
-  a.length === b.length && a.every((member) => b.some((other) => other.replicaId === member.replicaId));
+const sameMembers = (a: readonly Member[], b: readonly Member[]): boolean => a.length === b.length && a.every((member) => includes(b, member));
+
+const includes = (members: readonly Member[], { replicaId }: Member): boolean => members.some((member) => member.replicaId === replicaId);

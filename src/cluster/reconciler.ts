@@ -1,12 +1,14 @@
 import { QuireError, toQuireError } from "../base/errors.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../base/ids.js";
 import type { Clock, Logger } from "../base/ports.js";
-import type { Configuration, LogSettings, QuorumSet, Replica, ReplicaManager, ReplicaRecord } from "../replica/replica-ports.js";
+import type { Configuration, LogSettings, Member, QuorumSet, Replica, ReplicaManager, ReplicaRecord } from "../replica/replica-ports.js";
+import { handOver } from "./controller/transfer-leader.js";
 import { LearnerCatchUp } from "./learner-catch-up.js";
 import type { MetadataMachine } from "./metadata/metadata-machine.js";
 import type { MetadataChange } from "./metadata/metadata-section.js";
 import type { TargetConfiguration } from "./metadata/metadata-state.js";
-import { planConfiguration, planReplica } from "./reconcile-plan.js";
+import { everyReplica } from "./metadata/partition-move.js";
+import { planConfiguration, planExit, planReplica } from "./reconcile-plan.js";
 import { WorkQueue } from "./work-queue.js";
 
 export interface ReconcilerOptions {
@@ -34,12 +36,8 @@ const CONCURRENCY = 24;
 /** The maximum number of replicas that `Reconciler.start` opens concurrently. Each of them may read the end of its log from disk. */
 const RESUMES_MAX = 8;
 const RETRY_MS_MIN = 50;
+/** Half of the time limit of a round of `LearnerCatchUp`. */
 const RETRY_MS_MAX = 1_000;
-/**
- * The time limit of a round of `LearnerCatchUp`. It is longer than the longest pause between two checks. Otherwise, a learner could complete a round in time,
- * but be checked too late.
- */
-const CATCH_UP_ROUND_MS_MAX = 2 * RETRY_MS_MAX;
 /**
  * A placeholder for the initial configuration of a replica on disk whose topic is not in the local metadata yet. Such a replica reads its configuration from
  * its snapshot and its log.
@@ -54,7 +52,7 @@ const withoutLearners = ({ voters, w, r }: QuorumSet): Configuration => ({ voter
 export class Reconciler {
   readonly #options: ReconcilerOptions;
   readonly #work: WorkQueue<ReplicaSetId>;
-  readonly #catchUp = new LearnerCatchUp(CATCH_UP_ROUND_MS_MAX);
+  readonly #catchUp = new LearnerCatchUp();
   readonly #stored = new Map<ReplicaSetId, ReplicaId>();
   /** The log settings with which each replica was started or last updated. */
   readonly #settings = new Map<ReplicaSetId, LogSettings>();
@@ -115,10 +113,9 @@ export class Reconciler {
   }
 
   async #resume(ids: ReplicaSetId[]): Promise<void> {
-    const { machine } = this.#options;
     for (let id = ids.pop(); id !== undefined; id = ids.pop()) {
       const replicaId = this.#stored.get(id);
-      if (replicaId === undefined || machine.state.isDeleted(id)) continue;
+      if (replicaId === undefined || this.#isObsolete(id)) continue;
       await this.#start(id, replicaId).catch((error: unknown) => this.#failed(id, error));
     }
   }
@@ -164,13 +161,15 @@ export class Reconciler {
     const { host, onRemoved } = this.#options;
     const assigned = this.#assignedReplica(id);
     const running = host.get(id) !== undefined;
-    const action = planReplica({ assigned, stored: this.#stored.get(id), running, deleted: this.#options.machine.state.isDeleted(id), fresh: this.#isFresh() });
+    const action = planReplica({ assigned, stored: this.#stored.get(id), running, deleted: this.#isObsolete(id), fresh: this.#isFresh() });
     if (action === "wait") return "again";
     if (action === "remove") {
       await host.remove(id);
       this.#stored.delete(id);
       this.#settings.delete(id);
       onRemoved(id);
+      // The partition may have moved away and back since this broker last looked.
+      if (assigned !== undefined) return "again";
     } else if (action === "start" && assigned !== undefined) {
       await this.#start(id, assigned);
     } else if (running) {
@@ -186,7 +185,15 @@ export class Reconciler {
   #assignedReplica(id: ReplicaSetId): ReplicaId | undefined {
     const { machine, self, incarnation } = this.#options;
     if (machine.state.sections.brokers.all.get(self)?.incarnation !== incarnation) return undefined;
-    return machine.state.sections.topics.partitionOf(id)?.partition.replicas.find((replica) => replica.nodeId === self)?.replicaId;
+    const partition = machine.state.sections.topics.partitionOf(id)?.partition;
+    return partition && everyReplica(partition).find((replica) => replica.nodeId === self)?.replicaId;
+  }
+
+  /** Whether the metadata proves that this broker's replica is not needed any more. */
+  #isObsolete(id: ReplicaSetId): boolean {
+    const { state } = this.#options.machine;
+    const stored = this.#stored.get(id);
+    return state.isDeleted(id) || (stored !== undefined && state.isMovedAway(id, stored));
   }
 
   #isFresh(): boolean {
@@ -231,10 +238,12 @@ export class Reconciler {
     // The present configuration may be based on newer metadata than this broker has applied. In that case, a change now could restore an older configuration.
     const basis = host.get(METADATA_REPLICA_SET)?.appliedIndex ?? 0;
     if ((replica.configuration.basis ?? 0) > basis) return "again";
-    const plan = planConfiguration(replica.configuration, target, (learner) => this.#catchUp.isCaughtUp(replica, learner, clock.monotonicMs()));
+    const isCaughtUp = (learner: ReplicaId): boolean => this.#catchUp.isCaughtUp(replica, learner, clock.monotonicMs());
+    const plan = planExit(planConfiguration(replica.configuration, target, isCaughtUp), replica.configuration, replica.replicaId);
     if (plan.kind === "wait") return "again";
     this.#catchUp.forget(id);
     if (plan.kind === "done") return "done";
+    if (plan.kind === "hand-over") return await this.#handOver(replica, plan.candidates);
     const change = { replicaSetId: id, from: describe(replica.configuration), to: describe(plan.target) };
     logger.info(change, "changing the members of a replica set");
     // `stop` does not wait for the change, because a change without a quorum may take a long time to fail. The next leader completes or repeats the change.
@@ -242,6 +251,18 @@ export class Reconciler {
     if (await Promise.race([changed, this.#stopping])) logger.info(change, "changed the members of a replica set");
     this.#work.add(id);
     return "done";
+  }
+
+  /** Transfers the leadership to the first of the candidates that can take it. */
+  async #handOver(leader: Replica, candidates: readonly Member[]): Promise<"done" | "again"> {
+    for (const { nodeId } of candidates) {
+      const moved = handOver(leader, nodeId, `replica set ${leader.replicaSetId}`).then(
+        () => true,
+        () => false,
+      );
+      if ((await Promise.race([moved, this.#stopping])) !== false) return "done";
+    }
+    return "again";
   }
 
   #failed(id: ReplicaSetId, error: unknown): void {

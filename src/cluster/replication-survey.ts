@@ -19,7 +19,7 @@ export interface ReplicationState {
 }
 
 interface SurveyOptions {
-  readonly view: Pick<ClusterView, "isAlive" | "topics" | "topic" | "leader">;
+  readonly view: Pick<ClusterView, "isAlive" | "topics" | "topic" | "leader" | "partitionOf">;
   readonly replicas: () => Iterable<Replica>;
   readonly clock: Pick<Clock, "monotonicMs">;
 }
@@ -80,9 +80,11 @@ export class ReplicationSurvey {
     /** The last committed entry that all followers have; undefined if a follower is down or its log is unknown. */
     let common: LogIndex | undefined = commitIndex;
     let isAnyDown = false;
+    // The new replicas of a move come on top of a complete set.
+    const joining = configuration.learners.length === 0 ? undefined : this.#options.view.partitionOf(replicaSetId)?.partition.move?.joining;
     for (const members of [configuration.voters, configuration.learners]) {
       for (const { replicaId, nodeId } of members) {
-        if (replicaId === leader.replicaId) continue;
+        if (replicaId === leader.replicaId || joining?.some((replica) => replica.replicaId === replicaId)) continue;
         const lack = missing.get(nodeId) ?? { records: 0, bytes: 0 };
         missing.set(nodeId, lack);
         const isDown = !this.#options.view.isAlive(nodeId);

@@ -23,6 +23,7 @@ export interface Core<P = unknown> {
   readonly logStart: LogPosition;
   /** The configuration in force, committed or not. */
   readonly configuration: Configuration;
+  readonly isConfigurationCommitted: boolean;
   /** This replica leads and has committed an entry of its own term. Linearizable reads and reconfigurations require both (safety rules 6 and 9). */
   readonly serving: boolean;
   /**
@@ -91,6 +92,9 @@ class ReplicaCore<P> implements Core<P> {
   }
   get configuration(): Configuration {
     return this.#state.membership.current;
+  }
+  get isConfigurationCommitted(): boolean {
+    return this.#state.membership.index <= this.#state.commit;
   }
   get serving(): boolean {
     return isServing(this.#state);

@@ -5,6 +5,7 @@ import type { CompletenessReport } from "../cluster/completeness.js";
 import type { FormationHandler } from "../cluster/formation/formation-types.js";
 import type { GroupChange, GroupInfo } from "../cluster/group-info.js";
 import { decodeCommand } from "../cluster/metadata/metadata-command.js";
+import type { MoveReporter } from "../cluster/moves/move-report.js";
 import type { BrokerRegistration, ClusterAdmin } from "../cluster/view.js";
 import type { BrokerReport, PartitionReport, PartitionsQuery } from "../statistics/broker-report.js";
 import type { HistoryQuery, SubjectValues } from "../statistics/history/history.js";
@@ -43,6 +44,7 @@ export interface PeerHandlersOptions {
   /** Whether a broker belongs to this cluster. */
   readonly isMember: (nodeId: number) => boolean;
   readonly completeness: () => { report(ids: readonly ReplicaSetId[]): CompletenessReport } | undefined;
+  readonly moves: () => Pick<MoveReporter, "report"> | undefined;
   readonly statistics: () => OwnStatistics | undefined;
   readonly peers: Pick<GrpcFormationPeers, "forwardRegister">;
 }
@@ -83,6 +85,7 @@ export function createPeerHandlers(options: PeerHandlersOptions): Handlers<PeerS
         if (completeness === undefined) throw notInCluster();
         return completeness.report(call.request);
       }),
+    ReportMoves: (call, done) => answer(done, async () => ({ reports: options.moves()?.report(call.request.replicaSetIds) ?? [] })),
     ReportStatistics: (_call, done) => answer(done, () => statisticsOf(options).report()),
     ReportPartitions: (call, done) => answer(done, async () => ({ partitions: statisticsOf(options).partitions(call.request) })),
     ReportHistory: (call, done) => answer(done, async () => ({ subjects: statisticsOf(options).history(call.request) })),

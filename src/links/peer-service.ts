@@ -1,6 +1,7 @@
 /** `PeerService` (peer.proto) with its codecs. */
 import type { ReplicaSetId } from "../base/ids.js";
 import type { CompletenessReport } from "../cluster/completeness.js";
+import type { MoveReport } from "../cluster/moves/move-report.js";
 import type { BrokerReport, PartitionReport, PartitionsQuery } from "../statistics/broker-report.js";
 import type { HistoryQuery, SubjectValues } from "../statistics/history/history.js";
 import { type BidiMethod, service, type UnaryMethod } from "../wire/method.js";
@@ -55,6 +56,7 @@ export type PeerService = {
   readonly DeleteGroup: UnaryMethod<DeleteGroupRequest, Empty>;
   readonly RecordProducerUse: UnaryMethod<{ readonly producerIds: readonly number[] }, Empty>;
   readonly ReportCompleteness: UnaryMethod<readonly ReplicaSetId[], CompletenessReport>;
+  readonly ReportMoves: UnaryMethod<{ readonly replicaSetIds: readonly ReplicaSetId[] }, { readonly reports: readonly MoveReport[] }>;
   readonly ReportStatistics: UnaryMethod<Empty, BrokerReport>;
   readonly ReportPartitions: UnaryMethod<PartitionsQuery, { readonly partitions: readonly PartitionReport[] }>;
   readonly ReportHistory: UnaryMethod<HistoryQuery, { readonly subjects: readonly SubjectValues[] }>;

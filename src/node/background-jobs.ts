@@ -37,6 +37,7 @@ export class BackgroundJobs {
 
   constructor(context: BrokerContext, parts: BackgroundJobsParts) {
     this.#jobs = [createRegistration(context, parts), createLeaderBalancer(context, parts), ...createExpiryJobs(context, parts), parts.statistics.resources];
+    this.#jobs.push(parts.controlPlane.startMoveJob());
     if (context.ports.processUsage !== undefined) this.#jobs.push(parts.statistics.startRecorder());
   }
 

@@ -52,7 +52,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   });
   const ownLeaderships = new OwnLeaderships(clock, (changes) => network.announceLeaderships(changes));
   const replicas = createReplicaManager(context, { metadata, view, network, ownLeaderships, reconciler: () => controlPlane.reconciler, observer });
-  const controlPlane = createControlPlane(context, { view, metadata, replicas, ownLeaderships });
+  const controlPlane = createControlPlane(context, { view, metadata, replicas, ownLeaderships, hasRoomAt });
   const toCluster = { queueCluster: (): QueueCluster => queueCluster(routing, recordCodec), askLeaders: ownAskLeaders((): Routing => routing, linkCalls) };
   const dataPlane = createDataPlane(context, { view, metadata, producerUses: controlPlane.producerUses, replicas, hasRoomAt, ...toCluster });
   const groupsLogger = logger.child({ part: "groups" });

@@ -129,6 +129,7 @@ const partsForPeers = (node: () => BrokerNode | undefined): Omit<PeerHandlersOpt
   controllerPeerAddress: () => controllerPeerAddress(node()),
   isMember: (id) => node()?.parts.view.broker(nodeId(id)) !== undefined,
   completeness: () => node()?.parts.controlPlane.completeness,
+  moves: () => node()?.parts.controlPlane.moveReporter,
   statistics: () => node()?.parts.statistics.forPeers,
 });
 

@@ -1,9 +1,13 @@
+import type { NodeId } from "../base/ids.js";
 import { type Controller, createController } from "../cluster/controller/controller.js";
 import type { LocalView } from "../cluster/local-view.js";
 import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
+import { MoveJob } from "../cluster/moves/move-job.js";
+import { MoveReporter } from "../cluster/moves/move-report.js";
 import type { OwnLeaderships } from "../cluster/own-leaderships.js";
 import { ProducerUses } from "../cluster/producer-uses.js";
 import { Reconciler } from "../cluster/reconciler.js";
+import { askForMoveReports } from "../links/ask-for-move-reports.js";
 import { ControllerGroups } from "../links/controller-groups.js";
 import type { LocalReplicaManager } from "../replica/replica-manager.js";
 import type { BrokerContext } from "./broker-context.js";
@@ -15,6 +19,7 @@ interface ControlPlaneParts {
   readonly metadata: MetadataMachine;
   readonly replicas: LocalReplicaManager;
   readonly ownLeaderships: OwnLeaderships;
+  readonly hasRoomAt: (broker: NodeId) => boolean;
 }
 
 export interface ControlPlane {
@@ -27,9 +32,12 @@ export interface ControlPlane {
   /** The named producers that have used this broker. Their names do not expire. */
   readonly producerUses: ProducerUses;
   readonly completeness: CompletenessReports;
+  readonly moveReporter: MoveReporter;
+  /** Starts the job that leads moves through their phases while this broker is the controller. */
+  startMoveJob(): MoveJob;
 }
 
-export function createControlPlane(context: BrokerContext, { view, metadata, replicas, ownLeaderships }: ControlPlaneParts): ControlPlane {
+export function createControlPlane(context: BrokerContext, { view, metadata, replicas, ownLeaderships, hasRoomAt }: ControlPlaneParts): ControlPlane {
   const { self, config, disk, peerClient, logger, fatal } = context;
   const { clock, random } = context.ports;
   const topicDefaults = topicDefaultsOf(config);
@@ -45,12 +53,17 @@ export function createControlPlane(context: BrokerContext, { view, metadata, rep
     onRemoved: (id) => ownLeaderships.removed(id),
     onReplaced: fatal,
   });
-  const controller = createController({ view, machine: metadata, host: replicas, topicDefaults, clock, random, logger: logger.child({ part: "controller" }) });
+  const moveReporter = new MoveReporter(replicas, clock);
+  const reportMoves = askForMoveReports({ view, local: moveReporter, peerClient });
+  const options = { view, machine: metadata, host: replicas, reportMoves, hasRoom: hasRoomAt, clock, logger: logger.child({ part: "controller" }) };
+  const controller = createController({ ...options, topicDefaults, random });
   return {
     reconciler,
     controller,
     groups: new ControllerGroups({ view, local: controller, peerClient }),
     producerUses: new ProducerUses(() => metadata.state.sections.producers),
     completeness: new CompletenessReports({ view, machine: metadata, host: replicas, peerClient, clock }),
+    moveReporter,
+    startMoveJob: () => new MoveJob({ ...options, admin: controller }),
   };
 }

@@ -45,6 +45,7 @@ export function createReplicaManager(context: BrokerContext, parts: ReplicaManag
     metrics,
     takesRecords: (bytes) => disk.space.takes(bytes),
     featureLevel: () => metadata.state.sections.featureLevel.level,
+    fillBytesPerSecond: () => metadata.state.sections.moves.bytesPerSecond,
     time: disk.time,
     tickMs,
     core: {

@@ -72,6 +72,7 @@ export class CoreRunner implements AppliedStateListener {
       budget,
       inflightBytes: (to) => (this.#isStopped ? 0 : core.inflightBytes(to)),
       matchOf: (to) => (this.#isStopped ? undefined : core.matchOf(to)),
+      isLearner: (to) => core.configuration.learners.some(({ replicaId }) => replicaId === to),
       delays,
       leads: (term) => !this.#isStopped && core.role === "leader" && core.term === term,
       send: (to, message) => this.#send(to, message),

@@ -5,6 +5,7 @@ import type { Clock, Counter, Logger, Metrics, Random } from "../base/ports.js";
 import type { CoreOptions } from "../consensus/types.js";
 import type { LogSettings } from "../storage/log.js";
 import type { ReplicaRecord, ReplicaStore } from "../storage/replica-store.js";
+import { FillPace } from "./fill-pace.js";
 import type { FrameOptions } from "./frames.js";
 import { KnownReplicas } from "./known-replicas.js";
 import { type LeadershipClaim, orphansOf } from "./leadership-claims.js";
@@ -27,6 +28,8 @@ export interface ReplicaManagerOptions extends FrameOptions {
   readonly metrics: Metrics;
   /** Returns whether this broker's disk has room for this many bytes of records from leaders. If so, the bytes count as used. */
   readonly takesRecords: (bytes: number) => boolean;
+  /** Returns the throttle for filling the learners of partitions; 0 for no limit. */
+  readonly fillBytesPerSecond?: () => number;
   readonly tickMs: number;
   readonly core: Omit<CoreOptions, "random">;
   readonly machineFor: (replicaSetId: ReplicaSetId) => { machine: StateMachine; cutPolicy: CutPolicy };
@@ -58,7 +61,7 @@ export class LocalReplicaManager implements ReplicaManager {
     this.#core = { ...core, random: (bound) => random.below(bound) };
     this.#ticker = new ReplicaTicker(clock, tickMs);
     this.#known = new KnownReplicas(store);
-    this.#budget = new ReplicationBudget(core.inflightBytesMax);
+    this.#budget = new ReplicationBudget(core.inflightBytesMax, options.fillBytesPerSecond && new FillPace(clock, options.fillBytesPerSecond));
     this.#delays = new ReplicationDelays(options);
     this.#electionsWon = options.metrics.counter("quire_elections_won_total", {});
     this.#failures = options.metrics.counter("quire_replicas_failed_total", {});
@@ -136,6 +139,7 @@ export class LocalReplicaManager implements ReplicaManager {
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#ticker.stop();
+    this.#budget.fill?.stop();
     await Promise.allSettled(this.#tasks.values());
     const replicas = [...this.#replicas.values()];
     const errors: unknown[] = [];

@@ -63,6 +63,7 @@ export interface Replica {
   readonly term: Term;
   readonly leader: LeaderHint | null;
   readonly configuration: Configuration;
+  readonly isConfigurationCommitted: boolean;
   /** This replica leads, and has committed and applied an entry of its own term. Only then may it serve clients. */
   readonly serving: boolean;
   /**

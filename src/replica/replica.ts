@@ -70,6 +70,9 @@ export class LocalReplica implements Replica, CoreRunnerListener {
   get configuration(): Configuration {
     return this.#core.configuration;
   }
+  get isConfigurationCommitted(): boolean {
+    return this.#core.isConfigurationCommitted;
+  }
   get ticking(): boolean {
     return this.#isRunning && this.#core.ticking;
   }

@@ -1,6 +1,7 @@
 import { Fifo } from "../base/fifo.js";
 import type { NodeId } from "../base/ids.js";
 import { Slots } from "../base/slots.js";
+import type { FillPace } from "./fill-pace.js";
 
 /** The maximum number of concurrent reads from disk for followers. Each one reads at most half a megabyte, or one larger frame. */
 const FOLLOWER_READS_MAX = 16;
@@ -78,9 +79,12 @@ export class ReplicationBudget {
   /** The limit for followers that get their entries from disk. */
   readonly catchUp: Inflight;
   readonly applyReads = new Slots(APPLY_READS_MAX);
+  /** The throttle for learners. Undefined if there is none. */
+  readonly fill: FillPace | undefined;
   #reads = 0;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, fill?: FillPace) {
+    this.fill = fill;
     this.cached = new Inflight(bytesMax);
     this.catchUp = new Inflight(bytesMax / 2);
   }

@@ -21,14 +21,17 @@ const READ_BYTES_MAX = APPEND_BYTES_MAX / 2;
  * repeats its request after a heartbeat interval.
  */
 const LINK_BYTES_MAX = 16 * MIB;
+/** The maximum growth of a log that is exempt from the throttle at once, for example after the broker of a learner was down. */
+const GROWTH_BYTES_MAX = 256 * MIB;
 
 export interface ReplicatorOptions {
-  readonly log: Pick<Log, "logStart" | "readCached" | "read">;
+  readonly log: Pick<Log, "logStart" | "bytes" | "readCached" | "read">;
   readonly budget: ReplicationBudget;
   /** Returns the bytes in flight to a member, as the core counts them. 0 if this replica does not lead. */
   readonly inflightBytes: (to: ReplicaId) => number;
   /** Returns the last log index that a member has acknowledged. Undefined if this replica does not lead. */
   readonly matchOf: (to: ReplicaId) => LogIndex | undefined;
+  readonly isLearner: (to: ReplicaId) => boolean;
   readonly delays: ReplicationDelays;
   /** Whether this replica still leads in the given term. Entries that were read for one term must not be sent in another. */
   readonly leads: (term: Term) => boolean;
@@ -47,6 +50,8 @@ interface Sent {
   bytes: number;
   inflight: Inflight;
   readonly delay: ReplicationDelay;
+  /** For a throttled learner: the size of the log at the last read, and the bytes by which the log has grown and that were not read yet. */
+  growth?: { logBytes: number; unreadBytes: number };
 }
 
 /**
@@ -84,7 +89,7 @@ export class Replicator {
   }
 
   /** Sends the requested entries. Runs when there is room in the budget. By then, the term may be over and the log may have changed. */
-  #sendEntries(effect: Replicate): void {
+  #sendEntries(effect: Replicate, isPaced = false): void {
     const { log, peers, budget, leads } = this.#options;
     const { nodeId } = effect.to;
     const from = indexPlus(effect.previous.index, 1);
@@ -103,23 +108,48 @@ export class Replicator {
     }
     if (this.#inflightTo(effect.to) !== budget.catchUp) {
       this.#countIn(effect.to, budget.catchUp);
-      budget.catchUp.whenRoom(nodeId, () => this.#sendEntries(effect));
+      budget.catchUp.whenRoom(nodeId, () => this.#sendEntries(effect, isPaced));
       return;
     }
-    if (budget.tryBeginRead()) this.#readThenSend(effect, Math.min(bytesMax, READ_BYTES_MAX));
+    const pay = this.#payerFor(effect, isPaced);
+    if (pay === undefined) budget.fill?.whenAllowed(() => this.#sendEntries(effect, true));
+    else if (budget.tryBeginRead()) this.#readThenSend(effect, Math.min(bytesMax, READ_BYTES_MAX), pay);
     else this.#sendNothing(effect);
   }
 
-  #readThenSend(effect: Replicate, bytesMax: number): void {
+  /**
+   * Returns the function that accounts for the bytes of a read; undefined if the read must wait for the throttle first. The growth of the log is exempt from
+   * the throttle. Otherwise a learner would never catch up with producers that write faster.
+   */
+  #payerFor({ to }: Replicate, isPaced: boolean): ((bytes: number) => void) | undefined {
+    const { budget, log, isLearner } = this.#options;
+    const { fill } = budget;
+    if (fill?.isLimited !== true || !isLearner(to.replicaId)) return () => undefined;
+    if (isPaced) return (bytes) => fill.count(bytes);
+    const sent = this.#sentTo(to);
+    sent.growth ??= { logBytes: log.bytes, unreadBytes: 0 };
+    const { growth } = sent;
+    growth.unreadBytes = Math.min(growth.unreadBytes + Math.max(0, log.bytes - growth.logBytes), GROWTH_BYTES_MAX);
+    growth.logBytes = log.bytes;
+    if (growth.unreadBytes <= 0) return undefined;
+    return (bytes) => {
+      growth.unreadBytes -= bytes;
+    };
+  }
+
+  #readThenSend(effect: Replicate, bytesMax: number, pay: (bytes: number) => void): void {
     const { log, budget, leads, failed } = this.#options;
     const { nodeId } = effect.to;
     const from = indexPlus(effect.previous.index, 1);
     budget.catchUp.count(nodeId, READ_BYTES_MAX);
+    // The most that the read can return is paid in advance, so that the throttle does not start further reads before this one has ended.
+    pay(bytesMax);
     log
       .read(from, effect.through, bytesMax)
       .finally(() => budget.endRead())
       .then(
         (frames) => {
+          pay(frames.reduce((sum, { body }) => sum + body.length, -bytesMax));
           // In a later term, other entries may have these log indexes.
           if (leads(effect.term)) this.#sendFrames(effect, frames);
           else this.#sendNothing(effect);

@@ -11,6 +11,8 @@ import { type Controller, createController } from "../../src/cluster/controller/
 import { type FoundingRecord, metadataInitial } from "../../src/cluster/formation/cluster-membership.js";
 import { LocalView } from "../../src/cluster/local-view.js";
 import { MetadataMachine } from "../../src/cluster/metadata/metadata-machine.js";
+import { MoveJob } from "../../src/cluster/moves/move-job.js";
+import { MoveReporter, type ReportMoves } from "../../src/cluster/moves/move-report.js";
 import { OwnLeaderships } from "../../src/cluster/own-leaderships.js";
 import { Reconciler } from "../../src/cluster/reconciler.js";
 import type { BrokerInfo } from "../../src/cluster/view.js";
@@ -32,6 +34,8 @@ export class FakeCluster {
   readonly sets = new Map<ReplicaSetId, FakeSet>();
   readonly brokers = new Map<NodeId, FakeBroker>();
 
+  /** The brokers whose disks have no room. */
+  readonly full = new Set<NodeId>();
   /** The feature levels of brokers that do not support the newest one. */
   readonly featureLevels = new Map<NodeId, number>();
 
@@ -71,6 +75,7 @@ export class FakeCluster {
     this.brokers.delete(nodeId);
     for (const set of this.sets.values()) if (set.leader?.nodeId === nodeId) set.leader = null;
     for (const other of this.brokers.values()) other.view.onPeerDown(nodeId);
+    broker.moveJob.stop();
     await broker.reconciler.stop();
     return broker.disk;
   }
@@ -116,6 +121,8 @@ export class FakeBroker {
   readonly leaderships: OwnLeaderships;
   readonly reconciler: Reconciler;
   readonly controller: Controller;
+  readonly moveReporter: MoveReporter;
+  readonly moveJob: MoveJob;
   readonly replaced: QuireError[] = [];
   readonly metadataReplicaId: ReplicaId;
 
@@ -146,7 +153,11 @@ export class FakeBroker {
       onRemoved: (id) => this.leaderships.removed(id),
       onReplaced: (why) => this.replaced.push(why),
     });
-    this.controller = createController({ view: this.view, machine, host, topicDefaults: settings, clock, random: seededRandom(self), logger: silentLogger });
+    this.moveReporter = new MoveReporter(host, clock);
+    const reportMoves: ReportMoves = async (from, ids) => cluster.brokers.get(from)?.moveReporter.report(ids) ?? [];
+    const options = { view: this.view, machine, host, reportMoves, hasRoom: (id: NodeId) => !cluster.full.has(id), clock, logger: silentLogger };
+    this.controller = createController({ ...options, topicDefaults: settings, random: seededRandom(self) });
+    this.moveJob = new MoveJob({ ...options, admin: this.controller });
   }
 
   async start(): Promise<void> {

@@ -145,6 +145,7 @@ export class FakeReplica implements Replica {
   get configuration(): Configuration {
     return this.#set.configuration;
   }
+  readonly isConfigurationCommitted = true;
   get commitIndex(): LogIndex {
     return this.appliedIndex;
   }
@@ -152,7 +153,17 @@ export class FakeReplica implements Replica {
     return this.#broker.machine;
   }
   get log(): Replica["log"] {
-    return { lastIndex: this.#set.lastIndex } as Replica["log"];
+    const { lastIndex } = this.#set;
+    const log = {
+      lastIndex,
+      logStart: { index: 0 },
+      startOffset: 0,
+      endOffset: lastIndex,
+      bytes: 100 * lastIndex,
+      segments: () => [],
+      readCached: () => undefined,
+    };
+    return log as unknown as Replica["log"];
   }
 
   #isMember(): boolean {

@@ -41,6 +41,7 @@ async function startPair(context: TestContext) {
     controllerPeerAddress: () => undefined,
     isMember: () => true,
     completeness: () => undefined,
+    moves: () => undefined,
     statistics: () => undefined,
     peers,
   };

@@ -29,6 +29,7 @@ async function withService(options: Partial<PeerHandlersOptions>, run: (address:
     controllerPeerAddress: () => undefined,
     isMember: () => true,
     completeness: () => undefined,
+    moves: () => undefined,
     statistics: () => undefined,
     peers,
   };

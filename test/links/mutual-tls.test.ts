@@ -45,7 +45,7 @@ async function serve(context: TestContext, files: CertificateFiles | undefined) 
   const handlers = createPeerHandlers({
     formation: { onProbe: () => ({ broker: info(1), featureLevel: 1, state: "empty", founders: "" }), onFound: async () => {} },
     ...{ network: () => network, admin: () => admin, isMember: (id) => id <= 2, peers: { forwardRegister: () => assert.fail() } },
-    ...{ controllerPeerAddress: nothing, completeness: nothing, statistics: nothing },
+    ...{ controllerPeerAddress: nothing, completeness: nothing, moves: nothing, statistics: nothing },
   });
   server.addService(peerService, handlers);
   context.after(() => {

@@ -103,6 +103,7 @@ export async function startBroker(id: number, options: TestBrokerOptions = {}): 
       controllerPeerAddress: () => undefined,
       isMember: () => true,
       completeness: () => undefined,
+      moves: () => undefined,
       statistics: () => undefined,
       peers: { forwardRegister: refuse },
     }),

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { QuireError } from "../../src/base/errors.js";
 import { type LogIndex, logIndex, nodeId, replicaId, term } from "../../src/base/ids.js";
 import type { Effect, Event, LogPosition, Message } from "../../src/consensus/types.js";
+import { FillPace } from "../../src/replica/fill-pace.js";
 import { EntryKind, type Payload } from "../../src/replica/replica-ports.js";
 import { ReplicationBudget } from "../../src/replica/replication-budget.js";
 import { ReplicationDelays } from "../../src/replica/replication-delays.js";
@@ -31,6 +32,8 @@ class Fixture {
   readonly events: Event<Payload>[] = [];
   readonly failures: Error[] = [];
   logStart = at(0);
+  logBytes = 0;
+  isLearner = true;
   leads = true;
   hasRoom = true;
   takesRecords = true;
@@ -48,6 +51,7 @@ class Fixture {
   constructor(budget = new ReplicationBudget(4 * 1024 * 1024)) {
     this.budget = budget;
     this.replicator = new Replicator({
+      isLearner: () => this.isLearner,
       log: this.#log(),
       budget,
       inflightBytes: () => this.inflightBytes,
@@ -73,6 +77,9 @@ class Fixture {
     return {
       get logStart() {
         return fixture.logStart;
+      },
+      get bytes() {
+        return fixture.logBytes;
       },
       readCached: (from) => {
         if (from <= fixture.logStart.index) throw new QuireError("OFFSET_OUT_OF_RANGE", "dropped");
@@ -300,4 +307,30 @@ test("the time until a follower has entries on its disk is measured by broker, o
   send(8, 10);
   acknowledge(undefined, 0);
   assert.equal(seconds().length, 2, "the time while the broker is down, or another one leads, does not count");
+});
+
+/** Asks for the next 100 kB of the log as soon as the last ones were sent, for ten seconds. Returns the kB that were sent. */
+async function fill(bytesPerSecond: number, prepare: (fixture: Fixture) => void, grownBytesPerSecond = 0): Promise<number> {
+  const clock = new FakeClock();
+  const fixture = new Fixture(new ReplicationBudget(2 ** 30, new FillPace(clock, () => bytesPerSecond)));
+  prepare(fixture);
+  fixture.read = Promise.resolve(frames(4, 4, { bodyBytes: 100_000 }));
+  for (let asked = 0, step = 0; step < 1_000; step++) {
+    if (asked === fixture.sent.length) {
+      asked += 1;
+      fixture.replicator.replicate(replicateFrom(3, 4));
+    }
+    fixture.logBytes += grownBytesPerSecond / 100;
+    clock.advance(10);
+    await settle();
+  }
+  return 100 * fixture.sent.length;
+}
+
+test("a learner is filled at the throttle plus the growth of the log, and a voter without a limit", async () => {
+  const isAbout = (kilobytes: number, expected: number): void => assert.ok(Math.abs(kilobytes - expected) <= expected / 20, `${kilobytes} kB`);
+  isAbout(await fill(1_000_000, () => undefined), 10_000);
+  isAbout(await fill(1_000_000, () => undefined, 2_000_000), 30_000);
+  assert.equal(await fill(1_000_000, (fixture) => Object.assign(fixture, { isLearner: false })), 100_000);
+  assert.equal(await fill(0, () => undefined), 100_000);
 });

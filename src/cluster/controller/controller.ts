@@ -5,12 +5,15 @@ import type { AccessAdmin } from "../access-info.js";
 import type { BrokersAdmin } from "../broker-info.js";
 import type { LocalView } from "../local-view.js";
 import type { MetadataMachine } from "../metadata/metadata-machine.js";
+import type { MovesAdmin } from "../move-info.js";
+import type { ReportMoves } from "../moves/move-report.js";
 import type { QueuesAdmin } from "../queue-info.js";
 import type { ClusterAdmin, TopicPartition, TopicSettings } from "../view.js";
 import { accessAdmin } from "./access-admin.js";
 import { brokersAdmin } from "./brokers-admin.js";
 import { groupsAdmin } from "./groups-admin.js";
 import { MetadataLeader } from "./metadata-leader.js";
+import { movesAdmin } from "./moves-admin.js";
 import { type ProducerNamesAdmin, producersAdmin } from "./producers-admin.js";
 import { queuesAdmin } from "./queues-admin.js";
 import { topicsAdmin } from "./topics-admin.js";
@@ -21,12 +24,15 @@ export interface ControllerOptions {
   readonly machine: MetadataMachine;
   readonly host: Pick<ReplicaManager, "get">;
   readonly topicDefaults: TopicSettings;
+  readonly reportMoves: ReportMoves;
+  /** Whether a broker's disk has room for records. */
+  readonly hasRoom: (broker: NodeId) => boolean;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
 }
 
-export type Controller = ClusterAdmin & BrokersAdmin & QueuesAdmin & AccessAdmin & ProducerNamesAdmin & ReturnType<typeof groupsAdmin>;
+export type Controller = ClusterAdmin & BrokersAdmin & MovesAdmin & QueuesAdmin & AccessAdmin & ProducerNamesAdmin & ReturnType<typeof groupsAdmin>;
 
 /**
  * Creates the interface through which a broker changes the cluster. Every broker has one, but only the metadata's leader accepts changes to the metadata. The
@@ -37,6 +43,7 @@ export function createController(options: ControllerOptions): Controller {
   return {
     ...topicsAdmin(leader, options),
     ...brokersAdmin(leader, options),
+    ...movesAdmin(leader, options),
     ...producersAdmin(leader, options),
     ...groupsAdmin(leader, options),
     ...queuesAdmin(leader, options),

@@ -1,6 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import type { NodeId } from "../../base/ids.js";
 import type { LocalView } from "../local-view.js";
+import { finalBrokers } from "../metadata/partition-move.js";
 import { type Load, spreadLeaders, spreadReplicas } from "./spread.js";
 
 /** A broker that may get replicas, with its present load. */
@@ -12,13 +13,13 @@ export interface Candidate {
   readonly preferredLeaders: number;
 }
 
-/** Returns the brokers that may get replicas of new partitions: the connected brokers, or all brokers if fewer than `replicas` are connected. */
+/** Returns the brokers that may get replicas of new partitions: the connected brokers, or all if fewer than `replicas` are connected. None of them is leaving. */
 export function candidatesFor(replicas: number, view: Pick<LocalView, "brokers" | "topics" | "isAlive">): Candidate[] {
   const counts = new Map<NodeId, { replicas: number; preferredLeaders: number }>();
   for (const { nodeId } of view.brokers()) counts.set(nodeId, { replicas: 0, preferredLeaders: 0 });
   for (const { assignments } of view.topics()) {
     for (const partition of assignments) {
-      partition.replicas.forEach(({ nodeId }, place) => {
+      finalBrokers(partition).forEach((nodeId, place) => {
         const count = counts.get(nodeId);
         if (count === undefined) return;
         count.replicas += 1;
@@ -26,7 +27,10 @@ export function candidatesFor(replicas: number, view: Pick<LocalView, "brokers" 
       });
     }
   }
-  const all = view.brokers().map(({ nodeId, rack }): Candidate => ({ nodeId, rack, ...(counts.get(nodeId) ?? { replicas: 0, preferredLeaders: 0 }) }));
+  const all = view
+    .brokers()
+    .filter(({ state }) => state !== "leaving")
+    .map(({ nodeId, rack }): Candidate => ({ nodeId, rack, ...(counts.get(nodeId) ?? { replicas: 0, preferredLeaders: 0 }) }));
   const alive = all.filter(({ nodeId }) => view.isAlive(nodeId));
   return alive.length >= replicas ? alive : all;
 }

@@ -1,18 +1,21 @@
 import { COORDINATOR_TOPIC } from "../../base/coordinator-topic.js";
 import { QuireError } from "../../base/errors.js";
-import { METADATA_REPLICA_SET, replicaId } from "../../base/ids.js";
+import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
+import { METADATA_REPLICA_SET, type NodeId, replicaId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import { checkTopicName } from "../../base/names.js";
 import { checkQuorum, majority } from "../../base/quorum-settings.js";
-import { metadataNotRead, topicNotFound } from "../../base/refusals.js";
+import { metadataNotRead, operationsNotEnabled, topicNotFound } from "../../base/refusals.js";
+import { finalBrokers } from "../metadata/partition-move.js";
 import type { CreateTopic, StoredTopic } from "../metadata/topics.js";
+import { BrokerChooser } from "../moves/choose-brokers.js";
 import type { ClusterAdmin, TopicChange, TopicInfo, TopicRequest, TopicSpec } from "../view.js";
 import { checkTopicSettings, settingsAtLevel } from "./check-topic-settings.js";
 import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
 import { candidatesFor, place } from "./placement.js";
 
-type Options = Pick<ControllerOptions, "view" | "machine" | "topicDefaults" | "clock" | "random" | "logger">;
+type Options = Pick<ControllerOptions, "view" | "machine" | "topicDefaults" | "hasRoom" | "clock" | "random" | "logger">;
 
 export const topicsAdmin = (leader: MetadataLeader, options: Options): Pick<ClusterAdmin, "createTopic" | "updateTopic" | "deleteTopic"> => ({
   createTopic: (request) => leader.confirmRefusals(() => create(leader, options, request)),
@@ -41,7 +44,9 @@ async function create(leader: MetadataLeader, options: Options, request: TopicRe
 
 async function update(leader: MetadataLeader, options: Options, name: string, change: TopicChange): Promise<TopicInfo> {
   const topic = topicOf(options.view, name);
-  const { partitions = topic.partitions, writeQuorum, readQuorum, settings } = change;
+  const { partitions = topic.partitions, replicas = topic.replicas, settings } = change;
+  const isResized = replicas !== topic.replicas;
+  const { writeQuorum = isResized ? majority(replicas) : undefined, readQuorum = isResized ? majority(replicas) : undefined } = change;
   checkPartitions(partitions);
   if (partitions < topic.partitions) {
     const description = `topic ${name} has ${topic.partitions} partitions and cannot be reduced to ${partitions}, because records would be lost`;
@@ -50,14 +55,15 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
       fields: [{ field: "partitions", description }],
     });
   }
-  checkQuorum({ n: topic.replicas, w: writeQuorum ?? topic.writeQuorum, r: readQuorum ?? topic.readQuorum });
+  checkQuorum({ n: replicas, w: writeQuorum ?? topic.writeQuorum, r: readQuorum ?? topic.readQuorum });
   if (settings !== undefined) checkTopicSettings(settings);
   const updated = await leader.propose({
     kind: "update-topic",
     name,
     topicId: topic.topicId,
     partitionsBefore: topic.partitions,
-    added: partitions === topic.partitions ? [] : placePartitions(options, partitions - topic.partitions, topic.replicas),
+    added: partitions === topic.partitions ? [] : placePartitions(options, partitions - topic.partitions, replicas),
+    ...(isResized && { resize: { replicas, targets: resizedPlacements(options, topic, replicas) } }),
     ...(writeQuorum !== undefined && { writeQuorum }),
     ...(readQuorum !== undefined && { readQuorum }),
     ...(settings !== undefined && { settings: settingsAtLevel(settings, options.view.featureLevel) }),
@@ -66,9 +72,25 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
   return updated;
 }
 
+/** Returns the brokers of each partition for another number of replicas. @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_ENOUGH_BROKERS */
+function resizedPlacements({ view, hasRoom }: Options, topic: TopicInfo, replicas: number): (readonly NodeId[])[] {
+  if (view.featureLevel < OPERATIONS_LEVEL) throw operationsNotEnabled(view.featureLevel);
+  const chooser = new BrokerChooser(view, hasRoom);
+  return topic.assignments.map((partition) => {
+    const target = chooser.choose(topic, finalBrokers(partition), replicas);
+    if (target !== undefined) return target;
+    const brokers = view.brokers().filter(({ nodeId, state }) => state !== "leaving" && view.isAlive(nodeId) && hasRoom(nodeId)).length;
+    throw new QuireError(
+      "NOT_ENOUGH_BROKERS",
+      `${replicas} replicas need ${replicas} brokers; ${brokers} are connected, have room and stay in the cluster: request fewer replicas or add brokers`,
+      { details: { replicas, brokers } },
+    );
+  });
+}
+
 function specOf(request: TopicRequest, { view, topicDefaults }: Options): TopicSpec {
   if (request.name !== COORDINATOR_TOPIC) checkTopicName(request.name);
-  const { partitions = 1, replicas = Math.min(3, view.brokers().length) } = request;
+  const { partitions = 1, replicas = Math.min(3, view.brokers().filter(({ state }) => state !== "leaving").length) } = request;
   checkPartitions(partitions);
   const { writeQuorum = majority(replicas), readQuorum = majority(replicas) } = request;
   checkQuorum({ n: replicas, w: writeQuorum, r: readQuorum });

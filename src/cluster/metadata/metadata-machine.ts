@@ -39,7 +39,7 @@ export class MetadataMachine implements StateMachine {
     const expectation = this.#expected.get(index);
     let change: MetadataChange;
     try {
-      const applied = this.state.apply(command, version === 1 ? undefined : acceptedTimeMs);
+      const applied = this.state.apply(command, version === 1 ? undefined : acceptedTimeMs, index);
       change = applied.change;
       if (expectation !== undefined) expectation.outcome = { result: applied.result };
     } catch (refusal) {

@@ -34,6 +34,8 @@ export interface ApplyContext {
    * time in the command itself is then used instead.
    */
   readonly acceptedTimeMs: number | undefined;
+  /** The log index of the command. */
+  readonly index: number;
 }
 
 /**

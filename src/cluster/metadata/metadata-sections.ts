@@ -4,6 +4,7 @@ import { Brokers } from "./brokers.js";
 import { ClusterFeatureLevel } from "./cluster-feature-level.js";
 import { ConsumerGroups } from "./consumer-groups.js";
 import type { Applied, ApplyContext } from "./metadata-section.js";
+import { Moves } from "./moves.js";
 import { Producers } from "./producers.js";
 import { Queues } from "./queues.js";
 import { ReplicaIds } from "./replica-ids.js";
@@ -19,6 +20,7 @@ export const createSections = (founding: FoundingRecord) => ({
   groups: new ConsumerGroups(),
   queues: new Queues(),
   access: new Access(),
+  moves: new Moves(),
 });
 export type MetadataSections = ReturnType<typeof createSections>;
 

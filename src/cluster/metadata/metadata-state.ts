@@ -1,18 +1,19 @@
 import { QuireError } from "../../base/errors.js";
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
-import { METADATA_REPLICA_SET, type ReplicaSetId } from "../../base/ids.js";
+import { METADATA_REPLICA_SET, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
 import { majority } from "../../base/quorum-settings.js";
 import type { Configuration, Member } from "../../replica/replica-ports.js";
 import type { FoundingRecord } from "../formation/cluster-membership.js";
 import { unknownCommand } from "./metadata-command.js";
 import type { Applied, MetadataSection } from "./metadata-section.js";
 import { createSections, type MetadataCommand, type MetadataSections } from "./metadata-sections.js";
+import { everyReplica, quorumsOf } from "./partition-move.js";
 
 /** The version of snapshots at feature level 1. Release 0.1.0 can read only this version. */
 const VERSION_AT_LEVEL_1 = 1;
 const VERSION = 2;
 
-/** The configuration that a replica set should have according to the cluster metadata. */
+/** The configuration that a replica set should have according to the cluster metadata. Its `basis`, if any, is a minimum. */
 export type TargetConfiguration = Omit<Configuration, "incoming">;
 
 /**
@@ -35,14 +36,15 @@ export class MetadataState {
 
   /**
    * @param acceptedTimeMs see `ApplyContext`
+   * @param index the log index of the command
    * @throws QuireError if the command is refused; UNSUPPORTED for a command of a newer release. The state is then unchanged
    */
-  apply(command: MetadataCommand, acceptedTimeMs?: number): Applied {
+  apply(command: MetadataCommand, acceptedTimeMs?: number, index = 0): Applied {
     const sections = this.#sections;
     for (const { commands } of Object.values<MetadataSection>(sections)) {
       const apply = Object.hasOwn(commands, command.kind) ? commands[command.kind] : undefined;
       // The cast is safe, because each handler is registered under the kind of its command.
-      if (apply !== undefined) return apply(command as never, { sections, acceptedTimeMs });
+      if (apply !== undefined) return apply(command as never, { sections, acceptedTimeMs, index });
     }
     throw unknownCommand(command.kind);
   }
@@ -72,12 +74,24 @@ export class MetadataState {
     return id !== METADATA_REPLICA_SET && this.#sections.replicaIds.wasAssigned(id) && !this.#sections.topics.hasPartition(id);
   }
 
+  /**
+   * Whether a replica of a partition has moved away, or its move was cancelled. It then counts for nothing, and never will again. Returns false for a replica
+   * that newer metadata may have created.
+   */
+  isMovedAway(id: ReplicaSetId, replicaId: ReplicaId): boolean {
+    const partition = this.#sections.topics.partitionOf(id)?.partition;
+    if (partition === undefined || !this.#sections.replicaIds.wasReplicaAssigned(replicaId)) return false;
+    return !everyReplica(partition).some((replica) => replica.replicaId === replicaId);
+  }
+
   /** Returns undefined if the metadata does not contain the replica set. */
   targetOf(id: ReplicaSetId): TargetConfiguration | undefined {
     if (id === METADATA_REPLICA_SET) return this.#metadataTarget();
     const found = this.#sections.topics.partitionOf(id);
     if (found === undefined) return undefined;
-    return { voters: found.partition.replicas, w: found.topic.writeQuorum, r: found.topic.readQuorum, learners: [] };
+    const { replicas, move } = found.partition;
+    const { writeQuorum: w, readQuorum: r } = quorumsOf(found.topic, found.partition);
+    return { voters: replicas, w, r, learners: move?.joining ?? [], ...(move?.switchedAt !== undefined && { basis: move.switchedAt }) };
   }
 
   /**

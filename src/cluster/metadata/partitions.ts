@@ -2,14 +2,16 @@
 import type { NodeId, ReplicaId, ReplicaSetId } from "../../base/ids.js";
 import type { Member, QuorumSet } from "../../replica/replica-ports.js";
 import type { PartitionInfo } from "../view.js";
+import type { StoredMove } from "./partition-move.js";
 import type { ReplicaIds } from "./replica-ids.js";
 
 export interface StoredPartition extends PartitionInfo {
   /** The configuration of the replica set before its first entry. It never changes, because replicas that are added later begin with this configuration too. */
   readonly initial: QuorumSet;
+  readonly move?: StoredMove;
 }
 
-interface Quorums {
+export interface Quorums {
   readonly writeQuorum: number;
   readonly readQuorum: number;
 }
@@ -37,10 +39,16 @@ export const createPartitions = ({ first, placements, quorums }: PartitionsReque
  * Replaces the replica of a broker that has a new disk. The new replica has a new id, because it may lack entries that the former replica has acknowledged
  * (safety rule 7 in `docs/safety.md`).
  */
-export const replaceReplica = (partition: StoredPartition, nodeId: NodeId, ids: ReplicaIds): StoredPartition => ({
-  ...partition,
-  replicas: partition.replicas.map((replica) => (replica.nodeId === nodeId ? { replicaId: ids.newReplicaId(), nodeId } : replica)),
-});
+export function replaceReplica(partition: StoredPartition, nodeId: NodeId, ids: ReplicaIds): StoredPartition {
+  const replaced = (list: readonly Member[]): Member[] =>
+    list.map((replica) => (replica.nodeId === nodeId ? { replicaId: ids.newReplicaId(), nodeId } : replica));
+  const { replicas, move } = partition;
+  return {
+    ...partition,
+    replicas: replaced(replicas),
+    ...(move && { move: { ...move, joining: replaced(move.joining), leaving: move.leaving.filter((replica) => replica.nodeId !== nodeId) } }),
+  };
+}
 
 /** Two numbers for each member: replica id and node id. */
 type MembersRow = readonly number[];

@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import type { NodeId, ReplicaSetId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
@@ -6,6 +7,7 @@ import { topicNotFound } from "../../base/refusals.js";
 import type { TopicInfo, TopicSettings, TopicSpec } from "../view.js";
 import { type Applied, type ApplyContext, type MetadataChange, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
 import type { MetadataSections } from "./metadata-sections.js";
+import { everyReplica, quorumsOf, resized, type StoredMove } from "./partition-move.js";
 import { createPartitions, type PartitionRow, partitionOf, replaceReplica, rowOf, type StoredPartition } from "./partitions.js";
 import type { ReplicaIds } from "./replica-ids.js";
 
@@ -32,6 +34,8 @@ interface UpdateTopic {
   readonly partitionsBefore: number;
   /** The brokers of each new partition's replicas, starting with the preferred leader. */
   readonly added: readonly (readonly NodeId[])[];
+  /** Another number of replicas, and the brokers to which each existing partition moves. From feature level 6 on. */
+  readonly resize?: { readonly replicas: number; readonly targets: readonly (readonly NodeId[])[] };
   readonly writeQuorum?: number;
   readonly readQuorum?: number;
   readonly settings?: Partial<TopicSettings>;
@@ -44,20 +48,28 @@ interface DeleteTopic {
 
 interface TopicRow extends Omit<StoredTopic, "assignments" | "partitions"> {
   readonly rows: readonly PartitionRow[];
+  /** The moves by the number of their partition. Absent if there are none. */
+  readonly moves?: Readonly<Record<number, StoredMove>>;
 }
 
 export class Topics implements MetadataSection {
   readonly #topics = new Map<string, StoredTopic>();
   readonly #places = new Map<ReplicaSetId, { readonly topic: string; readonly partition: number }>();
+  readonly #moving = new Set<ReplicaSetId>();
 
   readonly commands = {
     "create-topic": (command: CreateTopic, context: ApplyContext): Applied<StoredTopic> => this.#create(command, context),
-    "update-topic": (command: UpdateTopic, { sections }: ApplyContext): Applied<StoredTopic> => this.#update(command, sections),
+    "update-topic": (command: UpdateTopic, context: ApplyContext): Applied<StoredTopic> => this.#update(command, context),
     "delete-topic": ({ name }: DeleteTopic, { sections }: ApplyContext): Applied<undefined> => this.#delete(name, sections),
   };
 
   get all(): ReadonlyMap<string, StoredTopic> {
     return this.#topics;
+  }
+
+  /** The replica sets of the partitions that have a move. */
+  get moving(): ReadonlySet<ReplicaSetId> {
+    return this.#moving;
   }
 
   hasPartition(id: ReplicaSetId): boolean {
@@ -82,33 +94,40 @@ export class Topics implements MetadataSection {
 
   /** Gives new ids to all partition replicas of a broker that has a new disk. */
   replaceReplicas(nodeId: NodeId, ids: ReplicaIds): MetadataChange {
-    const replicaSets: ReplicaSetId[] = [];
-    const topics: string[] = [];
-    const isOnBroker = ({ replicas }: StoredPartition): boolean => replicas.some((replica) => replica.nodeId === nodeId);
-    for (const topic of this.#topics.values()) {
-      if (!topic.assignments.some(isOnBroker)) continue;
-      const assignments = topic.assignments.map((partition) => {
-        if (!isOnBroker(partition)) return partition;
-        replicaSets.push(partition.replicaSetId);
-        return replaceReplica(partition, nodeId, ids);
-      });
-      this.#topics.set(topic.name, { ...topic, assignments, version: topic.version + 1 });
-      topics.push(topic.name);
+    const partitions = [...this.#topics.values()].flatMap(({ assignments }) => assignments);
+    const onBroker = partitions.filter((partition) => everyReplica(partition).some((replica) => replica.nodeId === nodeId));
+    return this.replacePartitions(onBroker.map((partition) => replaceReplica(partition, nodeId, ids)));
+  }
+
+  /** Stores new states of existing partitions. */
+  replacePartitions(changed: readonly StoredPartition[]): MetadataChange {
+    const lists = new Map<string, StoredPartition[]>();
+    for (const partition of changed) {
+      const place = this.#places.get(partition.replicaSetId);
+      assert(place !== undefined, "a replaced partition exists");
+      const assignments = lists.get(place.topic) ?? [...this.#get(place.topic).assignments];
+      assignments[place.partition] = partition;
+      lists.set(place.topic, assignments);
+      this.#noteMove(partition);
     }
-    return { ...NO_CHANGE, replicaSets, topics };
+    for (const [name, assignments] of lists) {
+      const topic = this.#get(name);
+      this.#topics.set(name, { ...topic, assignments, version: topic.version + 1 });
+    }
+    return { ...NO_CHANGE, replicaSets: changed.map(({ replicaSetId }) => replicaSetId), topics: [...lists.keys()] };
   }
 
   save(): { readonly topics: readonly TopicRow[] } {
-    const topics = [...this.#topics.values()].map(({ assignments, partitions: _, ...topic }) => ({
-      ...topic,
-      rows: assignments.map((partition) => rowOf(partition, topic)),
-    }));
+    const topics = [...this.#topics.values()].map(({ assignments, partitions: _, ...topic }) => {
+      const moves = assignments.flatMap(({ partition, move }) => (move === undefined ? [] : [[partition, move] as const]));
+      return { ...topic, rows: assignments.map((partition) => rowOf(partition, topic)), ...(moves.length > 0 && { moves: Object.fromEntries(moves) }) };
+    });
     return { topics };
   }
 
   restore({ topics }: ReturnType<Topics["save"]>): void {
-    for (const { rows, ...topic } of topics) {
-      const assignments = rows.map((row, partition) => partitionOf(row, partition, topic));
+    for (const { rows, moves, ...topic } of topics) {
+      const assignments = rows.map((row, partition) => ({ ...partitionOf(row, partition, topic), ...(moves?.[partition] && { move: moves[partition] }) }));
       this.#set({ ...topic, partitions: assignments.length, assignments });
     }
   }
@@ -121,19 +140,24 @@ export class Topics implements MetadataSection {
     return { result: topic, change: changeOf(topic) };
   }
 
-  #update(command: UpdateTopic, sections: MetadataSections): Applied<StoredTopic> {
+  #update(command: UpdateTopic, { sections, index }: ApplyContext): Applied<StoredTopic> {
     const topic = this.#get(command.name);
-    if (topic.topicId !== command.topicId || (command.added.length > 0 && topic.partitions !== command.partitionsBefore)) {
+    const { replicas = topic.replicas, targets = [] } = command.resize ?? {};
+    if (topic.topicId !== command.topicId || (command.added.length + targets.length > 0 && topic.partitions !== command.partitionsBefore)) {
       throw new QuireError("CONFLICT", `topic ${command.name} was changed at the same time; read its current state, then try again`, { retryAfterMs: 100 });
     }
     const quorums = { writeQuorum: command.writeQuorum ?? topic.writeQuorum, readQuorum: command.readQuorum ?? topic.readQuorum };
-    checkQuorum({ n: topic.replicas, w: quorums.writeQuorum, r: quorums.readQuorum });
-    checkPlacements(topic.replicas, command.added, sections);
+    checkQuorum({ n: replicas, w: quorums.writeQuorum, r: quorums.readQuorum });
+    checkPlacements(replicas, [...targets, ...command.added], sections);
     this.#checkPartitions(topic.partitions, command.added.length);
     const added = createPartitions({ first: topic.partitions, placements: command.added, quorums }, sections.replicaIds);
-    const assignments = [...topic.assignments, ...added];
+    const existing = topic.assignments.map((partition) => {
+      const target = targets[partition.partition];
+      return target === undefined ? partition : resized(partition, target, quorumsOf(topic, partition), index);
+    });
+    const assignments = [...existing, ...added];
     const settings = { ...topic.settings, ...command.settings };
-    const updated: StoredTopic = { ...topic, ...quorums, settings, assignments, partitions: assignments.length, version: topic.version + 1 };
+    const updated: StoredTopic = { ...topic, replicas, ...quorums, settings, assignments, partitions: assignments.length, version: topic.version + 1 };
     this.#set(updated);
     return { result: updated, change: changeOf(updated) };
   }
@@ -143,7 +167,10 @@ export class Topics implements MetadataSection {
     const topic = this.#get(name);
     this.#topics.delete(name);
     const change = changeOf(topic);
-    for (const id of change.replicaSets) this.#places.delete(id);
+    for (const id of change.replicaSets) {
+      this.#places.delete(id);
+      this.#moving.delete(id);
+    }
     queues.topicDeleted(name);
     return { result: undefined, change: { ...change, groups: groups.releaseDeleted(change.replicaSets) } };
   }
@@ -170,7 +197,15 @@ export class Topics implements MetadataSection {
 
   #set(topic: StoredTopic): void {
     this.#topics.set(topic.name, topic);
-    for (const { replicaSetId: id, partition } of topic.assignments) this.#places.set(id, { topic: topic.name, partition });
+    for (const partition of topic.assignments) {
+      this.#places.set(partition.replicaSetId, { topic: topic.name, partition: partition.partition });
+      this.#noteMove(partition);
+    }
+  }
+
+  #noteMove({ replicaSetId, move }: StoredPartition): void {
+    if (move === undefined) this.#moving.delete(replicaSetId);
+    else this.#moving.add(replicaSetId);
   }
 }
 
@@ -180,7 +215,8 @@ const changeOf = ({ name, assignments }: StoredTopic): MetadataChange => ({
   replicaSets: assignments.map((partition) => partition.replicaSetId),
 });
 
-function checkPlacements(replicas: number, placements: readonly (readonly NodeId[])[], { brokers }: MetadataSections): void {
+/** @throws QuireError CONFLICT unless each placement names `replicas` different brokers of the cluster */
+export function checkPlacements(replicas: number, placements: readonly (readonly NodeId[])[], { brokers }: MetadataSections): void {
   for (const nodes of placements) {
     const areKnown = nodes.every((nodeId) => brokers.all.has(nodeId));
     if (areKnown && nodes.length === replicas && new Set(nodes).size === replicas) continue;

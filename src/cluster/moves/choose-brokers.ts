@@ -1,0 +1,107 @@
+import type { NodeId } from "../../base/ids.js";
+import { allTopics } from "../all-topics.js";
+import { finalBrokers } from "../metadata/partition-move.js";
+import type { BrokerInfo, ClusterView, TopicInfo } from "../view.js";
+
+export type ChooserView = Pick<ClusterView, "brokers" | "broker" | "topics" | "topic" | "isAlive">;
+
+/** The replicas and preferred leaders of each broker, when all moves are complete. */
+class Load {
+  readonly #replicas = new Map<NodeId, number>();
+  readonly #leaders = new Map<NodeId, number>();
+
+  constructor(topics: readonly TopicInfo[]) {
+    for (const { assignments } of topics) for (const partition of assignments) this.count(finalBrokers(partition), 1);
+  }
+
+  replicas(nodeId: NodeId): number {
+    return this.#replicas.get(nodeId) ?? 0;
+  }
+
+  leaders(nodeId: NodeId): number {
+    return this.#leaders.get(nodeId) ?? 0;
+  }
+
+  count(brokers: readonly NodeId[], sign: 1 | -1): void {
+    for (const nodeId of brokers) this.#replicas.set(nodeId, this.replicas(nodeId) + sign);
+    if (brokers[0] !== undefined) this.#leaders.set(brokers[0], this.leaders(brokers[0]) + sign);
+  }
+}
+
+/**
+ * Chooses brokers for the partitions of one topic after the other, when replicas must leave a broker or their number changes. Racks come first, then the
+ * replicas of the same topic, then all replicas. Partitions of one topic tend to have the same size, so the bytes are spread too.
+ */
+export class BrokerChooser {
+  readonly #view: ChooserView;
+  readonly #hasRoom: (broker: NodeId) => boolean;
+  readonly #cluster: Load;
+  #topic: { readonly info: TopicInfo; readonly load: Load } | undefined;
+
+  constructor(view: ChooserView, hasRoom: (broker: NodeId) => boolean) {
+    this.#view = view;
+    this.#hasRoom = hasRoom;
+    this.#cluster = new Load(allTopics(view));
+  }
+
+  /**
+   * Returns `count` brokers for a partition that would otherwise end on `before`, and keeps as many of these as possible. None of them is leaving. Returns
+   * undefined if too few brokers are connected and have room.
+   */
+  choose(topic: TopicInfo, before: readonly NodeId[], count: number): readonly NodeId[] | undefined {
+    if (this.#topic?.info !== topic) this.#topic = { info: topic, load: new Load([topic]) };
+    const { load } = this.#topic;
+    const chosen = before.flatMap((nodeId) => this.#stayOrSuccessor(nodeId, before) ?? []).filter((nodeId, at, all) => all.indexOf(nodeId) === at);
+    const crowding = (nodeId: NodeId): readonly number[] => [this.#inRackOf(nodeId, chosen), load.replicas(nodeId), this.#cluster.replicas(nodeId)];
+    while (chosen.length > count) {
+      const dropped = least(chosen, (nodeId) => [this.#view.isAlive(nodeId) ? 1 : 0, ...crowding(nodeId).map((figure) => -figure)]);
+      chosen.splice(chosen.indexOf(dropped as NodeId), 1);
+    }
+    while (chosen.length < count) {
+      const free = this.#view.brokers().filter((broker) => this.#takesReplicas(broker) && !chosen.includes(broker.nodeId));
+      const added = least(
+        free.map(({ nodeId }) => nodeId),
+        crowding,
+      );
+      if (added === undefined) return undefined;
+      chosen.push(added);
+    }
+    const leader = this.#stayOrSuccessor(before[0] as NodeId, before);
+    const first = leader !== undefined && chosen.includes(leader) ? leader : least(chosen, (nodeId) => [load.leaders(nodeId), this.#cluster.leaders(nodeId)]);
+    const target = [first as NodeId, ...chosen.filter((nodeId) => nodeId !== first)];
+    for (const counted of [load, this.#cluster]) {
+      counted.count(before, -1);
+      counted.count(target, 1);
+    }
+    return target;
+  }
+
+  /** Returns the broker itself if it stays in the cluster, otherwise its successor if that can take the replica. */
+  #stayOrSuccessor(nodeId: NodeId, before: readonly NodeId[]): NodeId | undefined {
+    const broker = this.#view.broker(nodeId);
+    if (broker?.state !== "leaving") return broker?.nodeId;
+    const successor = broker.successor === undefined ? undefined : this.#view.broker(broker.successor);
+    return successor === undefined || successor.state === "leaving" || before.includes(successor.nodeId) ? undefined : successor.nodeId;
+  }
+
+  #takesReplicas({ nodeId, state }: BrokerInfo): boolean {
+    return state !== "leaving" && this.#view.isAlive(nodeId) && this.#hasRoom(nodeId);
+  }
+
+  /** Counts the other brokers among `chosen` that are in the broker's rack. */
+  #inRackOf(nodeId: NodeId, chosen: readonly NodeId[]): number {
+    const rack = this.#view.broker(nodeId)?.rack;
+    return rack === "" ? 0 : chosen.filter((other) => other !== nodeId && this.#view.broker(other)?.rack === rack).length;
+  }
+}
+
+/** Returns the first broker with the lowest figures, which are compared in their order. */
+function least(brokers: readonly NodeId[], figuresOf: (nodeId: NodeId) => readonly number[]): NodeId | undefined {
+  let best: { readonly nodeId: NodeId; readonly figures: readonly number[] } | undefined;
+  for (const nodeId of brokers) {
+    const figures = figuresOf(nodeId);
+    const difference = best?.figures.map((figure, at) => (figures[at] ?? 0) - figure).find((one) => one !== 0) ?? 0;
+    if (best === undefined || difference < 0) best = { nodeId, figures };
+  }
+  return best?.nodeId;
+}

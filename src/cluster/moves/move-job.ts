@@ -1,0 +1,108 @@
+import { COORDINATOR_TOPIC } from "../../base/coordinator-topic.js";
+import { toQuireError } from "../../base/errors.js";
+import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
+import type { Timer } from "../../base/ports.js";
+import type { Controller, ControllerOptions } from "../controller/controller.js";
+import { MetadataLeader } from "../controller/metadata-leader.js";
+import { MOVES_PER_COMMAND } from "../controller/moves-admin.js";
+import { collectReports } from "./move-report.js";
+import { planEvacuation } from "./plan-evacuation.js";
+import { type MovingPartition, needsReport, planSteps } from "./plan-steps.js";
+
+export interface MoveJobOptions extends Pick<ControllerOptions, "view" | "machine" | "host" | "clock" | "logger" | "reportMoves" | "hasRoom"> {
+  readonly admin: Pick<Controller, "startMoves" | "updateTopic">;
+}
+
+/** The pause between two rounds. Each round changes the metadata at most twice, and clients get a changed topic as a whole. */
+const ROUND_MS = 200;
+/** The number of replicas that the topic of the coordinators of transactions gets when the cluster has grown to this number of brokers. */
+const COORDINATOR_REPLICAS = 3;
+
+/**
+ * Leads moves through their phases, and starts those that nobody has to ask for. Exists on every broker, but works only on the controller. All progress is in
+ * the metadata, so the next controller continues where this one has ended. Sets no timer while nothing has to move.
+ */
+export class MoveJob {
+  readonly #options: MoveJobOptions;
+  readonly #leader: MetadataLeader;
+  readonly #unwatch: () => void;
+  #timer: Timer | undefined;
+  #isBusy = false;
+  #isStopped = false;
+  #lastFailure: string | undefined;
+
+  constructor(options: MoveJobOptions) {
+    this.#options = options;
+    this.#leader = new MetadataLeader(options);
+    this.#unwatch = options.view.watch(() => this.#arm());
+    this.#arm();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#unwatch();
+    this.#timer?.cancel();
+  }
+
+  #arm(): void {
+    if (this.#isStopped || this.#isBusy || this.#timer !== undefined || !this.#hasWork()) return;
+    this.#timer = this.#options.clock.after(ROUND_MS, () => {
+      this.#timer = undefined;
+      this.#isBusy = true;
+      void this.#round().then(() => {
+        this.#isBusy = false;
+        this.#arm();
+      });
+    });
+  }
+
+  #hasWork(): boolean {
+    const { view, machine } = this.#options;
+    if (view.controller !== view.self || view.featureLevel < OPERATIONS_LEVEL) return false;
+    return machine.state.sections.topics.moving.size > 0 || view.brokers().some(({ state }) => state === "leaving") || this.#lacksCoordinatorReplicas();
+  }
+
+  /** Users cannot change the internal topic, which was created with as many replicas as the cluster had brokers. */
+  #lacksCoordinatorReplicas(): boolean {
+    const { view, hasRoom } = this.#options;
+    if ((view.topic(COORDINATOR_TOPIC)?.replicas ?? COORDINATOR_REPLICAS) >= COORDINATOR_REPLICAS) return false;
+    return view.brokers().filter(({ nodeId, state }) => state !== "leaving" && view.isAlive(nodeId) && hasRoom(nodeId)).length >= COORDINATOR_REPLICAS;
+  }
+
+  async #round(): Promise<void> {
+    const { view, admin, hasRoom, logger } = this.#options;
+    try {
+      this.#leader.check();
+      await this.#advance();
+      const { moves } = planEvacuation(view, hasRoom);
+      if (moves.length > 0) await admin.startMoves(moves);
+      if (this.#lacksCoordinatorReplicas()) await admin.updateTopic(COORDINATOR_TOPIC, { replicas: COORDINATOR_REPLICAS });
+      this.#lastFailure = undefined;
+    } catch (error) {
+      const { message } = toQuireError(error);
+      if (message !== this.#lastFailure && view.controller === view.self) logger.warn({ why: message }, "could not advance the moves yet; trying again");
+      this.#lastFailure = message;
+    }
+  }
+
+  async #advance(): Promise<void> {
+    const { view, machine, reportMoves, hasRoom, logger } = this.#options;
+    // The moves are read before the reports are collected. A step for a move that changes meanwhile is ignored.
+    const moving = this.#moving();
+    const asked = moving.filter(needsReport).map(({ partition }) => partition.replicaSetId);
+    const reports = await collectReports({ view, reportMoves }, asked);
+    const steps = planSteps(moving, { reports, isAlive: (nodeId) => view.isAlive(nodeId), hasRoom }).slice(0, MOVES_PER_COMMAND);
+    if (steps.length === 0 || this.#isStopped) return;
+    await this.#leader.propose({ kind: "advance-moves", steps });
+    if (machine.state.sections.topics.moving.size === 0) logger.info({}, "all moves are complete");
+  }
+
+  #moving(): MovingPartition[] {
+    const { topics } = this.#options.machine.state.sections;
+    return [...topics.moving].flatMap((id) => {
+      const found = topics.partitionOf(id);
+      const move = found?.partition.move;
+      return found === undefined || move === undefined ? [] : { partition: found.partition, move, quorums: found.topic };
+    });
+  }
+}

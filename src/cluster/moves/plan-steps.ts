@@ -1,0 +1,76 @@
+/** Decides which moves take their next step. The functions are pure; `move-job.ts` proposes the steps. */
+import type { NodeId, ReplicaSetId } from "../../base/ids.js";
+import type { MoveStep } from "../metadata/moves.js";
+import { emptyBrokers, everyReplica, phaseOf, type StoredMove } from "../metadata/partition-move.js";
+import type { Quorums, StoredPartition } from "../metadata/partitions.js";
+import type { MoveReport } from "./move-report.js";
+
+/**
+ * The maximum number of replicas that are filled on one broker at the same time. The memory for replication limits the bytes in flight, so more would not be
+ * faster. Fewer would slow down the moves of small partitions, each of which takes about a second.
+ */
+export const JOINING_PER_BROKER_MAX = 32;
+
+export interface MovingPartition {
+  readonly partition: StoredPartition;
+  readonly move: StoredMove;
+  /** W and R after the move. */
+  readonly quorums: Quorums;
+}
+
+export interface MoveEvidence {
+  readonly reports: ReadonlyMap<ReplicaSetId, MoveReport>;
+  readonly isAlive: (broker: NodeId) => boolean;
+  readonly hasRoom: (broker: NodeId) => boolean;
+}
+
+/** Whether the next step of a move depends on the report of the partition's leader. */
+export const needsReport = ({ partition, move }: MovingPartition): boolean => move.switchedAt !== undefined || phaseOf(partition) !== "waiting";
+
+export function planSteps(moving: readonly MovingPartition[], evidence: MoveEvidence): MoveStep[] {
+  const joining = new Map<NodeId, number>();
+  const count = (nodeId: NodeId): void => void joining.set(nodeId, (joining.get(nodeId) ?? 0) + 1);
+  // Replicas that wait for a broker that is down copy nothing, and must not hold up the moves between other brokers.
+  for (const { move } of moving) if (move.joining.every(({ nodeId }) => evidence.isAlive(nodeId))) for (const { nodeId } of move.joining) count(nodeId);
+  const takesReplica = (nodeId: NodeId): boolean => evidence.isAlive(nodeId) && evidence.hasRoom(nodeId) && (joining.get(nodeId) ?? 0) < JOINING_PER_BROKER_MAX;
+  const steps: MoveStep[] = [];
+  for (const one of moving) {
+    const { partition, move } = one;
+    const { replicaSetId } = partition;
+    const report = evidence.reports.get(replicaSetId);
+    const phase = phaseOf(partition);
+    const empty = emptyBrokers(partition);
+    if (report !== undefined && isSwitched(one, report)) {
+      steps.push({ replicaSetId, step: "finish", changedAt: move.changedAt });
+    } else if (phase === "copying" && report !== undefined && maySwitch(one, report, evidence)) {
+      steps.push({ replicaSetId, step: "switch", changedAt: move.changedAt });
+    } else if (phase === "waiting" && empty.every(takesReplica)) {
+      for (const nodeId of empty) count(nodeId);
+      steps.push({ replicaSetId, step: "copy", changedAt: move.changedAt });
+    }
+  }
+  return steps;
+}
+
+/**
+ * Whether the leaving replicas count for nothing. A configuration without them must be committed, and must be based on the metadata of the switch or on later
+ * metadata. Leaders never return to a configuration from older metadata, so none of them makes a leaving replica a voter again. This holds even if the
+ * reporting leader has been replaced.
+ */
+function isSwitched({ partition: { replicas }, move: { switchedAt } }: MovingPartition, { committedBasis, members }: MoveReport): boolean {
+  if (switchedAt === undefined || committedBasis < switchedAt) return false;
+  const voters = members.filter(({ isVoter }) => isVoter);
+  return voters.length === replicas.length && replicas.every(({ replicaId }) => voters.some((voter) => voter.replicaId === replicaId));
+}
+
+/** Whether all new replicas have caught up, and enough replicas of the target to commit and to elect. Otherwise the switch could stop the partition. */
+function maySwitch({ partition, move, quorums }: MovingPartition, { members }: MoveReport, { isAlive }: MoveEvidence): boolean {
+  const ready = everyReplica(partition).filter(({ nodeId, replicaId }) => {
+    if (!move.target.includes(nodeId) || !isAlive(nodeId)) return false;
+    // A leaving replica that has left the configuration is removed by the next step, and its broker then gets a new one.
+    return members.some((member) => member.replicaId === replicaId && member.isCaughtUp);
+  });
+  const isReady = (nodeId: NodeId): boolean => ready.some((replica) => replica.nodeId === nodeId);
+  const isPresent = (nodeId: NodeId): boolean => partition.replicas.some((replica) => replica.nodeId === nodeId);
+  return move.target.every((nodeId) => isPresent(nodeId) || isReady(nodeId)) && ready.length >= Math.max(quorums.writeQuorum, quorums.readQuorum);
+}

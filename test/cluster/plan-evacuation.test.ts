@@ -1,0 +1,71 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { ChooserView } from "../../src/cluster/moves/choose-brokers.js";
+import { planEvacuation } from "../../src/cluster/moves/plan-evacuation.js";
+import type { BrokerInfo, TopicInfo } from "../../src/cluster/view.js";
+import { broker, id, node, rid, spec } from "./examples.js";
+
+function viewOf(brokers: readonly BrokerInfo[], placements: readonly (readonly number[])[], down: readonly number[] = []): ChooserView {
+  const assignments = placements.map((nodes, partition) => ({
+    partition,
+    replicaSetId: id(partition + 1),
+    replicas: nodes.map((nodeId) => ({ nodeId: node(nodeId), replicaId: rid(10 * partition + nodeId) })),
+  }));
+  const topic: TopicInfo = { ...spec("orders", placements.length), topicId: "t", createdMs: 0, version: 1, assignments };
+  return {
+    brokers: () => brokers,
+    broker: (nodeId) => brokers.find((one) => one.nodeId === nodeId),
+    topics: () => [topic],
+    topic: () => undefined,
+    isAlive: (nodeId) => !down.includes(nodeId),
+  };
+}
+const leaving = (info: BrokerInfo, successor?: number): BrokerInfo => ({ ...info, state: "leaving", ...(successor && { successor: node(successor) }) });
+const targets = (view: ChooserView, hasRoom = (_: number) => true) => planEvacuation(view, hasRoom).moves.map(({ target }) => target);
+
+test("the replicas and the leaders of a leaving broker are spread over the others", () => {
+  const view = viewOf([leaving(broker(1)), ...[2, 3, 4, 5].map((nodeId) => broker(nodeId))], Array(4).fill([1, 2, 3]));
+  const planned = targets(view);
+  assert.deepEqual(
+    [4, 5].map((nodeId) => planned.filter((target) => target.includes(node(nodeId))).length),
+    [2, 2],
+  );
+  assert.deepEqual(planned.map(([first]) => first).sort(), [2, 3, 4, 5]);
+});
+
+test("a replica goes to a rack that has none, even if a broker in another rack is emptier", () => {
+  const brokers = [leaving(broker(1, "1", "a")), broker(2, "2", "b"), broker(3, "3", "c"), broker(4, "4", "b"), broker(5, "5", "a")];
+  assert.deepEqual(
+    targets(
+      viewOf(brokers, [
+        [2, 1, 3],
+        [5, 2, 3],
+      ]),
+    ),
+    [[2, 3, 5]],
+  );
+});
+
+test("a successor takes the place of the leaving broker, unless it has a replica of the partition", () => {
+  const brokers = [leaving(broker(1), 5), ...[2, 3, 4, 5].map((nodeId) => broker(nodeId))];
+  assert.deepEqual(
+    targets(
+      viewOf(brokers, [
+        [1, 2, 3],
+        [2, 1, 5],
+      ]),
+    ),
+    [
+      [5, 2, 3],
+      [2, 5, 4],
+    ],
+  );
+});
+
+test("a partition waits while every other broker is down or full", () => {
+  const view = viewOf([leaving(broker(1)), ...[2, 3, 4, 5].map((nodeId) => broker(nodeId))], [[1, 2, 3]], [4]);
+  assert.deepEqual(
+    planEvacuation(view, (nodeId) => nodeId !== 5),
+    { moves: [], stranded: 1 },
+  );
+});
