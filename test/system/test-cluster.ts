@@ -1,8 +1,7 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { BrokerProcess } from "../../src/cli/local/broker-process.js";
-import { freePorts } from "../../src/cli/local/free-ports.js";
+import type { BrokerProcess } from "../../src/cli/local/broker-process.js";
 import { LocalCluster } from "../../src/cli/local/local-cluster.js";
 import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
 import { type ConnectOptions, connect, type Quire } from "../../src/client/index.js";
@@ -29,19 +28,10 @@ export interface LogLine {
   readonly [field: string]: unknown;
 }
 
-const flagOf =
-  (flag: string) =>
-  (broker: BrokerProcess): string => {
-    const words = broker.commandLine.split(" ");
-    return words[words.indexOf(flag) + 1] ?? "";
-  };
-
 /** Real broker processes with free ports on the loopback interface, and a folder that is removed after the test. */
 export class TestCluster implements AsyncDisposable {
   readonly folder: string;
   readonly #local: LocalCluster;
-  /** Brokers that joined later. */
-  readonly #late: BrokerProcess[] = [];
   readonly #clients: Quire[] = [];
   /** In the order of the node ids; empty without `diskBytes`. */
   readonly #disks: readonly SmallDisk[];
@@ -74,29 +64,16 @@ export class TestCluster implements AsyncDisposable {
 
   /** The founders, then the brokers that joined later. */
   get brokers(): readonly BrokerProcess[] {
-    return [...this.#local.brokers, ...this.#late];
+    return this.#local.brokers;
   }
 
   broker(nodeId: number): BrokerProcess {
-    return this.#late.find((broker) => broker.nodeId === nodeId) ?? this.#local.broker(nodeId);
+    return this.#local.broker(nodeId);
   }
 
   /** Starts another broker, which joins the cluster with the next node id. */
-  async join(): Promise<BrokerProcess> {
-    const nodeId = this.brokers.length + 1;
-    const [client, peer] = await freePorts(2);
-    const broker = new BrokerProcess({
-      nodeId,
-      address: `127.0.0.1:${client}`,
-      logFile: path.join(this.folder, `broker-${nodeId}.log`),
-      flags: [
-        ...["--node-id", String(nodeId), "--data-folder", this.dataFolder(nodeId), "--join", this.#local.brokers.map(flagOf("--peer-listen")).join(",")],
-        ...["--listen", `127.0.0.1:${client}`, "--peer-listen", `127.0.0.1:${peer}`, "--http-listen", "off", "--log-format", "json"],
-      ],
-    });
-    this.#late.push(broker);
-    await broker.start();
-    return broker;
+  join(): Promise<BrokerProcess> {
+    return this.#local.join();
   }
 
   /** Returns the log of a broker since its last start. */

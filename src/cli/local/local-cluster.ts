@@ -27,13 +27,12 @@ export interface LocalClusterOptions {
 
 /** A cluster whose brokers are processes on this machine, connected through its loopback interface. */
 export class LocalCluster {
-  readonly brokers: readonly BrokerProcess[];
-  /** The addresses of the brokers' consoles, `host:port`. Empty without `http`. */
-  readonly httpAddresses: readonly string[];
+  readonly #options: LocalClusterOptions;
+  readonly #brokers: BrokerProcess[] = [];
+  readonly #ports: Ports[] = [];
 
-  private constructor(brokers: readonly BrokerProcess[], httpAddresses: readonly string[]) {
-    this.brokers = brokers;
-    this.httpAddresses = httpAddresses;
+  private constructor(options: LocalClusterOptions) {
+    this.#options = options;
   }
 
   /**
@@ -45,39 +44,23 @@ export class LocalCluster {
     endWithNpm();
     const ports = await choosePorts(options);
     const peers = ports.map(({ peer }, at) => `${at + 1}@127.0.0.1:${peer}`).join(",");
-    const httpAddresses = ports.flatMap(({ http }) => (http === undefined ? [] : [`127.0.0.1:${http}`]));
-    const cluster = new LocalCluster(
-      ports.map(({ client, peer }, at) => {
-        const nodeId = at + 1;
-        const broker: BrokerProcess = new BrokerProcess({
-          nodeId,
-          address: `127.0.0.1:${client}`,
-          logFile: join(options.folder, `broker-${nodeId}.log`),
-          flags: [
-            ...["--node-id", String(nodeId), "--data-folder", join(options.folder, `broker-${nodeId}`), "--peers", peers],
-            ...["--listen", `127.0.0.1:${client}`, "--peer-listen", `127.0.0.1:${peer}`, "--log-format", "json"],
-            ...(options.flags?.includes("--http-listen") ? [] : ["--http-listen", httpAddresses[at] ?? "off"]),
-            ...(options.flags ?? []),
-            ...(options.flagsOf?.(nodeId) ?? []),
-          ],
-          ...(options.nodeArguments === undefined ? {} : { nodeArguments: options.nodeArguments }),
-          onLine: (line) => options.onLine?.(nodeId, line),
-          onDeath: (how) =>
-            options.onDeath?.(
-              broker,
-              how,
-              cluster.brokers.filter((other) => other !== broker),
-            ),
-        });
-        return broker;
-      }),
-      httpAddresses,
-    );
+    const cluster = new LocalCluster(options);
+    for (const one of ports) cluster.#add(one, ["--peers", peers]);
     const started = await Promise.allSettled(cluster.brokers.map((broker) => broker.start()));
     const failure = started.find((outcome) => outcome.status === "rejected");
     if (failure === undefined) return cluster;
     await cluster.stop();
     throw failure.reason;
+  }
+
+  /** The founders, then the brokers that joined later. */
+  get brokers(): readonly BrokerProcess[] {
+    return this.#brokers;
+  }
+
+  /** The addresses of the brokers' consoles, `host:port`. Empty without `http`. */
+  get httpAddresses(): readonly string[] {
+    return this.#ports.flatMap(({ http }) => (http === undefined ? [] : [`127.0.0.1:${http}`]));
   }
 
   /** Addresses for clients, `host:port`. */
@@ -96,6 +79,40 @@ export class LocalCluster {
   async stop(): Promise<boolean> {
     const stopped = await Promise.all(this.brokers.map((broker) => broker.stop()));
     return stopped.every(Boolean);
+  }
+
+  /** Starts another broker with the next node id and free ports, and resolves when it has joined and listens for clients. */
+  async join(): Promise<BrokerProcess> {
+    const [client = 0, peer = 0] = await freePorts(2);
+    const broker = this.#add({ client, peer, http: undefined }, ["--join", this.#ports.map((other) => `127.0.0.1:${other.peer}`).join(",")]);
+    await broker.start();
+    return broker;
+  }
+
+  /** @param clusterFlags the flags with which the broker finds its cluster */
+  #add(ports: Ports, clusterFlags: readonly string[]): BrokerProcess {
+    const { folder, flags = [], flagsOf, nodeArguments, onLine, onDeath } = this.#options;
+    const { client, peer, http } = ports;
+    const nodeId = this.#brokers.length + 1;
+    const others = (): BrokerProcess[] => this.#brokers.filter((other) => other !== broker);
+    const broker: BrokerProcess = new BrokerProcess({
+      nodeId,
+      address: `127.0.0.1:${client}`,
+      logFile: join(folder, `broker-${nodeId}.log`),
+      flags: [
+        ...["--node-id", String(nodeId), "--data-folder", join(folder, `broker-${nodeId}`), ...clusterFlags],
+        ...["--listen", `127.0.0.1:${client}`, "--peer-listen", `127.0.0.1:${peer}`, "--log-format", "json"],
+        ...(flags.includes("--http-listen") ? [] : ["--http-listen", http === undefined ? "off" : `127.0.0.1:${http}`]),
+        ...flags,
+        ...(flagsOf?.(nodeId) ?? []),
+      ],
+      ...(nodeArguments === undefined ? {} : { nodeArguments }),
+      onLine: (line) => onLine?.(nodeId, line),
+      onDeath: (how) => onDeath?.(broker, how, others()),
+    });
+    this.#brokers.push(broker);
+    this.#ports.push(ports);
+    return broker;
   }
 }
 
