@@ -98,6 +98,8 @@ export interface Histogram {
 export interface Metrics {
   counter<Name extends MetricName<"counter">>(name: Name, labels: LabelValues<Name>): Counter;
   histogram<Name extends MetricName<"histogram">>(name: Name, labels: LabelValues<Name>): Histogram;
+  /** Stops exporting one series of a histogram, because its subject no longer exists. */
+  removeHistogram<Name extends MetricName<"histogram">>(name: Name, labels: LabelValues<Name>): void;
   /** Registers a function that reports the current value of each time series. */
   gauge<Name extends MetricName<"gauge">>(name: Name, read: (report: (value: number, labels: LabelValues<Name>) => void) => void): void;
   /** Like `gauge`, for a counter whose totals are kept elsewhere. Each reported value is the total since the broker started. */
@@ -107,6 +109,7 @@ export interface Metrics {
 export const noOpMetrics: Metrics = {
   counter: () => ({ add() {} }),
   histogram: () => ({ record() {} }),
+  removeHistogram() {},
   gauge() {},
   total() {},
 };

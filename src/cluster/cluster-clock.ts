@@ -119,6 +119,7 @@ export class ClusterClock implements ClusterTime {
     if (peers === undefined) return;
     const { clock } = this.#options;
     const monotonicMs = clock.monotonicMs();
+    this.#forgetAllBut(new Set(peers.peers));
     this.#state = timeAfter(this.#state, {
       monotonicMs,
       ownOffsetMs: clock.wallMs() - monotonicMs,
@@ -127,6 +128,11 @@ export class ClusterClock implements ClusterTime {
     });
     this.#isConfirmed ||= this.#state.basis !== "monotonic clock";
     this.#report();
+  }
+
+  /** The clock of a removed broker must not count towards a majority of the remaining brokers. */
+  #forgetAllBut(peers: ReadonlySet<NodeId>): void {
+    for (const byPeer of [this.#readings, this.#muteSinceMs]) for (const peer of byPeer.keys()) if (!peers.has(peer)) byPeer.delete(peer);
   }
 
   #isMute(peer: NodeId, isUp: boolean, nowMs: number): boolean {

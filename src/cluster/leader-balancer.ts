@@ -61,8 +61,8 @@ export interface LeaderBalancerOptions {
 }
 
 /**
- * Moves leaderships back to the preferred brokers. Exists on every broker, but only the controller moves leaderships. Sets no timer while every partition is
- * led by its preferred broker.
+ * Moves leaderships back to the preferred brokers, unless these are drained or leaving. Exists on every broker, but only the controller moves leaderships.
+ * Sets no timer while every partition is led by its preferred broker.
  */
 export class LeaderBalancer {
   readonly #options: LeaderBalancerOptions;
@@ -126,6 +126,7 @@ export class LeaderBalancer {
       const preferred = found?.partition.replicas[0]?.nodeId;
       const leader = view.leader(replicaSetId)?.nodeId;
       if (found === undefined || preferred === undefined || leader === undefined) continue;
+      if (view.broker(preferred)?.state !== undefined) continue;
       yield {
         at: { topic: found.topic.name, partition: found.partition.partition },
         replicaSetId,

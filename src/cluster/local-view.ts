@@ -172,6 +172,11 @@ export class LocalView implements ClusterView, GroupsView {
     return leader === undefined ? 0 : this.#clock.monotonicMs() - leader.sinceMs;
   }
 
+  /** Returns the replica sets whose last known leader is on a broker, even if that broker is not connected. */
+  ledBy(nodeId: NodeId): ReadonlySet<ReplicaSetId> {
+    return this.#leaders.ledBy(nodeId);
+  }
+
   /** Returns the replica sets that are led by a connected broker other than the preferred one. */
   misplaced(): ReadonlySet<ReplicaSetId> {
     return this.#misplaced;

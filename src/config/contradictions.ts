@@ -87,9 +87,6 @@ function membership({ config, origins }: Resolved): string[] {
   if (origins.nodeId === "default") {
     problems.push("nodeId is not set, and each broker of a cluster needs its own; set --node-id, QUIRE_NODE_ID or nodeId in the file");
   }
-  if (peers.length > 0 && join.length > 0) {
-    problems.push("both peers and join are set; set peers for the founders of a new cluster, and join for a broker that is added later");
-  }
   if (peers.length > 0 && origins.nodeId !== "default" && !peers.some((founder) => founder.nodeId === nodeId)) {
     problems.push(`nodeId ${nodeId} is not among peers (${peers.map((founder) => founder.nodeId).join(", ")}); add ${nodeId}@host:port, or set join instead`);
   }

@@ -32,7 +32,9 @@ export const settings = {
   peers: founders({
     doc: "Founders of the cluster, including this broker. All founders need the same list. Without it, the broker joins a cluster (`join`) or forms a cluster of one broker.",
   }),
-  join: addresses({ doc: "Peer addresses of brokers in a running cluster, which this broker joins." }),
+  join: addresses({
+    doc: "Peer addresses of brokers in a running cluster, which this broker joins. With `peers` too, the founders create a cluster only if none answers here.",
+  }),
   rack: text({ default: "", lengthMax: 255, doc: "Rack of this broker. The replicas of a partition are spread over racks." }),
 
   "http.listen": address({

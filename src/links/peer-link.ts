@@ -36,6 +36,8 @@ export interface PeerNetworkEvents extends PeerEvents {
   onClock(from: NodeId, wallMs: number): void;
   /** Called with a request or an answer of `LinkCalls`. */
   onNote(from: NodeId, note: string): void;
+  /** Called each time a peer refuses a stream because this broker was removed from the cluster. */
+  onRemoved(): void;
 }
 
 export interface PeerLinkOptions {
@@ -297,7 +299,8 @@ export class PeerLink {
         // `#review` must come first: it logs "peer down", and `report` then does not also log that the peer is
         // unreachable.
         this.#review();
-        this.report(error);
+        if (error.reason === "BROKER_REMOVED") this.#options.events.onRemoved();
+        else this.report(error);
       },
     });
   }

@@ -1,7 +1,11 @@
+import { addressProblem } from "../base/address.js";
 import type { DiskRoom } from "../base/disk-room.js";
 import { QuireError } from "../base/errors.js";
+import { OPERATIONS_LEVEL } from "../base/feature-level.js";
 import { type NodeId, nodeId, type ReplicaSetId, type Term } from "../base/ids.js";
+import { limits } from "../base/limits.js";
 import type { Clock, Logger, Random, Timer } from "../base/ports.js";
+import { brokerRemoved } from "../base/refusals.js";
 import type { Leadership } from "../cluster/view.js";
 import type { Peers, ReplicaEnvelope } from "../replica/replica-ports.js";
 import type { Dial } from "../wire/transport.js";
@@ -16,11 +20,20 @@ import { checkPeerTiming, type PeerTiming } from "./peer-timing.js";
 export interface PeerNetworkOptions {
   readonly self: Pick<Hello, "clusterId" | "incarnation" | "peerAddress" | "featureLevel"> & { readonly nodeId: NodeId };
   readonly events: PeerNetworkEvents;
+  readonly admission: Admission;
   readonly dial: Dial;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
   readonly timing: PeerTiming;
+}
+
+/** Decides about brokers of this cluster that are not among the peers. */
+export interface Admission {
+  /** Whether the broker with this disk was removed from the cluster. */
+  isRemoved(incarnation: string): boolean;
+  /** Whether an unknown broker gets a provisional link, because this broker's metadata may be too old to contain it. */
+  admitsUnknown(incarnation: string): boolean;
 }
 
 export interface Peer {
@@ -41,6 +54,11 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
   readonly #options: PeerNetworkOptions;
   readonly #timing: PeerTiming;
   readonly #links = new Map<NodeId, PeerLink>();
+  /**
+   * The links to brokers that have connected to this broker, but are not among the peers yet. A new broker knows only the founders, and a broker that was down
+   * knows only the brokers of that time. If all of them were replaced, the metadata can arrive only through such a link.
+   */
+  readonly #provisional = new Map<NodeId, { readonly incarnation: string; seenMs: number }>();
   readonly #linkOf = new Map<IncomingStream, PeerLink>();
   /** Incoming streams whose Hello has not arrived. */
   readonly #handshakes = new Set<IncomingStream>();
@@ -59,16 +77,16 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
     this.#ticker = options.clock.every(this.#timing.heartbeatMs, () => this.#tick());
   }
 
-  /** Adds, changes and removes links, so that each broker in `peers` except this one has a link. */
+  /** Adds, changes and removes links, so that each broker in `peers` except this one has a link. Keeps provisional links. */
   setPeers(peers: readonly Peer[]): void {
     if (this.#stopped) return;
     const others = new Map(peers.filter((peer) => peer.nodeId !== this.#options.self.nodeId).map((peer) => [peer.nodeId, peer.addresses]));
     for (const link of this.#links.values()) {
-      if (others.has(link.nodeId)) continue;
-      this.#links.delete(link.nodeId);
-      link.stop();
+      const provisional = this.#provisional.get(link.nodeId);
+      if (!others.has(link.nodeId) && (provisional === undefined || this.#options.admission.isRemoved(provisional.incarnation))) this.#remove(link);
     }
     for (const [node, addresses] of others) {
+      this.#provisional.delete(node);
       const known = this.#links.get(node);
       if (known !== undefined) {
         known.setAddresses(addresses);
@@ -158,20 +176,23 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
 
   onHello(stream: IncomingStream, hello: Hello): Hello {
     this.#handshakes.delete(stream);
-    const { self } = this.#options;
-    const link = this.#links.get(nodeId(hello.nodeId));
+    const { self, admission } = this.#options;
+    let link = this.#links.get(nodeId(hello.nodeId));
     const answer = { protocolVersion: PROTOCOL_VERSION, ...self, toNodeId: hello.nodeId };
     try {
       checkClaim({ claimed: hello.nodeId, certified: stream.certifiedNodeId });
       checkHello(hello, link?.nodeId ?? hello.nodeId, self.clusterId);
+      // This check comes first, because a broker that returns after a long time may find other brokers at the addresses that it knows.
+      if (admission.isRemoved(hello.incarnation)) throw brokerRemoved(hello.nodeId);
       if (hello.toNodeId !== self.nodeId) {
         throw new QuireError("CLUSTER_MISMATCH", `broker ${self.nodeId} is at this address, not broker ${hello.toNodeId}; check the address`, {
           details: { ours: self.nodeId, expected: hello.toNodeId },
         });
       }
+      link ??= this.#provisionalLink(hello);
       if (link === undefined) throw new QuireError("NOT_READY", `broker ${self.nodeId} does not know yet that broker ${hello.nodeId} belongs to this cluster`);
     } catch (thrown) {
-      if (thrown instanceof QuireError && thrown.reason !== "NOT_READY") this.#reportRefusal(hello, thrown);
+      if (thrown instanceof QuireError && thrown.reason !== "NOT_READY" && thrown.reason !== "BROKER_REMOVED") this.#reportRefusal(hello, thrown);
       throw thrown;
     }
     this.#linkOf.set(stream, link);
@@ -193,6 +214,24 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
     const link = this.#linkOf.get(stream);
     this.#linkOf.delete(stream);
     link?.detach(stream);
+  }
+
+  /** A broker gets the id of the cluster only as a founder or through a committed registration, so the sender of this Hello is a member, or was one. */
+  #provisionalLink({ nodeId: id, incarnation, peerAddress, featureLevel }: Hello): PeerLink | undefined {
+    const { self, admission, clock } = this.#options;
+    const isValid = id >= 1 && id <= limits.nodeIdMax && id !== self.nodeId && addressProblem(peerAddress, { portMin: 1 }) === undefined;
+    if (!isValid || featureLevel < OPERATIONS_LEVEL || this.#provisional.size >= limits.brokersPerCluster) return undefined;
+    if (!admission.admitsUnknown(incarnation)) return undefined;
+    const link = this.#link(nodeId(id), [peerAddress]);
+    this.#links.set(link.nodeId, link);
+    this.#provisional.set(link.nodeId, { incarnation, seenMs: clock.monotonicMs() });
+    return link;
+  }
+
+  #remove(link: PeerLink): void {
+    this.#links.delete(link.nodeId);
+    this.#provisional.delete(link.nodeId);
+    link.stop();
   }
 
   #link(node: NodeId, addresses: readonly string[]): PeerLink {
@@ -228,6 +267,10 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
     for (const link of this.#links.values()) {
       if (pausedMs > this.#timing.silentMs / 2) link.restartTimeouts(nowMs);
       link.tick(nowMs);
+      const provisional = this.#provisional.get(link.nodeId);
+      if (provisional === undefined) continue;
+      if (link.isUp) provisional.seenMs = nowMs;
+      else if (nowMs - provisional.seenMs > this.#timing.cutMs) this.#remove(link);
     }
   }
 }

@@ -3,9 +3,11 @@ import { METADATA_REPLICA_SET, type NodeId } from "../base/ids.js";
 import type { LocalDataPlane } from "../broker/data-plane.js";
 import { ModuleTicks } from "../broker/module-ticks.js";
 import { RetentionJob } from "../broker/retention-job.js";
+import { BrokerChanges } from "../cluster/broker-changes.js";
 import { Registration } from "../cluster/formation/registration.js";
 import { GroupExpiry } from "../cluster/group-expiry.js";
 import { LeaderBalancer } from "../cluster/leader-balancer.js";
+import { LeadershipDrain } from "../cluster/leadership-drain.js";
 import type { LocalView } from "../cluster/local-view.js";
 import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
 import { ProducerNameExpiry } from "../cluster/producer-name-expiry.js";
@@ -38,6 +40,7 @@ export class BackgroundJobs {
   constructor(context: BrokerContext, parts: BackgroundJobsParts) {
     this.#jobs = [createRegistration(context, parts), createLeaderBalancer(context, parts), ...createExpiryJobs(context, parts), parts.statistics.resources];
     this.#jobs.push(parts.controlPlane.startMoveJob());
+    this.#jobs.push(...createBrokerStateJobs(context, parts));
     if (context.ports.processUsage !== undefined) this.#jobs.push(parts.statistics.startRecorder());
   }
 
@@ -47,16 +50,26 @@ export class BackgroundJobs {
 }
 
 /** Creates the job that keeps this broker's addresses and rack in the cluster metadata up to date. */
-function createRegistration({ self, config, formationPeers, ports, logger }: BrokerContext, { view }: BackgroundJobsParts): Registration {
+function createRegistration({ self, config, formationPeers, ports, logger, fatal }: BrokerContext, { view }: BackgroundJobsParts): Registration {
   return new Registration({
     self,
     view,
     // This broker's own peer server passes the request to the controller, which may be this broker.
     register: (broker) => formationPeers.register(self.peerAddress, broker),
     registerElsewhere: (broker) => registerElsewhere(broker, { view, config, formationPeers }),
+    onRemoved: fatal,
     clock: ports.clock,
     logger,
   });
+}
+
+/** Creates the jobs that act on the states of brokers: they hand over the leaderships of this broker, choose the voters of the metadata, and remove brokers. */
+function createBrokerStateJobs({ ports, logger }: BrokerContext, { view, metadata, replicas, hasRoomAt }: BackgroundJobsParts): readonly { stop(): void }[] {
+  const shared = { view, host: replicas, clock: ports.clock };
+  return [
+    new LeadershipDrain({ ...shared, hasRoom: hasRoomAt, logger }),
+    new BrokerChanges({ ...shared, machine: metadata, logger: logger.child({ part: "controller" }) }),
+  ];
 }
 
 /** Creates the job that moves leaderships back to the preferred brokers of their partitions. */

@@ -24,8 +24,8 @@ import { createReplicaManager, type ReplicaManagerObserver } from "./create-repl
 import { createRequestRouting } from "./create-request-routing.js";
 import { createStatistics } from "./create-statistics.js";
 import { endAll } from "./end-all.js";
+import { followBrokers } from "./follow-brokers.js";
 import { handOverAll } from "./hand-over.js";
-import { peersOf } from "./other-brokers.js";
 import { addPartitionGauges } from "./partition-gauges.js";
 import { raiseDataFormat } from "./raise-data-format.js";
 import { recordCodec } from "./record-codec.js";
@@ -43,7 +43,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
 
   const metadata = new MetadataMachine(membership.founding);
   const view = new LocalView({ self: self.nodeId, incarnation: self.incarnation, machine: metadata, clock });
-  const network = createPeerNetwork(context, { view, replicas: () => replicas, onNote: (from, note) => linkCalls.received(from, note) });
+  const network = createPeerNetwork(context, { view, metadata, replicas: () => replicas, onNote: (from, note) => linkCalls.received(from, note) });
   const linkCalls: LinkCalls<readonly TransactionRequest[], readonly Outcome[]> = new LinkCalls({
     send: (to, note) => network.sendNote(to, note),
     answer: (requests) => answerEach(routing, requests),
@@ -88,14 +88,11 @@ export class BrokerNode {
 
   /** Opens all replicas on this broker's disk, and then serves clients. */
   async start(): Promise<void> {
-    const { membership, self, disk, config, logger } = this.#context;
+    const { membership, self, disk, logger } = this.#context;
     const { metadata, view, network, replicas, controlPlane, clientServer } = this.parts;
     announceDiskRoom(this.#context, network);
     raiseDataFormat(disk.folder, metadata, logger);
-    network.setPeers(peersOf(view, config));
-    metadata.watch((change) => {
-      if (change.brokers) network.setPeers(peersOf(view, config));
-    });
+    const addLoggedBrokers = followBrokers(this.#context, this.parts);
     const metadataReplica = await replicas.start({
       replicaSetId: METADATA_REPLICA_SET,
       replicaId: membership.metadataReplicaId,
@@ -103,6 +100,7 @@ export class BrokerNode {
       logSettings: METADATA_LOG,
     });
     view.attachMetadata(metadataReplica);
+    await addLoggedBrokers(metadataReplica);
     // Cluster time is computed from the clocks of the brokers. Before the replica of the cluster metadata has started, the network knows only the founders.
     disk.time.start(network);
     await controlPlane.reconciler.start();

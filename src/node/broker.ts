@@ -39,7 +39,7 @@ export interface RunningBroker {
   readonly peerAddress: string;
   /** Says why this broker should get no requests. Undefined while `grpc.health.v1` reports SERVING. */
   readonly notReady: string | undefined;
-  /** Resolves with the reason when this broker cannot continue. Never rejects. */
+  /** Resolves with the reason when this broker cannot continue, for example BROKER_REMOVED. Never rejects. */
   readonly failed: Promise<Error>;
   /** Moves leaderships to other brokers, waits a limited time for running requests, and closes all parts. Idempotent. */
   stop(): Promise<void>;

@@ -1,5 +1,7 @@
 import { NEWEST_FEATURE_LEVEL } from "../base/feature-level.js";
+import { brokerRemoved } from "../base/refusals.js";
 import type { LocalView } from "../cluster/local-view.js";
+import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
 import type { PeerNetworkEvents } from "../links/peer-link.js";
 import { PeerNetwork } from "../links/peer-network.js";
 import { peerTimingOf } from "../links/peer-timing.js";
@@ -8,6 +10,7 @@ import type { BrokerContext } from "./broker-context.js";
 
 interface PeerNetworkParts {
   readonly view: LocalView;
+  readonly metadata: MetadataMachine;
   /** A function, because the replica manager depends on the network and is created after it. */
   readonly replicas: () => LocalReplicaManager;
   readonly onNote: PeerNetworkEvents["onNote"];
@@ -15,8 +18,8 @@ interface PeerNetworkParts {
 
 /** Creates the `PeerNetwork` of a broker, and passes the events of the network to the cluster view, the replica manager and the cluster clock. */
 export function createPeerNetwork(
-  { self, membership, config, disk, transport, ports, logger }: BrokerContext,
-  { view, replicas, onNote }: PeerNetworkParts,
+  { self, membership, config, disk, transport, ports, logger, fatal }: BrokerContext,
+  { view, metadata, replicas, onNote }: PeerNetworkParts,
 ): PeerNetwork {
   return new PeerNetwork({
     self: { ...self, clusterId: membership.founding.clusterId, featureLevel: NEWEST_FEATURE_LEVEL },
@@ -36,6 +39,11 @@ export function createPeerNetwork(
       },
       onClock: (from, wallMs) => disk.time.onPeerClock(from, wallMs),
       onNote,
+      onRemoved: () => fatal(brokerRemoved(self.nodeId)),
+    },
+    admission: {
+      isRemoved: (incarnation) => metadata.state.sections.brokers.isRemoved(incarnation),
+      admitsUnknown: (incarnation) => (!view.ready || view.controller === undefined) && !metadata.state.sections.brokers.isRetired(incarnation),
     },
     dial: transport.dial,
     clock: ports.clock,

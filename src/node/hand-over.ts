@@ -33,8 +33,13 @@ export async function handOverAll(
   if (moved > 0) logger.info({ moved, led: total }, "leaderships moved to other brokers");
 }
 
-/** Returns the connected voter whose log lacks the fewest entries, because it can take over soonest. */
+/**
+ * Returns the connected voter whose log lacks the fewest entries, because it can take over soonest. A drained broker would hand the leadership over again, so
+ * it comes after the other voters that have all committed entries.
+ */
 function successorOf(leader: Replica, self: NodeId, view: ClusterView): Member | undefined {
   const candidates = leader.configuration.voters.filter((voter) => voter.nodeId !== self && view.isAlive(voter.nodeId));
-  return candidates.sort((a, b) => (leader.matchOf(b.replicaId) ?? 0) - (leader.matchOf(a.replicaId) ?? 0))[0];
+  const matchOf = ({ replicaId }: Member): number => leader.matchOf(replicaId) ?? 0;
+  candidates.sort((a, b) => matchOf(b) - matchOf(a));
+  return candidates.find((voter) => view.broker(voter.nodeId)?.state === undefined && matchOf(voter) >= leader.commitIndex) ?? candidates[0];
 }

@@ -1,4 +1,4 @@
-import { QuireError } from "../base/errors.js";
+import { QuireError, toQuireError } from "../base/errors.js";
 import type { BrokerInfo, ClusterView } from "../cluster/view.js";
 import type { Config } from "../config/settings.js";
 import type { GrpcFormationPeers } from "../links/grpc-formation-peers.js";
@@ -9,23 +9,24 @@ import type { Peer } from "../links/peer-network.js";
  * until the log of the metadata is replayed, they are the founders' first addresses. If the addresses of all brokers have changed, the metadata cannot be
  * updated until the brokers have found each other.
  */
-export function peersOf(view: ClusterView, { peers }: Config): Peer[] {
-  return view.brokers().map(({ nodeId, peerAddress }) => {
+export function peersOf(brokers: readonly BrokerInfo[], { peers }: Config): Peer[] {
+  return [...new Set(brokers.map(({ nodeId }) => nodeId))].map((nodeId) => {
+    const registered = brokers.filter((broker) => broker.nodeId === nodeId).map((broker) => broker.peerAddress);
     const configured = peers.filter((peer) => peer.nodeId === nodeId).map((peer) => peer.address);
-    return { nodeId, addresses: [peerAddress, ...configured] };
+    return { nodeId, addresses: [...registered, ...configured] };
   });
 }
 
 /**
  * Registers this broker through another broker. Tries the known addresses one after the other until the registration succeeds.
  *
- * @throws QuireError the error of the last attempt, or BROKER_UNREACHABLE if no address is known
+ * @throws QuireError BROKER_REMOVED, the error of the last attempt, or BROKER_UNREACHABLE if no address is known
  */
 export async function registerElsewhere(
   broker: BrokerInfo,
   { view, config, formationPeers }: { view: ClusterView; config: Config; formationPeers: GrpcFormationPeers },
 ): Promise<void> {
-  const known = [...config.join, ...peersOf(view, config).flatMap(({ addresses }) => addresses)];
+  const known = [...config.join, ...peersOf(view.brokers(), config).flatMap(({ addresses }) => addresses)];
   const others = [...new Set(known)].filter((address) => address !== broker.peerAddress);
   let failure: unknown;
   for (const address of others) {
@@ -33,6 +34,7 @@ export async function registerElsewhere(
       await formationPeers.register(address, broker);
       return;
     } catch (error) {
+      if (toQuireError(error).reason === "BROKER_REMOVED") throw error;
       failure = error;
     }
   }

@@ -35,6 +35,7 @@ export function recordDurations(metrics: Metrics, clock: Clock): SharedDurations
         },
       };
     },
+    removeHistogram: (name, labels) => metrics.removeHistogram(name, labels),
     gauge: (name, read) => metrics.gauge(name, read),
     total: (name, read) => metrics.total(name, read),
   };

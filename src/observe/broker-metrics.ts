@@ -90,6 +90,10 @@ export class BrokerMetrics implements Metrics {
     return this.#seriesOf(name, labels, (labelValues) => new HistogramSeries(labelValues, metrics[name].buckets));
   }
 
+  removeHistogram<Name extends MetricName<"histogram">>(name: Name, labels: LabelValues<Name>): void {
+    this.#metrics.get(name)?.series.delete(JSON.stringify(valuesOf(metrics[name].labels, labels)));
+  }
+
   gauge<Name extends MetricName<"gauge">>(name: Name, read: (report: (value: number, labels: LabelValues<Name>) => void) => void): void {
     this.#metric(name).readers.push(read);
   }

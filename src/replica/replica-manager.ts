@@ -124,6 +124,10 @@ export class LocalReplicaManager implements ReplicaManager {
     }
   }
 
+  brokerRemoved(nodeId: NodeId): void {
+    this.#delays.forget(nodeId);
+  }
+
   /**
    * Handles another broker's report on the replica sets that it leads. The sleeping followers of a leader that has
    * resigned get the same events as after a broken link.

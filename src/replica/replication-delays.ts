@@ -21,6 +21,11 @@ export class ReplicationDelays {
     }
     return new ReplicationDelay(this.#clock, seconds);
   }
+
+  /** Removes the metric of a broker that has left the cluster. */
+  forget(broker: NodeId): void {
+    if (this.#seconds.delete(broker)) this.#metrics.removeHistogram("quire_replication_delay_seconds", { broker: String(broker) });
+  }
 }
 
 /** Measures one message to a follower at a time. Messages that are sent while another one is measured are not measured, so that each message costs little. */

@@ -60,7 +60,8 @@ export class Collector {
 
   async #collect(): Promise<Snapshot> {
     const { view, groups, queues, clock } = this.#options;
-    await Promise.all(view.brokers().map(({ nodeId }) => (view.isAlive(nodeId) ? this.#ask(nodeId) : this.#asked.delete(nodeId))));
+    for (const nodeId of this.#asked.keys()) if (!view.isAlive(nodeId)) this.#asked.delete(nodeId);
+    await Promise.all(view.brokers().map(({ nodeId }) => (view.isAlive(nodeId) ? this.#ask(nodeId) : undefined)));
     const measuredMs = clock.wallMs();
     const placements = await runSliced(clock, this.#placements.all());
     const brokers = view.brokers().map((info) => {

@@ -143,7 +143,6 @@ const contradictory: readonly (readonly [object, RegExp])[] = [
   [{ peerListen: "[::]:9801" }, /no broker can dial; set peerAdvertise/],
   [{ peers: "1@a:1,2@b:1" }, /nodeId is not set, and each broker of a cluster needs its own/],
   [{ nodeId: 4, peers: "1@a:1,2@b:1" }, /nodeId 4 is not among peers \(1, 2\)/],
-  [{ nodeId: 1, peers: "1@a:1", join: "b:1" }, /both peers and join are set/],
 ];
 for (const [content, why] of contradictory) test(`${JSON.stringify(content)} is refused as a contradiction`, () => assert.match(refusal(file(content)), why));
 

@@ -29,9 +29,10 @@ const nothing = (): undefined => undefined;
 /** Starts the port of broker 1, of whose cluster brokers 1 and 2 are members. Without `files`, the port has no TLS. */
 async function serve(context: TestContext, files: CertificateFiles | undefined) {
   const [failures, registered] = [[] as string[], [] as number[]];
-  const events = { onMessage: nothing, onPeerUp: nothing, onPeerDown: nothing, onLeaderships: nothing, onNote: nothing, onClock: nothing };
+  const events = { onMessage: nothing, onPeerUp: nothing, onPeerDown: nothing, onLeaderships: nothing, onNote: nothing, onClock: nothing, onRemoved: nothing };
+  const admission = { isRemoved: () => false, admitsUnknown: () => false };
   const timing = { ...quickTiming, handshakeMs: 60_000 };
-  const network = new PeerNetwork({ self: identity(1), events, dial, clock: systemClock, random: systemRandom, logger: silentLogger, timing });
+  const network = new PeerNetwork({ self: identity(1), events, admission, dial, clock: systemClock, random: systemRandom, logger: silentLogger, timing });
   const admin = { registerBroker: async (broker: BrokerInfo) => ({ metadataReplicaId: replicaId(registered.push(broker.nodeId)) }) } as unknown as PeerAdmin;
   const onFailure = (_address: string, why: string): number => failures.push(why);
   const tls: PortTls | undefined = files && {

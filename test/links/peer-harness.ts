@@ -7,7 +7,7 @@ import { type NodeId, nodeId } from "../../src/base/ids.js";
 import { systemClock, systemRandom } from "../../src/base/system-ports.js";
 import type { Leadership } from "../../src/cluster/view.js";
 import { createPeerHandlers } from "../../src/links/peer-handlers.js";
-import { PeerNetwork } from "../../src/links/peer-network.js";
+import { type Admission, PeerNetwork } from "../../src/links/peer-network.js";
 import { peerService } from "../../src/links/peer-service.js";
 import { type PeerTiming, peerTimingOf } from "../../src/links/peer-timing.js";
 import type { ReplicaEnvelope } from "../../src/replica/replica-ports.js";
@@ -53,6 +53,7 @@ export interface TestBrokerOptions {
   /** The peer address in its Hello. The default is none, like in older releases. */
   readonly peerAddress?: string;
   readonly featureLevel?: number;
+  readonly admission?: Partial<Admission>;
   readonly port?: number;
   readonly timing?: PeerTiming;
 }
@@ -82,8 +83,10 @@ export async function startBroker(id: number, options: TestBrokerOptions = {}): 
       onPeerDown: (peer, why) => links.push(`down ${peer} ${why}`),
       onLeaderships: (from, _incarnation, list, full) => leaderships.push({ from, full, list }),
       onNote: () => {},
+      onRemoved: () => links.push("removed"),
       onClock: (from, wallMs) => clocks.set(from, wallMs),
     },
+    admission: { isRemoved: () => false, admitsUnknown: () => false, ...options.admission },
     dial,
     clock: systemClock,
     random: systemRandom,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
 import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
-import { replicaSetId, term } from "../../src/base/ids.js";
+import { nodeId, replicaSetId, term } from "../../src/base/ids.js";
 import { MIB } from "../../src/base/limits.js";
 import { freePorts } from "../../src/cli/local/free-ports.js";
 import { appendEnvelope, heartbeatEnvelope, snapshotEnvelope } from "./peer-arbitraries.js";
@@ -201,4 +201,25 @@ test("a moved peer is found by the address in its Hello, although another node h
     [["up 2 i2", "down 2 closed", "up 2 i2"], ["up 1 i1"], []],
     "the link stays up when the metadata has the new address",
   );
+});
+
+test("a broker with old metadata links itself to an unknown broker that connects, until that broker is gone", async () => {
+  const [port = 0] = await freePorts(1);
+  const timing = { ...quickTiming, silentMs: 900, cutMs: 1_000 };
+  const lost = await startBroker(1, { timing, admission: { admitsUnknown: () => true } });
+  const unknown = await startBroker(2, { timing, port, peerAddress: `127.0.0.1:${port}` });
+  unknown.network.setPeers([{ nodeId: lost.node, addresses: [lost.address] }]);
+  await until(() => lost.network.isUp(unknown.node), "the link is up");
+  lost.network.setPeers([]);
+  assert.ok(lost.network.isUp(unknown.node), "older metadata does not end the link");
+  await unknown.kill();
+  await until(() => [...lost.network.peers].length === 0, "the link is forgotten");
+});
+
+test("a removed broker learns of its removal from any broker of the cluster, even at the address of another one", async () => {
+  const member = await startBroker(4, { admission: { isRemoved: (incarnation) => incarnation === "i1", admitsUnknown: () => true } });
+  const removed = await startBroker(1);
+  removed.network.setPeers([{ nodeId: nodeId(2), addresses: [member.address] }]);
+  await until(() => removed.links.includes("removed"), "the broker learns it");
+  assert.deepEqual([[...member.network.peers], member.warnings, removed.warnings], [[], [], []]);
 });

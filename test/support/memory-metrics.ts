@@ -16,6 +16,10 @@ export class MemoryMetrics implements Metrics {
     return { record: (value) => void this.#valuesOf(name, labels).push(value) };
   }
 
+  removeHistogram<Name extends MetricName<"histogram">>(name: Name, labels: LabelValues<Name>): void {
+    this.#valuesOf(name, labels).length = 0;
+  }
+
   gauge<Name extends MetricName<"gauge">>(name: Name, read: (report: Report<Name>) => void): void {
     this.#gauges.set(name, read);
   }

@@ -133,7 +133,5 @@ test("misspelt, contradictory and invalid settings are refused by name before an
   assert.match(await refusal([...base, "--cache-bytes-max", "1MiB"]), /cache\.bytesMax is "1MiB" \(flag --cache-bytes-max\), which is outside 4 MiB to 64 GiB/);
   const peers = ["--node-id", "4", "--peers", "1@127.0.0.1:7,2@127.0.0.1:8,3@127.0.0.1:9"];
   assert.match(await refusal([...base, ...peers]), /nodeId 4 is not among peers \(1, 2, 3\); add 4@host:port, or set join instead/);
-  const withBoth = [...base, "--node-id", "1", "--peers", "1@127.0.0.1:7", "--join", "127.0.0.1:8"];
-  assert.match(await refusal(withBoth), /both peers and join are set/);
   assert.equal(fs.existsSync(folder), false);
 });

@@ -15,14 +15,14 @@ export function chooseCoordinator(view: ClusterView, name: string, group: GroupI
 
 /**
  * Chooses a live broker by rendezvous hashing (Thaler and Ravishankar, 1998), which spreads groups evenly over the brokers. When a broker stops, only its
- * groups move.
+ * groups move. A drained or leaving broker is chosen only if no other broker is alive.
  */
 function firstAlive(view: ClusterView, name: string, without: NodeId | undefined): NodeId | undefined {
   let first: NodeId | undefined;
   let highest = -1;
-  for (const { nodeId } of view.brokers()) {
+  for (const { nodeId, state } of view.brokers()) {
     if (nodeId === without || !view.isAlive(nodeId)) continue;
-    const weight = murmur2(Buffer.from(`${nodeId}/${name}`)) >>> 0;
+    const weight = (murmur2(Buffer.from(`${nodeId}/${name}`)) >>> 0) + (state === undefined ? 2 ** 32 : 0);
     if (weight > highest) {
       first = nodeId;
       highest = weight;

@@ -1,3 +1,4 @@
+import { QuireError } from "../../base/errors.js";
 import type { Logger } from "../../base/ports.js";
 import type { RunningBroker } from "../../node/broker.js";
 import { command } from "../command-line/command.js";
@@ -58,11 +59,14 @@ async function runUntilStopped(broker: RunningBroker, stopRequested: Promise<und
   // Tells a parent process that the broker now serves clients.
   process.send?.({ kind: "ready" });
   const failure = await Promise.race([broker.failed, stopRequested]);
+  // A removal is no failure: a supervisor that restarts failed processes must leave this broker off.
+  const isRemoved = failure instanceof QuireError && failure.reason === "BROKER_REMOVED";
   if (failure === undefined) logger.info({}, "stopping");
+  else if (isRemoved) logger.warn({ why: failure.message }, "this broker was removed from the cluster, and stops");
   else logger.error({ error: failure }, "the broker cannot continue");
   await broker.stop();
   logger.info({}, "stopped");
-  if (failure !== undefined) throw failure;
+  if (failure !== undefined && !isRemoved) throw failure;
 }
 
 /**

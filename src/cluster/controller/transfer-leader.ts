@@ -17,8 +17,8 @@ const LAG_ENTRIES_MAX = 1_000;
 /**
  * Moves the leadership of a partition to the broker `to`. Must be called on the partition's leader, which need not be the controller. Other brokers refuse the
  * request, unless `to` is already the leader.
- * @throws QuireError INVALID_NAME, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, INVALID_FIELD (the broker has no replica), BROKER_UNREACHABLE, NOT_LEADER,
- * LEADER_UNKNOWN, NOT_READY (for example, because the replica is too far behind)
+ * @throws QuireError INVALID_NAME, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, INVALID_FIELD (the broker has no replica, or is drained), BROKER_UNREACHABLE,
+ * NOT_LEADER, LEADER_UNKNOWN, NOT_READY (for example, because the replica is too far behind)
  */
 export async function transferLeader({ view, host }: Pick<ControllerOptions, "view" | "host">, at: TopicPartition, to: NodeId): Promise<void> {
   const { replicas, replicaSetId } = partitionOf(view, at);
@@ -33,6 +33,11 @@ export async function transferLeader({ view, host }: Pick<ControllerOptions, "vi
     throw ledElsewhere(view, replicaSetId, name);
   }
   if (to === view.self) return;
+  const state = view.broker(to)?.state;
+  if (state !== undefined) {
+    const description = `broker ${to} is ${state} and would hand over ${name} again at once; first run: quire broker resume ${to}`;
+    throw new QuireError("INVALID_FIELD", description, { details: { nodeId: to }, fields: [{ field: "node_id", description }] });
+  }
   if (!view.isAlive(to))
     throw new QuireError("BROKER_UNREACHABLE", `broker ${to} is not connected; it cannot become the leader now`, { details: { nodeId: to } });
   await handOver(own, to, name);

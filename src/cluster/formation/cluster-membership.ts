@@ -17,7 +17,7 @@ export interface Founder extends BrokerInfo {
  */
 export interface FoundingRecord {
   readonly clusterId: string;
-  /** The voters of the metadata, sorted by node id. */
+  /** The first voters of the metadata, sorted by node id. */
   readonly founders: readonly Founder[];
   readonly w: number;
   readonly r: number;

@@ -19,7 +19,7 @@ export interface FormationSituation {
   readonly self: BrokerInfo;
   /** The founders, including this broker. Empty for a broker that was started with join addresses. */
   readonly peers: readonly FoundingPeer[];
-  /** The outcomes of the probes of all founders except this broker, or of all join addresses. */
+  /** The outcomes of the probes of all founders except this broker, and of all join addresses. */
   readonly probed: readonly Probed[];
 }
 
@@ -44,8 +44,17 @@ export type FormationStep =
  * Returns this broker's next step. A cluster is founded only when every founder answers and has an empty disk, and only by the founder with the lowest node id.
  * The founding record names each founder's incarnation. A broker with a new disk therefore never accepts a record for its former disk, however late the record
  * arrives.
+ *
+ * The peer list is ignored if a cluster answers at a join address. That cluster may have replaced all its founders, and they must not found a second one.
  */
-export function decideFormation(situation: FormationSituation): FormationStep {
+export function decideFormation({ self, peers, probed }: FormationSituation): FormationStep {
+  const joinable = probed.filter(({ nodeId }) => nodeId === undefined);
+  if (peers.length === 0 || joinable.some(({ answer }) => answer?.state === "formed")) return decide({ self, peers: [], probed: joinable });
+  return decide({ self, peers, probed: probed.filter(({ nodeId }) => nodeId !== undefined) });
+}
+
+/** `situation.probed` contains either founders or join addresses. */
+function decide(situation: FormationSituation): FormationStep {
   const { self, peers, probed } = situation;
   const conflict = conflictWith(situation);
   if (conflict !== undefined) return { kind: "problem", why: conflict };

@@ -22,7 +22,7 @@ export interface FormationOptions {
   readonly self: BrokerInfo;
   /** The founders, including this broker. Empty for a broker that was started with join addresses. */
   readonly peers: readonly FoundingPeer[];
-  /** Peer addresses of a cluster to join. Used only if `peers` is empty. */
+  /** Peer addresses of a cluster to join. With `peers` too, a cluster that answers at one of them comes first. */
   readonly join: readonly string[];
   readonly store: ClusterMembershipStore;
   readonly network: FormationPeers;
@@ -203,7 +203,7 @@ export class Formation implements FormationHandler {
 
   async #probeAll(): Promise<Probed[]> {
     const { peers, join, self, network } = this.#options;
-    const targets = peers.length > 0 ? peers.filter((peer) => peer.nodeId !== self.nodeId) : join.map((peerAddress) => ({ peerAddress, nodeId: undefined }));
+    const targets = [...peers.filter((peer) => peer.nodeId !== self.nodeId), ...join.map((peerAddress) => ({ peerAddress, nodeId: undefined }))];
     return await Promise.all(
       targets.map(async (target): Promise<Probed> => ({ ...target, answer: await network.probe(target.peerAddress, target.nodeId).catch(() => undefined) })),
     );

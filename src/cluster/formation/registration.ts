@@ -1,4 +1,4 @@
-import { toQuireError } from "../../base/errors.js";
+import { type QuireError, toQuireError } from "../../base/errors.js";
 import type { Clock, Logger, Timer } from "../../base/ports.js";
 import type { BrokerInfo, ClusterView } from "../view.js";
 
@@ -7,8 +7,10 @@ export interface RegistrationOptions {
   readonly view: ClusterView;
   /** Calls `ClusterAdmin.registerBroker` at the controller. */
   readonly register: (broker: BrokerInfo) => Promise<unknown>;
-  /** Calls `ClusterAdmin.registerBroker` through any other broker that answers. Used while this broker has no current metadata. */
+  /** Calls `ClusterAdmin.registerBroker` through any other broker that answers. Used while this broker has no current metadata, or knows no controller. */
   readonly registerElsewhere: (broker: BrokerInfo) => Promise<unknown>;
+  /** Called when the answer to a registration shows that this broker was removed from the cluster. */
+  readonly onRemoved: (why: QuireError) => void;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -23,7 +25,8 @@ const LOST_MS = 3_000;
  *
  * The other brokers normally learn a new address from this broker's connections (`Hello.peerAddress`). This fails if the other brokers run a release that
  * ignores the field. It also fails if only `join` contains valid addresses of the other brokers, because the links need the node id of each address, and `join`
- * has no node ids. In both cases, this broker never gets current metadata, so it registers through any broker that answers.
+ * has no node ids. In both cases, this broker never gets current metadata, so it registers through any broker that answers. In the same way, a
+ * broker learns of its removal after all brokers that it knew have left too.
  */
 export class Registration {
   readonly #options: RegistrationOptions;
@@ -50,7 +53,7 @@ export class Registration {
   #check(): void {
     const { view, self } = this.#options;
     if (this.#stopped) return;
-    if (!view.ready) {
+    if (!view.ready || view.controller === undefined) {
       this.#lostTimer ??= this.#options.clock.after(LOST_MS, () => void this.#registerElsewhere());
       return;
     }
@@ -68,13 +71,15 @@ export class Registration {
   }
 
   async #registerElsewhere(): Promise<void> {
-    const { self, registerElsewhere, logger } = this.#options;
+    const { self, registerElsewhere, onRemoved, logger } = this.#options;
     try {
       await registerElsewhere(self);
       logger.info({ peerAddress: self.peerAddress }, "registered the address of this broker through another broker");
-    } catch (error) {
+    } catch (thrown) {
+      const error = toQuireError(thrown);
+      if (error.reason === "BROKER_REMOVED") return onRemoved(error);
       // A failure is normal while the metadata has no quorum. No warning is needed, because the links log which brokers are not connected.
-      logger.debug({ why: toQuireError(error).message }, "could not register the address of this broker through another broker");
+      logger.debug({ why: error.message }, "could not register the address of this broker through another broker");
     }
     this.#lostTimer = undefined;
     this.#check();

@@ -30,7 +30,7 @@ export async function ensureCoordinators(routing: Routing, context: CallContext)
 
 /** Must be called on the controller. A cluster of five brokers or more gets five replicas, so that transactions survive as much as its best topics. */
 export async function createCoordinators({ view, admin }: Routing): Promise<null> {
-  const brokers = view.brokers().length;
+  const brokers = view.brokers().filter(({ state }) => state !== "leaving").length;
   try {
     await admin.createTopic({
       name: COORDINATOR_TOPIC,

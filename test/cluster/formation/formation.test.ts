@@ -3,8 +3,9 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { QuireError } from "../../../src/base/errors.js";
 import { encodeClusterMembership, encodeFoundingRecord } from "../../../src/cluster/formation/cluster-membership.js";
+import { decideFormation, type Probed } from "../../../src/cluster/formation/formation-plan.js";
 import { checkPeerList } from "../../../src/cluster/formation/peer-list.js";
-import { founding, node, rid } from "../examples.js";
+import { broker, founding, node, rid } from "../examples.js";
 import { type CrashPoint, Founders } from "./fake-founders.js";
 
 const refusal = (reason: string) => (error: unknown) => error instanceof QuireError && error.reason === reason;
@@ -305,4 +306,16 @@ test("after any crashes and at most one lost disk, all brokers are in one cluste
     }),
     { numRuns: 200 },
   );
+});
+
+test("founders with join addresses found a cluster only if none answers there", () => {
+  const peers = [1, 2].map((id) => ({ nodeId: node(id), peerAddress: `host${id}:9801` }));
+  const answer = { featureLevel: 1, founders: "1@host1:9801,2@host2:9801" };
+  const other: Probed = { nodeId: node(2), peerAddress: "host2:9801", answer: { ...answer, broker: broker(2, "empty 2"), state: "empty" } };
+  const stepWith = (atJoin: Probed["answer"]): string =>
+    decideFormation({ self: broker(1, "empty 1"), peers, probed: [other, { nodeId: undefined, peerAddress: "host4:9801", answer: atJoin }] }).kind;
+  const four = { ...answer, broker: broker(4), founders: "" };
+  assert.equal(stepWith({ ...four, state: "formed", foundingRecord: encodeFoundingRecord(founding(1, 2)) }), "join");
+  assert.equal(stepWith({ ...four, state: "joining" }), "found");
+  assert.equal(stepWith(undefined), "found");
 });

@@ -24,6 +24,7 @@ test("a broker registers a new address, also after failures, and then sets no ti
       return await one.controller.registerBroker(info, NEWEST_FEATURE_LEVEL);
     },
     registerElsewhere: () => assert.fail("this broker knows a controller"),
+    onRemoved: () => assert.fail("this broker was not removed"),
     clock: cluster.clock,
     logger: silentLogger,
   });
@@ -56,6 +57,7 @@ test("a broker without a controller registers through another broker until its m
       registered.push(peerAddress);
       if (registered.length === 1) throw new Error("that one is gone, too");
     },
+    onRemoved: () => assert.fail("this broker was not removed"),
     clock,
     logger: silentLogger,
   });
@@ -63,7 +65,7 @@ test("a broker without a controller registers through another broker until its m
   assert.deepEqual(registered, [], "a normal start takes less time");
   await clock.advance(3_001);
   assert.deepEqual(registered, ["moved:9801", "moved:9801"]);
-  Object.assign(view, { ready: true, broker: () => self });
+  Object.assign(view, { ready: true, controller: node(1), broker: () => self });
   for (const changed of watchers) changed();
   assert.equal(clock.timers, 0);
   registration.stop();

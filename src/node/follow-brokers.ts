@@ -1,0 +1,54 @@
+import { toQuireError } from "../base/errors.js";
+import { brokerRemoved } from "../base/refusals.js";
+import type { LocalView } from "../cluster/local-view.js";
+import { loggedBrokers } from "../cluster/logged-brokers.js";
+import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
+import type { BrokerInfo } from "../cluster/view.js";
+import type { PeerNetwork } from "../links/peer-network.js";
+import type { LocalReplicaManager } from "../replica/replica-manager.js";
+import type { Replica } from "../replica/replica-ports.js";
+import type { BrokerContext } from "./broker-context.js";
+import { peersOf } from "./other-brokers.js";
+
+interface FollowBrokersParts {
+  readonly view: LocalView;
+  readonly metadata: MetadataMachine;
+  readonly network: PeerNetwork;
+  readonly replicas: LocalReplicaManager;
+}
+
+/**
+ * Keeps a link to each broker in the cluster metadata, forgets removed brokers, and ends this broker when it is removed itself. The returned function must be
+ * called with the replica of the metadata when it has started. It adds the brokers that only the replica's log names, until the metadata is current.
+ */
+export function followBrokers(context: BrokerContext, { view, metadata, network, replicas }: FollowBrokersParts): (replica: Replica) => Promise<void> {
+  const { self, config, logger, fatal } = context;
+  let logged: readonly BrokerInfo[] = [];
+  let known = view.brokers();
+  const update = (): void => {
+    if (metadata.state.sections.brokers.isRemoved(self.incarnation)) fatal(brokerRemoved(self.nodeId));
+    network.setPeers(peersOf([...logged, ...view.brokers()], config));
+    for (const { nodeId } of known) if (view.broker(nodeId) === undefined) replicas.brokerRemoved(nodeId);
+    known = view.brokers();
+  };
+  update();
+  metadata.watch((change) => {
+    if (change.brokers) update();
+  });
+  return async (replica) => {
+    const found = await loggedBrokers(replica, metadata.state.sections.brokers.all.values()).catch((error: unknown) => {
+      // The replica handles a damaged log itself, and the other brokers can still connect to this one.
+      logger.info({ why: toQuireError(error).message }, "could not read the addresses of brokers from the log of the metadata");
+      return [];
+    });
+    if (found.length === 0 || view.ready) return;
+    logged = found;
+    update();
+    const unwatch = view.watch(() => {
+      if (!view.ready) return;
+      unwatch();
+      logged = [];
+      update();
+    });
+  };
+}
