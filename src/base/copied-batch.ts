@@ -25,7 +25,8 @@ export interface QueuePosition {
 export const copyLimits = {
   readBytes: MIB,
   waitMs: 60_000,
-  batchesPerWrite: 10_000,
+  /** The leader proposes their entries without a pause, which must take much less than an election timeout. */
+  batchesPerWrite: 1_000,
   origins: 16,
   originLength: 64,
   /** The highest end of a copy. Half of the safe integers remain for the records that producers append later. */

@@ -12,7 +12,7 @@ import { type Configuration, type Entry, EntryKind, type Event, type LogPosition
 type Propose<P> = Extract<Event<P>, { kind: "propose" }>;
 type Reconfigure = Extract<Event, { kind: "reconfigure" }>;
 
-export function propose<P>(state: State<P>, { id, entry, payload }: Propose<P>): void {
+export function propose<P>(state: State<P>, { id, entry, payload, isFollowed }: Propose<P>): void {
   const { leadership } = state;
   const why = refusalOfProposal(state, entry);
   if (leadership === undefined || why !== undefined) {
@@ -21,7 +21,7 @@ export function propose<P>(state: State<P>, { id, entry, payload }: Propose<P>):
   }
   wakeUp(state, leadership);
   state.effects.push({ kind: "accepted", id, at: appendOwn(state, entry, payload) });
-  replicateToAll(state, leadership);
+  if (isFollowed !== true) replicateToAll(state, leadership);
 }
 
 function refusalOfProposal<P>({ leadership }: State<P>, entry: Entry["kind"]): ProposalRefusal | undefined {

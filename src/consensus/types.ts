@@ -206,7 +206,8 @@ export type RequestId = number;
 export type Event<P = unknown> =
   | { readonly kind: "message"; readonly from: Member; readonly message: Message<P> }
   | { readonly kind: "tick" }
-  | { readonly kind: "propose"; readonly id: RequestId; readonly entry: EntryKindCode; readonly payload: P }
+  /** With `isFollowed`, another proposal comes at once, and followers get both entries in one message. */
+  | { readonly kind: "propose"; readonly id: RequestId; readonly entry: EntryKindCode; readonly payload: P; readonly isFollowed?: boolean | undefined }
   /** Changes voters, W, R or learners. Uses a joint configuration unless only learners change. */
   | { readonly kind: "reconfigure"; readonly id: RequestId; readonly target: Omit<Configuration, "incoming"> }
   /** Requests a linearizable read. R voters must confirm the leader in a round that begins after the request (safety rule 9). */

@@ -28,6 +28,12 @@ export interface Placed {
   readonly term: Term;
   readonly baseOffset: Offset;
 }
+export interface ProposeOptions {
+  readonly placed?: (at: Placed) => void;
+  readonly onDisk?: (at: Placed) => void;
+  /** Whether the caller proposes another entry at once. Followers then get both in one message. */
+  readonly isFollowed?: boolean;
+}
 export interface Committed extends Placed {
   /** The number of voters that were known to have the entry on disk when it was applied. 0 if this replica had lost its leadership by then. */
   readonly replicasOnDisk: number;
@@ -105,7 +111,7 @@ export interface Replica {
    * `propose` was called from a callback of the same replica. `onDisk` is called when the leader's own disk has the
    * entry (`acks=leader`), but never after `done`.
    */
-  propose(proposal: Proposal, done: (outcome: Committed | Error) => void, options?: { placed?: (at: Placed) => void; onDisk?: (at: Placed) => void }): void;
+  propose(proposal: Proposal, done: (outcome: Committed | Error) => void, options?: ProposeOptions): void;
 
   /** Returns a linearizable read point. Resolves when the state of this replica includes everything that was acknowledged before the call. */
   readIndex(): Promise<LogIndex>;

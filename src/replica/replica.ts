@@ -8,7 +8,7 @@ import type { Log } from "../storage/log.js";
 import { CoreRunner, type CoreRunnerListener, type CoreRunnerOptions, type RoleChange } from "./core-runner.js";
 import { PendingRequests } from "./pending-requests.js";
 import { notLeader, unknownOutcome } from "./replica-errors.js";
-import type { Committed, LeaderHint, Payload, Placed, Proposal, Replica, StateMachine } from "./replica-ports.js";
+import type { Committed, LeaderHint, Payload, Proposal, ProposeOptions, Replica, StateMachine } from "./replica-ports.js";
 import { WaitingProposals } from "./waiting-proposals.js";
 
 export interface LocalReplicaOptions extends CoreRunnerOptions {
@@ -110,17 +110,13 @@ export class LocalReplica implements Replica, CoreRunnerListener {
     return this.#core.progressOf(replica);
   }
 
-  propose(
-    proposal: Proposal,
-    done: (outcome: Committed | Error) => void,
-    { placed, onDisk }: { placed?: (at: Placed) => void; onDisk?: (at: Placed) => void } = {},
-  ): void {
+  propose(proposal: Proposal, done: (outcome: Committed | Error) => void, { placed, onDisk, isFollowed }: ProposeOptions = {}): void {
     const refusal = this.#refusal();
     if (refusal !== undefined) {
       done(refusal);
       return;
     }
-    this.step({ kind: "propose", id: this.#pending.addProposal({ done, placed, onDisk }), entry: proposal.kind, payload: proposal });
+    this.step({ kind: "propose", id: this.#pending.addProposal({ done, placed, onDisk }), entry: proposal.kind, payload: proposal, isFollowed });
   }
 
   reconfigure(target: Omit<Configuration, "incoming">): Promise<void> {

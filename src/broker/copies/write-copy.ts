@@ -116,8 +116,8 @@ function proposeAll(
     if (--open === 0) done(failure, isPartial);
   };
   const placed = (): void => {
- placedCount += 1;
- };
+    placedCount += 1;
+  };
   for (const [position, entry] of entries.entries()) {
     open += 1;
     const settle = (outcome: Committed | Error): void => {
@@ -126,7 +126,7 @@ function proposeAll(
       if (!(outcome instanceof Error) && entry.batch !== undefined) traffic.written(replica.replicaSetId, entry.batch.recordCount, entry.body.length);
       close();
     };
-    replica.propose(entry, settle, { placed });
+    replica.propose(entry, settle, { placed, isFollowed: position < entries.length - 1 });
     if (failure !== undefined || replica.failure !== undefined) break;
     assert(placedCount === position + 1, "a copy is not proposed from a callback of its replica");
   }

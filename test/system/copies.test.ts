@@ -1,0 +1,178 @@
+/** Appends at given offsets, and everything that reads a partition with gaps. */
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import type { CopiedBatch } from "../../src/base/copied-batch.js";
+import type { Copier } from "../../src/client/copy/copier.js";
+import type { Quire } from "../../src/client/index.js";
+import { callUnary } from "../../src/wire/call.js";
+import type { WriteCopyRequest } from "../../src/wire/copy-messages.js";
+import { dial } from "../../src/wire/grpc-channel.js";
+import type { Init } from "../../src/wire/messages.js";
+import { copyService } from "../../src/wire/services.js";
+import { batchAt, offsetsOf, recordsOf } from "./copy-workload.js";
+import { numbers, sorted, untilQueue } from "./queue-workload.js";
+import { TestCluster, until } from "./test-cluster.js";
+
+let cluster: TestCluster;
+let quire: Quire;
+let copier: Copier;
+before(async () => {
+  cluster = await TestCluster.start();
+  await cluster.untilComplete();
+  quire = await cluster.connect();
+  copier = quire.copier();
+});
+after(() => cluster[Symbol.asyncDispose]());
+
+const FAR = 2 ** 45;
+/** Batches with a narrow gap before the first, and a narrow and a wide one between them. */
+const SPARSE = [batchAt(3, 2, 1_000), batchAt(9, 1, 2_000), batchAt(FAR, 2, 3_000)];
+const SPARSE_OFFSETS = [3, 4, 9, FAR, FAR + 1];
+
+async function writerOf(topic: string, origins = ["source"]) {
+  await quire.topic(topic).create({ ifNotExists: true });
+  return await copier.writer({ topic, partition: 0 }, origins);
+}
+
+const copy = async (topic: string, batches: readonly CopiedBatch[], nextOffset: number): Promise<void> =>
+  (await writerOf(topic)).write({ batches, nextOffset });
+
+/** Sends one request to a broker, without the checks and retries of the client. */
+async function send(request: Init<WriteCopyRequest>, address = cluster.addresses[0] as string) {
+  const channel = dial(address, {});
+  try {
+    return await callUnary(channel, copyService.WriteCopy, request);
+  } finally {
+    channel.close();
+  }
+}
+
+test("readers and lookups of offsets pass gaps of any size, also at the end", async () => {
+  await copy("sparse", SPARSE, 2 * FAR);
+  const topic = quire.topic("sparse");
+  assert.deepEqual(await offsetsOf(quire, "sparse"), SPARSE_OFFSETS);
+  assert.equal((await topic.offsets("latest")).get(0), 2 * FAR);
+  assert.equal((await topic.offsets({ timestampMs: 2_500 })).get(0), FAR);
+  for (const [isolation, offset, first] of [
+    ["committed", 6, 9],
+    ["committed", FAR / 2, FAR],
+    ["uncommitted", FAR / 2, FAR],
+  ] as const) {
+    const read = [];
+    for await (const record of topic.read({ from: { offset }, to: "latest", isolation })) read.push(record.offset);
+    assert.deepEqual(read, SPARSE_OFFSETS.slice(SPARSE_OFFSETS.indexOf(first)));
+  }
+  assert.equal((await topic.send("own")).offset, 2 * FAR);
+  assert.equal(await topic.trim(0, FAR / 2), FAR / 2);
+  assert.deepEqual(await offsetsOf(quire, "sparse"), [FAR, FAR + 1, 2 * FAR]);
+});
+
+test("every broker refuses a write that expects another end, and names the real one", async () => {
+  await copy("ends", [batchAt(0, 3)], 3);
+  for (const address of cluster.addresses) {
+    const details = { topic: "ends", partition: "0", endOffset: "3" };
+    await assert.rejects(send({ topic: "ends", expectedEndOffset: 0, batches: [batchAt(5)] }, address), (error: { reason: string; details: object }) => {
+      assert.equal(error.reason, "END_OFFSET_MISMATCH");
+      assert.deepEqual(Object.fromEntries(Object.entries(error.details).map(([key, value]) => [key, String(value)])), details);
+      return true;
+    });
+  }
+  assert.deepEqual(await offsetsOf(quire, "ends"), [0, 1, 2]);
+});
+
+test("a request with an invalid part writes nothing", async () => {
+  await quire.topic("invalid").create();
+  const refusals: [Init<WriteCopyRequest>, string][] = [
+    [{ batches: [batchAt(0, 2), batchAt(1)] }, "INVALID_FIELD"],
+    [{ batches: [batchAt(0, 2)], endOffset: 1 }, "INVALID_FIELD"],
+    [{ batches: [batchAt(0)], endOffset: 2 ** 52 + 1 }, "INVALID_FIELD"],
+    [{ batches: [batchAt(4)], logStartOffset: 5 }, "INVALID_FIELD"],
+    [{ batches: [batchAt(0), { ...batchAt(1), crc32: 1 }] }, "CORRUPT_BATCH"],
+    [{ batches: [batchAt(0), { ...batchAt(1), jobs: Buffer.from([1, 0, 200]) }] }, "INVALID_FIELD"],
+    [{ batches: [{ ...batchAt(0), jobs: Buffer.from([1, 0, 1, 0]) }] }, "INVALID_FIELD"],
+    [{ batches: [batchAt(0)], topicId: "another" }, "TOPIC_NOT_FOUND"],
+  ];
+  for (const [request, reason] of refusals) await assert.rejects(send({ topic: "invalid", expectedEndOffset: 0, ...request }), { reason });
+  assert.equal((await quire.topic("invalid").offsets("latest")).get(0), 0);
+});
+
+test("two writers of the same records write each once, in several requests", async () => {
+  const batches = numbers(2_500).map((at) => batchAt(2 * at + 1));
+  const writers = [await writerOf("twice"), await writerOf("twice")];
+  await Promise.all(writers.map((writer) => writer.write({ batches, nextOffset: 5_005 })));
+  assert.deepEqual(
+    writers.map(({ endOffset }) => endOffset),
+    [5_005, 5_005],
+  );
+  assert.deepEqual(
+    await offsetsOf(quire, "twice"),
+    batches.map(({ baseOffset }) => baseOffset),
+  );
+});
+
+test("a partition refuses a copy from another source, over records of its own, and after a producer has written", async () => {
+  await copy("owned", [batchAt(0)], 1);
+  await assert.rejects(writerOf("owned", ["other"]), { reason: "NOT_A_COPY", message: /is a copy of the topic with the id source, not other/ });
+  const writer = await writerOf("owned");
+  await quire.topic("owned").send("own");
+  await assert.rejects(writer.write({ batches: [batchAt(1), batchAt(2)], nextOffset: 3 }), {
+    reason: "NOT_A_COPY",
+    message: /up to offset 1, where a producer/,
+  });
+  await quire.topic("own").create();
+  await quire.topic("own").send("own");
+  await assert.rejects(writerOf("own"), { reason: "NOT_A_COPY", message: /has records of its own/ });
+  await (await writerOf("own", [])).write({ batches: [batchAt(7)], nextOffset: 8 });
+  assert.deepEqual(await offsetsOf(quire, "own"), [0, 7]);
+});
+
+test("a copy that begins inside a compressed batch has the later records with their delays, and the same log start", async () => {
+  const source = (await cluster.connect({ compression: "gzip" })).topic("jobs");
+  await source.create();
+  await Promise.all(
+    numbers(6).map((n) => source.send(`${n}`.repeat(1_000), { key: `k${n}`, headers: { n: `${n}` }, delayMs: n === 4 ? 3_600_000 : 0, priority: n })),
+  );
+  await source.trim(0, 2);
+  const writer = await writerOf("jobs-copy");
+  while (writer.endOffset < 6) await writer.write(await copier.read({ topic: "jobs", partition: 0 }, writer.endOffset));
+  assert.deepEqual(await recordsOf(quire, "jobs-copy"), await recordsOf(quire, "jobs"));
+  assert.equal((await quire.topic("jobs-copy").offsets("earliest")).get(0), 2);
+  const queue = quire.topic("jobs-copy").queue("late");
+  await queue.create();
+  const { waitingByPriority } = await untilQueue(queue, ({ delayed }) => delayed === 1);
+  assert.deepEqual(waitingByPriority, [0, 0, 1, 1, 0, 1, 0, 0, 0, 0]);
+  assert.deepEqual(
+    (await queue.jobs("delayed")).map(({ offset }) => offset),
+    [4],
+  );
+});
+
+test("consumer groups and queue groups count and get only the records, also after a restart of all brokers", async () => {
+  const topic = quire.topic<number>("grouped");
+  await topic.create();
+  await topic.queue("early").create();
+  await copy("grouped", SPARSE, 2 * FAR);
+  assert.deepEqual(await copier.setGroupPositions("readers", [{ topic: "grouped", partition: 0, offset: 4 }]), [
+    { topic: "grouped", partition: 0, error: undefined },
+  ]);
+  await Promise.all(cluster.brokers.map((broker) => broker.stop()));
+  await Promise.all(cluster.brokers.map((broker) => broker.start()));
+  await cluster.untilComplete();
+
+  assert.equal((await writerOf("grouped")).endOffset, 2 * FAR);
+  assert.equal((await quire.groups().describe("readers")).partitions[0]?.lag, 4);
+  const consumed: number[] = [];
+  const consumer = await topic.consume("readers", ({ value }) => void consumed.push(value));
+  await until("the consumer has all records", () => consumed.length === 4);
+  await consumer.close();
+  assert.deepEqual(consumed, SPARSE_OFFSETS.slice(1));
+  await topic.queue("later").create();
+  for (const group of ["early", "later"]) {
+    await untilQueue(topic.queue(group), ({ waiting }) => waiting === 5);
+    const worked: number[] = [];
+    const worker = await topic.work(group, (value) => void worked.push(value));
+    await untilQueue(topic.queue(group), ({ waiting, totals }) => waiting === 0 && totals.done === 5);
+    await worker.close();
+    assert.deepEqual(sorted(worked), SPARSE_OFFSETS);
+  }
+});
