@@ -18,9 +18,12 @@ export interface CompactionSettings {
 
 /** Returns the settings of compaction with their defaults; undefined for a topic that is not compacted. */
 export function compactionOf(settings: CleanupSettings): CompactionSettings | undefined {
-  const { cleanup = "delete", compactionLagMs = 0, tombstoneRetentionMs = TOMBSTONE_RETENTION_MS_DEFAULT } = settings;
-  return cleanup === "delete" ? undefined : { compactionLagMs, tombstoneRetentionMs };
+  const { cleanup = "delete", compactionLagMs = 0 } = settings;
+  return cleanup === "delete" ? undefined : { compactionLagMs, tombstoneRetentionMs: tombstoneRetentionOf(settings) };
 }
+
+/** Also applies to a topic that is not compacted now, because it may have been. */
+export const tombstoneRetentionOf = ({ tombstoneRetentionMs = TOMBSTONE_RETENTION_MS_DEFAULT }: CleanupSettings): number => tombstoneRetentionMs;
 
 /** Whether a topic deletes records by age and size. */
 export const hasRetention = ({ cleanup }: CleanupSettings): boolean => cleanup !== "compact";

@@ -115,6 +115,8 @@ export const REASONS = {
   TOO_MANY_STREAMS: row("RESOURCE_EXHAUSTED", "wait", "limit streams"),
   /** The send buffer of the client is full, and the record was not sent. */
   BUFFER_FULL: row("RESOURCE_EXHAUSTED", "wait"),
+  /** A table of the client would exceed its limit of memory. */
+  TABLE_FULL: row("RESOURCE_EXHAUSTED", "never", "topic limit"),
   // Something does not exist, or already exists.
   OFFSET_OUT_OF_RANGE: row("OUT_OF_RANGE", "never", "topic partition offset earliest latest term"),
   TOPIC_NOT_FOUND: row("NOT_FOUND", "never", "topic"),

@@ -53,7 +53,7 @@ export type { AssignedPartition, Consumer, PausedPartition } from "./consume/con
 export { type Handler, type HandlerContext, HandlerFailure, type TransactionalContext, type TransactionalHandler } from "./consume/handler.js";
 export type { SendAllOptions, SendAllResult } from "./produce/send-all.js";
 export type { SendJobOptions } from "./produce/send-job-options.js";
-export type { Headers, Key, SendOptions, SendResult } from "./produce/send-options.js";
+export type { Headers, Key, SendOptions, SendResult, TombstoneOptions } from "./produce/send-options.js";
 export type { Job, JobHandler } from "./queue/job.js";
 export type { JobEvents } from "./queue/job-events.js";
 export type { ListQueuesOptions, Queue } from "./queue/queue.js";
@@ -67,6 +67,9 @@ export type { Offsets, OffsetsOptions, ReadFrom, ReadOptions, ReadTo } from "./r
 export type { Reader } from "./read/reader.js";
 export type { ReceivedBatch, ReceivedRecord, RecordHeader } from "./read/received-record.js";
 export { bytes, json, type Serializer, text } from "./serializers.js";
+export type { Table, TableWriteOptions } from "./table/table.js";
+export type { TableOptions } from "./table/table-options.js";
+export type { TableChange } from "./table/table-rows.js";
 export type { Topic } from "./topic.js";
 export type { Transaction, TransactionSendOptions } from "./transaction/transaction.js";
 export type { TransactionOptions, TransactionResult } from "./transaction/transaction-runner.js";

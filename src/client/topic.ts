@@ -8,7 +8,16 @@ import type { Consumers } from "./consume/consumers.js";
 import type { Handler, TransactionalHandler } from "./consume/handler.js";
 import { recordLoop } from "./consume/record-loop.js";
 import { type SendAllOptions, type SendAllResult, sendAll } from "./produce/send-all.js";
-import { checkSendOptions, SendCompletion, type SendOptions, type SendResult, writeRequest } from "./produce/send-options.js";
+import {
+  checkSendOptions,
+  type Key,
+  SendCompletion,
+  type SendOptions,
+  type SendResult,
+  type TombstoneOptions,
+  withTombstoneKey,
+  writeRequest,
+} from "./produce/send-options.js";
 import type { TopicWriter, WriteRequest } from "./produce/topic-writer.js";
 import type { JobHandler } from "./queue/job.js";
 import { Queue } from "./queue/queue.js";
@@ -21,6 +30,8 @@ import { checkPartitions, type OffsetsOptions, partitionsToRead, type ReadOption
 import { Reader, type ReaderParts } from "./read/reader.js";
 import type { ReceivedRecord } from "./read/received-record.js";
 import { toPositionMessage } from "./read/topic-position.js";
+import { Table } from "./table/table.js";
+import type { TableOptions } from "./table/table-options.js";
 import type { AddHeaders, Tracing } from "./tracing/tracing.js";
 
 /** @internal */
@@ -73,6 +84,19 @@ export class Topic<Value> {
     });
   }
 
+  /**
+   * Sends a tombstone: a record with a key and without a value, whatever the serializer is. It deletes the key from tables, and lets compaction remove all
+   * records of the key. Resolves and throws like `send`.
+   */
+  async sendTombstone(key: Key, options: TombstoneOptions = {}): Promise<SendResult> {
+    return await this.withoutValues().send(undefined, withTombstoneKey(key, options));
+  }
+
+  /** Returns this topic with a serializer that writes no value. @internal */
+  withoutValues(): Topic<undefined> {
+    return new Topic({ ...this.#parts, serializer: { serialize: () => undefined, deserialize: () => undefined } });
+  }
+
   /** Returns the record that a transaction sends for a value. @internal */
   prepare(value: Value, options: SendOptions): WriteRequest {
     const { serializer, ports, tracing } = this.#parts;
@@ -102,6 +126,18 @@ export class Topic<Value> {
    */
   read(options: ReadOptions = {}): Reader<Value> {
     return new Reader(this.#parts, options);
+  }
+
+  /**
+   * Returns a live view of the newest value of each key, in memory. Resolves when the table contains every record that was committed before the call. The topic
+   * should have `cleanup: "compact"`, because retention also deletes the only record of a key.
+   *
+   * Handle the rejection of `Table.done`, which reports an error that has ended the table.
+   *
+   * @throws QuireError INVALID_SETTING, TOPIC_NOT_FOUND, TABLE_FULL, DEADLINE
+   */
+  table(options: TableOptions = {}): Promise<Table<Value>> {
+    return Table.open({ ...this.#parts, send: this.send.bind(this), sendTombstone: this.sendTombstone.bind(this) }, options);
   }
 
   /**

@@ -93,6 +93,18 @@ test("a forwarded creation of a topic keeps all settings", async (context) => {
   assert.deepEqual(created.topic, direct.topic);
 });
 
+test("the settings of compaction are forwarded, and their defaults are in the answer", async (context) => {
+  const { asked, leader } = await startWithRemoteController(context);
+  const orders = leader.view.topic("orders");
+  leader.admin.answer = () => ({ ...orders, settings: { ...orders?.settings, cleanup: "compact-delete", compactionLagMs: 5 } });
+  const topic = { name: "orders", settings: { cleanup: 3, compactionLagMs: 5 } };
+  const answer = await asked.stubs.ask("AdminService.UpdateTopic", { topic, updateMask: { paths: ["settings.cleanup", "settings.compaction_lag_ms"] } });
+  assert.deepEqual(leader.admin.calls, [["updateTopic", "orders", { settings: { cleanup: "compact-delete", compactionLagMs: 5 } }]]);
+  const created = await asked.stubs.ask("AdminService.CreateTopic", { topic, validateOnly: true });
+  const { cleanup, compactionLagMs, tombstoneRetentionMs } = created.topic?.settings ?? {};
+  assert.deepEqual([answer.topic?.name, cleanup, compactionLagMs, tombstoneRetentionMs], ["orders", 3, 5, 86_400_000]);
+});
+
 test("a forwarded update of a topic changes only what its mask names", async (context) => {
   const { asked, leader } = await startWithRemoteController(context);
   leader.admin.answer = () => leader.view.topic("orders");

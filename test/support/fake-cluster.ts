@@ -191,6 +191,12 @@ export class FakeCluster {
     return baseOffset;
   }
 
+  /** Removes the batches that begin at these offsets, like compaction. */
+  removeBatches(topic: string, partition: number, offsets: readonly number[]): void {
+    const { batches } = this.partition(topic, partition);
+    batches.splice(0, batches.length, ...batches.filter(({ baseOffset }) => !offsets.includes(baseOffset)));
+  }
+
   records(topic: string, partition = 0): FakeRecord[] {
     const records: FakeRecord[] = [];
     for (const { body, baseOffset, baseTimestampMs } of this.partition(topic, partition).batches) {

@@ -82,6 +82,12 @@ export class FakeSubscriptions {
         this.#send(subscriptionId, this.#broker.sendsDuplicates ? [batch, log.batches[0] ?? batch] : [batch], log.nextOffset);
         subscription.next = batch.baseOffset + batch.recordCount;
       }
+      const [first] = log.batches;
+      if (first !== undefined && subscription.next < log.nextOffset) {
+        // A batch without records leads the client past a gap at the end.
+        this.#send(subscriptionId, [{ ...first, baseOffset: log.nextOffset, recordCount: 0, body: Buffer.alloc(0), crc32: 0 }], log.nextOffset);
+        subscription.next = log.nextOffset;
+      }
     }
   }
 

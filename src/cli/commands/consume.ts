@@ -36,6 +36,7 @@ export const consumeCommand = command({
       describe: "Continue at the committed offsets of this consumer group. A printed record counts as processed. --from is for a new group",
     },
     "key-separator": { type: "string", requiresArg: true, describe: "Print the key and this text before the value" },
+    tombstone: { type: "string", requiresArg: true, describe: "Print this text for a tombstone, which has no value. Default: nothing, or null with --json" },
     json: { type: "boolean", default: false, describe: "Print each record as a JSON object with its key, offset, time and headers" },
     ...connectionOptions,
   },
@@ -53,7 +54,7 @@ export const consumeCommand = command({
     if (countMax < 1) return;
     if (args.follow && args["to-end"]) throw new QuireError("INVALID_FIELD", "--follow and --to-end exclude each other; give one of them");
     const signal = interruption();
-    const format = args.json ? formatJsonRecord : plainLine(args["key-separator"]);
+    const format = args.json ? formatJsonRecord : plainLine(args["key-separator"], args.tombstone);
     const job: Job = { ...args, from, countMax, signal, print: (record) => write(format(record)) };
     await (args.group === undefined ? consumeTopic(job) : consumeInGroup(args.group, job));
     // Without --count and --to-end, Ctrl-C is the normal way to end this command.
@@ -165,8 +166,10 @@ const NOTHING = Buffer.alloc(0);
  * Returns a function that formats a record as a line with the unchanged bytes of the value. If `separator` is given, the
  * key and the separator precede the value.
  */
-function plainLine(separator: string | undefined): (record: ReceivedRecord<unknown>) => Buffer {
-  if (separator === undefined) return ({ valueBytes }) => Buffer.concat([valueBytes ?? NOTHING, NEWLINE]);
+function plainLine(separator: string | undefined, tombstone = ""): (record: ReceivedRecord<unknown>) => Buffer {
+  const marker = Buffer.from(tombstone);
+  const shown = ({ valueBytes, isTombstone }: ReceivedRecord<unknown>): Buffer => valueBytes ?? (isTombstone ? marker : NOTHING);
+  if (separator === undefined) return (record) => Buffer.concat([shown(record), NEWLINE]);
   const between = Buffer.from(separator);
-  return ({ keyBytes, valueBytes }) => Buffer.concat([keyBytes ?? NOTHING, between, valueBytes ?? NOTHING, NEWLINE]);
+  return (record) => Buffer.concat([record.keyBytes ?? NOTHING, between, shown(record), NEWLINE]);
 }

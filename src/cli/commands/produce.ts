@@ -39,6 +39,11 @@ export const produceCommand = command({
       describe: "Lines are JSON objects, and this field is the key; numbers stay as they are written",
     },
     "key-separator": { type: "string", requiresArg: true, describe: "The text before this separator is the key, the text after it the value" },
+    tombstone: {
+      type: "string",
+      requiresArg: true,
+      describe: "With --key-separator: a value with exactly this text is sent as a tombstone, which deletes its key",
+    },
     records: {
       type: "boolean",
       default: false,
@@ -56,12 +61,13 @@ export const produceCommand = command({
     ["seq 10 | $0 produce numbers", "ten records"],
     ["$0 produce orders --file orders.jsonl --key-field customer", "the orders of each customer stay in order"],
     ["echo 'k:v' | $0 produce orders --key-separator :", "a record with key k and value v"],
+    ["echo 'k:null' | $0 produce prices --key-separator : --tombstone null", "delete key k from a compacted topic"],
     ["$0 produce emails --file reminders.jsonl --priority 5 --delay 1h", "jobs that are due in an hour"],
     ["$0 consume orders --to-end --json | $0 produce copy --records", "copy a topic"],
     ["$0 produce orders --file export.csv --encoding windows-1252", "records in UTF-8 from a file in another encoding"],
   ],
   async run(args) {
-    const format = lineFormat(args["key-field"], args["key-separator"], args.records);
+    const format = lineFormat(args["key-field"], args["key-separator"], args.records, args.tombstone);
     const encoding = args.encoding === undefined ? undefined : await inputEncoding(args.encoding, format);
     const shared = {
       ...ifGiven("partition", args.partition),
@@ -106,14 +112,17 @@ export const produceCommand = command({
 });
 
 /** @throws QuireError INVALID_FIELD */
-function lineFormat(field: string | undefined, separator: string | undefined, areRecords: boolean): LineFormat {
+function lineFormat(field: string | undefined, separator: string | undefined, areRecords: boolean, tombstone: string | undefined): LineFormat {
+  if (tombstone !== undefined && separator === undefined) {
+    throw new QuireError("INVALID_FIELD", '--tombstone needs --key-separator; with --records, a tombstone has "value": null');
+  }
   if (areRecords) {
     if (field === undefined && separator === undefined) return { kind: "record" };
     throw new QuireError("INVALID_FIELD", "with --records, each line contains its key; leave out --key-field and --key-separator");
   }
   if (field !== undefined) return { kind: "field", field };
   if (separator === "") throw new QuireError("INVALID_FIELD", "--key-separator is empty; give at least one character");
-  return separator === undefined ? { kind: "value" } : { kind: "separator", separator };
+  return separator === undefined ? { kind: "value" } : { kind: "separator", separator, ...(tombstone !== undefined && { tombstone: Buffer.from(tombstone) }) };
 }
 
 /** @throws QuireError INVALID_FIELD */

@@ -5,13 +5,13 @@ import { parseJsonRecord } from "./json-record.js";
 /**
  * How a line becomes a record:
  * - `value`: the line is the value.
- * - `separator`: the key is the text before the first separator, and the value is the text after it.
+ * - `separator`: the key is the text before the first separator, and the value is the text after it. A value that equals `tombstone` stands for no value.
  * - `field`: the line is the value. It is a JSON object, and one of its fields is the key.
  * - `record`: the line is a whole record as JSON.
  */
 export type LineFormat =
   | { readonly kind: "value" }
-  | { readonly kind: "separator"; readonly separator: string }
+  | { readonly kind: "separator"; readonly separator: string; readonly tombstone?: Buffer }
   | { readonly kind: "field"; readonly field: string }
   | { readonly kind: "record" };
 
@@ -41,7 +41,8 @@ export function parseLine(line: Buffer, format: LineFormat): LineRecord {
   if (format.kind === "separator") {
     const at = line.indexOf(format.separator);
     if (at === -1) throw new QuireError("INVALID_FIELD", `has no separator ${JSON.stringify(format.separator)}`);
-    return { key: line.subarray(0, at), value: line.subarray(at + Buffer.byteLength(format.separator)) };
+    const value = line.subarray(at + Buffer.byteLength(format.separator));
+    return { key: line.subarray(0, at), value: format.tombstone?.equals(value) === true ? null : value };
   }
   return { key: Buffer.from(keyInField(line, format.field)), value: line };
 }

@@ -70,6 +70,12 @@ export function writeRequest<Value>(
   };
 }
 
+/** The options of `Topic.send`, except the key. */
+export type TombstoneOptions = Omit<SendOptions, "key">;
+
+/** Returns the options that send a tombstone. @throws QuireError INVALID_FIELD without a key, because the record would delete nothing @internal */
+export const withTombstoneKey = (key: Key, options: TombstoneOptions): SendOptions => ({ ...options, key: keyBytes(key) });
+
 /** Programs without types may use `text` for numbers, for example. */
 function checkValue(value: unknown): Uint8Array | string | undefined {
   if (typeof value === "string" || value instanceof Uint8Array || value === undefined) return value;

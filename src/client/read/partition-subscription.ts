@@ -18,6 +18,8 @@ export interface FetchedBatch {
   readonly from: number;
   readonly to: number;
   readonly highWatermark: number;
+  /** The term of the leader that has sent the batch. */
+  readonly leaderTerm: number;
   /** The connection to which the flow-control credit of the batch is returned. */
   readonly connection: SubscribeConnection<PartitionSubscription>;
   readonly callNumber: number;
@@ -38,6 +40,8 @@ export interface PartitionSubscriptionParts {
   readonly onBatch: (batch: FetchedBatch) => void;
   /** Called when the next offset was out of range, usually because its record was deleted, and reading continues at `offset`. */
   readonly onSkip: (partition: number, offset: number) => void;
+  /** Called when the first subscription has converted a named position or a time to an offset. */
+  readonly onStart: (partition: number, offset: number) => void;
   /** Called when `subscribe` should be called again. */
   readonly onChange: () => void;
   /** Called when a subscription starts at or after the end offset. The partition is then done without a further batch. */
@@ -132,7 +136,7 @@ export class PartitionSubscription {
       }
       // After aborted records, a batch may be empty, or begin beyond the end.
       const from = Math.min(to, Math.max(batch.baseOffset, this.#next));
-      this.#parts.onBatch({ partition: this.partition, batch, from, to, highWatermark, connection, callNumber });
+      this.#parts.onBatch({ partition: this.partition, batch, from, to, highWatermark, leaderTerm: this.#term, connection, callNumber });
       hasNews = true;
       this.#failuresInRow = 0;
       this.#next = to;
@@ -143,7 +147,7 @@ export class PartitionSubscription {
   }
 
   onStarted({ offset, leader }: SubscribeStarted): void {
-    const { onSkip, onDone } = this.#parts;
+    const { onSkip, onStart, onDone } = this.#parts;
     this.#failuresInRow = 0;
     if (leader !== null) {
       this.#hint(leader);
@@ -155,7 +159,7 @@ export class PartitionSubscription {
     if (this.#isSkipping) {
       this.#isSkipping = false;
       onSkip(this.partition, offset);
-    }
+    } else onStart(this.partition, offset);
     if (offset < this.#end) return;
     this.close();
     onDone();

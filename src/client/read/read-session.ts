@@ -27,6 +27,8 @@ export interface ReadPlan {
    * after this call begin at `offset` or later.
    */
   readonly onSkip?: (partition: number, offset: number) => void;
+  /** Called with the offset at which a partition begins, if its start position is not an offset. */
+  readonly onStart?: (partition: number, offset: number) => void;
 }
 
 export interface ReadSessionParts {
@@ -82,6 +84,7 @@ export class ReadSession {
         this.#bytes += batch.batch.body.length;
       },
       onSkip: (partition, offset) => plan.onSkip?.(partition, offset),
+      onStart: (partition, offset) => plan.onStart?.(partition, offset),
       onChange: () => this.#schedule(),
       onDone: onChange,
       onFailure: (error) => this.#fail(error),

@@ -23,8 +23,8 @@ const PIECE_BYTES = 8 * KIB;
 /** The maximum size of a key or value that is copied as part of a piece. Larger ones are copied separately. */
 const SHARED_BYTES_MAX = PIECE_BYTES / 2;
 
-/** Returns a copy in its own memory. `Buffer.from` may use Node's shared pool instead, and the copy would then keep the whole pool in memory. */
-function copyOf(bytes: Buffer): Buffer {
+/** Returns a copy in its own memory. `Buffer.from` may use Node's shared pool instead, and the copy would then keep the whole pool in memory. @internal */
+export function copyOf(bytes: Buffer): Buffer {
   const copy = Buffer.allocUnsafeSlow(bytes.length);
   bytes.copy(copy);
   return copy;
@@ -110,18 +110,18 @@ export class ReceivedRecord<Value> implements RecordPlace {
     return this.#valueBytes;
   }
 
+  /** Whether the record has a key and no value. In a compacted topic and in a table, such a record deletes its key. An empty value is a value. */
+  get isTombstone(): boolean {
+    return this.#keyStart >= 0 && this.#valueStart < 0;
+  }
+
   /** The value, converted by the serializer. @throws QuireError CORRUPT_BATCH if the serializer throws; `cause` is the error of the serializer */
   get value(): Value {
     if (this.#value === undefined) {
       try {
         this.#value = { decoded: this.#serializer.deserialize(this.valueBytes) };
       } catch (cause) {
-        const why = cause instanceof Error ? cause.message : String(cause);
-        throw new QuireError(
-          "CORRUPT_BATCH",
-          `the value at offset ${this.offset} of ${this.topic}/${this.partition} cannot be read: ${why}; valueBytes has its bytes`,
-          { cause },
-        );
+        throw unreadableValue(this, cause);
       }
     }
     return this.#value.decoded;
@@ -140,6 +140,12 @@ export class ReceivedRecord<Value> implements RecordPlace {
     const { topic, partition, offset, timestampMs, key, value, headers } = this;
     return { topic, partition, offset, timestampMs, key, value, headers: headers.map((header) => ({ key: header.key, value: header.value.toString() })) };
   }
+}
+
+/** @param cause the error of the serializer @internal */
+export function unreadableValue({ topic, partition, offset }: RecordPlace, cause: unknown): QuireError {
+  const why = cause instanceof Error ? cause.message : String(cause);
+  return new QuireError("CORRUPT_BATCH", `the value at offset ${offset} of ${topic}/${partition} cannot be read: ${why}; valueBytes has its bytes`, { cause });
 }
 
 const NO_HEADERS: readonly RecordHeader[] = [];

@@ -3,7 +3,7 @@ import { limits, MIB } from "../../base/limits.js";
 import { checkNames, refuse } from "../option-checks.js";
 import { recordSize } from "../produce/record-size.js";
 import { JOB_NAMES } from "../produce/send-job-options.js";
-import type { SendOptions } from "../produce/send-options.js";
+import { type Key, type SendOptions, withTombstoneKey } from "../produce/send-options.js";
 import { recordTooLarge, type WriteRequest } from "../produce/topic-writer.js";
 import type { Topic } from "../topic.js";
 
@@ -42,11 +42,17 @@ export class Transaction {
    * @throws QuireError INVALID_TRANSACTION after the end of the transaction, TRANSACTION_TOO_LARGE, RECORD_TOO_LARGE, INVALID_SETTING, INVALID_FIELD
    */
   send<Value>(topic: Topic<Value>, value: Exactly<Value>, options: TransactionSendOptions = {}): void {
-    if (typeof topic?.prepare !== "function") refuse("topic", `the topic must be the result of quire.topic(name), not ${JSON.stringify(topic)}`);
+    checkTopic(topic);
     if ((options as SendOptions | null)?.jobId !== undefined)
       refuse("jobId", "a record of a transaction cannot have a jobId; send it without the id, or outside of the transaction");
     checkNames("tx.send", options, NAMES);
     this.add(topic.name, topic.prepare(value, options));
+  }
+
+  /** Adds a tombstone, like `Topic.sendTombstone`. @throws QuireError the errors of `send` */
+  sendTombstone<Value>(topic: Topic<Value>, key: Key, options: Omit<TransactionSendOptions, "key"> = {}): void {
+    checkTopic(topic);
+    this.send(topic.withoutValues(), undefined, withTombstoneKey(key, options));
   }
 
   /** @throws QuireError as `send` @internal */
@@ -65,6 +71,10 @@ export class Transaction {
   end(): void {
     this.#hasEnded = true;
   }
+}
+
+function checkTopic<Value>(topic: Topic<Value>): void {
+  if (typeof topic?.prepare !== "function") refuse("topic", `the topic must be the result of quire.topic(name), not ${JSON.stringify(topic)}`);
 }
 
 const ownBytes = <Content>(content: Content): Content | Buffer => (content instanceof Uint8Array ? Buffer.from(content) : content);

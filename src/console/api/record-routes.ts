@@ -51,7 +51,7 @@ export function recordRoutes(clock: Clock): readonly Route[] {
   ];
 }
 
-/** @throws QuireError OFFSET_OUT_OF_RANGE if the record was deleted, was aborted, or is not written yet */
+/** @throws QuireError OFFSET_OUT_OF_RANGE if the record was deleted, compacted or aborted, or is not written yet */
 async function readRecord(quire: Quire, at: PathValues, clock: Clock, signal: AbortSignal): Promise<ReceivedRecord<unknown>> {
   const { topic: name, partition, offset } = at;
   const topic = quire.topic(name, { serializer: bytes });
@@ -66,7 +66,7 @@ async function readRecord(quire: Quire, at: PathValues, clock: Clock, signal: Ab
   } catch (thrown) {
     throw await explainWait(quire, { topic: name, partitions: [partition] }, thrown);
   }
-  throw missing("the transaction that wrote it was aborted");
+  throw missing("compaction has removed it, or the transaction that wrote it was aborted");
 }
 
 /** Sends bytes as a file, which no browser opens as a page. Names of topics have no characters that end the name of a file. */

@@ -234,3 +234,11 @@ test("--version prints the version of this package in every folder", async () =>
   const { version } = JSON.parse(readFileSync(new URL("../../../../package.json", import.meta.url), "utf8")) as { version: string };
   assert.deepEqual(await runQuire(["--version"], { folder }), { code: 0, stdout: `${version}\n`, stderr: "" });
 });
+
+test("a tombstone differs from an empty value in both directions", async () => {
+  cluster.createTopic("prices", 1);
+  await quire(["produce", "prices", "--key-separator", ":", "--tombstone", "null"], { input: "a:\nb:null\nc:nullable\n" });
+  assert.deepEqual(cluster.values("prices"), ["", undefined, "nullable"]);
+  const { stdout } = await quire(["consume", "prices", "--to-end", "--key-separator", "=", "--tombstone", "(deleted)"]);
+  assert.equal(stdout, "a=\nb=(deleted)\nc=nullable\n");
+});

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
 import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
 import { METADATA_REPLICA_SET, replicaId } from "../../../src/base/ids.js";
-import { checkTopicSettings } from "../../../src/cluster/controller/check-topic-settings.js";
+import { checkTopicSettings, settingsAtLevel } from "../../../src/cluster/controller/check-topic-settings.js";
 import type { TopicRequest } from "../../../src/cluster/view.js";
 import { EntryKind } from "../../../src/replica/replica-ports.js";
 import { broker, founding, id, node, settings } from "../examples.js";
@@ -82,6 +82,15 @@ test("unknown settings are refused, and zero where it has no meaning", () => {
   assert.throws(() => checkTopicSettings({ retentoinMs: 1 } as object));
   assert.throws(() => checkTopicSettings({ flushIntervalMs: 0 }));
   checkTopicSettings({ retentionMs: 0, retentionBytes: 0, segmentAgeMs: 0 });
+});
+
+test("below feature level 6, compaction is refused, and no command contains its settings", () => {
+  assert.throws(() => checkTopicSettings({ cleanup: "compress" } as object), { reason: "INVALID_SETTING" });
+  for (const change of [{ cleanup: "compact" }, { compactionLagMs: 0 }, { tombstoneRetentionMs: 1_000 }] as const) {
+    assert.throws(() => settingsAtLevel(change, 5), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
+    assert.deepEqual(settingsAtLevel(change, 6), change);
+  }
+  assert.deepEqual(settingsAtLevel({ cleanup: "delete", retentionMs: 0 }, 5), { retentionMs: 0 });
 });
 
 test("creating an existing topic is refused, with a detail that tells whether it has the requested settings", async () => {

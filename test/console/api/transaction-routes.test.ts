@@ -27,7 +27,7 @@ test("reads name the open transaction that holds them up, and pass over its reco
   const found = async (query: string): Promise<string[]> => (await api.search(`/topics/orders/records?${query}`)).records.map(({ value }) => value.preview);
   assert.deepEqual(await found("limit=3"), ["last", "first"], "blocks without records do not end a search backward");
   assert.deepEqual(await found("limit=3&from=earliest"), ["first", "last"]);
-  assert.match(JSON.stringify((await api.get("/topics/orders/records/0/5")).json), /no record at offset 5; the transaction that wrote it was aborted/);
+  assert.match(JSON.stringify((await api.get("/topics/orders/records/0/5")).json), /no record at offset 5; .* the transaction that wrote it was aborted/);
 });
 
 test("the coordinators of transactions count as replicas, but not as a topic", async (t) => {

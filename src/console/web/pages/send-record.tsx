@@ -36,6 +36,7 @@ function SendRecord({ topic }: { readonly topic: string }) {
   const partition = useSignal("");
   const value = useSignal("");
   const headers = useSignal("");
+  const isTombstone = useSignal(false);
   const lines = headers.value.split("\n").filter((line) => line.trim() !== "");
   const badLine = lines.find((line) => !/^[^:]+:/.test(line));
   const isPartition = /^\d*$/.test(partition.value);
@@ -45,7 +46,16 @@ function SendRecord({ topic }: { readonly topic: string }) {
         <Field label="Key" text={key} note="Records with the same key keep their order." />
         <Field label="Partition" text={partition} placeholder="by key" note={isPartition ? "" : "Use a whole number."} />
       </div>
-      <Field label="Value" text={value} rows={8} />
+      {!isTombstone.value && <Field label="Value" text={value} rows={8} />}
+      <label class="check">
+        <input
+          type="checkbox"
+          onChange={({ currentTarget }) => {
+            isTombstone.value = currentTarget.checked;
+          }}
+        />
+        Send a tombstone, which deletes the key from a compacted topic
+      </label>
       <Field
         label="Headers"
         text={headers}
@@ -59,12 +69,12 @@ function SendRecord({ topic }: { readonly topic: string }) {
       </p>
       <ActionRow
         action="Send"
-        isReady={badLine === undefined && isPartition}
+        isReady={badLine === undefined && isPartition && !(isTombstone.value && key.value === "")}
         run={() =>
           send(topic, {
             ...(partition.value !== "" && { partition: Number(partition.value) }),
             ...(key.value !== "" && { key: asText(key.value) }),
-            value: asText(value.value),
+            ...(!isTombstone.value && { value: asText(value.value) }),
             headers: lines.map(headerOf),
           })
         }

@@ -1,0 +1,54 @@
+import { isUtf8 } from "node:buffer";
+import { QuireError } from "../../base/errors.js";
+import { copyOf, type ReceivedRecord, unreadableValue } from "../read/received-record.js";
+import { json, type Serializer, text } from "../serializers.js";
+import type { PartitionProgress } from "./partition-progress.js";
+import type { Row, TableRows } from "./table-rows.js";
+
+/** @internal */
+export interface RecordTarget<Value> {
+  readonly rows: TableRows<Value>;
+  readonly serializer: Serializer<Value>;
+  readonly onInvalid: (error: QuireError, record: ReceivedRecord<unknown>) => void;
+}
+
+/** Applies a record to the rows of a table. Ignores a record without a key. @throws QuireError TABLE_FULL, or the error of `onInvalid` @internal */
+export function applyRecord<Value>(target: RecordTarget<Value>, record: ReceivedRecord<Value>, { pass, repeatsBefore }: PartitionProgress): void {
+  const { rows, onInvalid } = target;
+  const { topic, partition, offset, keyBytes } = record;
+  if (keyBytes === undefined) return;
+  const isRepeated = offset < repeatsBefore;
+  if (!isUtf8(keyBytes)) {
+    if (!isRepeated)
+      onInvalid(new QuireError("INVALID_FIELD", `the key at offset ${offset} of ${topic}/${partition} is not UTF-8; a table needs text`), record);
+    return;
+  }
+  const key = keyBytes.toString();
+  if (isRepeated) {
+    // A repeated pass must not take a key back to an older value, or bring back a deleted key.
+    const known = rows.find(key, partition);
+    if (known?.offset === offset) known.pass = pass;
+    if (known === undefined || known.offset >= offset) return;
+  }
+  rows.replace(key, partition, rowOf(target, record, pass));
+}
+
+/**
+ * Returns undefined for a tombstone and for an invalid value. Keeping the previous value instead would make tables differ, because compaction removes that
+ * value for those that are opened later.
+ */
+function rowOf<Value>({ serializer, onInvalid }: RecordTarget<Value>, record: ReceivedRecord<Value>, pass: number): Row<Value> | undefined {
+  const { partition, offset, timestampMs, keyBytes, valueBytes } = record;
+  if (valueBytes === undefined) return undefined;
+  let value: Value;
+  try {
+    value = serializer.deserialize(mayKeepBytes(serializer, valueBytes) ? copyOf(valueBytes) : valueBytes);
+  } catch (cause) {
+    onInvalid(unreadableValue(record, cause), record);
+    return undefined;
+  }
+  return { value, partition, offset, timestampMs, bytes: (keyBytes?.length ?? 0) + valueBytes.length, pass, older: undefined };
+}
+
+/** The bytes of a record share their memory with neighbouring records. A value that refers to them would keep all of it. */
+const mayKeepBytes = (serializer: Serializer<unknown>, bytes: Buffer): boolean => serializer !== text && (serializer !== json() || !isUtf8(bytes));

@@ -1,0 +1,146 @@
+import { tombstoneRetentionOf } from "../../base/cleanup.js";
+import { QuireError } from "../../base/errors.js";
+import { onAbort } from "../../base/on-abort.js";
+import { abortable, pause } from "../abortable.js";
+import type { Admin } from "../admin/admin.js";
+import type { CallLimits } from "../connection/calls.js";
+import { mayRetryRead } from "../connection/retry.js";
+import type { OffsetLookup } from "../read/offset-lookup.js";
+import type { ReaderParts } from "../read/reader.js";
+import { latest } from "../read/topic-position.js";
+import type { Moment, PartitionProgress } from "./partition-progress.js";
+import type { TableFeed } from "./table-feed.js";
+import type { TableRows } from "./table-rows.js";
+
+/** @internal */
+export interface CatchUpParts<Value> extends ReaderParts<Value> {
+  readonly admin: Admin;
+  readonly offsets: OffsetLookup;
+}
+
+/** The minimum time between two checks that a table makes by itself. */
+const CHECK_PAUSE_MS = 1_000;
+
+/** Waits until a table is current, and removes the keys whose tombstones it has missed. `PartitionProgress` has the rules. @internal */
+export class CatchUp<Value> {
+  readonly #parts: CatchUpParts<Value>;
+  readonly #feed: TableFeed<Value>;
+  readonly #rows: TableRows<Value>;
+  readonly #stop: AbortSignal;
+  #topicId: string | undefined;
+  /** The number of passes that were repeated because a tombstone may have been missed. */
+  #repetitions = 0;
+
+  constructor(parts: CatchUpParts<Value>, feed: TableFeed<Value>, rows: TableRows<Value>, stop: AbortSignal) {
+    this.#parts = parts;
+    this.#feed = feed;
+    this.#rows = rows;
+    this.#stop = stop;
+  }
+
+  /** Resolves when the table has all records that were committed before the call. @throws QuireError DEADLINE, TOPIC_NOT_FOUND */
+  toEnd(limits: CallLimits): Promise<void> {
+    return this.#within(limits, "", (signal) => this.#check(signal));
+  }
+
+  /** Resolves when the table has a record that was just written, or a later one of its key. @throws QuireError DEADLINE, TOPIC_NOT_FOUND */
+  toRecord({ partition, offset }: { readonly partition: number; readonly offset: number }, limits: CallLimits): Promise<void> {
+    return this.#within(limits, "the record is written, but ", async (signal) => {
+      this.#feed.include(partition + 1);
+      const progress = this.#feed.partitions[partition];
+      await this.#feed.until(() => progress?.hasReached(offset + 1) === true, signal);
+      if (offset < 0 || progress?.isInDoubt === true) await this.#check(signal);
+    });
+  }
+
+  /** Follows added partitions, and checks the table after gaps and if the topic seems to be gone. @throws an error that must end the table */
+  async watch(): Promise<void> {
+    const { topic, metadata, ports, options } = this.#parts;
+    const [feed, stop] = [this.#feed, this.#stop];
+    const follow = (): void => {
+      const route = metadata.cache.topic(topic);
+      if (route !== undefined && route.topicId === this.#topicId) feed.include(route.partitions.length);
+      feed.progressed();
+    };
+    onAbort(stop, metadata.onChange(follow));
+    follow();
+    while (!stop.aborted) {
+      await feed.until(() => metadata.cache.topic(topic)?.topicId !== this.#topicId || feed.partitions.some(({ isInDoubt }) => isInDoubt), stop);
+      await this.#check(stop).catch((error: unknown) => {
+        if (!(error instanceof QuireError) || !mayRetryRead(error)) throw error;
+        options.logger.debug({ topic, error }, "the table could not be checked");
+      });
+      await pause(ports.clock, CHECK_PAUSE_MS, stop);
+    }
+  }
+
+  async #check(signal: AbortSignal): Promise<void> {
+    const { topic, offsets } = this.#parts;
+    const feed = this.#feed;
+    for (;;) {
+      const asked = feed.now();
+      const tombstoneRetentionMs = await this.#describe(signal);
+      const partitions = feed.partitions.slice();
+      const passes = partitions.map(({ pass }) => pass);
+      const ends = await offsets.offsets(topic, [...partitions.keys()], latest, { signal }, signal);
+      const isReached = (): boolean => partitions.every((progress, at) => progress.hasReached(ends.get(at) ?? 0));
+      // After a new pass has begun, the end offsets may belong to records that no longer exist.
+      const isOutdated = (): boolean => partitions.some(({ pass }, at) => pass !== passes[at]);
+      while (!isReached() && !isOutdated()) await feed.until(() => isReached() || isOutdated(), signal);
+      signal.throwIfAborted();
+      if (!isOutdated() && this.#confirm(partitions, asked, tombstoneRetentionMs)) return;
+    }
+  }
+
+  /** Returns false if a partition must be read again. */
+  #confirm(partitions: readonly PartitionProgress[], asked: Moment, tombstoneRetentionMs: number): boolean {
+    const { topic, options } = this.#parts;
+    const completed = new Map<number, number>();
+    const repetitions = this.#repetitions;
+    for (const [partition, progress] of partitions.entries()) {
+      if (progress.mayHaveMissedTombstone(tombstoneRetentionMs)) {
+        options.logger.info({ topic, partition }, "the table may have missed a tombstone, and reads the partition again");
+        this.#repetitions += 1;
+        this.#feed.readAgain(partition, true);
+      } else if (progress.confirm(asked)) completed.set(partition, progress.pass);
+    }
+    if (completed.size > 0) this.#rows.removeUnseen(completed);
+    return this.#repetitions === repetitions;
+  }
+
+  /** Begins to read new partitions, and returns the present `tombstoneRetentionMs`. @throws QuireError TOPIC_NOT_FOUND */
+  async #describe(signal: AbortSignal): Promise<number> {
+    const { topic, admin, options } = this.#parts;
+    const { topicId, partitions, settings } = await admin.getTopic(topic, { timeoutMs: options.deliveryTimeoutMs, signal });
+    this.#topicId ??= topicId;
+    if (topicId !== this.#topicId) {
+      throw new QuireError("TOPIC_NOT_FOUND", `topic ${topic} was deleted, and another one has its name now; open a new table`, { details: { topic } });
+    }
+    this.#feed.include(partitions);
+    return tombstoneRetentionOf(settings);
+  }
+
+  /** Runs `wait` with a signal that is aborted after the time limit, by the caller, and when the table ends. */
+  async #within({ timeoutMs, signal }: CallLimits, outcome: string, wait: (signal: AbortSignal) => Promise<void>): Promise<void> {
+    const { topic, options, ports } = this.#parts;
+    const limitMs = timeoutMs ?? options.deliveryTimeoutMs;
+    const repetitions = this.#repetitions;
+    const ended = new AbortController();
+    const timer = ports.clock.after(limitMs, () => {
+      const why =
+        this.#repetitions - repetitions > this.#feed.partitions.length
+          ? "reading it takes more than half of the time for which tombstones stay; raise the topic's tombstoneRetentionMs"
+          : "an open transaction or a partition without a leader may hold it up";
+      ended.abort(new QuireError("DEADLINE", `${outcome}the table of topic ${topic} has not caught up within ${limitMs} ms (timeoutMs); ${why}`));
+    });
+    const signals = signal === undefined ? [this.#stop] : [this.#stop, signal];
+    const listeners = signals.map((source) => onAbort(source, () => ended.abort(source.reason)));
+    try {
+      for (const source of signals) source.throwIfAborted();
+      await abortable(wait(ended.signal), ended.signal);
+    } finally {
+      timer.cancel();
+      for (const stopListening of listeners) stopListening();
+    }
+  }
+}

@@ -1,0 +1,117 @@
+import { onAbort } from "../../base/on-abort.js";
+import { BodyDecompressor } from "../compression/body-decompressor.js";
+import type { FetchedBatch } from "../read/partition-subscription.js";
+import { type ReadPlan, ReadSession } from "../read/read-session.js";
+import type { ReaderParts } from "../read/reader.js";
+import { ReceivedBatch } from "../read/received-record.js";
+import { earliest } from "../read/topic-position.js";
+import { applyRecord, type RecordTarget } from "./apply-record.js";
+import { type Moment, PartitionProgress } from "./partition-progress.js";
+
+/** Reads all partitions of a topic into the rows of a table, until `stop` is aborted. @internal */
+export class TableFeed<Value> {
+  /** Indexed by partition number. */
+  readonly partitions: PartitionProgress[] = [];
+  readonly #parts: ReaderParts<Value>;
+  readonly #target: RecordTarget<Value>;
+  readonly #stop: AbortSignal;
+  readonly #session: ReadSession;
+  readonly #decompressor: BodyDecompressor;
+  readonly #waiters = new Set<() => void>();
+  #wake: () => void = () => {};
+
+  constructor(parts: ReaderParts<Value>, target: RecordTarget<Value>, stop: AbortSignal) {
+    this.#parts = parts;
+    this.#target = target;
+    this.#stop = stop;
+    this.#decompressor = new BodyDecompressor(parts.topic);
+    const plan: ReadPlan = {
+      topic: parts.topic,
+      startPositions: new Map(),
+      endOffsets: new Map(),
+      includesNewPartitions: false,
+      outOfRange: "earliest",
+      uncommitted: false,
+      // The deleted records may have contained tombstones.
+      onSkip: (partition) => this.readAgain(partition, false),
+      onStart: (partition, offset) => {
+        this.partitions[partition]?.started(offset);
+        this.progressed();
+      },
+    };
+    this.#session = new ReadSession(plan, parts, () => this.#wake());
+    onAbort(stop, () => this.#session.close());
+  }
+
+  now(): Moment {
+    const { clock } = this.#parts.ports;
+    return { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs() };
+  }
+
+  /** Begins to read the partitions below `count` that are new. */
+  include(count: number): void {
+    for (let partition = this.partitions.length; partition < count; partition++) {
+      this.partitions.push(new PartitionProgress(this.now()));
+      this.#session.add(partition, earliest);
+    }
+  }
+
+  readAgain(partition: number, keepsOffsets: boolean): void {
+    this.partitions[partition]?.beginPass(this.now(), keepsOffsets);
+    this.#session.add(partition, earliest);
+  }
+
+  /** Resolves when `condition` is true, which is tested after each progress. Rejects with the signal's reason. */
+  until(condition: () => boolean, signal: AbortSignal): Promise<void> {
+    return new Promise((resolve, reject) => {
+      signal.throwIfAborted();
+      if (condition()) return resolve();
+      const waiter = (): void => {
+        if (!signal.aborted && !condition()) return;
+        this.#waiters.delete(waiter);
+        stopListening();
+        if (signal.aborted) reject(signal.reason);
+        else resolve();
+      };
+      const stopListening = onAbort(signal, waiter);
+      this.#waiters.add(waiter);
+    });
+  }
+
+  /** Resolves after `stop`. @throws an error that must end the table */
+  async run(): Promise<void> {
+    const session = this.#session;
+    while (!this.#stop.aborted) {
+      const fetched = session.shift();
+      if (fetched !== undefined) {
+        await this.#apply(fetched);
+        session.release(fetched);
+      } else if (session.failure !== undefined) throw session.failure;
+      else {
+        await new Promise<void>((resolve) => {
+          this.#wake = resolve;
+        });
+      }
+    }
+  }
+
+  async #apply(fetched: FetchedBatch): Promise<void> {
+    const { topic, serializer } = this.#parts;
+    const progress = this.partitions[fetched.partition] as PartitionProgress;
+    const { pass } = progress;
+    const body = await this.#decompressor.body(fetched, this.#session.first);
+    if (progress.pass !== pass) return;
+    for (const record of new ReceivedBatch({ topic, ...fetched }, fetched.batch, body, serializer)) {
+      // A listener may have closed the table.
+      if (this.#stop.aborted) return;
+      applyRecord(this.#target, record, progress);
+    }
+    progress.advance(fetched, this.now());
+    this.progressed();
+  }
+
+  /** Tests the conditions of `until` again. */
+  progressed(): void {
+    for (const waiter of this.#waiters) waiter();
+  }
+}

@@ -1,0 +1,207 @@
+import { QuireError } from "../../base/errors.js";
+import { onAbort } from "../../base/on-abort.js";
+import type { CallLimits } from "../connection/calls.js";
+import { checkNames } from "../option-checks.js";
+import type { Headers, SendOptions, SendResult, TombstoneOptions } from "../produce/send-options.js";
+import { CatchUp, type CatchUpParts } from "./catch-up.js";
+import { TableFeed } from "./table-feed.js";
+import { resolveTableOptions, type TableOptions } from "./table-options.js";
+import { type TableChange, type TableListener, TableRows } from "./table-rows.js";
+
+export interface TableWriteOptions {
+  readonly headers?: Headers;
+  /** The time limit in milliseconds for the table to show the record, after it was acknowledged. Default: `deliveryTimeoutMs`. */
+  readonly timeoutMs?: number;
+  /** Cancels the call, which then rejects with the signal's reason. The record may still be written. */
+  readonly signal?: AbortSignal;
+}
+
+/** @internal */
+export interface TableParts<Value> extends CatchUpParts<Value> {
+  send(value: Value, options: SendOptions): Promise<SendResult>;
+  sendTombstone(key: string, options: TombstoneOptions): Promise<SendResult>;
+}
+
+/**
+ * The newest value of each key of a topic, in memory and kept up to date. `Topic.table` creates it. It contains only committed records, and is read like a
+ * `Map`. The values are shared, so the program must not change them.
+ *
+ * After it has ended, the table keeps its last content. After an error, `done` rejects. If this rejection is not handled, the process ends, so that no program
+ * continues with outdated values without knowing it.
+ */
+export class Table<Value> implements ReadonlyMap<string, Value>, AsyncDisposable {
+  readonly topic: string;
+  /**
+   * Resolves when the table or its client was closed. Rejects with the error that has ended the table: a QuireError such as TABLE_FULL, TOPIC_NOT_FOUND,
+   * PERMISSION_DENIED or CORRUPT_BATCH, or the error of `onInvalid`.
+   */
+  readonly done: Promise<void>;
+  readonly #parts: TableParts<Value>;
+  readonly #rows: TableRows<Value>;
+  readonly #catchUp: CatchUp<Value>;
+  readonly #listeners = new Set<TableListener<Value>>();
+  /** Its reason is the error of calls after the end. */
+  readonly #stop = new AbortController();
+  #hasFailed = false;
+
+  /** @internal */
+  static async open<Value>(parts: TableParts<Value>, options: TableOptions): Promise<Table<Value>> {
+    const { timeoutMs, signal, ...resolved } = resolveTableOptions(options);
+    const limits = { timeoutMs, ...(signal !== undefined && { signal }) };
+    await parts.metadata.topic(parts.topic, limits);
+    parts.closing.throwIfAborted();
+    const table = new Table(parts, resolved);
+    try {
+      await table.sync(limits);
+    } catch (error) {
+      // The caller gets this error, so it must not also cause an unhandled rejection of `done`.
+      table.done.catch(() => {});
+      await table.close();
+      throw error;
+    }
+    table.#catchUp.watch().catch(table.#fail);
+    return table;
+  }
+
+  private constructor(parts: TableParts<Value>, { bytesMax, onInvalid }: TableOptions & { readonly bytesMax: number }) {
+    const { topic, serializer, options, closing } = parts;
+    const stop = this.#stop.signal;
+    this.topic = topic;
+    this.#parts = parts;
+    this.#rows = new TableRows(topic, bytesMax, {
+      onChange: (change) => {
+        for (const listener of [...this.#listeners]) this.#call(listener, change);
+      },
+    });
+    const warn = (error: QuireError): void => options.logger.warn({ topic, error }, "the table leaves out an invalid record");
+    const feed = new TableFeed(parts, { rows: this.#rows, serializer, onInvalid: onInvalid ?? warn }, stop);
+    this.#catchUp = new CatchUp(parts, feed, this.#rows, stop);
+    this.done = new Promise((resolve, reject) => onAbort(stop, () => (this.#hasFailed ? reject(stop.reason) : resolve())));
+    onAbort(
+      stop,
+      onAbort(closing, () => this.#stop.abort(closing.reason)),
+    );
+    feed.run().catch(this.#fail);
+  }
+
+  /** The number of keys. */
+  get size(): number {
+    return this.#rows.visible.size;
+  }
+
+  /** The size that counts toward `bytesMax`. */
+  get bytes(): number {
+    return this.#rows.bytes;
+  }
+
+  get(key: string): Value | undefined {
+    return this.#rows.visible.get(key)?.value;
+  }
+
+  has(key: string): boolean {
+    return this.#rows.visible.has(key);
+  }
+
+  *keys(): Generator<string, undefined> {
+    yield* this.#rows.visible.keys();
+  }
+
+  *values(): Generator<Value, undefined> {
+    for (const { value } of this.#rows.visible.values()) yield value;
+  }
+
+  *entries(): Generator<[string, Value], undefined> {
+    for (const [key, { value }] of this.#rows.visible) yield [key, value];
+  }
+
+  [Symbol.iterator](): Generator<[string, Value], undefined> {
+    return this.entries();
+  }
+
+  forEach(visit: (value: Value, key: string, table: Table<Value>) => void, thisArg?: unknown): void {
+    for (const [key, { value }] of this.#rows.visible) visit.call(thisArg, value, key, this);
+  }
+
+  /**
+   * Calls `listener` after each change, until the returned function is called. With `existing`, it is first called for every present key. The table does not
+   * wait for a promise of the listener, and writes its errors to the log. A table that has fallen behind can leave out values that compaction has removed.
+   */
+  onChange(listener: (change: TableChange<Value>) => unknown, options: { readonly existing?: boolean } = {}): () => void {
+    checkNames("onChange", options, ["existing"]);
+    const registered = { onChange: listener };
+    if (options.existing === true) for (const [key, value] of this) this.#call(registered, { kind: "set", key, value, previous: undefined });
+    this.#listeners.add(registered);
+    return () => void this.#listeners.delete(registered);
+  }
+
+  /**
+   * Writes a value. Resolves when it is acknowledged, and the table has this value or a later one. Of concurrent writes to a key, the last one wins.
+   *
+   * @throws QuireError the errors of `Topic.send` and `sync`
+   */
+  set(key: string, value: Value, options: TableWriteOptions = {}): Promise<void> {
+    return this.#write("set", key, options, (sendOptions) => this.#parts.send(value, { ...sendOptions, key }));
+  }
+
+  /** Writes a tombstone, even if the table lacks the key. Resolves and throws like `set`. */
+  delete(key: string, options: TableWriteOptions = {}): Promise<void> {
+    return this.#write("delete", key, options, (sendOptions) => this.#parts.sendTombstone(key, sendOptions));
+  }
+
+  /**
+   * Resolves when the table contains every record that was acknowledged or committed before the call, by any client. Default limit: `deliveryTimeoutMs`.
+   *
+   * @throws QuireError DEADLINE, CANCELLED if the table is closed, or the error that has ended the table
+   */
+  async sync(limits: CallLimits = {}): Promise<void> {
+    checkNames("sync", limits, ["timeoutMs", "signal"]);
+    await this.#catchUp.toEnd(limits);
+  }
+
+  /** Stops following the topic. Can be called more than once. */
+  async close(): Promise<void> {
+    this.#stop.abort(new QuireError("CANCELLED", `the table of topic ${this.topic} is closed`));
+    this.#listeners.clear();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #write(call: string, key: string, options: TableWriteOptions, send: (options: TombstoneOptions) => Promise<SendResult>): Promise<void> {
+    checkNames(call, options, ["headers", "timeoutMs", "signal"]);
+    checkKey(key);
+    this.#stop.signal.throwIfAborted();
+    const { timeoutMs: _, ...sendOptions } = options;
+    const { headers: __, ...limits } = options;
+    const known = this.#rows.rowsOf(key).map(({ partition }) => partition);
+    const sent = await send(sendOptions);
+    // Since partitions were added, the key may have another partition. Compaction would keep its former record for ever.
+    const former = known.filter((partition) => partition !== sent.partition);
+    const tombstones = await Promise.all(former.map((partition) => this.#parts.sendTombstone(key, { ...sendOptions, partition })));
+    await Promise.all([sent, ...tombstones].map((record) => this.#catchUp.toRecord(record, limits)));
+  }
+
+  #call({ onChange }: TableListener<Value>, change: TableChange<Value>): void {
+    const report = (error: unknown): void => this.#parts.options.logger.error({ topic: this.topic, key: change.key, error }, "a listener of the table failed");
+    try {
+      const result = onChange(change);
+      if (result instanceof Promise) result.catch(report);
+    } catch (error) {
+      report(error);
+    }
+  }
+
+  readonly #fail = (error: unknown): void => {
+    if (this.#stop.signal.aborted) return;
+    this.#hasFailed = true;
+    this.#stop.abort(error);
+  };
+}
+
+/** Half of a surrogate pair would be written as another character, so that `get` would not find the key. @throws QuireError INVALID_FIELD */
+function checkKey(key: unknown): void {
+  if (typeof key === "string" && Buffer.from(key).toString() === key) return;
+  const what = typeof key === "string" ? "has half of a surrogate pair" : `is ${key === null ? "null" : `of type ${typeof key}`}`;
+  throw new QuireError("INVALID_FIELD", `the key ${what}; the keys of a table are text`, { fields: [{ field: "key", description: "not text" }] });
+}
