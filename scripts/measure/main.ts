@@ -14,6 +14,7 @@ import { measureManyUsers } from "./many-users.js";
 import { measureMemory, measureMemoryOfPartitions } from "./memory.js";
 import { measureMonitoringCost } from "./monitoring-cost.js";
 import { measureQueueFaults } from "./queue-faults.js";
+import { measureRolling } from "./rolling.js";
 import { measureScrapes } from "./scrapes.js";
 import { measureSecurityLatency, measureSecurityThroughput } from "./security-cost.js";
 import { measureTransfers } from "./transfers.js";
@@ -27,6 +28,7 @@ const MEASUREMENTS: Readonly<Record<string, () => Promise<void>>> = {
   "first-record": measureFirstRecord,
   failover: () => measureFailover({ kills: 10, pauses: 4 }),
   restart: () => measureRestart(2_000 * MIB),
+  rolling: () => measureRolling(partitions),
   groups: async () => {
     for (const members of [100, 1_000]) {
       await withCluster(({ cluster, quire }) => measureGroup(cluster, quire, { members, partitions: 1_000, printFigure }));
@@ -53,12 +55,19 @@ const FAULT_LOOPS = { consumers: measureConsumerFaults, queues: measureQueueFaul
 
 const { values: options, positionals: names } = parseArgs({
   allowPositionals: true,
-  options: { minutes: { type: "string", default: "5" }, kills: { type: "string", default: "50" }, against: { type: "string" } },
+  options: {
+    minutes: { type: "string", default: "5" },
+    kills: { type: "string", default: "50" },
+    against: { type: "string" },
+    partitions: { type: "string", default: "48" },
+  },
 });
 const minutes = Number(options.minutes);
 if (!(minutes > 0)) throw new Error(`--minutes is ${options.minutes}; use a number above 0`);
 const kills = Number(options.kills);
 if (!Number.isInteger(kills) || kills < 1) throw new Error(`--kills is ${options.kills}; use a whole number above 0`);
+const partitions = Number(options.partitions);
+if (!Number.isInteger(partitions) || partitions < 1) throw new Error(`--partitions is ${options.partitions}; use a whole number above 0`);
 const known = Object.keys({ ...MEASUREMENTS, ...FAULT_LOOPS });
 const unknown = names.find((name) => !known.includes(name));
 if (unknown !== undefined) throw new Error(`there is no measurement ${unknown}; use ${known.join(", ")}`);

@@ -1,11 +1,15 @@
-import type { NodeId } from "../base/ids.js";
+import type { NodeId, ReplicaSetId } from "../base/ids.js";
+import type { Clock } from "../base/ports.js";
 import type { ClusterView } from "../cluster/view.js";
 import type { Member, Replica, ReplicaManager } from "../replica/replica-ports.js";
+import { awaitView } from "../routing/await-view.js";
 import type { BrokerContext } from "./broker-context.js";
 
 const CONCURRENCY = 32;
 /** The time after which no further leadership transfer begins. Elections then replace the remaining leaders. */
 const TIMEOUT_MS = 5_000;
+/** The longest wait for the elections of the successors. */
+const ELECTED_MS_MAX = 1_000;
 
 /**
  * Tries to move every leadership of this broker to another broker before this broker stops. Producers then wait for milliseconds instead of an election
@@ -20,17 +24,28 @@ export async function handOverAll(
   const total = led.length;
   if (total === 0) return;
   const giveUpMs = clock.monotonicMs() + TIMEOUT_MS;
-  let moved = 0;
+  const moved: ReplicaSetId[] = [];
   const workers = Array.from({ length: Math.min(CONCURRENCY, total) }, async () => {
     for (let replica = led.pop(); replica !== undefined && clock.monotonicMs() < giveUpMs; replica = led.pop()) {
       const successor = successorOf(replica, self.nodeId, parts.view);
       if (successor === undefined) continue;
       // A transfer can fail, for example because the successor does not take over in time. An election then replaces this leader.
-      if (await replica.transfer(successor.replicaId).catch(() => false)) moved += 1;
+      if (await replica.transfer(successor.replicaId).catch(() => false)) moved.push(replica.replicaSetId);
     }
   });
   await Promise.all(workers);
-  if (moved > 0) logger.info({ moved, led: total }, "leaderships moved to other brokers");
+  if (moved.length === 0) return;
+  await untilLedElsewhere(moved, parts.view, clock);
+  logger.info({ moved: moved.length, led: total }, "leaderships moved to other brokers");
+}
+
+/**
+ * A transfer ends when the successor begins its election. If this broker stopped then, the election would lack its vote, and its clients would have to look for
+ * the new leaders through another broker. While it stays, its refusals and its metadata streams name them.
+ */
+async function untilLedElsewhere(ids: readonly ReplicaSetId[], view: ClusterView, clock: Clock): Promise<void> {
+  const areLed = (): boolean => ids.every((id) => (view.leader(id)?.nodeId ?? view.self) !== view.self);
+  if (!areLed()) await awaitView({ view, clock }, ELECTED_MS_MAX, new AbortController().signal, areLed);
 }
 
 /**
