@@ -25,5 +25,9 @@ export const EntryKind = {
   gap: 12,
   /** The topics of which a partition is a copy. From feature level 6 on. */
   origins: 13,
+  /** The empty entry that begins a pass of compaction, and a segment. From feature level 6 on. */
+  compactionBegin: 14,
+  /** A chunk of records that a pass of compaction has kept, or the end of the pass. From feature level 6 on. */
+  compactionStep: 15,
 } as const;
 export type EntryKindCode = (typeof EntryKind)[keyof typeof EntryKind];

@@ -176,6 +176,28 @@ export const metrics = {
     labels: ["topic"],
     help: "Records that producers have written to the partitions that this broker leads.",
   },
+  quire_compaction_passes_total: {
+    type: "counter",
+    labels: ["outcome"],
+    help: "Passes of compaction over partitions that this broker leads: completed, interrupted (for example by an election) or failed.",
+  },
+  quire_compaction_removed_records_total: {
+    type: "counter",
+    labels: [],
+    help: "Records that completed passes of compaction have removed.",
+  },
+  quire_compaction_read_bytes_total: {
+    type: "counter",
+    unit: "bytes",
+    labels: [],
+    help: "Size of the entries that compaction has read.",
+  },
+  quire_compaction_written_bytes_total: {
+    type: "counter",
+    unit: "bytes",
+    labels: [],
+    help: "Size of the entries that compaction has written, counted once for all replicas.",
+  },
   quire_topic_received_bytes_total: {
     type: "counter",
     unit: "bytes",

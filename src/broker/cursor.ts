@@ -3,11 +3,14 @@ import { endOffsetOf, type Frame } from "../base/frame.js";
 import { frameBytes } from "../base/frame-codec.js";
 import { indexPlus, type LogIndex, type Offset, offset } from "../base/ids.js";
 import { EntryKind, type Replica } from "../replica/replica-ports.js";
+import type { ChunkCache } from "./compaction/chunk-cache.js";
+import { ChunkDirectory } from "./compaction/chunk-directory.js";
 import type { ReadTarget } from "./data-plane-port.js";
+import { findState } from "./partition-state.js";
 import type { TrafficCounters } from "./partition-traffic.js";
 import type { ReadMetrics } from "./read-metrics.js";
 import type { ReadPace, Turn } from "./read-pace.js";
-import { abortedOffsets, earliestOffset, readableOffset } from "./readable-range.js";
+import { abortedOffsets, compactedOffset, earliestOffset, readableOffset } from "./readable-range.js";
 import type { ServedPartitions } from "./served-partitions.js";
 
 /**
@@ -28,11 +31,15 @@ interface DiskTurn {
   bytes: number;
 }
 
+/** The result of a read, or undefined if the read must continue after the leadership and the position are checked again. */
+type Step = Frame[] | undefined;
+
 export interface CursorOptions {
   readonly partitions: ServedPartitions;
   readonly pace: ReadPace;
   readonly reads: ReadMetrics;
   readonly traffic: TrafficCounters;
+  readonly chunks: ChunkCache;
 }
 
 /**
@@ -45,19 +52,23 @@ export class Cursor {
   readonly #pace: ReadPace;
   readonly #reads: ReadMetrics;
   readonly #traffic: TrafficCounters;
+  readonly #chunks: ChunkCache;
   #replica: Replica | undefined;
   /** The log index at which the next read begins, if known. */
   #index: LogIndex | undefined;
+  /** The last result of a lookup. */
+  #foundIndex: LogIndex | undefined;
   #position: Offset;
   #seeks = 0;
   /** Whether the last read has found that all readable records were read already. */
   #wasCaughtUp = false;
 
-  constructor({ partitions, pace, reads, traffic }: CursorOptions, at: ReadTarget, position: Offset) {
+  constructor({ partitions, pace, reads, traffic, chunks }: CursorOptions, at: ReadTarget, position: Offset) {
     this.#partitions = partitions;
     this.#pace = pace;
     this.#reads = reads;
     this.#traffic = traffic;
+    this.#chunks = chunks;
     this.#at = at;
     this.#position = position;
   }
@@ -128,7 +139,7 @@ export class Cursor {
     this.#wasCaughtUp = this.#position >= this.end(replica);
   }
 
-  async #read({ bytesMax, atLeastOne, isWanted }: ReadOptions, disk: DiskTurn): Promise<Frame[]> {
+  async #read(options: ReadOptions, disk: DiskTurn): Promise<Frame[]> {
     for (;;) {
       const replica = this.check();
       this.#passAborted(replica);
@@ -136,34 +147,84 @@ export class Cursor {
         this.#wasCaughtUp = true;
         return [];
       }
-      const from = this.#knownIndex(replica);
-      const seeks = this.#seeks;
-      if (from === undefined) {
-        const found = await replica.log.indexOfOffset(this.#position);
-        if (seeks === this.#seeks) {
-          this.#replica = replica;
-          this.#index = found;
-        }
-        continue;
-      }
-      const through = replica.commitIndex;
-      if (from > through) return [];
-      const cached = replica.log.readCached(from, through, bytesMax);
-      if (cached === undefined && disk.turn === undefined) {
-        disk.turn = await this.#pace.turn(replica, bytesMax, isWanted);
-        if (disk.turn === undefined) return [];
-        // The wait may have taken seconds, so the leadership and the log are checked again.
-        continue;
-      }
-      const frames = cached ?? (await this.#readDisk(replica, from, through, bytesMax));
-      if (cached === undefined && frames !== undefined) disk.bytes += bytesOf(frames);
-      if (frames === undefined || seeks !== this.#seeks) continue;
-      const taken = this.#take(frames, replica, bytesMax, atLeastOne);
+      const isCompacted = this.#position < compactedOffset(replica);
+      const step = isCompacted ? this.#readChunk(replica, options, disk) : this.#readBatches(replica, options, disk);
+      const taken = step instanceof Promise ? await step : step;
+      if (taken === undefined) continue;
       if (taken.length > 0) this.#traffic.read(replica.replicaSetId, taken);
-      if (taken.length > 0 || this.#index === from) return taken;
-      // The entries before `#index` contain no wanted records.
-      if (frames.length >= SKIPPED_MAX) this.#index = undefined;
+      return taken;
     }
+  }
+
+  /** Returns no promise for batches in memory, which is the usual case. */
+  #readBatches(replica: Replica, options: ReadOptions, disk: DiskTurn): Step | Promise<Step> {
+    const from = this.#knownIndex(replica);
+    if (from === undefined) return this.#lookUp(replica);
+    const through = replica.commitIndex;
+    if (from > through) return [];
+    const cached = replica.log.readCached(from, through, options.bytesMax);
+    if (cached !== undefined) return this.#advance(cached, replica, options);
+    // Gigabytes of chunks may lie between two batches.
+    if (from !== this.#foundIndex && from <= (findState(replica, ChunkDirectory)?.lastIndex ?? 0)) return this.#lookUp(replica);
+    if (disk.turn === undefined) return this.#awaitTurn(replica, options, disk);
+    const seeks = this.#seeks;
+    return this.#readDisk(replica, from, through, options.bytesMax).then((frames) => {
+      if (frames === undefined) return undefined;
+      disk.bytes += bytesOf(frames);
+      // The partition forgets which of the compacted batches were aborted.
+      return seeks !== this.#seeks || this.#position < compactedOffset(replica) ? undefined : this.#advance(frames, replica, options);
+    });
+  }
+
+  #advance(frames: readonly Frame[], replica: Replica, { bytesMax, atLeastOne }: ReadOptions): Step {
+    const from = this.#index;
+    const taken = this.#take(frames, replica, bytesMax, atLeastOne);
+    if (taken.length > 0 || this.#index === from) return taken;
+    // The entries before `#index` contain no wanted records.
+    if (frames.length >= SKIPPED_MAX) this.#index = undefined;
+    return undefined;
+  }
+
+  async #readChunk(replica: Replica, options: ReadOptions, disk: DiskTurn): Promise<Step> {
+    const directory = findState(replica, ChunkDirectory);
+    const chunk = directory?.next(this.#position);
+    this.#index = undefined;
+    if (chunk === undefined) {
+      this.#position = offset(compactedOffset(replica));
+      return undefined;
+    }
+    let runs = chunk.records === 0 ? [] : this.#chunks.find(chunk);
+    if (runs === undefined) {
+      if (disk.turn === undefined) return await this.#awaitTurn(replica, options, disk);
+      runs = await this.#chunks.load(replica.log, chunk);
+      disk.bytes += chunk.bytes;
+      if (directory?.next(this.#position) !== chunk) return undefined;
+    }
+    const to = Math.min(chunk.to, compactedOffset(replica));
+    const { frames, next } = this.#chunks.take(chunk, runs, { from: this.#position, to, bytesMax: options.bytesMax, atLeastOne: options.atLeastOne });
+    this.#position = offset(next);
+    return frames.length > 0 || next < to ? frames : undefined;
+  }
+
+  async #lookUp(replica: Replica): Promise<undefined> {
+    const seeks = this.#seeks;
+    const position = this.#position;
+    try {
+      const found = await replica.log.indexOfOffset(position);
+      if (seeks !== this.#seeks) return;
+      this.#replica = replica;
+      this.#index = found;
+      this.#foundIndex = found;
+    } catch (error) {
+      // Compaction may have dropped the segment during the lookup.
+      if (position >= compactedOffset(replica)) throw error;
+    }
+  }
+
+  /** Returns no batches if the read is no longer wanted. The wait may take seconds. */
+  async #awaitTurn(replica: Replica, { bytesMax, isWanted }: ReadOptions, disk: DiskTurn): Promise<Step> {
+    disk.turn = await this.#pace.turn(replica, bytesMax, isWanted);
+    return disk.turn === undefined ? [] : undefined;
   }
 
   /** Moves past aborted records without reading them. */

@@ -4,6 +4,7 @@ import type { Metrics } from "../base/ports.js";
 import type { TopicPartition } from "../cluster/view.js";
 import type { Replica } from "../replica/replica-ports.js";
 import type { SegmentInfo } from "../storage/log.js";
+import { ChunkCache } from "./compaction/chunk-cache.js";
 import { type ConfirmOptions, withConfirmedRange } from "./confirm-read.js";
 import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "./copies/copies-port.js";
 import { type ReadCopyOptions, readCopy } from "./copies/read-copy.js";
@@ -53,10 +54,10 @@ export class LocalDataPlane implements DataPlane {
   readonly queues: LocalQueues;
   readonly transactions: LocalTransactions;
   readonly traffic = new TrafficCounters();
+  readonly pace: ReadPace;
   readonly #partitions: ServedPartitions;
   readonly #watch: PartitionWatch;
   readonly #deadlines: Deadlines;
-  readonly #pace: ReadPace;
   readonly #inflight: InflightBytes;
   readonly #produce: ProduceOptions;
   readonly #fetch: FetchOptions;
@@ -71,18 +72,18 @@ export class LocalDataPlane implements DataPlane {
     this.#partitions = new ServedPartitions(view, replicaOf);
     this.#watch = new PartitionWatch(view, replicaOf);
     this.#deadlines = new Deadlines(clock);
-    this.#pace = new ReadPace(clock);
+    this.pace = new ReadPace(clock);
     this.#inflight = new InflightBytes(inflightBytesMax, clock);
     this.#confirm = { partitions: this.#partitions, deadlines: this.#deadlines, confirmMsMax: CONFIRM_MS_MAX };
     this.queues = new LocalQueues({ ...options, partitions: this.#partitions, deadlines: this.#deadlines, traffic: this.traffic });
-    const shared = { ...this.#confirm, watch: this.#watch, clock, pace: this.#pace, leaderships: this.leaderships, traffic: this.traffic };
+    const shared = { ...this.#confirm, watch: this.#watch, clock, pace: this.pace, leaderships: this.leaderships, traffic: this.traffic };
     this.#groupOffsets = new LocalGroupOffsets({ ...shared, groups });
     this.transactions = new LocalTransactions({ ...options, ...this.#confirm, groupOffsets: this.#groupOffsets, queues: this.queues });
     const modules = { queues: this.queues, transactions: this.transactions };
     const room = { hasRoom, hasRoomAt, isAlive: (broker: NodeId) => view.isAlive(broker) };
     const commitSeconds = metrics.histogram("quire_commit_duration_seconds", {});
-    this.#produce = { ...shared, ...room, ...modules, inflight: this.#inflight, recordBytesMax, batchBytesMax, commitSeconds };
-    this.#fetch = { ...shared, reads: new ReadMetrics(options), waitersMax: fetchWaitersMax, waiters: 0 };
+    this.#produce = { ...shared, ...room, ...modules, inflight: this.#inflight, recordBytesMax, batchBytesMax, commitSeconds, records: options.records };
+    this.#fetch = { ...shared, reads: new ReadMetrics(options), chunks: new ChunkCache(options.records), waitersMax: fetchWaitersMax, waiters: 0 };
     this.#readCopy = { view, fetch: this.#fetch, records: options.records, queues: this.queues };
     this.#writeCopy = { ...this.#produce, view, queues: this.queues };
   }
@@ -148,7 +149,7 @@ export class LocalDataPlane implements DataPlane {
     this.queues.close(why);
     this.transactions.close();
     this.#watch.close();
-    this.#pace.close();
+    this.pace.close();
     this.#groupOffsets.close();
     this.#deadlines.close();
   }

@@ -1,3 +1,4 @@
+import { compactionModules } from "./compaction/compaction-module.js";
 import { copiesModule } from "./copies/copies-module.js";
 import { groupOffsetsModule } from "./group-offsets/group-offsets-module.js";
 import type { PartitionModule } from "./partition-module.js";
@@ -6,4 +7,11 @@ import { queuesModule } from "./queues/queues-module.js";
 import { transactionModules } from "./transactions/transaction-modules.js";
 
 /** All partition modules. Their sections in partition snapshots have this order. */
-export const installedModules: readonly PartitionModule[] = [producersModule, groupOffsetsModule, queuesModule, ...transactionModules, copiesModule];
+export const installedModules: readonly PartitionModule[] = [
+  producersModule,
+  groupOffsetsModule,
+  queuesModule,
+  ...transactionModules,
+  copiesModule,
+  ...compactionModules,
+];

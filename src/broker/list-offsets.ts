@@ -5,9 +5,13 @@ import { indexPlus, type Offset, offset, type Term } from "../base/ids.js";
 import { MIB } from "../base/limits.js";
 import type { TopicPartition } from "../cluster/view.js";
 import { EntryKind, type Replica } from "../replica/replica-ports.js";
+import { ChunkDirectory } from "./compaction/chunk-directory.js";
+import { findRun } from "./compaction/read-chunk.js";
+import { type Run, runOfFrame } from "./compaction/runs.js";
 import { type ConfirmOptions, confirm } from "./confirm-read.js";
 import type { Position } from "./data-plane-port.js";
-import { earliestOffset, readableOffset } from "./readable-range.js";
+import { findState } from "./partition-state.js";
+import { compactedOffset, earliestOffset, readableOffset } from "./readable-range.js";
 
 export interface ListedOffset {
   readonly offset: Offset;
@@ -51,10 +55,28 @@ function checkExists(at: TopicPartition, replica: Replica, requested: Offset): O
 async function atTimestamp(replica: Replica, timestampMs: number): Promise<Omit<ListedOffset, "term">> {
   const end = readableOffset(replica);
   const start = earliestOffset(replica);
-  const found = start < end ? await findFrame(replica, timestampMs, start) : undefined;
+  const found = start < end ? await findBatch(replica, timestampMs, start) : undefined;
   // The answer must not reveal records that consumers cannot read yet.
   if (found === undefined || found.baseOffset >= end) return { offset: end, timestampMs: undefined };
-  return { offset: offset(Math.max(found.baseOffset, start)), timestampMs: found.batch.maxTimestampMs };
+  return { offset: offset(Math.max(found.baseOffset, start)), timestampMs: found.maxTimestampMs };
+}
+
+/** Searches the chunks and then the batches after them. Compaction may move records from the latter to the former meanwhile. */
+async function findBatch(replica: Replica, timestampMs: number, start: Offset): Promise<Run | undefined> {
+  const isLate = ({ maxTimestampMs }: { readonly maxTimestampMs: number }): boolean => maxTimestampMs >= timestampMs;
+  for (let from = start; ; ) {
+    const directory = findState(replica, ChunkDirectory);
+    const searchedTo = offset(Math.max(from, compactedOffset(replica)));
+    const compacted = directory && (await findRun(replica.log, directory, { from, mayHave: isLate, isWanted: isLate }));
+    if (compacted !== undefined || searchedTo >= replica.highWatermark) return compacted;
+    from = searchedTo;
+    try {
+      const frame = await findFrame(replica, timestampMs, from);
+      if (compactedOffset(replica) <= from) return frame && runOfFrame(frame);
+    } catch (thrown) {
+      if (compactedOffset(replica) <= from) throw thrown;
+    }
+  }
 }
 
 /** Returns the first batch that ends after `start` and whose largest timestamp is at least `timestampMs`. */

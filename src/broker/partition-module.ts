@@ -40,6 +40,10 @@ export interface ModuleState {
   apply(entry: Frame, logStartOffset: Offset): void;
   /** Returns the first offset whose record the module needs in its original place. No `trim` entry deletes this record. Infinity if there is none. */
   firstNeededOffset?(logStartOffset: Offset): number;
+  /** Called when a `trim` entry has raised the log start offset. */
+  trimmed?(logStartOffset: Offset): void;
+  /** See `StateMachine.firstBatchOffset`. */
+  firstBatchOffset?(): number;
   /** See `StateMachine.oldestNeededIndex`. */
   oldestNeededIndex?(): number;
   /** Returns the content of the snapshot section. */

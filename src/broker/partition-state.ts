@@ -46,6 +46,12 @@ export class PartitionState implements StateMachine, ModuleStates {
     return this.#logStartOffset;
   }
 
+  firstBatchOffset(): Offset {
+    let first: number = this.#logStartOffset;
+    for (const state of this.#states) first = Math.max(first, state.firstBatchOffset?.() ?? first);
+    return offset(first);
+  }
+
   oldestNeededIndex(): number {
     return Math.min(...this.#states.map((state) => state.oldestNeededIndex?.() ?? Number.POSITIVE_INFINITY));
   }
@@ -128,7 +134,9 @@ export class PartitionState implements StateMachine, ModuleStates {
     // Leaders never propose a trim beyond the high watermark. Even if one did, the log start offset must not exceed the next offset.
     let start = Math.min(before, this.#nextOffset);
     for (const state of this.#states) start = Math.min(start, state.firstNeededOffset?.(this.#logStartOffset) ?? start);
-    if (start > this.#logStartOffset) this.#logStartOffset = offset(start);
+    if (start <= this.#logStartOffset) return;
+    this.#logStartOffset = offset(start);
+    for (const state of this.#states) state.trimmed?.(this.#logStartOffset);
   }
 
   #applyBatch(frame: Frame): void {

@@ -1,4 +1,5 @@
 import { InvariantError } from "../base/assert.js";
+import { compactionOf } from "../base/cleanup.js";
 import { QuireError, toQuireError } from "../base/errors.js";
 import { type NodeId, offset, type Term } from "../base/ids.js";
 import type { Duplicate } from "../base/job-options.js";
@@ -7,6 +8,7 @@ import type { RecordBatchHeader } from "../base/record-batch.js";
 import type { TopicPartition } from "../cluster/view.js";
 import { type Committed, EntryKind, type Placed, type Replica } from "../replica/replica-ports.js";
 import { checkBatch } from "./check-batch.js";
+import { checkKeys } from "./compaction/check-keys.js";
 import { type ConfirmOptions, confirm } from "./confirm-read.js";
 import type { ProduceRequest, ProduceResult } from "./data-plane-port.js";
 import type { Expiring, Slot } from "./deadlines.js";
@@ -16,6 +18,7 @@ import type { TrafficCounters } from "./partition-traffic.js";
 import { type Admission, type PendingBatch, SequenceCheck } from "./producers/sequence-check.js";
 import type { IndexedBatch, JobIntake } from "./queues/leader/job-intake.js";
 import type { LocalQueues } from "./queues/local-queues.js";
+import type { RecordCodec } from "./queues/record-codec.js";
 import type { ReadPace } from "./read-pace.js";
 import { checkTransactional } from "./transactions/check-transactional.js";
 import type { LocalTransactions } from "./transactions/local-transactions.js";
@@ -28,6 +31,7 @@ export interface ProduceOptions extends ConfirmOptions {
   readonly leaderships: ModuleLeaderships;
   readonly queues: Pick<LocalQueues, "hasGroups" | "intake" | "batchProposed">;
   readonly transactions: Pick<LocalTransactions, "participant">;
+  readonly records: Pick<RecordCodec, "cursor">;
   readonly commitSeconds: Histogram;
   readonly recordBytesMax: number;
   readonly batchBytesMax: number;
@@ -148,6 +152,7 @@ function admit(options: ProduceOptions, request: ProduceRequest): Admitted {
   const admission = sequences === undefined ? ({ kind: "next" } as const) : admissionOf(sequences, batch);
   const intake = request.jobs && options.queues.intake(replica);
   if (admission.kind !== "next") return { replica, batch, sequences, admission, intake, indexed: undefined };
+  if (compactionOf(topic.settings) !== undefined) checkKeys(request, options.records);
   checkPriority(options, request);
   const indexed = request.jobs && intake?.index(request.batch, request.jobs);
   checkRoom(options, request, request.batch.body.length, replica);

@@ -1,12 +1,19 @@
-import { type Offset, offset } from "../base/ids.js";
+import type { Offset } from "../base/ids.js";
 import type { Replica } from "../replica/replica-ports.js";
+import { ChunkDirectory } from "./compaction/chunk-directory.js";
 import { findState } from "./partition-state.js";
 import { OffsetSet } from "./queues/state/offset-set.js";
 import { AbortedOffsets } from "./transactions/participant/aborted-offsets.js";
 import { OpenTransactions } from "./transactions/participant/open-transactions.js";
 
-/** Returns the first offset that was not trimmed and is still in the log. */
-export const earliestOffset = (replica: Replica): Offset => offset(Math.max(replica.logStartOffset, replica.log.startOffset));
+/** Returns the offset before which records are read from chunks; 0 if the partition was never compacted. */
+export const compactedOffset = (replica: Pick<Replica, "machine">): number => findState(replica, ChunkDirectory)?.compactedTo ?? 0;
+
+/** Returns the first offset that was not trimmed and is still in the log, in its batch or in a chunk. */
+export function earliestOffset(replica: Replica): Offset {
+  const { logStartOffset, log } = replica;
+  return log.startOffset > logStartOffset && log.startOffset > compactedOffset(replica) ? log.startOffset : logStartOffset;
+}
 
 /**
  * Returns the offset after the last record that consumers can read: the first offset of the oldest open transaction, or else the high watermark. Code that
@@ -17,5 +24,9 @@ export const readableOffset = (replica: Replica): Offset =>
 
 const NONE = new OffsetSet();
 
-/** Returns the offsets of the records of aborted transactions, and the gaps of a copy. The result is reliable only from the earliest offset on. */
+/** Returns the offsets of the records of aborted transactions, and the gaps of a copy. The result is reliable only from the earliest and the compacted offset on. */
 export const abortedOffsets = (replica: Replica): Pick<OffsetSet, "has" | "count" | "nextGap"> => findState(replica, AbortedOffsets) ?? NONE;
+
+/** Returns how many offsets of a range have no record for consumers. Within a chunk, the number is an estimate. */
+export const countAbsent = (replica: Replica, from: number, to: number): number =>
+  (findState(replica, ChunkDirectory)?.countRemoved(from, to) ?? 0) + abortedOffsets(replica).count(Math.max(from, compactedOffset(replica)), to);

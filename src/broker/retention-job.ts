@@ -1,9 +1,11 @@
+import { hasRetention } from "../base/cleanup.js";
 import { toQuireError } from "../base/errors.js";
 import type { Offset } from "../base/ids.js";
 import type { Clock, ClusterTime, Logger, Moment, Timer } from "../base/ports.js";
 import type { ClusterView, TopicPartition } from "../cluster/view.js";
 import type { Replica } from "../replica/replica-ports.js";
 import type { SegmentInfo } from "../storage/log.js";
+import { retainedParts } from "./compaction/retained-parts.js";
 import { readableOffset } from "./readable-range.js";
 import { expiredThrough } from "./retention.js";
 
@@ -12,6 +14,8 @@ export interface RetentionJobOptions {
   readonly view: Pick<ClusterView, "partitionOf">;
   /** Deletes the records of these segments, and returns the new log start offset. */
   readonly expire: (at: TopicPartition, segments: readonly SegmentInfo[]) => Promise<Offset>;
+  /** Called in each period, so that compaction needs no timer of its own. */
+  readonly compact?: () => Promise<void>;
   readonly clock: Clock;
   readonly time: ClusterTime;
   readonly logger: Logger;
@@ -37,6 +41,7 @@ export class RetentionJob {
     this.#options = options;
     this.#timer = options.clock.every(options.periodMs, () => {
       if (!this.#isRunning) void this.run();
+      void options.compact?.();
     });
   }
 
@@ -69,9 +74,9 @@ export class RetentionJob {
 
   #trimFor(replica: Replica, { earliestMs }: Moment): Trim | undefined {
     const found = this.#options.view.partitionOf(replica.replicaSetId);
-    if (found === undefined) return undefined;
-    const segments = replica.log.segments();
-    const last = expiredThrough(segments, found.topic.settings, { logBytes: replica.log.bytes, earliestMs });
+    if (found === undefined || !hasRetention(found.topic.settings)) return undefined;
+    const { parts: segments, bytes: logBytes } = retainedParts(replica);
+    const last = expiredThrough(segments, found.topic.settings, { logBytes, earliestMs });
     if (last === undefined || last.endOffset <= replica.logStartOffset || last.endOffset > readableOffset(replica)) return undefined;
     return { at: { topic: found.topic.name, partition: found.partition.partition }, segments: segments.slice(0, segments.indexOf(last) + 1) };
   }

@@ -108,7 +108,18 @@ export const settings = {
     doc: "With flush=interval, the maximum time before a record is synced to disk.",
   }),
 
-  "retention.checkMs": duration({ default: 10 * SECOND_MS, min: 100, max: 3600 * SECOND_MS, doc: "How often leaders look for expired records." }),
+  "retention.checkMs": duration({
+    default: 10 * SECOND_MS,
+    min: 100,
+    max: 3600 * SECOND_MS,
+    doc: "How often leaders look for expired records and for partitions to compact.",
+  }),
+  "compaction.memoryBytes": bytes({
+    default: 128 * MIB,
+    min: 1024,
+    max: 4 * GIB,
+    doc: "Memory for keys while a partition is compacted, at about 13 bytes for each key. A partition with more new keys takes several passes.",
+  }),
 
   "produce.recordBytesMax": bytes({
     default: limits.recordBytes,

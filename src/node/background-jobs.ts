@@ -1,5 +1,6 @@
 import { countdown, ownCall } from "../base/call-context.js";
 import { METADATA_REPLICA_SET, type NodeId } from "../base/ids.js";
+import { Compactor } from "../broker/compaction/compactor.js";
 import type { LocalDataPlane } from "../broker/data-plane.js";
 import { ModuleTicks } from "../broker/module-ticks.js";
 import { RetentionJob } from "../broker/retention-job.js";
@@ -19,6 +20,7 @@ import type { BrokerContext } from "./broker-context.js";
 import type { ControlPlane } from "./create-control-plane.js";
 import type { BrokerStatistics } from "./create-statistics.js";
 import { registerElsewhere } from "./other-brokers.js";
+import { recordCodec } from "./record-codec.js";
 
 const TRANSFER_MS_MAX = 10_000;
 
@@ -83,20 +85,43 @@ function createLeaderBalancer({ ports, logger }: BrokerContext, { view, routing,
   });
 }
 
+function createCompactor({ config, disk, ports, metrics, logger }: BrokerContext, { view, replicas, dataPlane, hasRoomAt }: BackgroundJobsParts): Compactor {
+  return new Compactor({
+    replicas: () => replicas.all(),
+    view,
+    queues: dataPlane.queues,
+    pace: dataPlane.pace,
+    records: recordCodec,
+    hasRoom: (bytes) => disk.space.admits(bytes),
+    hasRoomAt,
+    memoryBytes: config.compaction.memoryBytes,
+    checkMs: config.retention.checkMs,
+    clock: ports.clock,
+    time: disk.time,
+    random: ports.random,
+    metrics,
+    logger,
+  });
+}
+
 /**
  * Creates the jobs that delete expired records, producers, producer names and consumer groups, and the committed offsets of deleted groups. The jobs measure
  * age in cluster time.
  */
-function createExpiryJobs({ config, disk, peerClient, ports, logger }: BrokerContext, parts: BackgroundJobsParts): readonly { stop(): void }[] {
+function createExpiryJobs(context: BrokerContext, parts: BackgroundJobsParts): readonly { stop(): void }[] {
+  const { config, disk, peerClient, ports, logger } = context;
   const { view, metadata, replicas, dataPlane, controlPlane } = parts;
   const { clock } = ports;
   const { time } = disk;
   const all = (): ReturnType<LocalReplicaManager["all"]> => replicas.all();
+  const compactor = createCompactor(context, parts);
   return [
+    compactor,
     new RetentionJob({
       replicas: all,
       view,
       expire: (at, segments) => dataPlane.expire(at, segments),
+      compact: () => compactor.check(),
       clock,
       time,
       logger,

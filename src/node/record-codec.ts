@@ -2,14 +2,19 @@ import { QuireError } from "../base/errors.js";
 import { limits, MIB } from "../base/limits.js";
 import { murmur2 } from "../base/murmur2.js";
 import { keyHash, type RecordCodec, type RecordLayout } from "../broker/queues/record-codec.js";
+import { loadCodec } from "../wire/compression/codecs.js";
 import { uncompressBatch } from "../wire/compression/uncompress-batch.js";
 import { RecordsCursor, RecordsEncoder } from "../wire/records-codec.js";
 
 const SLICE_BYTES = MIB;
 
-/** Lets queue groups read records with the codecs of the protocol. */
+/** Lets queue groups, copies and compaction read records with the codecs of the protocol. */
 export const recordCodec: RecordCodec = {
   uncompress: ({ baseOffset, batch, body }) => uncompressBatch(`the batch at offset ${baseOffset}`, batch, body),
+
+  gzip: async (body) => (await loadCodec("gzip")).compress(body),
+
+  cursor: (body) => new RecordsCursor(body),
 
   layout(body, count) {
     const scan = new LayoutScan(body, count);

@@ -76,8 +76,11 @@ export class AppliedState {
   }
   get logStartOffset(): Offset {
     const { log, machine } = this.#options;
-    const trimmed = machine.logStartOffset?.() ?? offset(0);
-    return trimmed > log.startOffset ? trimmed : log.startOffset;
+    return log.startOffset > this.#firstBatchOffset ? log.startOffset : (machine.logStartOffset?.() ?? offset(0));
+  }
+  get #firstBatchOffset(): Offset {
+    const { machine } = this.#options;
+    return machine.firstBatchOffset?.() ?? machine.logStartOffset?.() ?? offset(0);
   }
 
   applyThrough(index: LogIndex): void {
@@ -128,18 +131,18 @@ export class AppliedState {
   }
 
   #checkpointAfter(frame: Frame): void {
-    if (frame.kind === EntryKind.trim) this.#cutBefore(this.logStartOffset);
+    if (frame.kind === EntryKind.trim || frame.kind === EntryKind.compactionStep) this.#cutBefore(this.#firstBatchOffset);
     if (this.#snapshots.isDue(frame.index, frame.omittedBytes ?? frame.body.length)) this.#checkpoint();
   }
 
   #checkpoint(): void {
     this.#saveSnapshot();
-    this.#cutBefore(this.#options.cutPolicy === "state" ? this.nextOffset : this.logStartOffset);
+    this.#cutBefore(this.#options.cutPolicy === "state" ? this.nextOffset : this.#firstBatchOffset);
   }
 
   #cutBefore(start: Offset): void {
     const needed = this.#options.machine.oldestNeededIndex?.() ?? Number.POSITIVE_INFINITY;
-    this.#snapshots.cutBefore(start, logIndex(Math.min(this.appliedIndex, needed - 1)));
+    this.#snapshots.cutBefore(offset(Math.max(start, this.#options.log.startOffset)), logIndex(Math.min(this.appliedIndex, needed - 1)));
   }
 
   #saveSnapshot(): void {

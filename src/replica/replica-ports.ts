@@ -52,6 +52,8 @@ export interface StateMachine {
   restore(state: Buffer): void;
   /** Returns the first offset that no `trim` entry has removed. Only the state machine of a partition has this method. */
   logStartOffset?(): Offset;
+  /** Returns the first offset whose batch the log must keep. Earlier records are trimmed, or compaction has copied them to later entries. */
+  firstBatchOffset?(): Offset;
   /** Returns the log index of the oldest entry without records that the state still refers to. The log keeps this entry. Infinity if there is none. */
   oldestNeededIndex?(): number;
 }

@@ -5,7 +5,7 @@ import { GroupOffsetWriter } from "../broker/group-offsets/group-offset-writer.j
 import { isDeletedGroup } from "../broker/group-offsets/group-owners.js";
 import { runSliced, type Sliced } from "../broker/groups/sliced.js";
 import type { ModuleLeaderships } from "../broker/module-leaderships.js";
-import { abortedOffsets, earliestOffset, readableOffset } from "../broker/readable-range.js";
+import { abortedOffsets, countAbsent, earliestOffset, readableOffset } from "../broker/readable-range.js";
 import type { GroupsView } from "../cluster/group-info.js";
 import type { ClusterView } from "../cluster/view.js";
 import type { Replica } from "../replica/replica-ports.js";
@@ -204,7 +204,7 @@ function compare(committed: GroupOffset, { replica, writer, records, row, lag, n
     records.forget(group);
     return;
   }
-  lag.lagRecords = end - next - aborted.count(next, end);
+  lag.lagRecords = end - next - countAbsent(replica, next, end);
   row.lagRecords += lag.lagRecords;
   const movedMs = committed.offset === undefined ? records.begunMs(group, nowMs) : committed.committedMs;
   const acceptedMs = records.timeOf(group, next, { end, nowMs });

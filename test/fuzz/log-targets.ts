@@ -1,10 +1,13 @@
 /** The parsers for the content of logs, which comes from a disk or from another broker. */
+
 import { crc32 } from "../../src/base/crc32.js";
 import { decodeFrames, frameBytes, writeFrame } from "../../src/base/frame-codec.js";
 import { decodeGroupOffsetsEntry, encodeGroupOffsetsEntry } from "../../src/base/group-offsets-entry.js";
 import { nodeId, offset, replicaId, replicaSetId } from "../../src/base/ids.js";
 import { decodeProducersEntry, encodeProducersEntry } from "../../src/base/producers-entry.js";
 import { decodeTrimEntry, encodeTrimEntry } from "../../src/base/trim-entry.js";
+import { decodeStep, encodeStep } from "../../src/broker/compaction/pass-steps.js";
+import { decodeRuns, type Run, RunTableWriter } from "../../src/broker/compaction/runs.js";
 import { decodeCarriedRecords, encodeCarried } from "../../src/broker/queues/state/carried-entry.js";
 import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../../src/broker/queues/state/job-index.js";
 import * as queueSteps from "../../src/broker/queues/state/queue-steps.js";
@@ -71,6 +74,36 @@ const voters = { voters: [1, 2, 3].map((id) => ({ replicaId: replicaId(id), node
 const grant = { kind: "grant", group: 1, lease: 2, worker: "w", leaseMs: 500, offsets: [4, 5, 9] } as const;
 const commit = { kind: "commit", group: "billing", generation: 2, offset: offset(9) } as const;
 
+const run: Run = {
+  baseOffset: 9,
+  recordCount: 2,
+  term: 3,
+  acceptedMs: 2 ** 40,
+  baseTimestampMs: 2 ** 40,
+  maxTimestampMs: 2 ** 41,
+  priority: 1,
+  compression: 1,
+  uncompressedBytes: 50,
+  isHidden: true,
+  recordIndex: Buffer.from("index"),
+  body: Buffer.from("records"),
+};
+
+function encodedChunk(): Buffer {
+  const table = new RunTableWriter();
+  for (const each of [run, { ...run, baseOffset: 20, baseTimestampMs: 5, compression: 0, recordIndex: undefined } as const]) table.add(each);
+  const summary = { records: 2, hiddenBytes: 7, maxTimestampMs: 2 ** 41, newestMs: 2 ** 40 };
+  const content = { summary, table: table.written, uncompressedBytes: 0, bodies: Buffer.concat([run.body, run.body]) };
+  return encodeStep({ pass: 4, sequence: 1, step: { kind: "chunk", from: 8, to: 30, wholeTo: 22, ...content } });
+}
+
+function decodeCompactionStep(bytes: Buffer): unknown {
+  const { step } = decodeStep(bytes);
+  return step.kind === "chunk" ? decodeRuns(step.table, step.bodies) : step;
+}
+
+const passEnd = { kind: "end", cleanTo: 30, tombstonesTo: 9, hasTombstones: true, isPartial: false } as const;
+
 const entry = (name: string, parse: Target["parse"], valid: Buffer): Target => ({
   name,
   parse,
@@ -88,6 +121,8 @@ export const logTargets: readonly Target[] = [
   entry("an entry of group offsets", decodeGroupOffsetsEntry, encodeGroupOffsetsEntry({ nowMs: 5, changes: [commit, commit] })),
   entry("a record index", decodeJobIndex, encodeJobIndex({ occurrence: { scheduleId: 1, timeMs: 2 }, jobs: [job, { ...job, position: 1, jobId: "" }] })),
   entry("carried records", decodeCarriedRecords, encodeCarried({ from: 8, to: 20 }, carried)),
+  entry("a chunk of compaction", decodeCompactionStep, encodedChunk()),
+  entry("the end of a pass of compaction", decodeCompactionStep, encodeStep({ pass: 4, sequence: 2, step: passEnd })),
   entry("steps of queue groups", queueSteps.decodeSteps, queueSteps.encodeSteps([grant, { kind: "drain", group: 1 }])),
   entry(
     "steps of transactions",

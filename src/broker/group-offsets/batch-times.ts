@@ -1,6 +1,10 @@
 import { QuireError } from "../../base/errors.js";
 import type { Offset } from "../../base/ids.js";
 import type { Replica } from "../../replica/replica-ports.js";
+import { ChunkDirectory } from "../compaction/chunk-directory.js";
+import { findRun } from "../compaction/read-chunk.js";
+import { type Run, runOfFrame } from "../compaction/runs.js";
+import type { ModuleStates } from "../partition-module.js";
 
 /** The maximum number of remembered times. Remembering them saves reads while the committed offsets of consumer groups do not change. */
 const KEPT_MAX = 1_000;
@@ -14,10 +18,12 @@ export interface BatchTime {
 
 /** Looks up the times of a partition's batches by offset. */
 export class BatchTimes {
-  readonly #log: Pick<Replica["log"], "indexOfOffset" | "readCached" | "read">;
+  readonly #log: Replica["log"];
+  readonly #states: ModuleStates;
   readonly #kept = new Map<Offset, BatchTime>();
 
-  constructor(log: Pick<Replica["log"], "indexOfOffset" | "readCached" | "read">) {
+  constructor(log: Replica["log"], states: ModuleStates) {
+    this.#states = states;
     this.#log = log;
   }
 
@@ -31,17 +37,27 @@ export class BatchTimes {
     const known = this.#kept.get(offset);
     if (known !== undefined) return known;
     try {
-      const index = await this.#log.indexOfOffset(offset);
-      const [frame] = this.#log.readCached(index, index, 1) ?? (await this.#log.read(index, index, 1, "outline"));
-      if (frame === undefined) return undefined;
-      const timestampMs = frame.batch.baseTimestampMs;
-      const time = { timestampMs, acceptedMs: frame.acceptedTimeMs || timestampMs };
+      const batch = await this.#find(offset);
+      if (batch === undefined) return undefined;
+      const time = { timestampMs: batch.baseTimestampMs, acceptedMs: batch.acceptedMs || batch.baseTimestampMs };
       this.#keep(offset, time);
       return time;
     } catch (error) {
       if (error instanceof QuireError && error.reason === "OFFSET_OUT_OF_RANGE") return undefined;
       throw error;
     }
+  }
+
+  /** For a record that compaction has removed, returns the batch of the next one. */
+  async #find(offset: Offset): Promise<Run | undefined> {
+    const log = this.#log;
+    const directory = this.#states.find(ChunkDirectory);
+    const compacted = directory && (await findRun(log, directory, { from: offset, mayHave: () => true, isWanted: () => true }));
+    const next = Math.max(offset, directory?.compactedTo ?? 0) as Offset;
+    if (compacted !== undefined || next >= log.endOffset) return compacted;
+    const index = await log.indexOfOffset(next);
+    const [frame] = log.readCached(index, index, 1) ?? (await log.read(index, index, 1, "outline"));
+    return frame && runOfFrame(frame);
   }
 
   #keep(offset: Offset, time: BatchTime): void {

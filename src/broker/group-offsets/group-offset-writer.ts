@@ -46,7 +46,7 @@ export class GroupOffsetWriter implements ModuleLeadership {
     this.#partition = partition;
     this.#services = services;
     this.table = partition.states.stateOf(GroupOffsetTable);
-    this.times = new BatchTimes(partition.replica.log);
+    this.times = new BatchTimes(partition.replica.log, partition.states);
   }
 
   /**

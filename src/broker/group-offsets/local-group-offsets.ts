@@ -7,7 +7,7 @@ import type { TopicPartition } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import { type ConfirmOptions, confirm } from "../confirm-read.js";
 import type { ModuleLeaderships } from "../module-leaderships.js";
-import { abortedOffsets, earliestOffset, readableOffset } from "../readable-range.js";
+import { abortedOffsets, countAbsent, earliestOffset, readableOffset } from "../readable-range.js";
 import { untilOffsetFree } from "../transactions/participant/until-offset-free.js";
 import type { GroupOffset } from "./group-offset-table.js";
 import { GroupOffsetWriter, type WrittenGroupOffset } from "./group-offset-writer.js";
@@ -128,7 +128,7 @@ export class LocalGroupOffsets implements GroupOffsets {
       committedMs: known?.committedMs ?? 0,
       logStartOffset,
       readableOffset: end,
-      abortedRecords: first < end ? abortedOffsets(replica).count(first, end) : 0,
+      abortedRecords: first < end ? countAbsent(replica, first, end) : 0,
       lagMs: oldest === undefined ? 0 : Math.max(0, this.#options.clock.wallMs() - oldest.timestampMs),
       recordsPerSecond: writer.rateOf(group),
       term,

@@ -14,7 +14,7 @@ import type { TrafficCounters } from "../partition-traffic.js";
 import type { ServedPartitions } from "../served-partitions.js";
 import type { Dispatcher } from "./dispatch/dispatcher.js";
 import { BatchCache } from "./leader/batch-cache.js";
-import { carryForward } from "./leader/carry-forward.js";
+import { carryForCompaction, carryForward } from "./leader/carry-forward.js";
 import type { JobIntake } from "./leader/job-intake.js";
 import { QueuePartition, type QueuePartitionOwner } from "./leader/queue-partition.js";
 import { LimitLender } from "./limit-lender.js";
@@ -109,6 +109,11 @@ export class LocalQueues implements QueuePartitionOwner {
   /** Saves what queue groups need from expired segments. Returns the offset before which retention may delete records. */
   async beforeRetention(replica: Replica, expired: readonly SegmentInfo[]): Promise<Offset> {
     return offset(this.#uses(replica) ? await carryForward(this.#partitionOf(replica), expired) : (expired.at(-1)?.endOffset ?? 0));
+  }
+
+  /** Lets a pass of compaction that has begun remove the records before `end` that queue groups no longer need, and free the segments before it. */
+  async duringCompaction(replica: Replica, end: number): Promise<void> {
+    if (this.#uses(replica)) await carryForCompaction(this.#partitionOf(replica), end);
   }
 
   /** Discards the jobs whose records an operator is about to delete. Returns undefined if there are none. */

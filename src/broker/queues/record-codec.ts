@@ -1,4 +1,4 @@
-import type { Frame } from "../../base/frame.js";
+import type { RecordBatchHeader } from "../../base/record-batch.js";
 
 export interface DecodedRecord {
   readonly key: Buffer | undefined;
@@ -15,10 +15,30 @@ export interface RecordLayout {
   readonly keys: Int32Array;
 }
 
-/** The port through which queue groups read the bodies of batches. Nothing else in a broker reads them. */
+/** Moves through the records of a body. Its numbers describe the current record. Positions count from the start of the body, and are -1 for absent fields. */
+export interface RecordCursor {
+  /** Returns false at the end. @throws QuireError CORRUPT_BATCH */
+  next(): boolean;
+  readonly keyStart: number;
+  readonly keyEnd: number;
+  readonly valueStart: number;
+  readonly timestampDeltaMs: number;
+  /** The position after the record. */
+  readonly end: number;
+}
+
+export interface CompressedRecords {
+  readonly baseOffset: number;
+  readonly batch: Pick<RecordBatchHeader, "compression" | "uncompressedBytes">;
+  readonly body: Buffer;
+}
+
+/** The port through which queue groups, copies and compaction read the bodies of batches. Nothing else in a broker reads them. */
 export interface RecordCodec {
   /** @throws QuireError CORRUPT_BATCH; UNSUPPORTED if this process lacks the compression */
-  uncompress(frame: Frame): Promise<Buffer>;
+  uncompress(records: CompressedRecords): Promise<Buffer>;
+  gzip(body: Buffer): Promise<Buffer>;
+  cursor(body: Buffer): RecordCursor;
   /** @throws QuireError CORRUPT_BATCH unless the body consists of `count` well-formed records */
   layout(body: Buffer, count: number): RecordLayout;
   /** Like `layout`, and awaits `pause` now and then. The largest uncompressed body takes longer than an election timeout. */

@@ -1,4 +1,5 @@
 import { assert } from "../../base/assert.js";
+import { EntryKind } from "../../base/entry-kind.js";
 import { endOffsetOf, type Frame } from "../../base/frame.js";
 import { indexPlus, type LogIndex, logIndex, type Offset, offset, type Term } from "../../base/ids.js";
 import { KIB } from "../../base/limits.js";
@@ -124,12 +125,14 @@ export class LogState {
     return isChanged;
   }
 
-  /** Adds the next entry. `bytes` is the size of its frame. Begins a new segment if there is none, or if the last one is full or too old. */
-  append(entry: EntryExtent, bytes: number, settings: LogSettings, now: Moment): void {
+  /** Adds the next entry. `bytes` is the size of its frame. Begins a new segment if there is none, or if the last one is full or too old, or for a pass of compaction. */
+  append(entry: EntryExtent & Pick<Frame, "kind">, bytes: number, settings: LogSettings, now: Moment): void {
     const { head } = this;
     const isFull = head !== undefined && head.last >= head.first && head.bytes + bytes > settings.segmentBytes;
     const isOld = head !== undefined && settings.segmentAgeMs > 0 && now.earliestMs - head.createdMs >= settings.segmentAgeMs;
-    if (head === undefined || isFull || isOld) this.begin(now.earliestMs === 0 ? UNDATED_MS : now.latestMs);
+    // Only whole segments are dropped, so the records that a pass replaces must not share one with its chunks.
+    const isReplaced = head !== undefined && head.last >= head.first && entry.kind === EntryKind.compactionBegin;
+    if (head === undefined || isFull || isOld || isReplaced) this.begin(now.earliestMs === 0 ? UNDATED_MS : now.latestMs);
     this.extend(entry, bytes, Math.max(INDEX_EVERY_BYTES_MIN, Math.floor(settings.segmentBytes / INDEX_ENTRIES)));
   }
 

@@ -23,18 +23,29 @@ export async function carryForward(partition: LedQueuePartition, expired: readon
   await sweepMarks(partition, expired.at(-1)?.endOffset ?? start);
   const last = lastWorthwhile(partition, expired);
   if (last === undefined) return start;
-  // Adjacent pieces are carried together, so that the entries do not become ever smaller.
-  const ranges: { from: number; to: number }[] = [];
-  state.pieces.forEach(({ from, to, index }, at, pieces) => {
-    if (index > last.last.index) return;
-    const previous = ranges.at(-1);
-    if (previous !== undefined && previous.to === pieces[at - 1]?.to) previous.to = to;
-    else ranges.push({ from, to });
-  });
+  const ranges = piecesThrough(partition, last.last.index);
   // This range comes first: while it cannot be carried, each attempt would otherwise copy the pieces again.
   ranges.unshift({ from: state.firstNeededOffset(start), to: last.endOffset });
   for (const { from, to } of ranges) await carry(partition, from, to);
   return last.endOffset;
+}
+
+/** Prepares a pass of compaction over the records before `end`. Carries the pieces from earlier retention again, which would keep the log from being cut. */
+export async function carryForCompaction(partition: LedQueuePartition, end: number): Promise<void> {
+  await sweepMarks(partition, end);
+  for (const range of piecesThrough(partition, partition.replica.appliedIndex)) await carry(partition, range.from, range.to);
+}
+
+/** Returns the ranges of the pieces in entries through a log index. Adjacent pieces are carried together, so that the entries do not become ever smaller. */
+function piecesThrough({ state }: LedQueuePartition, through: number): { from: number; to: number }[] {
+  const ranges: { from: number; to: number }[] = [];
+  state.pieces.forEach(({ from, to, index }, at, pieces) => {
+    if (index > through) return;
+    const previous = ranges.at(-1);
+    if (previous !== undefined && previous.to === pieces[at - 1]?.to) previous.to = to;
+    else ranges.push({ from, to });
+  });
+  return ranges;
 }
 
 /** Removes the marks before an offset that need not be carried, including those that were carried before. Works in slices, because there may be millions. */
@@ -57,7 +68,7 @@ function lastWorthwhile(partition: LedQueuePartition, expired: readonly SegmentI
   const { replica, state } = partition;
   const first = state.firstNeededOffset(replica.logStartOffset);
   let worthwhile: SegmentInfo | undefined;
-  let previous = { offset: replica.log.startOffset as number, index: 0 };
+  let previous = { offset: Math.min(replica.log.startOffset, replica.logStartOffset), index: 0 };
   let deletedBytes = 0;
   let copiedBytes = 0;
   for (const segment of expired) {

@@ -4,37 +4,46 @@ import { indexPlus, type LogIndex, logIndex, offset as toOffset } from "../../..
 import { KIB } from "../../../base/limits.js";
 import { Compression } from "../../../base/record-batch.js";
 import { EntryKind, type Replica } from "../../../replica/replica-ports.js";
+import { compactedFrames } from "../../compaction/compacted-frames.js";
+import { compactedOffset } from "../../readable-range.js";
 import type { QueueServices } from "../queue-services.js";
 import { firstPosition } from "../state/first-position.js";
 import type { QueueState } from "../state/queue-state.js";
 import { AppendedBatch, CarriedBatch, type JobBatch, type LaidOut, laidOut } from "./job-batch.js";
+import type { StepWriter } from "./step-writer.js";
 
 /** The size of one read. Further batches in it are kept too, because small batches would otherwise need a read each. */
 const READ_BYTES = 128 * KIB;
 /** The maximum number of batches that one read adds to the cache. */
 const READ_BATCHES_MAX = 256;
 
-/** Finds the records of one partition by offset: in the cache, in the log, or among the carried records. */
+/** Finds the records of one partition by offset: in the cache, in the log, in chunks, or among the carried records. */
 export class JobBatches {
   readonly #replica: Replica;
   readonly #state: QueueState;
   readonly #services: QueueServices;
+  readonly #writer: Pick<StepWriter, "write">;
   /** Sorted, and without overlaps. */
   readonly #cached: JobBatch[] = [];
   #last: JobBatch | undefined;
   /** No entry before `index` has a record from `offset` on. New records are found from here without a lookup. */
   #tail: { readonly offset: number; readonly index: LogIndex };
+  /** `QueueState.newestGroup` when the cached batches were read. A later group must not get those that compaction has removed since. */
+  #newestGroup: number;
   #isClosed = false;
 
-  constructor(replica: Replica, state: QueueState, services: QueueServices) {
+  constructor(replica: Replica, state: QueueState, services: QueueServices, writer: Pick<StepWriter, "write">) {
     this.#replica = replica;
     this.#state = state;
     this.#services = services;
+    this.#writer = writer;
+    this.#newestGroup = state.newestGroup;
     this.#tail = { offset: replica.highWatermark, index: indexPlus(replica.appliedIndex, 1) };
   }
 
   /** Returns the batch with a committed record, if that needs no wait. */
   find(offset: number): JobBatch | undefined {
+    if (this.#newestGroup !== this.#state.newestGroup) this.#groupBegan();
     if (this.#last !== undefined && this.#last.positionOf(offset) >= 0) return this.#last;
     const batch = this.#cached[this.#place(offset)];
     if (batch === undefined || batch.positionOf(offset) < 0) return offset === this.#tail.offset ? this.#readTail() : undefined;
@@ -51,10 +60,13 @@ export class JobBatches {
       const source = this.#sourceOf(offset);
       if (source === undefined) return undefined;
       try {
-        const batch = await (source === "log" ? this.#readLog(offset) : this.#readPiece(offset));
-        return batch !== undefined && batch.positionOf(offset) >= 0 ? batch : undefined;
+        const { newestGroup } = this.#state;
+        const batch = await (source === "log" ? this.#readLog(offset) : source === "chunk" ? this.#readChunk(offset) : this.#readPiece(offset));
+        if (newestGroup !== this.#state.newestGroup) this.#groupBegan();
+        else if (batch !== undefined && batch.positionOf(offset) >= 0) return batch;
+        else if (this.#sourceOf(offset) === source) return undefined;
       } catch (thrown) {
-        // Retention may have moved the record during the read.
+        // Retention or compaction may have moved the record during the read.
         if (this.#sourceOf(offset) === source) throw thrown;
       }
     }
@@ -71,12 +83,19 @@ export class JobBatches {
   }
 
   /** Returns the log index of the entry with a carried record. */
-  #sourceOf(offset: number): "log" | number | undefined {
-    return offset >= this.#replica.logStartOffset ? "log" : this.#state.pieceOf(offset)?.index;
+  #sourceOf(offset: number): "log" | "chunk" | number | undefined {
+    if (offset < this.#replica.logStartOffset) return this.#state.pieceOf(offset)?.index;
+    return offset < compactedOffset(this.#replica) ? "chunk" : "log";
+  }
+
+  #groupBegan(): void {
+    this.#newestGroup = this.#state.newestGroup;
+    if (compactedOffset(this.#replica) > 0) this.retain(() => false);
   }
 
   #readTail(): JobBatch | undefined {
     const { log, appliedIndex } = this.#replica;
+    if (this.#tail.offset < compactedOffset(this.#replica)) return undefined;
     while (this.#tail.index > log.logStart.index && this.#tail.index <= appliedIndex) {
       const [frame] = log.readCached(this.#tail.index, appliedIndex, 0) ?? [];
       if (frame === undefined || frame.batch.compression !== Compression.none) return undefined;
@@ -100,6 +119,17 @@ export class JobBatches {
       this.#passed(frame);
     }
     return this.#keep(batch);
+  }
+
+  /** A group that has begun after a pass counts the removed records as unfinished, until a step omits them. */
+  async #readChunk(offset: number): Promise<JobBatch | undefined> {
+    const { frames, removed } = await compactedFrames(this.#replica, this.#services.records, { offset, framesMax: READ_BATCHES_MAX });
+    const [first, ...others] = frames;
+    for (const frame of others) if (frame.batch.compression === Compression.none) this.#keep(await this.#decode(frame));
+    const batch = first && this.#keep(await this.#decode(first));
+    const offsets = removed.filter(({ from, to }) => this.#state.nextNeeded(from) < to).flatMap(({ from, to }) => [from, to]);
+    if (offsets.length > 0) await this.#writer.write({ kind: "omit", offsets });
+    return batch;
   }
 
   #passed(frame: Frame): void {

@@ -53,7 +53,7 @@ export class QueuePartition implements LedQueuePartition {
     this.state = replica.machine.stateOf(QueueState);
     this.services = services;
     this.writer = new StepWriter(replica, this.state, services.clock, () => this.#wake());
-    this.batches = new JobBatches(replica, this.state, services);
+    this.batches = new JobBatches(replica, this.state, services, this.writer);
     this.intake = new JobIntake(this);
     this.#owner = owner;
     this.#sweeper = new Sweeper(this);

@@ -1,6 +1,7 @@
 import { EntryKind } from "../../../base/entry-kind.js";
 import type { Frame } from "../../../base/frame.js";
 import { queueLimits } from "../../../base/limits.js";
+import { ChunkDirectory } from "../../compaction/chunk-directory.js";
 import type { ModuleState, ModuleStates } from "../../partition-module.js";
 import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.js";
 import type { JobsProgress } from "../../transactions/transactions-port.js";
@@ -106,7 +107,9 @@ export class QueueState implements ModuleState {
 
   /** Returns whether a job id must be kept: for its deduplication, or to cancel its job. */
   keepsJobId(nowMs: number, logStartOffset: number): (offset: number, uniqueUntilMs: number) => boolean {
-    const isKeptRecord = (offset: number): boolean => offset >= logStartOffset || this.nextNeeded(offset) === offset;
+    // Without groups, a compacted topic would otherwise keep all job ids for ever.
+    const start = Math.max(logStartOffset, this.#compactedTo);
+    const isKeptRecord = (offset: number): boolean => offset >= start || this.nextNeeded(offset) === offset;
     return (offset, uniqueUntilMs) => uniqueUntilMs > nowMs || (this.isAwaited(offset) && isKeptRecord(offset));
   }
 
@@ -142,7 +145,7 @@ export class QueueState implements ModuleState {
     this.#applyStep({ kind: "settle", group, lease, offsets, ending }, entry, 0);
   }
 
-  /** Forgets aborted records. No group has begun them, because groups wait for open transactions like all readers. */
+  /** Forgets aborted or removed records. No group has begun them, because groups wait for open transactions like all readers. */
   omit(from: number, to: number): void {
     for (const group of this.groups.values()) group.omit(from, to);
     if (this.marks.offsets.next(from) < to) this.marks.sweep(from, to, () => false);
@@ -188,6 +191,10 @@ export class QueueState implements ModuleState {
     this.#pieces = [];
   }
 
+  get #compactedTo(): number {
+    return this.#states?.find(ChunkDirectory)?.compactedTo ?? 0;
+  }
+
   #applyIndex({ baseOffset, acceptedTimeMs }: Frame, index: Buffer): void {
     const { occurrence, jobs } = decodeJobIndex(index);
     if (occurrence !== undefined) this.occurrences.set(occurrence.scheduleId, occurrence.timeMs);
@@ -222,6 +229,9 @@ export class QueueState implements ModuleState {
         return undefined;
       case "sweep-ids":
         this.jobIds.sweep(this.keepsJobId(step.nowMs, logStartOffset));
+        return undefined;
+      case "omit":
+        for (let at = 1; at < step.offsets.length; at += 2) this.omit(step.offsets[at - 1] as number, Math.min(step.offsets[at] as number, this.#compactedTo));
         return undefined;
       case "purge":
         for (const [id, group] of this.groups) stepsOf(id, group).purge(Math.min(step.before, nextOffset));

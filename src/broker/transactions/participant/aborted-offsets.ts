@@ -1,7 +1,7 @@
-import { type Gap, WideGaps } from "./wide-gaps.js";
 import type { ModuleState } from "../../partition-module.js";
 import { ByteReader, ByteWriter } from "../../queues/state/bytes.js";
 import { OffsetSet } from "../../queues/state/offset-set.js";
+import { type Gap, WideGaps } from "./wide-gaps.js";
 
 /** From this size on, a gap would take more than two blocks of an `OffsetSet`. */
 const WIDE_GAP_OFFSETS = 32_768;

@@ -150,7 +150,7 @@ export class PartitionObserver {
   }
 
   #applyStep(step: Exclude<QueueStep, { kind: "begin" }>, term: number, proposedMs: number): void {
-    if (step.kind === "sweep" || step.kind === "sweep-ids" || step.kind === "end-schedule") return;
+    if (step.kind === "sweep" || step.kind === "sweep-ids" || step.kind === "end-schedule" || step.kind === "omit") return;
     for (const group of this.#liveGroups()) {
       const { info, ledger } = group;
       if (step.kind !== "purge" && step.group !== info.id) continue;

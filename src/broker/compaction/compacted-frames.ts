@@ -1,0 +1,35 @@
+import type { Frame } from "../../base/frame.js";
+import type { Replica } from "../../replica/replica-ports.js";
+import { findState } from "../partition-state.js";
+import type { RecordCodec } from "../queues/record-codec.js";
+import { ChunkDirectory } from "./chunk-directory.js";
+import { readChunk } from "./read-chunk.js";
+import { endOfRun, frameOfRun } from "./runs.js";
+
+export interface CompactedFrames {
+  /** The runs from the offset on, hidden ones too. */
+  readonly frames: readonly Frame[];
+  /** The ranges without records, from the offset to the end of the frames or of their chunk. */
+  readonly removed: readonly { readonly from: number; readonly to: number }[];
+}
+
+/** Reads records for queue groups from one chunk, beginning at an offset that is compacted. @throws QuireError as `readChunk` */
+export async function compactedFrames(
+  replica: Replica,
+  records: RecordCodec,
+  { offset, framesMax }: { readonly offset: number; readonly framesMax: number },
+): Promise<CompactedFrames> {
+  // Trimmed records are missing too, but queue groups may have carried them forward.
+  if (offset < replica.logStartOffset) return { frames: [], removed: [] };
+  const directory = findState(replica, ChunkDirectory);
+  const chunk = directory?.next(offset);
+  const end = Math.min(chunk?.to ?? Number.POSITIVE_INFINITY, directory?.compactedTo ?? offset);
+  if (chunk === undefined) return { frames: [], removed: [{ from: offset, to: end }] };
+  const { runs } = await readChunk(replica.log, chunk, records);
+  if (directory?.next(offset) !== chunk) return await compactedFrames(replica, records, { offset, framesMax });
+  const later = runs.filter((run) => endOfRun(run) > offset && run.baseOffset < end);
+  const taken = later.slice(0, framesMax);
+  const starts = [offset, ...taken.map(endOfRun)];
+  const removed = starts.map((from, at) => ({ from, to: later[at]?.baseOffset ?? end })).filter(({ from, to }) => from < to);
+  return { frames: taken.map((run) => frameOfRun(run, chunk.index)), removed };
+}

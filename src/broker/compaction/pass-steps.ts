@@ -1,0 +1,89 @@
+/**
+ * The steps of a pass. A pass begins with an empty entry of kind `compactionBegin`, and each step is an entry of kind `compactionStep`.
+ *
+ * Format (`queues/state/bytes.ts`): the version 1, the pass, the sequence, 0 for a chunk or 1 for the end, and then the fields in the order of `encodeStep`.
+ */
+import { corruptEntry } from "../../base/corrupt-entry.js";
+import { ByteReader, ByteWriter } from "../queues/state/bytes.js";
+import { checkVersion } from "../queues/state/job-index.js";
+import { type ChunkSummary, readSummary, writeSummary } from "./chunk-directory.js";
+
+/** Replaces the records of a range of offsets with the remaining ones. */
+export interface ChunkStep {
+  readonly kind: "chunk";
+  readonly from: number;
+  readonly to: number;
+  /** The end of the last batch whose records this chunk or earlier ones replace completely. At most `to`. */
+  readonly wholeTo: number;
+  readonly summary: ChunkSummary;
+  /** The descriptions of the runs (`runs.ts`). Empty if no record of the range remains. */
+  readonly table: Buffer;
+  /** The size of `bodies` before compression with gzip; 0 if they are not compressed. */
+  readonly uncompressedBytes: number;
+  readonly bodies: Buffer;
+}
+
+export interface EndStep {
+  readonly kind: "end";
+  /** See `PassState.cleanTo`. */
+  readonly cleanTo: number;
+  /** The offset before which the pass has removed all tombstones. */
+  readonly tombstonesTo: number;
+  /** Whether there are tombstones between the former `cleanTo` and the new one. */
+  readonly hasTombstones: boolean;
+  /** Whether the pass has left records to the next one, because its memory for keys was full. */
+  readonly isPartial: boolean;
+}
+
+export interface NumberedStep {
+  /** The log index of the entry that has begun the pass. */
+  readonly pass: number;
+  /** The number of earlier steps in the pass. */
+  readonly sequence: number;
+  readonly step: ChunkStep | EndStep;
+}
+
+const VERSION = 1;
+const Kind = { chunk: 0, end: 1 } as const;
+
+/** The result shares no memory with the step. */
+export function encodeStep({ pass, sequence, step }: NumberedStep): Buffer {
+  const writer = new ByteWriter();
+  for (const value of [VERSION, pass, sequence, Kind[step.kind]]) writer.number(value);
+  if (step.kind === "end") {
+    for (const value of [step.cleanTo, step.tombstonesTo, Number(step.hasTombstones), Number(step.isPartial)]) writer.number(value);
+    return writer.written;
+  }
+  for (const value of [step.from, step.to, step.wholeTo, step.uncompressedBytes]) writer.number(value);
+  writeSummary(writer, step.summary);
+  writer.bytes(step.table);
+  writer.number(step.bodies.length);
+  return Buffer.concat([writer.written, step.bodies]);
+}
+
+/** Does not look into the table and the bodies of a chunk, which are slices of `body`. @throws QuireError UNSUPPORTED for a newer release; LOG_CORRUPT */
+export function decodeStep(body: Buffer): NumberedStep {
+  const reader = new ByteReader(body);
+  checkVersion("an entry of compaction", reader.number(), VERSION);
+  const pass = reader.number();
+  const sequence = reader.number();
+  const kind = reader.number();
+  if (kind !== Kind.chunk && kind !== Kind.end) throw corruptEntry(`a step of compaction is of the unknown kind ${kind}`);
+  return { pass, sequence, step: kind === Kind.chunk ? readChunk(reader) : readEnd(reader) };
+}
+
+function readChunk(reader: ByteReader): ChunkStep {
+  const from = reader.number();
+  const to = reader.number();
+  const wholeTo = reader.number();
+  if (from >= to || wholeTo > to) throw corruptEntry(`a chunk has the offsets ${from} to ${to}, and is whole to ${wholeTo}`);
+  return { kind: "chunk", from, to, wholeTo, uncompressedBytes: reader.number(), summary: readSummary(reader), table: reader.bytes(), bodies: reader.bytes() };
+}
+
+const readEnd = (reader: ByteReader): EndStep => ({
+  kind: "end",
+  cleanTo: reader.number(),
+  tombstonesTo: reader.number(),
+  hasTombstones: reader.number() === 1,
+  isPartial: reader.number() === 1,
+});

@@ -1,0 +1,80 @@
+import { QuireError } from "../../base/errors.js";
+import { MIB } from "../../base/limits.js";
+import { Compression } from "../../base/record-batch.js";
+import type { RecordCodec, RecordCursor } from "../queues/record-codec.js";
+import { HASH_WORDS, type KeyHash } from "./key-hash.js";
+import type { Run } from "./runs.js";
+
+export const RecordType = { keyless: 0, value: 1, tombstone: 2 } as const;
+
+/** A scan pauses after this many bytes or records, which take a few milliseconds. */
+const SLICE_BYTES = 2 * MIB;
+export const SLICE_RECORDS = 16_384;
+
+/** The positions, keys and timestamps of the records in one run. Each scan reuses the arrays. */
+export class ScannedRecords {
+  /** The uncompressed records. */
+  body: Buffer = Buffer.alloc(0);
+  /** The position after each record. */
+  ends = new Int32Array(0);
+  types = new Uint8Array(0);
+  hashes = new Int32Array(0);
+  timestampDeltasMs = new Float64Array(0);
+  readonly #codec: RecordCodec;
+  readonly #hash: KeyHash;
+  readonly #pause: () => Promise<void>;
+
+  constructor(codec: RecordCodec, hash: KeyHash, pause: () => Promise<void>) {
+    this.#codec = codec;
+    this.#hash = hash;
+    this.#pause = pause;
+  }
+
+  /** Returns false if the run is malformed. @throws QuireError UNSUPPORTED if this broker lacks its compression */
+  async scan(run: Run): Promise<boolean> {
+    try {
+      this.body = run.compression === Compression.none ? run.body : await this.#codec.uncompress({ baseOffset: run.baseOffset, batch: run, body: run.body });
+      // A record takes at least two bytes.
+      if (2 * run.recordCount > this.body.length) return false;
+      this.#reserve(run.recordCount);
+      const cursor = this.#codec.cursor(this.body);
+      for (let at = this.#scanSlice(cursor, 0, run.recordCount); at < run.recordCount; at = this.#scanSlice(cursor, at, run.recordCount)) await this.#pause();
+      return !cursor.next();
+    } catch (thrown) {
+      if (thrown instanceof QuireError && thrown.reason === "CORRUPT_BATCH") return false;
+      throw thrown;
+    }
+  }
+
+  /** Returns the position in the body at which a record begins. */
+  startOf(at: number): number {
+    return at === 0 ? 0 : (this.ends[at - 1] as number);
+  }
+
+  /** Returns the first record that is not scanned yet. */
+  #scanSlice(cursor: RecordCursor, first: number, count: number): number {
+    const { body, ends, types, hashes, timestampDeltasMs } = this;
+    const bytesEnd = cursor.end + SLICE_BYTES;
+    const end = Math.min(count, first + SLICE_RECORDS);
+    let at = first;
+    for (; at < end && cursor.end < bytesEnd; at++) {
+      if (!cursor.next()) throw new QuireError("CORRUPT_BATCH", `the batch has ${at} records instead of ${count}`);
+      ends[at] = cursor.end;
+      timestampDeltasMs[at] = cursor.timestampDeltaMs;
+      types[at] = RecordType.keyless;
+      if (cursor.keyStart < 0) continue;
+      types[at] = cursor.valueStart < 0 ? RecordType.tombstone : RecordType.value;
+      this.#hash.write(body, cursor.keyStart, cursor.keyEnd, hashes, at * HASH_WORDS);
+    }
+    return at;
+  }
+
+  #reserve(count: number): void {
+    if (count <= this.ends.length) return;
+    const length = Math.ceil(count * 1.25);
+    this.ends = new Int32Array(length);
+    this.types = new Uint8Array(length);
+    this.hashes = new Int32Array(length * HASH_WORDS);
+    this.timestampDeltasMs = new Float64Array(length);
+  }
+}

@@ -1,0 +1,56 @@
+import { KIB } from "../../base/limits.js";
+import { Compression } from "../../base/record-batch.js";
+import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../queues/state/job-index.js";
+import type { Run } from "./runs.js";
+import type { ScannedRecords } from "./scanned-records.js";
+
+/** What a pass does with a record. `hide` removes it for consumers, and keeps it for queue groups. */
+export const Fate = { remove: 0, keep: 1, hide: 2 } as const;
+
+/** A run ends before it exceeds this size or number of records. This bounds a chunk, which cannot end within the parts of an earlier run. */
+const RUN_BYTES_MAX = 256 * KIB;
+const RUN_RECORDS_MAX = 4_096;
+
+/** Returns the remaining parts of a run, uncompressed. `fates` has the fate of each record. */
+export function* splitRun(run: Run, records: ScannedRecords, fates: Uint8Array): Generator<Run> {
+  const jobs = run.recordIndex === undefined ? [] : decodeJobIndex(run.recordIndex).jobs;
+  let nextJob = 0;
+  for (let first = 0, end = 1; first < run.recordCount; first = end++) {
+    if (fates[first] === Fate.remove) continue;
+    const endMax = Math.min(run.recordCount, first + RUN_RECORDS_MAX);
+    const bytesEnd = records.startOf(first) + RUN_BYTES_MAX;
+    while (end < endMax && fates[end] === fates[first] && (records.ends[end] as number) <= bytesEnd) end++;
+    const own: IndexedJob[] = [];
+    for (let job = jobs[nextJob]; job !== undefined && job.position < end; job = jobs[++nextJob]) {
+      if (job.position >= first) own.push({ ...job, position: job.position - first });
+    }
+    yield partOf(run, records, { first, end, isHidden: fates[first] === Fate.hide, jobs: own });
+  }
+}
+
+interface Part {
+  readonly first: number;
+  readonly end: number;
+  readonly isHidden: boolean;
+  readonly jobs: readonly IndexedJob[];
+}
+
+function partOf(run: Run, records: ScannedRecords, { first, end, isHidden, jobs }: Part): Run {
+  const body = records.body.subarray(records.startOf(first), records.startOf(end));
+  let deltaMs = 0;
+  for (let at = first; at < end; at++) deltaMs = Math.max(deltaMs, records.timestampDeltasMs[at] as number);
+  return {
+    baseOffset: run.baseOffset + first,
+    recordCount: end - first,
+    term: run.term,
+    acceptedMs: run.acceptedMs,
+    baseTimestampMs: run.baseTimestampMs,
+    maxTimestampMs: Math.min(run.maxTimestampMs, run.baseTimestampMs + deltaMs),
+    priority: run.priority,
+    compression: Compression.none,
+    uncompressedBytes: body.length,
+    isHidden,
+    recordIndex: jobs.length === 0 ? undefined : encodeJobIndex({ occurrence: undefined, jobs }),
+    body,
+  };
+}
