@@ -38,6 +38,9 @@ export const limits = {
   partitionsPerCluster: 100_000,
   brokersPerCluster: 1_000,
   replicasPerPartition: 7,
+  /** Maximum number of moves in one request to start them, and in one plan that an operator sees. */
+  movesPerRequest: 1_000,
+  movesPerPlan: 5_000,
   nodeIdMax: 65_535,
   subscriptionsPerStream: 10_000,
   /** Maximum number of client streams on a broker, for each gRPC method. */

@@ -1,5 +1,6 @@
 /** The public interface of the TypeScript client. Programs cannot import any other module of the package. */
 export type { AccessRule, CredentialKind, Operation, Quota, Resource } from "../base/access.js";
+export type { BrokerStateName } from "../base/broker-state.js";
 export { QuireError, type Reason } from "../base/errors.js";
 export type { AcksName, CompressionName } from "../base/record-batch.js";
 export type { ReplicaCondition } from "../base/replica-condition.js";
@@ -9,6 +10,8 @@ export type { Secret, SecurityOptions, TlsOptions } from "./access/security-opti
 export type { ClusterDescription, IncompleteReplica, ReplicaDescription } from "./admin/cluster-description.js";
 export type { GroupDescription, GroupMemberDescription, GroupPartitionDescription, GroupState, GroupSummary } from "./admin/group-description.js";
 export type { Groups, ResetGroupOptions, ResetPartition } from "./admin/groups.js";
+export type { BrokerLoad, BrokerProgress, MoveDescription, MoveList, MovePlan, MoveTotals, PartitionTarget, PlannedMove } from "./admin/move-description.js";
+export type { MoveSelection, Operations, PlanOptions, SuccessorOption, WaitOptions } from "./admin/operations.js";
 export type { Statistics } from "./admin/statistics.js";
 export type {
   BrokerStatistics,

@@ -4,6 +4,7 @@ import { Security } from "./access/security.js";
 import { Admin } from "./admin/admin.js";
 import type { ClusterDescription } from "./admin/cluster-description.js";
 import { Groups } from "./admin/groups.js";
+import { Operations } from "./admin/operations.js";
 import { Statistics } from "./admin/statistics.js";
 import type { TopicDescription } from "./admin/topic-description.js";
 import { Transactions } from "./admin/transactions.js";
@@ -118,6 +119,11 @@ export class Quire implements AsyncDisposable {
   /** The object that administers users, API tokens, access rules and quotas, and tells as which user this client is logged in. */
   get security(): Security {
     return this.#security;
+  }
+
+  /** The object that drains and removes brokers, and moves partitions between them. */
+  get admin(): Operations {
+    return new Operations(this.#metadata, this.#options.adminTimeoutMs, this.#ports.clock, this.#closing.signal);
   }
 
   /**

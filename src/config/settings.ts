@@ -176,6 +176,20 @@ export const settings = {
     max: 1024 * GIB,
     doc: "Minimum free space on the disk. If less is free, the broker accepts no records from producers.",
   }),
+  "balance.newBrokers": yesOrNo({ default: true, doc: "Whether new brokers receive their share of the existing partitions by themselves." }),
+  "balance.delayMs": duration({
+    default: 60 * SECOND_MS,
+    min: 100,
+    max: DAY_MS,
+    doc: "Time from the last join of a broker until new brokers receive their share. Brokers that join within this time share one plan.",
+  }),
+  "balance.fullDisks": yesOrNo({ default: true, doc: "Whether replicas move by themselves from a nearly full disk to brokers with room." }),
+  "balance.diskPercentMax": integer({
+    default: 85,
+    min: 10,
+    max: 100,
+    doc: "Use of a disk in percent above which it is nearly full. Plans fill disks only up to 5 points less.",
+  }),
   "streams.perBrokerMax": integer({
     default: limits.streamsPerBroker,
     min: 1,

@@ -16,7 +16,9 @@ import { reportProducerUse } from "../links/report-producer-use.js";
 import type { LocalReplicaManager } from "../replica/replica-manager.js";
 import type { Routing } from "../routing/routing.js";
 import { transferLeader } from "../routing/topics.js";
+import type { Snapshot } from "../statistics/snapshot.js";
 import type { BrokerContext } from "./broker-context.js";
+import { createAutoBalancer } from "./create-auto-balancer.js";
 import type { ControlPlane } from "./create-control-plane.js";
 import type { BrokerStatistics } from "./create-statistics.js";
 import { registerElsewhere } from "./other-brokers.js";
@@ -43,7 +45,13 @@ export class BackgroundJobs {
     this.#jobs = [createRegistration(context, parts), createLeaderBalancer(context, parts), ...createExpiryJobs(context, parts), parts.statistics.resources];
     this.#jobs.push(parts.controlPlane.startMoveJob());
     this.#jobs.push(...createBrokerStateJobs(context, parts));
-    if (context.ports.processUsage !== undefined) this.#jobs.push(parts.statistics.startRecorder());
+    const balancer = createAutoBalancer(context, parts.view, parts.controlPlane.controller, parts.statistics.cluster);
+    this.#jobs.push(balancer);
+    if (context.ports.processUsage === undefined) return;
+    // The balancer uses the measurements of the history, so that it needs no timer to watch the disks.
+    const onRecorded = ({ brokers }: Snapshot): void =>
+      void balancer.disksMeasured(new Map(brokers.flatMap(({ info, report }) => (report === undefined ? [] : [[info.nodeId, report]]))));
+    this.#jobs.push(parts.statistics.startRecorder(onRecorded));
   }
 
   stop(): void {

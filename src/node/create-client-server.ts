@@ -7,6 +7,7 @@ import { refusePlaintextSecrets } from "../rpc/security/refuse-plaintext-secrets
 import { PublicServer } from "../rpc/server.js";
 import { Quotas } from "../security/quotas/quotas.js";
 import type { BrokerContext } from "./broker-context.js";
+import { diskLimitsOf } from "./create-auto-balancer.js";
 import type { ControlPlane } from "./create-control-plane.js";
 import { createLoginStep } from "./create-login-step.js";
 import type { BrokerStatistics } from "./create-statistics.js";
@@ -30,6 +31,7 @@ export function createClientServer(context: BrokerContext, { routing, controlPla
     routing,
     completeness: controlPlane.completeness.survey,
     statistics: statistics.cluster,
+    diskLimits: diskLimitsOf(config),
     logger: logger.child({ part: "rpc" }),
     listen,
     createServer: transport.createClientServer,

@@ -16,6 +16,7 @@ import { HistoryRecorder } from "../statistics/history/history-recorder.js";
 import { IncompleteReplicas } from "../statistics/incomplete-replicas.js";
 import { QueueMeter } from "../statistics/queue-meter.js";
 import { ResourceMeter } from "../statistics/resource-meter.js";
+import type { Snapshot } from "../statistics/snapshot.js";
 import { Statistics } from "../statistics/statistics.js";
 import { TrafficRates } from "../statistics/traffic-rates.js";
 import type { BrokerContext } from "./broker-context.js";
@@ -38,7 +39,7 @@ export interface BrokerStatistics {
   /** Measures until it is stopped. */
   readonly resources: ResourceMeter;
   /** Starts to record the history of the cluster. */
-  readonly startRecorder: () => HistoryRecorder;
+  readonly startRecorder: (onRecorded: (snapshot: Snapshot) => void) => HistoryRecorder;
 }
 
 /** The time limit for the report of another broker. A healthy broker answers in a few milliseconds. */
@@ -87,9 +88,10 @@ export function createStatistics(context: BrokerContext, { view, replicas, dataP
     partitions: (query) => own.partitions(query),
     history: (query) => cluster.history.page(query),
   };
-  const startRecorder = (): HistoryRecorder =>
+  const startRecorder = (onRecorded: (snapshot: Snapshot) => void): HistoryRecorder =>
     new HistoryRecorder({
       history: cluster.history,
+      onRecorded,
       view,
       snapshot: async () => (await cluster.cluster()).snapshot,
       ask: async (broker, query) => (await peerClient.call(addressOf(broker), peerService.ReportHistory, query, to(broker))).subjects,

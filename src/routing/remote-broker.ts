@@ -12,6 +12,7 @@ import type { FetchedRecords } from "./fetch.js";
 import type { CommitResult, GroupOffset } from "./group-offsets.js";
 import type { GroupSelection } from "./list-groups.js";
 import type { ListedOffset, OffsetQuery } from "./list-offsets.js";
+import type { ControllerRequest } from "./operations/controller-request.js";
 import type { PeerRequest } from "./queues/peer-requests.js";
 import type { TopicDescription } from "./topics.js";
 import type { TransactionPeerRequest } from "./transactions/peer-requests.js";
@@ -62,6 +63,9 @@ export interface RemoteBroker {
   /** These two are the requests of `AccessAdmin`. They require feature level 5. */
   changeAccess(command: AccessCommand): Promise<AccessChange>;
   newestAccessVersion(): Promise<number>;
+
+  /** Returns the controller's answer for the kind of the request. Requires feature level 6. */
+  askController(request: ControllerRequest): Promise<unknown>;
 }
 
 /** Prepares requests to another broker on behalf of one call. Sends nothing yet. */

@@ -10,6 +10,7 @@ import type { QueuesAdmin } from "../cluster/queue-info.js";
 import type { ClusterAdmin, ClusterView } from "../cluster/view.js";
 import { AccessCatchUp } from "./access-catch-up.js";
 import { Forwarder } from "./forwarder.js";
+import type { OperationsAdmin } from "./operations/operations-admin.js";
 import type { ConnectBroker } from "./remote-broker.js";
 import { TopicLookup } from "./topic-lookup.js";
 
@@ -25,6 +26,7 @@ export interface LocalBroker {
   readonly queuesAdmin: QueuesAdmin;
   readonly transactions: LocalTransactions;
   readonly accessAdmin: AccessAdmin;
+  readonly operationsAdmin: OperationsAdmin;
   readonly clock: Clock;
   readonly time: ClusterTime;
   readonly random: Random;
@@ -61,6 +63,7 @@ export function createRouting(broker: LocalBroker, { connect, leaderWaitMsMax, f
     queuesAdmin,
     transactions,
     accessAdmin,
+    operationsAdmin: broker.operationsAdmin,
     clock,
     time,
     random,

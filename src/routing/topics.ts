@@ -16,14 +16,17 @@ export interface PartitionDescription {
   readonly partition: number;
   /** The brokers with a replica, the preferred leader first. */
   readonly replicas: readonly NodeId[];
+  /** Present while the partition moves: the brokers that have the replicas afterwards. */
+  readonly target?: readonly NodeId[];
   readonly leader: PartitionLeader | undefined;
 }
 
 export const describeTopic = (view: ClusterView, { assignments, ...topic }: TopicInfo): TopicDescription => ({
   ...topic,
-  partitionStates: assignments.map(({ partition, replicas, replicaSetId }) => ({
+  partitionStates: assignments.map(({ partition, replicas, replicaSetId, move }) => ({
     partition,
     replicas: replicas.map(({ nodeId }) => nodeId),
+    ...(move !== undefined && { target: move.target }),
     leader: view.leader(replicaSetId),
   })),
 });

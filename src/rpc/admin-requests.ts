@@ -66,7 +66,7 @@ const cleanup = (value: number): Cleanup =>
   cleanupFrom(value) ?? refuseField("topic.settings.cleanup", `is ${value}, which this broker does not know`, "use 1 (delete), 2 (compact) or 3 (both)");
 
 const settingOfPath = new Map<string, NumericSetting>(numericSettings.map((key) => [`settings.${settingFields[key]}`, key]));
-const paths = ["partitions", "write_quorum", "read_quorum", "settings.flush_mode", "settings.cleanup", ...settingOfPath.keys()];
+const paths = ["partitions", "replicas", "write_quorum", "read_quorum", "settings.flush_mode", "settings.cleanup", ...settingOfPath.keys()];
 
 /** Returns the changes to the fields that the update mask names. @throws QuireError INVALID_FIELD, INVALID_NAME */
 export function parseUpdateTopic(request: UpdateTopicRequest): { name: string; change: TopicChange } {
@@ -83,6 +83,9 @@ function changeOne(change: Mutable<TopicChange> & { settings: Partial<Mutable<To
   switch (path) {
     case "partitions":
       change.partitions = integer(topic.partitions, "topic.partitions", 1, limits.partitionsPerTopic);
+      return;
+    case "replicas":
+      change.replicas = integer(topic.replicas, "topic.replicas", 1, limits.replicasPerPartition);
       return;
     case "write_quorum":
       change.writeQuorum = integer(topic.writeQuorum, "topic.write_quorum", 1, limits.replicasPerPartition);

@@ -1,5 +1,6 @@
 /** Describes the cluster and its topics, with their incomplete replicas. */
 
+import { brokerStateNumber } from "../base/broker-state.js";
 import { METADATA_REPLICA_SET, type NodeId } from "../base/ids.js";
 import { conditionNumber } from "../base/replica-condition.js";
 import { allTopics } from "../cluster/all-topics.js";
@@ -30,13 +31,14 @@ export function describeCluster(view: ClusterView, { incomplete, remainingMs }: 
     clusterId: view.clusterId,
     controllerNodeId: view.controller ?? 0,
     brokers: view.brokers().map(
-      ({ nodeId, address, peerAddress, rack, incarnation }): Init<BrokerDescription> => ({
+      ({ nodeId, address, peerAddress, rack, incarnation, state }): Init<BrokerDescription> => ({
         nodeId,
         address,
         peerAddress,
         rack,
         alive: view.isAlive(nodeId),
         incarnation,
+        state: brokerStateNumber(state ?? "active"),
         replicas: replicas.get(nodeId) ?? 0,
         leaders: leaders.get(nodeId) ?? 0,
         ...missingOf(incompleteOn.get(nodeId) ?? []),
@@ -53,6 +55,7 @@ export function describeCluster(view: ClusterView, { incomplete, remainingMs }: 
     incompleteReplicas: incomplete.length,
     incomplete: incomplete.slice(0, NAMED_MAX).map((replica) => named(view, replica)),
     featureLevel: view.featureLevel,
+    movingPartitions: partitions.filter(({ move }) => move !== undefined).length,
   };
 }
 
@@ -75,6 +78,7 @@ export function partitionStates(view: ClusterView, { assignments }: TopicInfo, {
   const found = new Map(incomplete.map((replica) => [`${replica.replicaSetId}@${replica.nodeId}`, replica]));
   return assignments.map((partition) => ({
     ...partitionMetadata(view, partition),
+    targetNodeIds: partition.move?.target ?? [],
     replicaStates: partition.replicas.map(({ nodeId }) =>
       replicaState(found.get(`${partition.replicaSetId}@${nodeId}`) ?? { nodeId, condition: "complete", missing: undefined }),
     ),

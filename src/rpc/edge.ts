@@ -1,6 +1,7 @@
 import { InvariantError } from "../base/assert.js";
 import { type QuireError, toQuireError } from "../base/errors.js";
 import type { Logger } from "../base/ports.js";
+import type { DiskLimits } from "../cluster/balance/disk-limits.js";
 import type { CompletenessSurvey } from "../cluster/completeness-survey.js";
 import type { ClusterView, PartitionLeader, TopicPartition } from "../cluster/view.js";
 import type { Routing } from "../routing/routing.js";
@@ -23,6 +24,7 @@ export interface EdgeLimits {
 export interface Edge extends Routing {
   readonly completeness: Pick<CompletenessSurvey, "ofTopic" | "ofCluster">;
   readonly statistics: Pick<Statistics, "cluster" | "partitions" | "history">;
+  readonly diskLimits: DiskLimits;
   readonly logger: Logger;
   readonly metrics: EdgeMetrics;
   readonly limits: EdgeLimits;

@@ -13,6 +13,7 @@ import type { FetchedRecords } from "../routing/fetch.js";
 import type { CommitResult, GroupOffset } from "../routing/group-offsets.js";
 import type { GroupSelection } from "../routing/list-groups.js";
 import type { ListedOffset, OffsetQuery } from "../routing/list-offsets.js";
+import type { ControllerRequest } from "../routing/operations/controller-request.js";
 import type { PeerRequest } from "../routing/queues/peer-requests.js";
 import type { RemoteBroker } from "../routing/remote-broker.js";
 import type { TopicDescription } from "../routing/topics.js";
@@ -27,6 +28,7 @@ import {
   copyService,
   fetchService,
   groupService,
+  operationsPeerService,
   produceService,
   queuePeerService,
   transactionPeerService,
@@ -109,6 +111,10 @@ export class GrpcRemoteBroker implements RemoteBroker {
 
   async newestAccessVersion(): Promise<number> {
     return (await this.#call(accessPeerService.GetAccessVersion, {})).version;
+  }
+
+  async askController(request: ControllerRequest): Promise<unknown> {
+    return JSON.parse((await this.#call(operationsPeerService.Operate, { json: JSON.stringify(request) })).json);
   }
 
   initProducer(name: string): Promise<ProducerInfo> {

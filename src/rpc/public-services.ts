@@ -1,5 +1,6 @@
 import type { ServiceDefinition, UntypedServiceImplementation } from "@grpc/grpc-js";
 import type { CallContext } from "../base/call-context.js";
+import { answerAsController } from "../routing/operations/ask-controller.js";
 import { ProducerIds } from "../routing/producer-ids.js";
 import { answerPeer } from "../routing/queues/peer-requests.js";
 import { StartOffsets } from "../routing/start-offsets.js";
@@ -13,6 +14,8 @@ import {
   copyService,
   fetchService,
   groupService,
+  operationsPeerService,
+  operationsService,
   produceService,
   queuePeerService,
   queueService,
@@ -35,6 +38,8 @@ import { commitOffsets, fetchOffsets } from "./group-offsets.js";
 import { initProducer } from "./init-producer.js";
 import { JoinStream } from "./join-stream.js";
 import { MetadataFeed } from "./metadata-feed.js";
+import * as operations from "./operations/operations-service.js";
+import { planMoves } from "./operations/plan-moves.js";
 import { ProduceStream } from "./produce-stream.js";
 import { cancelJob, listJobs, resolveDeadLetters } from "./queues/job-admin.js";
 import * as queues from "./queues/queue-admin.js";
@@ -76,7 +81,7 @@ function registry(server: Pick<RpcServer, "addService">, edge: Edge, calls: Call
   return { reads, writes, add };
 }
 
-/** Adds the services with which brokers ask each other about queue groups, transactions and users. Clients must not reach them. */
+/** Adds the services with which brokers ask each other about queue groups, transactions, moves and users. Clients must not reach them. */
 export function addPeerServices(server: Pick<RpcServer, "addService">, edge: Edge, calls: CallPipeline): void {
   const { reads, writes, add } = registry(server, edge, calls);
   add(queuePeerService, {
@@ -84,6 +89,9 @@ export function addPeerServices(server: Pick<RpcServer, "addService">, edge: Edg
   });
   add(transactionPeerService, {
     AskTransactions: writes(ADMIN_MS, async (_edge, { json }) => ({ json: JSON.stringify(await answerTransactionPeer(edge, JSON.parse(json))) })),
+  });
+  add(operationsPeerService, {
+    Operate: writes(ADMIN_MS, async (_edge, { json }) => ({ json: JSON.stringify(await answerAsController(edge, JSON.parse(json))) })),
   });
   add(accessPeerService, {
     ChangeAccess: writes(ADMIN_MS, async (_edge, { json }) => ({ json: JSON.stringify(await edge.accessAdmin.changeAccess(JSON.parse(json))) })),
@@ -185,5 +193,19 @@ export function addSecurityService(server: Pick<RpcServer, "addService">, edge: 
     ListRules: reads(LOOKUP_MS, listRules),
     SetQuota: writes(ADMIN_MS, setQuota),
     ListQuotas: reads(LOOKUP_MS, listQuotas),
+  });
+}
+
+/** Adds OperationsService, which only the server for clients has: brokers forward its requests through OperationsPeerService. */
+export function addOperationsService(server: Pick<RpcServer, "addService">, edge: Edge, calls: CallPipeline): void {
+  const { reads, writes, add } = registry(server, edge, calls);
+  add(operationsService, {
+    SetBrokerState: writes(ADMIN_MS, operations.setBrokerState),
+    GetBrokerState: reads(ADMIN_MS, operations.getBrokerState),
+    PlanMoves: reads(ADMIN_MS, planMoves),
+    StartMoves: writes(ADMIN_MS, operations.startMoves),
+    ListMoves: reads(ADMIN_MS, operations.listMoves),
+    CancelMoves: writes(ADMIN_MS, operations.cancelMoves),
+    ThrottleMoves: writes(ADMIN_MS, operations.throttleMoves),
   });
 }

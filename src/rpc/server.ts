@@ -10,11 +10,11 @@ import { countRefusedCalls, EdgeMetrics } from "./edge-metrics.js";
 import { acceptForwarded, acceptForwardedFromOldBrokers, ForwardedRequestDrain } from "./forwarded-requests.js";
 import { Health, type Readiness } from "./health.js";
 import { limitCalls } from "./limit-calls.js";
-import { addPeerServices, addPublicServices, addSecurityService } from "./public-services.js";
+import { addOperationsService, addPeerServices, addPublicServices, addSecurityService } from "./public-services.js";
 import { addReflection } from "./reflection.js";
 import { SubscribeMemory } from "./subscribe-stream.js";
 
-export interface PublicServerOptions extends Pick<Edge, "completeness" | "statistics" | "logger" | "limits"> {
+export interface PublicServerOptions extends Pick<Edge, "completeness" | "statistics" | "diskLimits" | "logger" | "limits"> {
   readonly routing: Routing;
   /** The `host:port` to listen on. Port 0 selects a free port. */
   readonly listen: string;
@@ -47,10 +47,10 @@ export class PublicServer {
 
   constructor(options: PublicServerOptions) {
     this.#options = options;
-    const { routing, completeness, statistics, logger, limits, metrics, steps = [] } = options;
+    const { routing, completeness, statistics, diskLimits, logger, limits, metrics, steps = [] } = options;
     this.#server = options.createServer(publicServerOptions);
     const edgeMetrics = new EdgeMetrics(metrics);
-    this.#edge = { ...routing, completeness, statistics, logger, limits, metrics: edgeMetrics };
+    this.#edge = { ...routing, completeness, statistics, diskLimits, logger, limits, metrics: edgeMetrics };
     const streams = new Map<string, number>();
     this.#limitCalls = limitCalls(limits, streams);
     const loggedIn: CallStep = ({ context }) => this.#server.loggedIn?.(context.caller.address);
@@ -58,6 +58,7 @@ export class PublicServer {
     const allSteps = [countRefusedCalls(edgeMetrics), this.#limitCalls, acceptForwardedFromOldBrokers(routing.view), ...login, ...steps];
     this.#calls = new CallPipeline(this.#edge, allSteps);
     addPublicServices(this.#server, this.#edge, this.#calls, this.#subscribeMemory);
+    addOperationsService(this.#server, this.#edge, this.#calls);
     addSecurityService(this.#server, this.#edge, this.#calls);
     metrics.gauge("quire_client_streams", (report) => {
       for (const [method, count] of streams) report(count, { method });
@@ -132,6 +133,8 @@ const SERVICE_NAMES = [
   "quire.v1.TransactionService",
   "quire.v1.ClusterService",
   "quire.v1.AdminService",
+  "quire.v1.OperationsService",
+  "quire.v1.CopyService",
   "quire.v1.StatisticsService",
   "quire.v1.SecurityService",
 ] as const;

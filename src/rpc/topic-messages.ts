@@ -39,11 +39,12 @@ export const topicMessage = (topic: TopicDescription): Init<TopicMessage> => ({
   settings: settingsMessage({ ...topic.settings, ...compactionOf(topic.settings) }),
   createdMs: topic.createdMs,
   version: topic.version,
-  partitionStates: topic.partitionStates.map(({ partition, leader, replicas }) => ({
+  partitionStates: topic.partitionStates.map(({ partition, leader, replicas, target }) => ({
     partition,
     leaderNodeId: leader?.nodeId ?? 0,
     term: leader?.term ?? 0,
     replicaNodeIds: replicas,
+    targetNodeIds: target ?? [],
   })),
 });
 
@@ -73,9 +74,10 @@ export function topicFrom(message: TopicMessage | null): TopicDescription {
     },
     createdMs: message.createdMs,
     version: message.version,
-    partitionStates: message.partitionStates.map(({ partition, leaderNodeId, term: leaderTerm, replicaNodeIds }) => ({
+    partitionStates: message.partitionStates.map(({ partition, leaderNodeId, term: leaderTerm, replicaNodeIds, targetNodeIds }) => ({
       partition,
       replicas: replicaNodeIds.map(nodeId),
+      ...(targetNodeIds.length > 0 && { target: targetNodeIds.map(nodeId) }),
       leader: leaderNodeId === 0 ? undefined : { nodeId: nodeId(leaderNodeId), term: term(leaderTerm) },
     })),
   };
@@ -90,6 +92,7 @@ export const createTopicMessage = ({ settings, validateOnly = false, ...topic }:
 export function updateTopicMessage(name: string, { settings = {}, ...numbers }: TopicChange): Init<UpdateTopicRequest> {
   const paths: string[] = [];
   if (numbers.partitions !== undefined) paths.push("partitions");
+  if (numbers.replicas !== undefined) paths.push("replicas");
   if (numbers.writeQuorum !== undefined) paths.push("write_quorum");
   if (numbers.readQuorum !== undefined) paths.push("read_quorum");
   if (settings.flush !== undefined) paths.push("settings.flush_mode");

@@ -4,6 +4,7 @@ import type { ProtoGrpcType as ClusterProto } from "./generated/cluster.js";
 import type { ProtoGrpcType as CopyProto } from "./generated/copy.js";
 import type { ProtoGrpcType as FetchProto } from "./generated/fetch.js";
 import type { ProtoGrpcType as GroupProto } from "./generated/group.js";
+import type { ProtoGrpcType as OperationsProto } from "./generated/operations.js";
 import type { ProtoGrpcType as ProduceProto } from "./generated/produce.js";
 import type { ProtoGrpcType as QueueProto } from "./generated/queue.js";
 import type { ProtoGrpcType as SecurityProto } from "./generated/security.js";
@@ -15,6 +16,7 @@ type Definitions = (AdminProto &
   CopyProto &
   FetchProto &
   GroupProto &
+  OperationsProto &
   ProduceProto &
   QueueProto &
   SecurityProto &

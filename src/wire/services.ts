@@ -8,6 +8,7 @@ import { fetchRequestCodec, fetchResponseCodec } from "./fetch-codec.js";
 import type * as group from "./group-messages.js";
 import type * as messages from "./messages.js";
 import { type BidiMethod, type ServerStreamMethod, serializedOnce, service, type UnaryMethod } from "./method.js";
+import type * as operations from "./operations-messages.js";
 import { produceRequestCodec, produceResponseCodec } from "./produce-codec.js";
 import type * as queue from "./queue-messages.js";
 import type * as security from "./security-messages.js";
@@ -79,6 +80,17 @@ export type AdminService = {
 };
 export const adminService = service<AdminService>("quire.v1.AdminService");
 
+export type OperationsService = {
+  readonly SetBrokerState: UnaryMethod<operations.SetBrokerStateRequest, messages.Empty>;
+  readonly GetBrokerState: UnaryMethod<operations.GetBrokerStateRequest, operations.GetBrokerStateResponse>;
+  readonly PlanMoves: UnaryMethod<operations.PlanMovesRequest, operations.PlanMovesResponse>;
+  readonly StartMoves: UnaryMethod<operations.StartMovesRequest, messages.Empty>;
+  readonly ListMoves: UnaryMethod<operations.ListMovesRequest, operations.ListMovesResponse>;
+  readonly CancelMoves: UnaryMethod<operations.CancelMovesRequest, operations.CancelMovesResponse>;
+  readonly ThrottleMoves: UnaryMethod<operations.ThrottleMovesRequest, messages.Empty>;
+};
+export const operationsService = service<OperationsService>("quire.v1.OperationsService");
+
 export type StatisticsService = {
   readonly GetClusterStatistics: UnaryMethod<messages.Empty, statistics.GetClusterStatisticsResponse>;
   readonly ListTopicStatistics: UnaryMethod<statistics.ListTopicStatisticsRequest, statistics.ListTopicStatisticsResponse>;
@@ -145,3 +157,6 @@ export type AccessPeerService = {
   readonly GetAccessVersion: UnaryMethod<messages.Empty, { readonly version: number }>;
 };
 export const accessPeerService = service<AccessPeerService>("quire.internal.v1.AccessPeerService");
+
+export type OperationsPeerService = { readonly Operate: QueuePeerService["Ask"] };
+export const operationsPeerService = service<OperationsPeerService>("quire.internal.v1.OperationsPeerService");

@@ -1,4 +1,3 @@
-import { readCopy, writeCopy } from "../../src/routing/copies.js";
 import type { TestContext } from "node:test";
 import type { CallContext } from "../../src/base/call-context.js";
 import { QuireError } from "../../src/base/errors.js";
@@ -7,12 +6,14 @@ import { NoAnswerError } from "../../src/base/no-answer-error.js";
 import type { BrokerInfo } from "../../src/cluster/view.js";
 import { append } from "../../src/routing/append.js";
 import { deleteGroup } from "../../src/routing/change-group.js";
+import { readCopy, writeCopy } from "../../src/routing/copies.js";
 import { describeGroup } from "../../src/routing/describe-group.js";
 import { raiseClusterFeatureLevel } from "../../src/routing/feature-level.js";
 import { fetch } from "../../src/routing/fetch.js";
 import { commitOffsets, committedOffsets } from "../../src/routing/group-offsets.js";
 import { summarizeGroups } from "../../src/routing/list-groups.js";
 import { listOffsets } from "../../src/routing/list-offsets.js";
+import { answerAsController } from "../../src/routing/operations/ask-controller.js";
 import { ProducerIds } from "../../src/routing/producer-ids.js";
 import { answerPeer } from "../../src/routing/queues/peer-requests.js";
 import type { RemoteBroker } from "../../src/routing/remote-broker.js";
@@ -54,6 +55,7 @@ function remoteBroker(routing: Routing, { caller, signal, remainingMs }: CallCon
     describeGroup: (name, after) => describeGroup(routing, name, after, context),
     askQueues: (request) => answerPeer(routing, request, context),
     askTransactions: (request) => answerTransactionPeer(routing, request),
+    askController: (request) => answerAsController(routing, request),
     changeAccess: (command) => routing.accessAdmin.changeAccess(command),
     newestAccessVersion: () => routing.accessAdmin.newestAccessVersion(),
   };

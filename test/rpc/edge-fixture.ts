@@ -80,6 +80,7 @@ export async function startEdge(context: TestContext, { limits = {}, leaderWaitM
     metrics,
     completeness,
     statistics,
+    diskLimits: { percentMax: 85, reserveBytes: 0 },
     logger: silentLogger,
     limits: { ...defaultLimits, recordBytesMax: 64 * KIB, ...limits },
     readiness,

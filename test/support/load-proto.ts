@@ -15,6 +15,7 @@ export const publicProtoFiles = [
   "quire/v1/security.proto",
   "quire/v1/cluster.proto",
   "quire/v1/admin.proto",
+  "quire/v1/operations.proto",
   "quire/v1/statistics.proto",
 ] as const;
 

@@ -10,6 +10,7 @@ import type { LocalBroker } from "../../src/routing/routing.js";
 import { FakeGroupsView } from "./fake-groups-view.js";
 import { FakeReplica } from "./fake-replica.js";
 import { FakeView } from "./fake-view.js";
+import { noOperationsAdmin } from "./no-operations.js";
 import { noQueues, noQueuesAdmin } from "./no-queues.js";
 import { wallTime } from "./wall-time.js";
 
@@ -105,6 +106,7 @@ export function createLocalBroker(context: TestContext, { nodeId = 1, inflightBy
     transactions: dataPlane.transactions,
     queuesAdmin: noQueuesAdmin,
     accessAdmin: view.access,
+    operationsAdmin: noOperationsAdmin,
     coordinator,
     clock: systemClock,
     time,

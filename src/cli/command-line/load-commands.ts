@@ -62,7 +62,25 @@ const transactionCommands: Commands = {
 
 const clusterCommands: Commands = {
   status: async () => (await import("../commands/cluster-status.js")).clusterStatusCommand,
+  rebalance: async () => (await import("../commands/cluster-rebalance.js")).clusterRebalanceCommand,
   upgrade: async () => (await import("../commands/cluster-upgrade.js")).clusterUpgradeCommand,
+};
+
+const brokerCommands: Commands = {
+  drain: async () => (await import("../commands/broker-drain.js")).brokerDrainCommand,
+  resume: async () => (await import("../commands/broker-resume.js")).brokerResumeCommand,
+  remove: async () => (await import("../commands/broker-remove.js")).brokerRemoveCommand,
+  replace: async () => (await import("../commands/broker-replace.js")).brokerReplaceCommand,
+};
+
+const partitionCommands: Commands = {
+  move: async () => (await import("../commands/partition-move.js")).partitionMoveCommand,
+};
+
+const moveCommands: Commands = {
+  list: async () => (await import("../commands/move-list.js")).moveListCommand,
+  cancel: async () => (await import("../commands/move-cancel.js")).moveCancelCommand,
+  throttle: async () => (await import("../commands/move-throttle.js")).moveThrottleCommand,
 };
 
 const certsCommands: Commands = {
@@ -115,7 +133,10 @@ const commands: Commands = {
   queue: async (args) => commandGroup("queue", "Show and change queue groups, their jobs and dead letters", await load("queue", queueCommands, args)),
   schedule: async (args) => commandGroup("schedule", "Show, set and delete repeating jobs", await load("schedule", scheduleCommands, args)),
   transaction: async (args) => commandGroup("transaction", "Show and abort open transactions", await load("transaction", transactionCommands, args)),
-  cluster: async (args) => commandGroup("cluster", "Show the state of the cluster, and finish an upgrade", await load("cluster", clusterCommands, args)),
+  cluster: async (args) => commandGroup("cluster", "Show and rebalance the cluster, and finish an upgrade", await load("cluster", clusterCommands, args)),
+  broker: async (args) => commandGroup("broker", "Drain, remove and replace brokers", await load("broker", brokerCommands, args)),
+  partition: async (args) => commandGroup("partition", "Move a partition to other brokers", await load("partition", partitionCommands, args)),
+  move: async (args) => commandGroup("move", "Show, cancel and throttle the moves of partitions", await load("move", moveCommands, args)),
   certs: async (args) => commandGroup("certs", "Make and renew the certificates of brokers and users", await load("certs", certsCommands, args)),
   top: async () => (await import("../commands/top.js")).topCommand,
   login: async () => (await import("../commands/login.js")).loginCommand,

@@ -10,6 +10,7 @@ import { connectionOptions, TIMEOUT_MS_MAX, withQuire } from "../options/connect
 import { jsonOption } from "../options/shared-options.js";
 import { paragraph, plural, print, printJson, printMessage, table } from "../output/print.js";
 import { showProgressBar } from "../output/progress-bar.js";
+import { changesUnderWay } from "../status/changes-under-way.js";
 import { isComplete, isUnreported, missingInCluster } from "../status/incomplete-replicas.js";
 import { type SecurityWarning, securityWarnings, warningLine } from "../status/security-warnings.js";
 import { untilComplete } from "../status/until-complete.js";
@@ -115,21 +116,23 @@ function waitingText(cluster: ClusterDescription, missingBytes: number): string 
 function statusText(cluster: Status): string {
   const { clusterId, topics, partitions, brokers, controllerNodeId, featureLevel, warnings } = cluster;
   const missing = missingInCluster(cluster);
+  const changes = changesUnderWay(cluster);
   const upgrade = upgradeAdvice(cluster);
   return [
     `Cluster ${clusterId}: ${plural(topics, "topic")}, ${plural(partitions, "partition")}, feature level ${featureLevel}`,
     ...[...missing, missing.length === 0 ? COMPLETE : isUnreported(cluster) ? UNREPORTED : INCOMPLETE].map(paragraph),
+    ...(changes.length === 0 ? [] : ["", ...changes.map(paragraph)]),
     ...(upgrade.length === 0 ? [] : ["", ...upgrade.map(paragraph)]),
     ...(warnings.length === 0 ? [] : ["", ...warnings.map(warningLine).map(paragraph)]),
     "",
     table(
       ["BROKER", "CLIENTS", "BROKERS", "RACK", "STATE", "REPLICAS", "LEADS", ""],
-      brokers.map(({ nodeId, address, peerAddress, rack, alive, replicas, leaders }) => [
+      brokers.map(({ nodeId, address, peerAddress, rack, alive, state, replicas, leaders }) => [
         nodeId,
         address,
         peerAddress,
         rack || "-",
-        alive ? "up" : "down",
+        `${alive ? "up" : "down"}${state === "active" ? "" : `, ${state}`}`,
         replicas,
         leaders,
         nodeId === controllerNodeId ? "controller" : "",

@@ -4,7 +4,7 @@ import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";
 import { jsonOption, topicArgument } from "../options/shared-options.js";
 import { settingRows } from "../options/topic-settings.js";
-import { properties, table } from "../output/print.js";
+import { plural, properties, table } from "../output/print.js";
 import { missingInTopic } from "../status/incomplete-replicas.js";
 
 export const topicDescribeCommand = command({
@@ -44,20 +44,22 @@ async function describe(quire: Quire, name: string): Promise<Described> {
 
 function textOf({ topic, partitions }: Described): string {
   const missing = missingInTopic(topic);
+  const moving = partitions.filter(({ target }) => target !== undefined).length;
   return [
     properties([["topic", topic.name], ["id", topic.topicId], ["created", new Date(topic.createdMs).toISOString()], ...settingRows(topic)]),
     table(
       ["PARTITION", "LEADER", "TERM", "REPLICAS", "COMPLETE", "EARLIEST", "LATEST"],
-      partitions.map(({ partition, leader, term, replicas, replicaStates, earliest, latest }) => [
+      partitions.map(({ partition, leader, term, replicas, target, replicaStates, earliest, latest }) => [
         partition,
         leader ?? "none",
         term,
-        replicas.join(","),
+        `${replicas.join(",")}${target === undefined ? "" : ` -> ${target.join(",")}`}`,
         replicaStates === undefined ? "?" : completeOf(replicaStates).join(",") || "none",
         earliest ?? "?",
         latest ?? "?",
       ]),
     ),
+    ...(moving > 0 ? [`${plural(moving, "partition")} ${moving === 1 ? "is" : "are"} moving: quire move list --topic ${topic.name}`] : []),
     ...(missing.length > 0 ? [missing.join("\n")] : []),
   ].join("\n\n");
 }

@@ -2,6 +2,8 @@ import { compactionOf, hasRetention } from "../../base/cleanup.js";
 import { QuireError } from "../../base/errors.js";
 import type { TopicDescription, TopicSettings } from "../../client/index.js";
 import { command } from "../command-line/command.js";
+import { changeReplicas } from "../moves/change-replicas.js";
+import { throttleFrom, waitOptions } from "../moves/move-options.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption, topicArgument, yesOption } from "../options/shared-options.js";
 import { ifGiven, quorumOptions, settingRows, topicSettingOptions, topicSettingsFrom } from "../options/topic-settings.js";
@@ -10,12 +12,14 @@ import { isConfirmed } from "../output/prompt.js";
 
 export const topicUpdateCommand = command({
   usage: "topic update <topic>",
-  summary: "Add partitions to a topic, and change its quorums and settings",
+  summary: "Add partitions to a topic, and change its replicas, quorums and settings",
   positionals: topicArgument,
   options: {
     partitions: { type: "number", requiresArg: true, describe: "New number of partitions, which can only grow. Keys then go to other partitions than before" },
+    replicas: { type: "number", requiresArg: true, describe: "N: new number of copies of each partition. W and R become the majority unless they are given" },
     ...quorumOptions,
     ...topicSettingOptions,
+    ...waitOptions,
     ...yesOption,
     ...jsonOption,
     ...connectionOptions,
@@ -23,16 +27,20 @@ export const topicUpdateCommand = command({
   examples: [
     ["$0 topic update orders --retention-time 30d", "everything else stays unchanged"],
     ["$0 topic update orders --write-quorum 3 --read-quorum 2", "quire topic explain orders --write-quorum 3 … first shows what this means"],
+    ["$0 topic update orders --replicas 3", "shows the bytes to copy, and returns when every partition has three replicas"],
     ["$0 topic update orders --partitions 12 --yes", "without confirmation"],
   ],
   async run(args) {
     for (const option of ["retention-time", "compaction-lag", "tombstone-retention"] as const) refuseBareTime(option, args[option]);
     const settings = topicSettingsFrom(args);
     const quorums = { ...ifGiven("writeQuorum", args["write-quorum"]), ...ifGiven("readQuorum", args["read-quorum"]) };
-    const change = { ...ifGiven("partitions", args.partitions), ...quorums, settings };
+    const change = { ...ifGiven("partitions", args.partitions), ...ifGiven("replicas", args.replicas), ...quorums, settings };
     if (Object.keys({ ...change, ...settings }).length === 1) {
       throw new QuireError("INVALID_FIELD", "nothing to change; name a setting, such as --retention-time 30d");
     }
+    const bytesPerSecond = throttleFrom(args);
+    if (bytesPerSecond !== undefined && args.replicas === undefined)
+      throw new QuireError("INVALID_FIELD", "--throttle needs --replicas, because nothing else moves records");
     const changed = await withQuire(args, async (quire) => {
       const topic = quire.topic(args.topic);
       const before = await topic.describe();
@@ -40,7 +48,9 @@ export const topicUpdateCommand = command({
       if (partitions > before.partitions && !(await isConfirmed({ question: growth(before, partitions), word: args.topic, yes: args.yes }))) return undefined;
       const removal = newRemoval(before, settings);
       if (removal !== undefined && !(await isConfirmed({ question: removal, word: args.topic, yes: args.yes }))) return undefined;
-      return { before, after: await topic.update(change) };
+      if (args.replicas === undefined) return { before, after: await topic.update(change) };
+      const after = await changeReplicas(quire, before, { ...change, replicas: args.replicas }, { ...args, bytesPerSecond });
+      return after && { before, after };
     });
     if (changed === undefined) return;
     if (args.json) return printJson(changed.after);

@@ -22,8 +22,8 @@ import {
 const LIMIT_NAMES = ["timeoutMs", "signal"];
 const COUNT_NAMES = ["partitions", "replicas", "writeQuorum", "readQuorum"] as const;
 const SETTING_NAMES = [...NUMBER_SETTINGS, "flush", "cleanup"] as const;
-const UPDATE_NAMES = ["partitions", "writeQuorum", "readQuorum", "settings"] as const;
-const CREATE_NAMES = [...UPDATE_NAMES, "replicas", "validateOnly", "ifNotExists", ...LIMIT_NAMES];
+const UPDATE_NAMES = ["partitions", "replicas", "writeQuorum", "readQuorum", "settings"] as const;
+const CREATE_NAMES = [...UPDATE_NAMES, "validateOnly", "ifNotExists", ...LIMIT_NAMES];
 const PAGE_SIZE = 1_000;
 
 /** Administers topics and the cluster. `Topic` and `Quire` document the methods. @internal */
@@ -83,12 +83,12 @@ export class Admin {
     checkNames("settings", change.settings ?? {}, SETTING_NAMES);
     checkNumbers(change);
     await this.#checkCompaction(change);
-    const { partitions, writeQuorum, readQuorum, settings = {} } = change;
+    const { partitions, replicas, writeQuorum, readQuorum, settings = {} } = change;
     const topicPaths = UPDATE_NAMES.filter((field) => field !== "settings" && change[field] !== undefined).map(snakeCase);
     const settingPaths = SETTING_NAMES.filter((field) => settings[field] !== undefined).map(
       (field) => `settings.${field === "flush" ? "flush_mode" : snakeCase(field)}`,
     );
-    const topic = { name, partitions, writeQuorum, readQuorum, settings: settingsMessage(settings) };
+    const topic = { name, partitions, replicas, writeQuorum, readQuorum, settings: settingsMessage(settings) };
     const request = { topic, updateMask: { paths: [...topicPaths, ...settingPaths] } };
     const response = await this.#metadata.calls.call(adminService.UpdateTopic, request, this.#limits(change));
     const updated = current(response.topic, "updated topic");

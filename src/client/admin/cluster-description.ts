@@ -1,3 +1,4 @@
+import { type BrokerStateName, brokerStateOfNumber } from "../../base/broker-state.js";
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { conditionOfNumber, type ReplicaCondition } from "../../base/replica-condition.js";
 import type { BrokerDescription as BrokerMessage, DescribeClusterResponse, ReplicaStateMessage } from "../../wire/admin-messages.js";
@@ -28,6 +29,8 @@ export interface BrokerDescription {
   readonly rack: string;
   /** Whether the broker is connected to the broker that answered the request, or is that broker itself. */
   readonly alive: boolean;
+  /** `active`, `drained` or `leaving`. `Quire.admin` changes the state. */
+  readonly state: BrokerStateName;
   /** The identity of the broker's data folder. It changes when the broker starts with an empty disk. */
   readonly incarnation: string;
   /** The number of partitions that have a replica on the broker. */
@@ -68,6 +71,8 @@ export interface ClusterDescription {
   readonly incompleteReplicas?: number;
   /** The first 100 of the replicas that `incompleteReplicas` counts. */
   readonly incomplete: readonly IncompleteReplica[];
+  /** The number of partitions that move to other brokers. */
+  readonly movingPartitions: number;
   /** The feature level, which selects the formats and features that the cluster uses. `Quire.raiseFeatureLevel` raises it after an upgrade. */
   readonly featureLevel: number;
 }
@@ -91,6 +96,7 @@ export function clusterDescription({ brokers, incomplete, incompleteReplicas, ..
     leaderlessPartitions: rest.leaderlessPartitions,
     underReplicatedPartitions: rest.underReplicatedPartitions,
     ...(incompleteReplicas !== undefined && { incompleteReplicas }),
+    movingPartitions: rest.movingPartitions,
     featureLevel: rest.featureLevel || OLDEST_FEATURE_LEVEL,
     incomplete: incomplete.flatMap(({ topic, partition, replica }) => (replica === null ? [] : [{ topic, partition, ...replicaDescription(replica) }])),
   };
@@ -101,6 +107,7 @@ function brokerDescription(broker: BrokerMessage): BrokerDescription {
   const { incompleteReplicas, missingRecords, missingBytes, remainingMs, conditions } = broker;
   return {
     ...{ nodeId, address, peerAddress, rack, alive, incarnation, replicas, leaders },
+    state: brokerStateOfNumber(broker.state) ?? "active",
     ...(incompleteReplicas !== undefined && { incompleteReplicas }),
     ...(missingRecords !== undefined && { missingRecords }),
     ...(missingBytes !== undefined && { missingBytes }),

@@ -67,6 +67,11 @@ export interface CreateTopicOptions extends CallLimits {
 export interface UpdateTopicOptions extends CallLimits {
   /** The new number of partitions. It cannot be lower than before. */
   readonly partitions?: number;
+  /**
+   * The new number of replicas of each partition (N). W and R then default to the majority. The replicas are added or removed after the call;
+   * `Quire.admin.waitForMoves` waits for that.
+   */
+  readonly replicas?: number;
   /** The number of replicas that must have a record on disk before it is committed (W). */
   readonly writeQuorum?: number;
   /** The number of replicas that must take part in an election and confirm a linearizable read (R). */
@@ -78,6 +83,8 @@ export interface PartitionDescription {
   readonly partition: number;
   /** The node ids of the brokers that have a replica. The first one is the preferred leader. */
   readonly replicas: readonly number[];
+  /** Present while the partition moves: the node ids of the brokers that have its replicas afterwards. */
+  readonly target?: readonly number[];
   /** The node id of the leader. Undefined if it is unknown. */
   readonly leader: number | undefined;
   readonly term: number;
@@ -145,9 +152,10 @@ export function topicDescription(topic: TopicMessage): TopicDescription {
   return {
     ...rest,
     settings: { ...numbers, flush: settings?.flushMode === FlushMode.interval ? "interval" : "batch", ...(cleanup !== undefined && { cleanup }) },
-    partitionStates: partitionStates.map(({ partition, replicaNodeIds, leaderNodeId, term, replicaStates }) => ({
+    partitionStates: partitionStates.map(({ partition, replicaNodeIds, leaderNodeId, term, replicaStates, targetNodeIds }) => ({
       partition,
       replicas: replicaNodeIds,
+      ...(targetNodeIds.length > 0 && { target: targetNodeIds }),
       leader: leaderNodeId === 0 ? undefined : leaderNodeId,
       term,
       ...(replicaStates.length > 0 && { replicaStates: replicaStates.map(replicaDescription) }),

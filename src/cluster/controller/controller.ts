@@ -2,6 +2,7 @@ import type { NodeId } from "../../base/ids.js";
 import type { Clock, Logger, Random } from "../../base/ports.js";
 import type { ReplicaManager } from "../../replica/replica-ports.js";
 import type { AccessAdmin } from "../access-info.js";
+import type { BalanceAdmin } from "../balance-info.js";
 import type { BrokersAdmin } from "../broker-info.js";
 import type { LocalView } from "../local-view.js";
 import type { MetadataMachine } from "../metadata/metadata-machine.js";
@@ -10,6 +11,7 @@ import type { ReportMoves } from "../moves/move-report.js";
 import type { QueuesAdmin } from "../queue-info.js";
 import type { ClusterAdmin, TopicPartition, TopicSettings } from "../view.js";
 import { accessAdmin } from "./access-admin.js";
+import { balanceAdmin } from "./balance-admin.js";
 import { brokersAdmin } from "./brokers-admin.js";
 import { groupsAdmin } from "./groups-admin.js";
 import { MetadataLeader } from "./metadata-leader.js";
@@ -32,7 +34,14 @@ export interface ControllerOptions {
   readonly logger: Logger;
 }
 
-export type Controller = ClusterAdmin & BrokersAdmin & MovesAdmin & QueuesAdmin & AccessAdmin & ProducerNamesAdmin & ReturnType<typeof groupsAdmin>;
+export type Controller = ClusterAdmin &
+  BrokersAdmin &
+  MovesAdmin &
+  BalanceAdmin &
+  QueuesAdmin &
+  AccessAdmin &
+  ProducerNamesAdmin &
+  ReturnType<typeof groupsAdmin>;
 
 /**
  * Creates the interface through which a broker changes the cluster. Every broker has one, but only the metadata's leader accepts changes to the metadata. The
@@ -44,6 +53,7 @@ export function createController(options: ControllerOptions): Controller {
     ...topicsAdmin(leader, options),
     ...brokersAdmin(leader, options),
     ...movesAdmin(leader, options),
+    ...balanceAdmin(leader, options),
     ...producersAdmin(leader, options),
     ...groupsAdmin(leader, options),
     ...queuesAdmin(leader, options),

@@ -163,7 +163,8 @@ export class Brokers implements MetadataSection {
     if (former === undefined) this.#checkCount();
     const metadataReplicaId = sections.replicaIds.newReplicaId();
     this.#brokers.set(broker.nodeId, { ...former, ...broker, metadataReplicaId });
-    if (former !== undefined) this.#retired.set(former.incarnation, broker.nodeId);
+    if (former === undefined) sections.balance.joined(broker.nodeId, sections.featureLevel.level);
+    else this.#retired.set(former.incarnation, broker.nodeId);
     const replaced = former === undefined ? NO_CHANGE : sections.topics.replaceReplicas(broker.nodeId, sections.replicaIds);
     return {
       result: { metadataReplicaId },

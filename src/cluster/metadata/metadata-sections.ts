@@ -1,5 +1,6 @@
 import type { FoundingRecord } from "../formation/cluster-membership.js";
 import { Access } from "./access.js";
+import { Balance } from "./balance.js";
 import { Brokers } from "./brokers.js";
 import { ClusterFeatureLevel } from "./cluster-feature-level.js";
 import { ConsumerGroups } from "./consumer-groups.js";
@@ -21,6 +22,7 @@ export const createSections = (founding: FoundingRecord) => ({
   queues: new Queues(),
   access: new Access(),
   moves: new Moves(),
+  balance: new Balance(),
 });
 export type MetadataSections = ReturnType<typeof createSections>;
 

@@ -2,7 +2,9 @@
  * The permissions that each method and each step of a stream needs, and the calls that the audit log records as changes. docs/security.md has the same facts
  * for users. A test compares the table with the `.proto` files.
  */
+
 import type { Permission } from "../../base/access.js";
+import { type ControllerRequest, isRead } from "../../routing/operations/controller-request.js";
 import { isTokenId } from "../../security/logins/api-token.js";
 import type { JoinEnter } from "../../wire/group-messages.js";
 import type { ProduceBatch } from "../../wire/messages.js";
@@ -39,6 +41,11 @@ const altersCluster = { needs: () => [onCluster("alter")] };
 const follows = "follows";
 /** For a request that contains neither secrets nor records. */
 const whole = (request: object): object => request;
+
+/** A line of the audit log stays short. */
+const AUDITED_MOVES_MAX = 10;
+/** Users who change the replicas of their topic may follow its moves. */
+const toListMoves = (topic: string | undefined): Permission => (topic ? onTopic("describe", topic) : onCluster("describe"));
 
 const ProduceService = {
   Produce: {
@@ -142,6 +149,17 @@ const AdminService = {
   RaiseFeatureLevel: { ...altersCluster, change: whole },
 } satisfies ServiceRows<services.AdminService>;
 
+const OperationsService = {
+  SetBrokerState: { ...altersCluster, change: whole },
+  GetBrokerState: describesCluster,
+  // A plan to rebalance names the partitions of all topics.
+  PlanMoves: { needs: (request) => [request.goal === "replicaCount" ? onTopic("describe", request.replicaCount.topic) : onCluster("alter")] },
+  StartMoves: { ...altersCluster, change: ({ moves, pin }) => ({ count: moves.length, first: moves.slice(0, AUDITED_MOVES_MAX), pin }) },
+  ListMoves: { needs: ({ topic }) => [toListMoves(topic)] },
+  CancelMoves: { ...altersCluster, change: whole },
+  ThrottleMoves: { ...altersCluster, change: whole },
+} satisfies ServiceRows<services.OperationsService>;
+
 const StatisticsService = {
   GetClusterStatistics: describesCluster,
   ListTopicStatistics: filtered,
@@ -184,6 +202,14 @@ const AccessPeerService = {
   GetAccessVersion: anyUser,
 } satisfies ServiceRows<services.AccessPeerService>;
 
+const OperationsPeerService = {
+  Operate: { needs: ({ json }) => [toOperate(JSON.parse(json))] },
+} satisfies ServiceRows<services.OperationsPeerService>;
+
+function toOperate(request: ControllerRequest): Permission {
+  return request.kind === "list-moves" ? toListMoves(request.topic) : onCluster(isRead(request) ? "describe" : "alter");
+}
+
 /** A pattern also matches topics that are created later, so it needs the permission for all names that begin like it. */
 function toEnter({ group, topics, pattern }: JoinEnter): Permission[] {
   const names = pattern === "" ? topics : [pattern.replace(/\*.*/s, "*")];
@@ -210,6 +236,6 @@ const byPath = (prefix: string, services: Record<string, Record<string, CallRow<
 /** The rows by the path of their method. */
 export const methodTable: ReadonlyMap<string, CallRow<never> | StreamRow> = new Map([
   ...byPath("quire.v1", { ProduceService, FetchService, CopyService, GroupService, TransactionService, QueueService }),
-  ...byPath("quire.v1", { ClusterService, AdminService, StatisticsService, SecurityService }),
-  ...byPath("quire.internal.v1", { QueuePeerService, TransactionPeerService, AccessPeerService }),
+  ...byPath("quire.v1", { ClusterService, AdminService, OperationsService, StatisticsService, SecurityService }),
+  ...byPath("quire.internal.v1", { QueuePeerService, TransactionPeerService, AccessPeerService, OperationsPeerService }),
 ]);

@@ -12,6 +12,8 @@ export interface HistoryRecorderOptions {
   readonly snapshot: () => Promise<Snapshot>;
   /** Requests a page of another broker's history. Fails if the broker does not answer, or runs a release without histories. */
   readonly ask: (broker: NodeId, query: HistoryQuery) => Promise<readonly SubjectValues[]>;
+  /** Called with the state of each recorded step. */
+  readonly onRecorded?: (snapshot: Snapshot) => void;
   readonly clock: Clock;
 }
 
@@ -74,6 +76,7 @@ export class HistoryRecorder {
       state = await snapshot();
     }
     await runSliced(clock, history.record(step, state));
+    this.#options.onRecorded?.(state);
     // `History.record` has discarded everything if the clock was set back by more than an hour.
     if (this.#next - step > FINE.steps) this.#missingSinceMs = 0;
     else if (step !== this.#next) this.#missingSinceMs ??= Math.min(step, this.#next) * FINE.stepMs;

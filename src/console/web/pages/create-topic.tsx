@@ -45,7 +45,7 @@ function CreateTopic() {
       <label for="new-replicas">
         Replicas
         <NumberField id="new-replicas" value={replicas} max={brokers} />
-        <small>Copies of each partition, on different brokers. This cannot be changed later.</small>
+        <small>Copies of each partition, on different brokers.</small>
       </label>
       <label class="check">
         <input

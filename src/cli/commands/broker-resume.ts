@@ -1,0 +1,25 @@
+import { command } from "../command-line/command.js";
+import { brokerArgument, nodeIdFrom } from "../moves/move-options.js";
+import { connectionOptions, withQuire } from "../options/connection.js";
+import { jsonOption } from "../options/shared-options.js";
+import { paragraph, print, printJson } from "../output/print.js";
+
+export const brokerResumeCommand = command({
+  usage: "broker resume <broker>",
+  summary: "Return a broker to normal service: end its drain, or cancel its removal",
+  positionals: brokerArgument,
+  options: { ...jsonOption, ...connectionOptions },
+  examples: [["$0 broker resume 2", "its leaderships return within seconds"]],
+  async run(args) {
+    const nodeId = nodeIdFrom(args.broker);
+    const before = await withQuire(args, async ({ admin }) => {
+      const { state } = await admin.broker(nodeId);
+      await admin.resumeBroker(nodeId);
+      return state;
+    });
+    if (args.json) return printJson({ nodeId, before, state: "active" });
+    if (before === "active") return print(`Broker ${nodeId} is active already.`);
+    const rest = before === "leaving" ? "To return the replicas that have left it: quire cluster rebalance" : "Its leaderships return within seconds.";
+    print(paragraph(`Broker ${nodeId} is active again. ${rest}`));
+  },
+});

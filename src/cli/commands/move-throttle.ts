@@ -1,0 +1,20 @@
+import { command } from "../command-line/command.js";
+import { rateFrom } from "../moves/move-options.js";
+import { throttleText } from "../moves/plan-text.js";
+import { connectionOptions, withQuire } from "../options/connection.js";
+import { jsonOption } from "../options/shared-options.js";
+import { print, printJson } from "../output/print.js";
+
+export const moveThrottleCommand = command({
+  usage: "move throttle <rate>",
+  summary: "Limit the speed of present and future moves",
+  positionals: { rate: { type: "string", demandOption: true, describe: "Bytes per second for each broker, such as 50MB/s. 0: no limit" } },
+  options: { ...jsonOption, ...connectionOptions },
+  examples: [["$0 move throttle 50MB/s", "records that producers write meanwhile do not count"]],
+  async run(args) {
+    const bytesPerSecond = rateFrom(args.rate);
+    await withQuire(args, ({ admin }) => admin.throttleMoves(bytesPerSecond));
+    if (args.json) printJson({ bytesPerSecond });
+    else print(`Moves run ${throttleText(bytesPerSecond)} from now on.`);
+  },
+});

@@ -1,0 +1,43 @@
+import { QuireError } from "../../base/errors.js";
+import type { BrokerProgress, MovePlan, Quire } from "../../client/index.js";
+import { paragraph, plural, print, printJson } from "../output/print.js";
+import { approvePlan, estimateFor, type PlanArgs } from "./approve-plan.js";
+import { follow, movesRemainder, type Remainder } from "./follow.js";
+
+/** Carries out `broker remove` and `broker replace`. For a broker that is already leaving or removed, it only waits or reports, so it can be repeated. */
+export async function removeBroker(quire: Quire, nodeId: number, successor: number | undefined, args: PlanArgs): Promise<void> {
+  const { admin } = quire;
+  const report = (progress: BrokerProgress, plan: MovePlan | null, text: string): void =>
+    args.json ? printJson({ ...progress, plan }) : print(paragraph(text));
+  const before = await admin.broker(nodeId);
+  if (before.state === "removed") return report(before, null, `Broker ${nodeId} does not belong to the cluster. If it was removed, it may be switched off.`);
+  const to = successor === undefined ? {} : { successor };
+  let plan: MovePlan | null = null;
+  if (before.state !== "leaving" || (successor ?? before.successor) !== before.successor || args["dry-run"] === true) {
+    plan = await admin.planRemoval(nodeId, { ...to, ...estimateFor(args) });
+    const destination = successor === undefined ? "the other brokers" : `broker ${successor}`;
+    const first = before.alive ? `move to ${destination}` : `are rebuilt on ${destination} from the other copies, because it is not connected`;
+    const heading = `Broker ${nodeId} leaves the cluster for good.${before.replicas === 0 ? " It has no replicas." : ` First its replicas ${first}.`}`;
+    if (!(await approvePlan(quire, plan, args, { heading, word: String(nodeId) }))) {
+      if (args.json && args["dry-run"] === true) printJson({ ...before, plan });
+      return;
+    }
+    await admin.removeBroker(nodeId, to);
+  } else if (args.bytesPerSecond !== undefined) await admin.throttleMoves(args.bytesPerSecond);
+  const again = `quire broker remove ${nodeId}`;
+  if (args["no-wait"]) return report(await admin.broker(nodeId), plan, `Broker ${nodeId} is leaving. To wait until it may be switched off: ${again}`);
+  const after = await follow({
+    label: `Removing broker ${nodeId}`,
+    advice: [`to wait again: ${again}`, `to cancel: quire broker resume ${nodeId}`],
+    wait: (options) => admin.waitForBroker(nodeId, options),
+    remainder,
+  });
+  if (after.state !== "removed") throw new QuireError("CONFLICT", `somebody has cancelled the removal of broker ${nodeId}; do not switch it off`);
+  report(after, plan, `Broker ${nodeId} is removed, and may be switched off.`);
+}
+
+function remainder({ replicas, moves }: BrokerProgress): Remainder {
+  if (moves.moves > 0) return movesRemainder(moves);
+  const text = replicas > 0 ? `finding connected brokers with room for ${plural(replicas, "replica")}` : "handing over its part in the cluster metadata";
+  return { text, count: replicas, bytes: 0, obstacles: [] };
+}

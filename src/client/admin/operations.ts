@@ -1,0 +1,245 @@
+import { type BrokerStateName, brokerStateNumber } from "../../base/broker-state.js";
+import { QuireError, toQuireError } from "../../base/errors.js";
+import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
+import { limits as bounds } from "../../base/limits.js";
+import type { Clock } from "../../base/ports.js";
+import { operationsNotEnabled } from "../../base/refusals.js";
+import type { Init } from "../../wire/messages.js";
+import type { UnaryMethod } from "../../wire/method.js";
+import type { PartitionTargetMessage, PlanMovesRequest } from "../../wire/operations-messages.js";
+import { operationsService } from "../../wire/services.js";
+import { pause } from "../abortable.js";
+import type { CallLimits } from "../connection/calls.js";
+import type { Metadata } from "../connection/metadata.js";
+import { checkNames, refuse, shownNumber } from "../option-checks.js";
+import {
+  type BrokerProgress,
+  brokerProgress,
+  type MoveDescription,
+  type MoveList,
+  type MovePlan,
+  type MoveTotals,
+  moveDescription,
+  movePlan,
+  moveTotals,
+  type PartitionTarget,
+} from "./move-description.js";
+
+/** Without `topic`, all moves are selected. */
+export interface MoveSelection {
+  readonly topic?: string;
+  /** Selects one partition of `topic`. */
+  readonly partition?: number;
+}
+
+export interface PlanOptions extends CallLimits {
+  /** The throttle for which the time is estimated. Default: the present one. */
+  readonly bytesPerSecond?: number;
+}
+
+export interface SuccessorOption {
+  /** The node id of the broker that receives the replicas. Default: they are spread over the other brokers. */
+  readonly successor?: number;
+}
+
+/** A wait has no time limit, and continues through failures of brokers. `timeoutMs` limits only each of its requests. */
+export interface WaitOptions<Progress> extends CallLimits {
+  /** Called at least every second while the wait continues and the cluster answers. */
+  readonly onProgress?: (progress: Progress) => void;
+  /** Called when a request has failed, for example during the election of a controller. The wait continues. */
+  readonly onError?: (error: QuireError) => void;
+}
+
+const LIMIT_NAMES = ["timeoutMs", "signal"];
+const SELECTION_NAMES = ["topic", "partition", ...LIMIT_NAMES];
+const WAIT_NAMES = ["onProgress", "onError", ...LIMIT_NAMES];
+const POLL_MS_MIN = 50;
+const POLL_MS_MAX = 1_000;
+
+/**
+ * Drains and removes brokers, and moves partitions. A change resolves when the cluster has stored it. The cluster then carries it out, even if this client or
+ * the controller ends; `waitForBroker` and `waitForMoves` wait for that. All methods can be repeated without harm, and throw FEATURE_LEVEL_UNSUPPORTED below
+ * feature level 6.
+ */
+export class Operations {
+  readonly #metadata: Metadata;
+  readonly #adminTimeoutMs: number;
+  readonly #clock: Clock;
+  readonly #closing: AbortSignal;
+
+  /** @internal */
+  constructor(metadata: Metadata, adminTimeoutMs: number, clock: Clock, closing: AbortSignal) {
+    this.#metadata = metadata;
+    this.#adminTimeoutMs = adminTimeoutMs;
+    this.#clock = clock;
+    this.#closing = closing;
+  }
+
+  /** Moves the leaderships of a broker to others, until `resumeBroker`. The broker keeps its replicas. @throws QuireError BROKER_NOT_FOUND */
+  drainBroker(nodeId: number, limits: CallLimits = {}): Promise<void> {
+    return this.#setState(nodeId, "drained", 0, limits);
+  }
+
+  /** Ends a drain, or cancels a removal. Replicas that have moved do not return. @throws QuireError BROKER_NOT_FOUND */
+  resumeBroker(nodeId: number, limits: CallLimits = {}): Promise<void> {
+    return this.#setState(nodeId, "active", 0, limits);
+  }
+
+  /**
+   * Moves all replicas of a broker to others, and then removes it from the cluster. The broker need not be running. Does nothing if the cluster has no such
+   * broker.
+   *
+   * @throws QuireError NOT_ENOUGH_BROKERS if a topic needs the broker; INVALID_FIELD for an unfit successor
+   */
+  async removeBroker(nodeId: number, options: SuccessorOption & CallLimits = {}): Promise<void> {
+    checkNames("removeBroker", options, ["successor", ...LIMIT_NAMES]);
+    try {
+      await this.#setState(nodeId, "leaving", successorOf(options), options);
+    } catch (error) {
+      if (!(error instanceof QuireError) || error.reason !== "BROKER_NOT_FOUND" || (await this.broker(nodeId, options)).state !== "removed") throw error;
+    }
+  }
+
+  /** Returns the state of a broker, and the progress of its drain or removal. */
+  async broker(nodeId: number, limits: CallLimits = {}): Promise<BrokerProgress> {
+    return brokerProgress(nodeId, await this.#call(operationsService.GetBrokerState, { nodeId: whole("nodeId", nodeId, 1) }, limits));
+  }
+
+  /**
+   * Waits until a drained broker leads only partitions that no other broker can lead, or until a leaving broker is removed and may be switched off. Also
+   * resolves if the broker is active, for example because somebody has resumed it, so check the returned state.
+   */
+  async waitForBroker(nodeId: number, options: WaitOptions<BrokerProgress> = {}): Promise<BrokerProgress> {
+    checkNames("waitForBroker", options, WAIT_NAMES);
+    const isDone = ({ state, leaders, keptLeaders }: BrokerProgress): boolean => state !== "leaving" && (state !== "drained" || leaders === keptLeaders);
+    return await this.#poll(() => this.broker(nodeId, options), isDone, options);
+  }
+
+  /** Returns few moves that spread bytes, replicas and preferred leaders evenly, and each partition over the racks. Changes nothing. */
+  planRebalance(options: PlanOptions = {}): Promise<MovePlan> {
+    return this.#plan({ rebalance: {} }, options);
+  }
+
+  /** Returns the bytes and the time of `removeBroker`. Changes nothing. */
+  async planRemoval(nodeId: number, options: SuccessorOption & PlanOptions = {}): Promise<MovePlan> {
+    return await this.#plan({ removal: { nodeId: whole("nodeId", nodeId, 1), successorNodeId: successorOf(options) } }, options);
+  }
+
+  /** Returns the bytes and the time of one move. Changes nothing. @throws QuireError TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, INVALID_FIELD */
+  async planMove(move: PartitionTarget, options: PlanOptions = {}): Promise<MovePlan> {
+    return await this.#plan({ move: targetMessage(move) }, options);
+  }
+
+  /** Returns the bytes and the time of `Topic.update({ replicas })`. Changes nothing. @throws QuireError TOPIC_NOT_FOUND */
+  async planReplicas(topic: string, replicas: number, options: PlanOptions = {}): Promise<MovePlan> {
+    return await this.#plan({ replicaCount: { topic, replicas: whole("replicas", replicas, 1) } }, options);
+  }
+
+  /**
+   * Moves partitions to other brokers. A move replaces the earlier move of its partition. With `pin`, the cluster's automatic moves leave these partitions
+   * alone from now on; a later move without `pin` ends that. More than 1,000 moves take several requests, so a failure can leave some of them started.
+   *
+   * @throws QuireError TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, INVALID_FIELD
+   */
+  async startMoves(moves: readonly PartitionTarget[], options: CallLimits & { readonly pin?: boolean } = {}): Promise<void> {
+    checkNames("startMoves", options, ["pin", ...LIMIT_NAMES]);
+    const messages = moves.map(targetMessage);
+    for (let first = 0; first < messages.length; first += bounds.movesPerRequest) {
+      await this.#call(operationsService.StartMoves, { moves: messages.slice(first, first + bounds.movesPerRequest), pin: options.pin === true }, options);
+    }
+  }
+
+  /** Returns the moves that are not complete. `limit` is the maximum number in the list; default 1,000. */
+  async moves(options: MoveSelection & CallLimits & { readonly limit?: number } = {}): Promise<MoveList> {
+    checkNames("moves", options, ["limit", ...SELECTION_NAMES]);
+    const limit = whole("limit", options.limit ?? bounds.pageSize, 1);
+    const moves: MoveDescription[] = [];
+    for (let pageToken = ""; ; ) {
+      const request = { ...selectionOf(options), pageSize: Math.min(bounds.pageSize, limit - moves.length), pageToken };
+      const page = await this.#call(operationsService.ListMoves, request, options);
+      moves.push(...page.moves.map(moveDescription));
+      if (page.nextPageToken === "" || moves.length >= limit) return { moves, totals: moveTotals(page.totals), bytesPerSecond: page.bytesPerSecond };
+      pageToken = page.nextPageToken;
+    }
+  }
+
+  /** Waits until the selected moves are complete or cancelled. */
+  async waitForMoves(options: MoveSelection & WaitOptions<MoveTotals> = {}): Promise<void> {
+    checkNames("waitForMoves", options, [...WAIT_NAMES, "topic", "partition"]);
+    const request = { ...selectionOf(options), pageSize: 1 };
+    const ask = async (): Promise<MoveTotals> => moveTotals((await this.#call(operationsService.ListMoves, request, options)).totals);
+    await this.#poll(ask, ({ moves }) => moves === 0, options);
+  }
+
+  /**
+   * Cancels the moves of a topic or a partition, or all moves. A move continues if it is switching, takes a replica from a leaving broker, or changes the number
+   * of replicas. The cluster does not start cancelled moves again by itself.
+   */
+  async cancelMoves(
+    selection: "all" | (MoveSelection & { readonly topic: string }),
+    limits: CallLimits = {},
+  ): Promise<{ readonly cancelled: number; readonly continuing: number }> {
+    if (selection !== "all") checkNames("cancelMoves", selection, ["topic", "partition"]);
+    const { cancelled, continuing } = await this.#call(operationsService.CancelMoves, selection === "all" ? { all: true } : selectionOf(selection), limits);
+    return { cancelled, continuing };
+  }
+
+  /** Limits the bytes per second with which each broker fills new replicas, for present and future moves. 0 means no limit. */
+  async throttleMoves(bytesPerSecond: number, limits: CallLimits = {}): Promise<void> {
+    await this.#call(operationsService.ThrottleMoves, { bytesPerSecond: whole("bytesPerSecond", bytesPerSecond, 0, Number.MAX_SAFE_INTEGER) }, limits);
+  }
+
+  async #setState(nodeId: number, state: BrokerStateName, successorNodeId: number, limits: CallLimits): Promise<void> {
+    await this.#call(operationsService.SetBrokerState, { nodeId: whole("nodeId", nodeId, 1), state: brokerStateNumber(state), successorNodeId }, limits);
+  }
+
+  async #plan(goal: Init<PlanMovesRequest>, options: PlanOptions): Promise<MovePlan> {
+    const { bytesPerSecond } = options;
+    if (bytesPerSecond !== undefined) whole("bytesPerSecond", bytesPerSecond, 0, Number.MAX_SAFE_INTEGER);
+    return movePlan(await this.#call(operationsService.PlanMoves, { ...goal, bytesPerSecond }, options));
+  }
+
+  async #call<Request, Response>(method: UnaryMethod<Request, Response>, request: Init<Request>, { timeoutMs, signal }: CallLimits): Promise<Response> {
+    try {
+      return await this.#metadata.calls.call(method, request, { timeoutMs: timeoutMs ?? this.#adminTimeoutMs, ...(signal !== undefined && { signal }) });
+    } catch (error) {
+      const { featureLevel } = this.#metadata.cache;
+      // A broker of an older release does not know the service.
+      const isOld = error instanceof QuireError && error.reason === "UNSUPPORTED" && featureLevel < OPERATIONS_LEVEL;
+      throw isOld ? operationsNotEnabled(Math.max(1, featureLevel)) : error;
+    }
+  }
+
+  async #poll<Progress>(ask: () => Promise<Progress>, isDone: (progress: Progress) => boolean, options: WaitOptions<Progress>): Promise<Progress> {
+    const ended = options.signal === undefined ? this.#closing : AbortSignal.any([options.signal, this.#closing]);
+    for (let pauseMs = POLL_MS_MIN; ; pauseMs = Math.min(2 * pauseMs, POLL_MS_MAX)) {
+      const outcome = await ask().catch(toQuireError);
+      options.signal?.throwIfAborted();
+      if (outcome instanceof QuireError) {
+        if (outcome.retry === "never") throw outcome;
+        options.onError?.(outcome);
+      } else if (isDone(outcome)) return outcome;
+      else options.onProgress?.(outcome);
+      await pause(this.#clock, pauseMs, ended);
+    }
+  }
+}
+
+/** Refuses a number that the request would change, because protobuf drops fractions and high bits. @throws QuireError INVALID_SETTING */
+function whole(name: string, value: number, min: number, max = 2 ** 31 - 1): number {
+  if (!Number.isInteger(value) || value < min || value > max) refuse(name, `${name} is ${shownNumber(value)}; use a whole number from ${min} to ${max}`);
+  return value;
+}
+
+const successorOf = ({ successor }: SuccessorOption): number => (successor === undefined ? 0 : whole("successor", successor, 1));
+
+const selectionOf = ({ topic = "", partition }: MoveSelection): { readonly topic: string; readonly partition: number | undefined } => ({
+  topic,
+  partition: partition === undefined ? undefined : whole("partition", partition, 0),
+});
+
+const targetMessage = ({ topic, partition, target }: PartitionTarget): PartitionTargetMessage => ({
+  topic,
+  partition: whole("partition", partition, 0),
+  targetNodeIds: target.map((nodeId) => whole("target", nodeId, 1)),
+});

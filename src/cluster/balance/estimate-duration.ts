@@ -1,0 +1,17 @@
+/** The assumed speed of a broker without a throttle: a network of 1 Gbit/s. */
+const BYTES_PER_SECOND_UNLIMITED = 100_000_000;
+/** The time that a move adds to a plan besides its bytes, given that several moves run at once. */
+const MOVE_MS = 30;
+const PLAN_MS = 1_000;
+
+export interface Work {
+  readonly moves: number;
+  /** The most bytes that one broker copies. The brokers work at the same time, so the busiest one decides. */
+  readonly brokerBytesMax: number;
+}
+
+/** @param bytesPerSecond the throttle of moves; 0 means no limit */
+export function estimateDurationMs({ moves, brokerBytesMax }: Work, bytesPerSecond: number): number {
+  if (moves === 0) return 0;
+  return Math.round(PLAN_MS + moves * MOVE_MS + (1_000 * brokerBytesMax) / (bytesPerSecond || BYTES_PER_SECOND_UNLIMITED));
+}

@@ -1,0 +1,36 @@
+import { QuireError } from "../base/errors.js";
+import { runSliced } from "../broker/groups/sliced.js";
+import { AutoBalancer } from "../cluster/balance/auto-balancer.js";
+import type { DiskLimits } from "../cluster/balance/disk-limits.js";
+import { planBalance } from "../cluster/balance/plan-balance.js";
+import type { Controller } from "../cluster/controller/controller.js";
+import type { ClusterView } from "../cluster/view.js";
+import { measureCluster } from "../statistics/plans/measure-cluster.js";
+import type { Statistics } from "../statistics/statistics.js";
+import type { BrokerContext } from "./broker-context.js";
+
+export const diskLimitsOf = ({ balance, disk }: BrokerContext["config"]): DiskLimits => ({
+  percentMax: balance.diskPercentMax,
+  reserveBytes: disk.reserveBytes,
+});
+
+/** Creates the job that gives new brokers their share of the partitions, and relieves disks. */
+export function createAutoBalancer({ config, ports, logger }: BrokerContext, view: ClusterView, admin: Controller, statistics: Statistics): AutoBalancer {
+  const { clock } = ports;
+  const diskLimits = diskLimitsOf(config);
+  return new AutoBalancer({
+    view,
+    admin,
+    async plan(goal, pinned) {
+      const cluster = await measureCluster({ view, statistics, diskLimits, clock }, pinned);
+      const [silent] = cluster.silent;
+      // A share is planned only once, so it must not rest on guessed sizes. A relief cannot wait.
+      if (silent !== undefined && goal.kind === "share") throw new QuireError("NOT_READY", `broker ${silent} has not reported the sizes of its partitions`);
+      return await runSliced(clock, planBalance(cluster, goal));
+    },
+    settings: config.balance,
+    diskLimits,
+    clock,
+    logger: logger.child({ part: "balance" }),
+  });
+}

@@ -1,0 +1,58 @@
+import { unreachable } from "../../base/assert.js";
+import type { CallContext } from "../../base/call-context.js";
+import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
+import { operationsNotEnabled } from "../../base/refusals.js";
+import type { ClusterView } from "../../cluster/view.js";
+import type { Routing } from "../routing.js";
+import { checkReady } from "../topics.js";
+import { brokerProgress } from "./broker-progress.js";
+import { type Answers, type ControllerRequest, isRead } from "./controller-request.js";
+import { cancelMoves, movePage, startMoves } from "./moves.js";
+import { setBrokerState } from "./set-broker-state.js";
+
+/** @throws QuireError NOT_READY, FEATURE_LEVEL_UNSUPPORTED */
+export function checkOperationsEnabled(view: ClusterView): void {
+  checkReady(view);
+  if (view.featureLevel < OPERATIONS_LEVEL) throw operationsNotEnabled(view.featureLevel);
+}
+
+/** Answers a request through the controller. @throws QuireError the errors of `OperationsAdmin` */
+export async function askController<Request extends ControllerRequest>(
+  routing: Routing,
+  request: Request,
+  context: CallContext,
+): Promise<Answers[Request["kind"]]> {
+  checkOperationsEnabled(routing.view);
+  const answer = await routing.forwarder.run<unknown>(context, {
+    to: "controller",
+    writes: !isRead(request),
+    local: () => answerAsController(routing, request),
+    remote: (broker) => broker.askController(request),
+  });
+  // The cast is safe, because `answerAsController` has answered a request of this kind.
+  return answer as Answers[Request["kind"]];
+}
+
+/** @throws QuireError NOT_LEADER, LEADER_UNKNOWN or NOT_READY unless this broker is the controller */
+export async function answerAsController(routing: Pick<Routing, "view" | "operationsAdmin">, request: ControllerRequest): Promise<Answers[keyof Answers]> {
+  const { view, operationsAdmin: admin } = routing;
+  switch (request.kind) {
+    case "set-broker-state":
+      await setBrokerState(routing, request);
+      return null;
+    case "broker-progress":
+      return brokerProgress(view, request.nodeId, (await admin.listMoves()).moves);
+    case "start-moves":
+      await startMoves(routing, request);
+      return null;
+    case "list-moves":
+      return movePage(await admin.listMoves(), request);
+    case "cancel-moves":
+      return await cancelMoves(admin, request);
+    case "throttle-moves":
+      await admin.throttleMoves(request.bytesPerSecond);
+      return null;
+    default:
+      return unreachable(request);
+  }
+}

@@ -1,0 +1,26 @@
+/** The requests about moves and the states of brokers, which only the controller answers. Between brokers they travel as JSON. */
+import type { NodeId } from "../../base/ids.js";
+import type { BrokerState } from "../../cluster/broker-info.js";
+import type { MoveRequest } from "../../cluster/move-info.js";
+import type { TopicPartition } from "../../cluster/view.js";
+import type { BrokerProgress } from "./broker-progress.js";
+import type { MovePage, MoveSelection } from "./moves.js";
+
+export type ControllerRequest =
+  | { readonly kind: "set-broker-state"; readonly nodeId: NodeId; readonly state: BrokerState; readonly successor: NodeId | undefined }
+  | { readonly kind: "broker-progress"; readonly nodeId: NodeId }
+  | { readonly kind: "start-moves"; readonly moves: readonly MoveRequest[]; readonly pin: boolean }
+  | ({ readonly kind: "list-moves"; readonly after: TopicPartition | undefined; readonly count: number } & MoveSelection)
+  | ({ readonly kind: "cancel-moves" } & MoveSelection)
+  | { readonly kind: "throttle-moves"; readonly bytesPerSecond: number };
+
+export interface Answers {
+  readonly "set-broker-state": null;
+  readonly "broker-progress": BrokerProgress;
+  readonly "start-moves": null;
+  readonly "list-moves": MovePage;
+  readonly "cancel-moves": { readonly cancelled: number; readonly continuing: number };
+  readonly "throttle-moves": null;
+}
+
+export const isRead = ({ kind }: ControllerRequest): boolean => kind === "broker-progress" || kind === "list-moves";

@@ -1,0 +1,6 @@
+import type { BalanceAdmin } from "../../cluster/balance-info.js";
+import type { BrokersAdmin } from "../../cluster/broker-info.js";
+import type { MovesAdmin } from "../../cluster/move-info.js";
+
+/** The parts of the controller that change brokers and moves. */
+export type OperationsAdmin = MovesAdmin & BrokersAdmin & BalanceAdmin;

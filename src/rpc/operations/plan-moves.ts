@@ -1,0 +1,78 @@
+import type { CallContext } from "../../base/call-context.js";
+import { plural } from "../../base/format.js";
+import type { NodeId } from "../../base/ids.js";
+import { limits } from "../../base/limits.js";
+import { partitionNotFound } from "../../base/refusals.js";
+import { allTopics } from "../../cluster/all-topics.js";
+import { estimateDurationMs } from "../../cluster/balance/estimate-duration.js";
+import { checkEnoughStay, checkSuccessor } from "../../cluster/metadata/check-leaving.js";
+import { askController, checkOperationsEnabled } from "../../routing/operations/ask-controller.js";
+import { findTopic } from "../../routing/topics.js";
+import { type PreviewGoal, previewMoves } from "../../statistics/plans/preview-moves.js";
+import type { Init } from "../../wire/messages.js";
+import type { PlanMovesRequest, PlanMovesResponse } from "../../wire/operations-messages.js";
+import type { Edge } from "../edge.js";
+import { integer, nodeIdField, refuseField, topicName } from "../validate.js";
+import { moveField, successorField, targetMessage, throttleField } from "./move-fields.js";
+
+/** Plans on this broker, from its own view and statistics, so that plans do not occupy the controller. */
+export async function planMoves(edge: Edge, request: PlanMovesRequest, context: CallContext): Promise<Init<PlanMovesResponse>> {
+  checkOperationsEnabled(edge.view);
+  const goal = await goalOf(edge, request, context);
+  const topic = goal.kind === "replica-count" ? goal.topic : undefined;
+  const bytesPerSecond =
+    request.bytesPerSecond === undefined
+      ? (await askController(edge, { kind: "list-moves", topic, partition: undefined, after: undefined, count: 0 }, context)).bytesPerSecond
+      : throttleField(request.bytesPerSecond, "bytes_per_second");
+  const { work, moves, ...rest } = await previewMoves(edge, goal);
+  return {
+    ...rest,
+    moves: moves.map((move) => ({ move: targetMessage(move), presentNodeIds: move.present, bytes: move.bytes })),
+    partitions: work.moves,
+    estimatedMs: Math.min(Number.MAX_SAFE_INTEGER, estimateDurationMs(work, bytesPerSecond)),
+    bytesPerSecond,
+  };
+}
+
+async function goalOf(edge: Edge, request: PlanMovesRequest, context: CallContext): Promise<PreviewGoal> {
+  switch (request.goal) {
+    case "rebalance":
+      return { kind: "rebalance" };
+    case "removal": {
+      const nodeId = nodeIdField(request.removal.nodeId, "removal.node_id");
+      const successor = successorField(request.removal.successorNodeId, "removal.successor_node_id");
+      checkRemoval(edge, nodeId, successor);
+      return { kind: "removal", nodeId, successor };
+    }
+    case "move": {
+      const move = moveField(request.move, "move");
+      const { partitions, replicas } = await findTopic(edge, move.topic, context);
+      if (move.partition >= partitions) throw partitionNotFound(move.topic, move.partition, partitions);
+      checkTarget(edge, move.target, replicas);
+      return { kind: "move", move };
+    }
+    case "replicaCount": {
+      const { name } = await findTopic(edge, topicName(request.replicaCount.topic, "replica_count.topic"), context);
+      return { kind: "replica-count", topic: name, replicas: integer(request.replicaCount.replicas, "replica_count.replicas", 1, limits.replicasPerPartition) };
+    }
+    default:
+      return refuseField("goal", "is missing", "set one of rebalance, removal, move and replica_count");
+  }
+}
+
+/** Refuses a target that StartMoves would refuse, so that no plan is shown for it. */
+function checkTarget({ view }: Edge, target: readonly NodeId[], replicas: number): void {
+  const refuse = (problem: string, remedy: string): never => refuseField("move.target_node_ids", problem, remedy);
+  if (target.length !== replicas || new Set(target).size !== replicas)
+    refuse(`is ${target.join(",")}`, `name ${plural(replicas, "different broker")}, one for each replica`);
+  for (const nodeId of target) {
+    if (view.broker(nodeId) === undefined) refuse(`names broker ${nodeId}, which does not belong to the cluster`, "quire cluster status lists the brokers");
+  }
+}
+
+/** Refuses a removal that SetBrokerState would refuse. */
+function checkRemoval({ view }: Edge, nodeId: NodeId, successor: NodeId | undefined): void {
+  if (view.broker(nodeId) === undefined) return;
+  if (successor !== undefined) checkSuccessor({ nodeId, successor }, new Map(view.brokers().map((broker) => [broker.nodeId, broker])));
+  checkEnoughStay(nodeId, view.brokers(), allTopics(view));
+}

@@ -1,0 +1,153 @@
+/** Tells an operator what a change would move, before it starts. */
+import { unreachable } from "../../base/assert.js";
+import { plural } from "../../base/format.js";
+import type { NodeId } from "../../base/ids.js";
+import { limits } from "../../base/limits.js";
+import { runSliced } from "../../broker/groups/sliced.js";
+import type { PlannedMove } from "../../cluster/balance/balance-types.js";
+import type { Work } from "../../cluster/balance/estimate-duration.js";
+import { planBalance } from "../../cluster/balance/plan-balance.js";
+import type { MoveRequest } from "../../cluster/move-info.js";
+import { type MeasuredCluster, type MeasureOptions, measureCluster } from "./measure-cluster.js";
+
+export type PreviewGoal =
+  | { readonly kind: "rebalance" }
+  | { readonly kind: "removal"; readonly nodeId: NodeId; readonly successor: NodeId | undefined }
+  | { readonly kind: "move"; readonly move: MoveRequest }
+  | { readonly kind: "replica-count"; readonly topic: string; readonly replicas: number };
+
+interface Load {
+  replicas: number;
+  leaders: number;
+  bytes: number;
+}
+
+/** `PlanMovesResponse` in operations.proto describes the fields. */
+export interface Preview {
+  readonly work: Work;
+  readonly bytes: number;
+  readonly moves: readonly PlannedMove[];
+  readonly partial: boolean;
+  readonly brokers: readonly { readonly nodeId: NodeId; readonly before: Load; readonly after: Load }[];
+  readonly notes: readonly string[];
+}
+
+const NO_LIST = { moves: [], partial: false, brokers: [], notes: [] } as const;
+const BROKERS_NAMED_MAX = 10;
+
+export async function previewMoves(options: MeasureOptions, goal: PreviewGoal): Promise<Preview> {
+  const cluster = await measureCluster(options);
+  switch (goal.kind) {
+    case "rebalance":
+      return await previewRebalance(options, cluster);
+    case "removal":
+      return previewRemoval(options, cluster, goal);
+    case "move":
+      return previewMove(options, cluster, goal.move);
+    case "replica-count":
+      return previewReplicaCount(cluster, goal);
+    default:
+      return unreachable(goal);
+  }
+}
+
+async function previewRebalance({ view, clock }: MeasureOptions, cluster: MeasuredCluster): Promise<Preview> {
+  const all = await runSliced(clock, planBalance(cluster, { kind: "rebalance" }));
+  const moves = all.slice(0, limits.movesPerPlan);
+  const loads = new Map(cluster.brokers.map(({ nodeId }) => [nodeId, { nodeId, before: noLoad(), after: noLoad() }]));
+  const add = (side: "before" | "after", replicas: readonly NodeId[], bytes: number): void => {
+    for (const nodeId of replicas) {
+      const load = loads.get(nodeId)?.[side] ?? noLoad();
+      load.replicas += 1;
+      load.bytes += bytes;
+      if (nodeId === replicas[0]) load.leaders += 1;
+    }
+  };
+  const targets = new Map(moves.map(({ topic, partition, target }) => [`${topic}/${partition}`, target]));
+  await runSliced(
+    clock,
+    (function* () {
+      for (const { topic, partition, replicas, bytes } of cluster.partitions) {
+        add("before", replicas, bytes);
+        add("after", targets.get(`${topic}/${partition}`) ?? replicas, bytes);
+        yield;
+      }
+    })(),
+  );
+  const where = (holds: (broker: MeasuredCluster["brokers"][number]) => boolean): NodeId[] => cluster.brokers.filter(holds).map(({ nodeId }) => nodeId);
+  const moving = cluster.partitions.filter(({ isFixed }) => isFixed).length;
+  const notes = [
+    ...about(
+      where(({ nodeId }) => !view.isAlive(nodeId)),
+      "Left out with their partitions, because not connected",
+    ),
+    ...about(
+      where(({ nodeId, isAvailable }) => !isAvailable && view.isAlive(nodeId)),
+      "Left out with their partitions, because drained or leaving",
+    ),
+    ...about(cluster.silent, "No report of sizes and room has come from"),
+    ...about(
+      where(({ nodeId, isAvailable, roomBytes }) => isAvailable && roomBytes <= 0 && !cluster.silent.includes(nodeId)),
+      "Too full to receive replicas (balance.diskPercentMax)",
+    ),
+    ...(moving === 0 ? [] : [`The plan assumes the end of ${plural(moving, "move")} under way.`]),
+  ];
+  return { ...workOf(moves), moves, partial: all.length > moves.length, brokers: [...loads.values()], notes };
+}
+
+function previewRemoval({ view }: MeasureOptions, cluster: MeasuredCluster, { nodeId, successor }: PreviewGoal & { kind: "removal" }): Preview {
+  const has = (replicas: readonly { readonly nodeId: NodeId }[] = []): boolean => replicas.some((replica) => replica.nodeId === nodeId);
+  const affected = cluster.partitions.filter((at) => at.replicas.includes(nodeId) || (at.isFixed && has(view.partition(at)?.replicas)));
+  const bytes = affected.reduce((sum, partition) => sum + partition.bytes, 0);
+  const others = cluster.brokers.filter((broker) => broker.nodeId !== nodeId && broker.isAvailable);
+  const receivers = others.filter((broker) => (successor ?? broker.nodeId) === broker.nodeId);
+  const lacksRoom = receivers.length > 0 && cluster.silent.length === 0 && bytes > receivers.reduce((sum, { roomBytes }) => sum + Math.max(0, roomBytes), 0);
+  const notes = lacksRoom ? ["The disks that receive the replicas will be nearly full, or too small. Add a broker first, or shorten retention."] : [];
+  return { ...NO_LIST, notes, bytes, work: { moves: affected.length, brokerBytesMax: bytes / Math.max(1, receivers.length) } };
+}
+
+function previewMove({ view }: MeasureOptions, cluster: MeasuredCluster, move: MoveRequest): Preview {
+  const info = view.partition(move);
+  const present = info?.replicas.map(({ nodeId }) => nodeId) ?? [];
+  const { bytes = 0 } = cluster.partitions.find(({ topic, partition }) => topic === move.topic && partition === move.partition) ?? {};
+  const added = cluster.brokers.filter(({ nodeId }) => move.target.includes(nodeId) && !present.includes(nodeId));
+  const moves = present.join() === move.target.join() && info?.move === undefined ? [] : [{ ...move, present, bytes: added.length * bytes }];
+  const racksOf = (nodeIds: readonly NodeId[]): number => new Set(nodeIds.map((nodeId) => view.broker(nodeId)?.rack || nodeId)).size;
+  const where = (holds: (broker: (typeof added)[number]) => boolean): NodeId[] => added.filter(holds).map(({ nodeId }) => nodeId);
+  const notes = [
+    ...(racksOf(move.target) < racksOf(present) ? [`The replicas will be in ${plural(racksOf(move.target), "rack")} instead of ${racksOf(present)}.`] : []),
+    ...about(
+      where(({ nodeId }) => !view.isAlive(nodeId)),
+      "The move waits until these are connected",
+    ),
+    ...about(
+      where(({ nodeId, roomBytes }) => view.isAlive(nodeId) && !cluster.silent.includes(nodeId) && roomBytes < bytes),
+      "Nearly full after the move",
+    ),
+  ];
+  return { ...NO_LIST, ...workOf(moves), moves, notes };
+}
+
+function previewReplicaCount({ partitions, brokers }: MeasuredCluster, { topic, replicas }: PreviewGoal & { kind: "replica-count" }): Preview {
+  const affected = partitions.filter((partition) => partition.topic === topic && partition.replicas.length !== replicas);
+  const bytes = affected.reduce((sum, partition) => sum + partition.bytes * Math.max(0, replicas - partition.replicas.length), 0);
+  const receivers = Math.min(affected.length, brokers.filter(({ isAvailable }) => isAvailable).length);
+  return { ...NO_LIST, bytes, work: { moves: affected.length, brokerBytesMax: bytes / Math.max(1, receivers) } };
+}
+
+function workOf(moves: readonly PlannedMove[]): Pick<Preview, "work" | "bytes"> {
+  const received = new Map<NodeId, number>();
+  for (const { target, present, bytes } of moves) {
+    const added = target.filter((nodeId) => !present.includes(nodeId));
+    for (const nodeId of added) received.set(nodeId, (received.get(nodeId) ?? 0) + bytes / added.length);
+  }
+  return { bytes: moves.reduce((sum, { bytes }) => sum + bytes, 0), work: { moves: moves.length, brokerBytesMax: Math.max(0, ...received.values()) } };
+}
+
+const noLoad = (): Load => ({ replicas: 0, leaders: 0, bytes: 0 });
+
+/** Returns a note about some brokers, or none if there are no such brokers. */
+function about(nodeIds: readonly NodeId[], text: string): string[] {
+  const more = nodeIds.length > BROKERS_NAMED_MAX ? ` and ${nodeIds.length - BROKERS_NAMED_MAX} more` : "";
+  return nodeIds.length === 0 ? [] : [`${text}: ${nodeIds.length === 1 ? "broker" : "brokers"} ${nodeIds.slice(0, BROKERS_NAMED_MAX).join(", ")}${more}.`];
+}

@@ -1,0 +1,16 @@
+import type { OperationsAdmin } from "../../src/routing/operations/operations-admin.js";
+
+const refuse = (): never => {
+  throw new Error("this broker has no controller for moves and states of brokers");
+};
+
+/** For tests that neither move partitions nor change brokers. */
+export const noOperationsAdmin: OperationsAdmin = {
+  startMoves: refuse,
+  cancelMoves: refuse,
+  listMoves: refuse,
+  throttleMoves: refuse,
+  setBrokerState: refuse,
+  balanceNotes: refuse,
+  changeBalanceNotes: refuse,
+};
