@@ -32,6 +32,7 @@ const options = await yargs(hideBin(process.argv))
     pace: { type: "number", requiresArg: true, describe: "Factor by which every cluster is slower (1 to 20). Default: the seed decides" },
     brokers: { type: "number", requiresArg: true, describe: "Number of brokers of every cluster (3 to 7). Default: the seed decides" },
     queues: { type: "boolean", default: false, describe: "Clients use queue groups instead of producers and consumer groups. The pace is then 1" },
+    operations: { type: "boolean", default: false, describe: "Brokers join and leave, and partitions move. Combines with the other options" },
     transactions: { type: "boolean", default: false, describe: "Clients use transactions. The pace is then 1" },
     jobs: { type: "number", requiresArg: true, default: 2, describe: "Number of processes" },
     lines: { type: "number", requiresArg: true, default: 400, describe: "With --seed: number of lines from the end of the trace to print" },
@@ -47,23 +48,34 @@ if (options.seed !== undefined) await repeatRun(options.seed);
 else await runMany(options.seeds.split(",").flatMap(rangesOf));
 
 async function repeatRun(seed: number): Promise<void> {
-  const { minutes, pace, brokers, queues, transactions } = options;
+  const { minutes, pace, brokers, queues, transactions, operations } = options;
   const mode = options.mode === "both" ? modeOf(seed) : options.mode;
-  const outcome = await new ClusterSimulation({ seed, mode, minutes, pace, brokers, queues, transactions, linesMax: Math.max(0, options.lines) }).run();
+  const outcome = await new ClusterSimulation({
+    seed,
+    mode,
+    minutes,
+    pace,
+    brokers,
+    queues,
+    transactions,
+    operations,
+    linesMax: Math.max(0, options.lines),
+  }).run();
   for (const line of outcome.lines) console.log(line);
   console.log(`seed ${seed}, ${mode} the promise, trace hash ${outcome.hash}`);
   console.log(summaryOf({ seeds: 1, tally: outcome.tally, violations: outcome.violation === undefined ? 0 : 1 }));
   if (outcome.violation === undefined) return;
-  console.error(reportOf({ seed, mode, minutes, pace, brokers, queues, transactions, report: outcome.violation.report() }));
+  console.error(reportOf({ seed, mode, minutes, pace, brokers, queues, transactions, operations, report: outcome.violation.report() }));
   process.exitCode = 1;
 }
 
 async function runMany(ranges: readonly SeedRange[]): Promise<void> {
-  const { mode, minutes, pace, brokers, queues, transactions, jobs } = options;
+  const { mode, minutes, pace, brokers, queues, transactions, operations, jobs } = options;
   const sum: Total = { seeds: 0, violations: 0, tally: emptyTally(), realMs: 0 };
   for (const range of ranges) {
-    const total = await runSeeds({ range, jobs, minutes, pace, brokers, queues, transactions, mode: mode === "both" ? modeOf : () => mode }, (failure) =>
-      console.error(`${reportOf(failure)}\n`),
+    const total = await runSeeds(
+      { range, jobs, minutes, pace, brokers, queues, transactions, operations, mode: mode === "both" ? modeOf : () => mode },
+      (failure) => console.error(`${reportOf(failure)}\n`),
     );
     addTotal(sum, total);
   }

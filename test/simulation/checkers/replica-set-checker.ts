@@ -5,7 +5,7 @@ import { appended, checkLogStart, dropped, snapshotInstalled, started, truncated
 import { hardStateSaved, sent } from "./message-rules.js";
 import type { Acknowledgement, EntryFacts, FinalReplica, FoundReplica, ReplicaView } from "./observations.js";
 import { type RecordOptions, ReplicaSetRecord, show } from "./replica-set-record.js";
-import { observe } from "./replica-state-rules.js";
+import { checkMovedAway, observe } from "./replica-state-rules.js";
 import type { Violation } from "./violation.js";
 
 /**
@@ -35,6 +35,10 @@ export class ReplicaSetChecker {
     return this.#record.leaders.size;
   }
 
+  get movedReplicas(): number {
+    return this.#record.movedAway.size;
+  }
+
   /** A replica has started with the state that it found on its disk. */
   started(id: ReplicaId, found: FoundReplica): void {
     started(this.#record, id, found);
@@ -55,6 +59,13 @@ export class ReplicaSetChecker {
   removed(id: ReplicaId): void {
     this.stopped(id);
     this.#record.removed.add(id);
+  }
+
+  /** A broker begins to delete a replica whose replica set goes on. */
+  movedAway(id: ReplicaId): void {
+    this.#record.note(id, "is deleted");
+    this.#record.movedAway.add(id);
+    checkMovedAway(this.#record);
   }
 
   /**

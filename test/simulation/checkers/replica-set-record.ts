@@ -1,5 +1,5 @@
 import type { Offset, ReplicaId, Term } from "../../../src/base/ids.js";
-import type { LogPosition } from "../../../src/consensus/types.js";
+import type { Configuration, LogPosition } from "../../../src/consensus/types.js";
 import { RingBuffer } from "../kernel/ring-buffer.js";
 import { CommittedLog } from "./committed-log.js";
 import { KnownEntries } from "./known-entries.js";
@@ -45,6 +45,10 @@ export class ReplicaSetRecord {
    */
   readonly lost = new Map<ReplicaId, LogPosition>();
   readonly removed = new Set<ReplicaId>();
+  /** Replicas that were deleted although their replica set goes on. */
+  readonly movedAway = new Set<ReplicaId>();
+  /** The configuration of the leader that has committed the last committed entry. */
+  committingConfiguration: Configuration | undefined;
   readonly known = new KnownEntries();
   readonly committed = new CommittedLog();
   readonly leaders = new Map<Term, { readonly replica: ReplicaId; readonly life: number }>();

@@ -89,6 +89,8 @@ function committed(record: ReplicaSetRecord, replica: TrackedReplica, view: Repl
   const leader = record.replicas.get(record.leaders.get(term)?.replica ?? id) ?? replica;
   checkDisks(record, through, [before, view.configuration, ...(leader.state === undefined ? [] : [leader.state.configuration])], id);
   if (view.role === "leader") checkCounted(record, view);
+  record.committingConfiguration = view.configuration;
+  checkMovedAway(record);
   for (let index = last.index + 1; index <= commitIndex; index++) {
     const entry = record.known.find({ index: logIndex(index), term: log.termAt(logIndex(index)) ?? at });
     if (entry === undefined) continue;
@@ -97,6 +99,14 @@ function committed(record: ReplicaSetRecord, replica: TrackedReplica, view: Repl
     if (expected !== undefined)
       record.violated("each sequence of a producer is written once, in order, and not in a fenced epoch", expected, sequenceOf(entry));
   }
+}
+
+/** A replica is deleted only when no commit depends on it, and none will. */
+export function checkMovedAway(record: ReplicaSetRecord): void {
+  const { movedAway, committingConfiguration: configuration } = record;
+  if (movedAway.size === 0 || configuration === undefined) return;
+  const voter = [...configuration.voters, ...(configuration.incoming?.voters ?? [])].find(({ replicaId }) => movedAway.has(replicaId));
+  if (voter !== undefined) record.violated("a deleted replica counts in no quorum", `voters without replica ${voter.replicaId}`, JSON.stringify(configuration));
 }
 
 const sequenceOf = (entry: EntryFacts): string =>

@@ -4,6 +4,7 @@ import { clusterMutants } from "./cluster-mutants.js";
 import { consensusMutants } from "./consensus-mutants.js";
 import { groupMutants } from "./group-mutants.js";
 import type { Mutant } from "./mutant.js";
+import { operationMutants } from "./operation-mutants.js";
 import { queueMutants } from "./queue-mutants.js";
 import { replicaMutants } from "./replica-mutants.js";
 import { storageMutants } from "./storage-mutants.js";
@@ -22,5 +23,6 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...groupMutants,
   ...queueMutants,
   ...transactionMutants,
+  ...operationMutants,
   ...consensusMutants,
 ];

@@ -50,7 +50,7 @@ export class BrokerKeeper {
     const { world, plan, observer } = this.#simulation;
     const delayMs = this.#random.between(1, this.#areFaultsOver ? DOWN_AFTER_FAULTS_MS_MAX : DOWN_MS_MAX) * plan.pace;
     world.after(delayMs, "start broker", () => {
-      if (broker.isRunning) return;
+      if (broker.isRunning || broker.isOff) return;
       if (this.#needsNewDisk.delete(broker)) {
         observer.diskLost(broker.machine);
         broker.disk.wipe();
@@ -64,6 +64,15 @@ export class BrokerKeeper {
     broker.process?.die();
   }
 
+  /** Ends a broker for good. Its machine gets an empty disk, and may join again. */
+  switchOff(broker: SimBroker): void {
+    this.#simulation.tally.removedBrokers += 1;
+    broker.isOff = true;
+    broker.process?.die();
+    this.#simulation.observer.diskLost(broker.machine);
+    broker.disk.wipe();
+  }
+
   /** Called when a broker has ended by itself. Only a refusal or an error of the disk may end it. */
   ended(broker: SimBroker, reason: unknown): void {
     const { world } = this.#simulation;
@@ -73,6 +82,7 @@ export class BrokerKeeper {
       if (!DISK_ERRORS.has((reason as NodeJS.ErrnoException).code ?? "")) world.fail(reason);
       return;
     }
+    if (reason.reason === "BROKER_REMOVED") this.switchOff(broker);
     if (!NEEDS_NEW_DISK.has(reason.reason)) return;
     if (this.damaged.has(broker)) this.#needsNewDisk.add(broker);
     else {

@@ -33,6 +33,7 @@ export class BrokerObserver implements ReplicaManagerObserver {
   readonly #replicaIds = new Map<ReplicaSetId, ReplicaId>();
   readonly #observed = new Set<LocalReplica>();
   #replicas: LocalReplicaManager | undefined;
+  #metadata: MetadataMachine | undefined;
 
   constructor(options: BrokerObserverOptions) {
     this.#options = options;
@@ -53,6 +54,7 @@ export class BrokerObserver implements ReplicaManagerObserver {
         open: (record, settings, callbacks) => this.#openLog(options, journal, [record, settings, callbacks]),
         setAside: (record) => options.logs.setAside(record),
         delete: async (record) => {
+          this.#deleting(record);
           await options.logs.delete(record);
           cluster.replicasOnDisk(process.machine).delete(record.replicaId);
           cluster.findChecker(record.replicaSetId)?.removed(record.replicaId);
@@ -89,9 +91,15 @@ export class BrokerObserver implements ReplicaManagerObserver {
     }
   }
 
+  #deleting({ replicaSetId, replicaId }: ReplicaRecord): void {
+    const { cluster, process } = this.#options;
+    if (process.isAlive && this.#metadata?.state.isDeleted(replicaSetId) === false) cluster.findChecker(replicaSetId)?.movedAway(replicaId);
+  }
+
   #observeMachine(id: ReplicaSetId, machine: StateMachine): void {
     const { names, groups, queues, transactions, trims, producers } = this.#options.cluster.options;
     if (machine instanceof MetadataMachine) {
+      this.#metadata = machine;
       names.watch(machine);
       groups?.observeMetadata(machine);
       queues?.observeMetadata(machine);

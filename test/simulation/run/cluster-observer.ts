@@ -56,6 +56,12 @@ export class ClusterObserver {
     return sum;
   }
 
+  get movedReplicas(): number {
+    let sum = 0;
+    for (const checker of this.#checkers.values()) sum += checker.movedReplicas;
+    return sum;
+  }
+
   /** Observes a process of a broker until its death. `onCreated` gets its replica manager. */
   observe(process: SimProcess, disk: DurableDisk, onCreated: (replicas: LocalReplicaManager) => void): BrokerObserver {
     return new BrokerObserver({

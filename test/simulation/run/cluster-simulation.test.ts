@@ -42,3 +42,12 @@ test("a run with transactions repeats too, and has committed and aborted records
   assert.equal(again.hash, first.hash);
   assert.ok(first.tally.committedRecords > 0 && first.tally.abortedRecords > 0, JSON.stringify(first.tally));
 });
+
+test("a run with operations repeats too, and has moved replicas", async () => {
+  const run = { ...RUN, seed: 1, minutes: 0.2, pace: 1, operations: true };
+  const [first, again] = [await new ClusterSimulation(run).run(), await new ClusterSimulation({ ...run, linesMax: 100 }).run()];
+
+  assert.equal(first.violation, undefined);
+  assert.equal(again.hash, first.hash);
+  assert.ok(first.tally.movedReplicas > 0, JSON.stringify(first.tally));
+});

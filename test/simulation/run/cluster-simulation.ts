@@ -13,6 +13,8 @@ import { FinalReads } from "./final-reads.js";
 import { GroupClients } from "./group-clients.js";
 import { GroupObserver } from "./group-observer.js";
 import { HistoryRecorder } from "./history-recorder.js";
+import { ClusterChanges, drawOperations } from "./operations/cluster-changes.js";
+import { whyOperationsUnfinished } from "./operations/unfinished-operations.js";
 import { Operator } from "./operator.js";
 import { PartitionNames } from "./partition-names.js";
 import { drawPlan, type Plan, type PlanOptions } from "./plan.js";
@@ -70,11 +72,12 @@ export class ClusterSimulation {
   readonly transactions: TransactionClients | undefined;
   readonly tally = emptyTally();
   readonly #faults: FaultInjector;
+  readonly #changes: ClusterChanges | undefined;
 
   constructor({ seed, linesMax = 0, ...options }: ClusterSimulationOptions) {
     const world = new World({ seed, trace: { linesMax } });
     this.world = world;
-    this.plan = planOf(world, options);
+    this.plan = { ...planOf(world, options), ...(options.operations === true && { operations: drawOperations(world.random("operations plan")) }) };
     this.network = new SimNetwork(world, world.random("network"));
     this.recorder = new HistoryRecorder(world);
     const { plan, network, recorder } = this;
@@ -110,6 +113,7 @@ export class ClusterSimulation {
     const others = [...(this.queues?.senders ?? []), ...(this.transactions?.others ?? [])];
     this.clients = [...createWorkload({ world, network, plan, brokers, recorder }), ...others, ...this.#finishers];
     this.#faults = new FaultInjector(this);
+    this.#changes = plan.operations && new ClusterChanges(this, this.#faults.keeper, plan.operations);
     world.afterEvent = (actor) => this.observer.afterEvent(actor);
   }
 
@@ -124,6 +128,7 @@ export class ClusterSimulation {
     tally.events = world.events;
     tally.simulatedMs = world.nowMs;
     tally.elections = this.observer.elections;
+    tally.movedReplicas = this.observer.movedReplicas;
     tally.handled = groups.observer.processedRecords;
     tally.commits = groups.observer.commits;
     this.queues?.observer.addTo(tally);
@@ -145,6 +150,7 @@ export class ClusterSimulation {
     for (const client of [this.operator.client, ...this.clients]) client.start();
     if (!(await this.#until(() => this.operator.isReady))) throw this.#timeout("the cluster starts and the topics are created");
     this.#faults.start();
+    this.#changes?.client.start();
     await this.world.run(this.world.nowMs + this.plan.faultsMs);
     this.#faults.end();
     const finalReads = new FinalReads(this);
@@ -164,6 +170,7 @@ export class ClusterSimulation {
   async #settle(finalReads: FinalReads): Promise<void> {
     const clients = [this.operator.client, ...this.clients.filter((client) => !this.#finishers.includes(client))];
     const mustServe = this.plan.mode === "within";
+    if (this.#changes !== undefined) await this.#settleOperations(this.#changes, mustServe);
     this.groups.faultsEnded();
     this.queues?.faultsEnded();
     this.transactions?.faultsEnded();
@@ -185,6 +192,15 @@ export class ClusterSimulation {
     // This wait would be a third of a run with queue groups or transactions, and the other runs check what happens in it.
     if (this.queues === undefined && this.transactions === undefined) await this.world.run(this.world.nowMs + LAST_TIME_ENTRY_MS * this.plan.pace);
     while (!(await this.#compareReplicas()));
+  }
+
+  /** Waits, while the clients still work, until all moves and removals are complete. */
+  async #settleOperations(changes: ClusterChanges, mustServe: boolean): Promise<void> {
+    changes.faultsEnded();
+    const why = (): string | undefined => (changes.client.isDone ? whyOperationsUnfinished(this.brokers) : "the last operation has not ended");
+    const isSettled = await this.#until(() => why() === undefined, mustServe ? SETTLE_MS : SETTLE_MS / 8);
+    if (!isSettled && mustServe && !mayHaveHalted(this.#managers())) throw this.#timeout(`changes to the cluster end (${why()})`);
+    changes.client.crash();
   }
 
   /** Waits until all consumer groups have processed all records, then until their members have left. */
@@ -275,14 +291,16 @@ export class ClusterSimulation {
   #createBrokers(): SimBroker[] {
     const { world, network, plan, observer } = this;
     const { racks, pace, journalBytesMax, inflightBytesMax } = plan;
+    const brokers = plan.brokers + (plan.operations?.spareBrokers ?? 0);
     return Array.from(
-      { length: plan.brokers },
+      { length: brokers },
       (_, at) =>
         new SimBroker({
           world,
           network,
           nodeId: at + 1,
           founders: plan.brokers,
+          brokers,
           racks,
           pace,
           journalBytesMax,

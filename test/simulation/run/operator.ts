@@ -77,12 +77,15 @@ export class Operator {
     });
   }
 
-  /** Changes W and R to values that tolerate the loss of all disks that may be damaged. */
+  /** Changes W and R, and in a run with operations also N, to values that tolerate the loss of all disks that may be damaged. */
   changeQuorum(): void {
-    const { name, replicas } = this.#topic();
+    const { name, replicas: planned } = this.#topic();
+    const { operations, brokers } = this.#options.plan;
+    const replicas = operations === undefined ? planned : 1 + this.#random.below(brokers + 1);
     const valid = quorumsOf(replicas).filter((quorum) => losableDisks({ replicas, ...quorum }) >= this.#options.plan.damagedDisksMax);
     const quorum = this.#random.pick(valid);
-    if (quorum !== undefined) this.#do((quire) => quire.topic(name).update({ writeQuorum: quorum.w, readQuorum: quorum.r }));
+    if (quorum === undefined) return;
+    this.#do((quire) => quire.topic(name).update({ writeQuorum: quorum.w, readQuorum: quorum.r, ...(operations && { replicas }) }));
   }
 
   addPartitions(): void {

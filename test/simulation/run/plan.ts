@@ -50,6 +50,13 @@ export interface ReaderPlan {
 /** Mean seconds between two faults of a kind. */
 export type FaultSeconds = Readonly<Partial<Record<FaultKind, number>>>;
 
+export interface OperationsPlan {
+  /** The number of brokers that can join, besides the founders. */
+  readonly spareBrokers: number;
+  /** The mean time between two operations. */
+  readonly pauseMs: number;
+}
+
 export interface Plan {
   readonly mode: Mode;
   readonly brokers: number;
@@ -68,6 +75,8 @@ export interface Plan {
   readonly queues?: QueuesPlan;
   /** Set only in a run with `PlanOptions.transactions`. */
   readonly transactions?: TransactionsPlan;
+  /** Set only in a run with `PlanOptions.operations`. */
+  readonly operations?: OperationsPlan;
   /** The mean time between two faults of each kind. Kinds without a time do not happen. */
   readonly faultSeconds: FaultSeconds;
   /**
@@ -97,6 +106,8 @@ export interface PlanOptions {
   readonly queues?: boolean | undefined;
   /** Whether the clients use transactions. */
   readonly transactions?: boolean | undefined;
+  /** Whether brokers join and leave, and partitions move. */
+  readonly operations?: boolean | undefined;
 }
 
 /** Draws what happens in a run: the size of the cluster, its topics, clients and faults. */

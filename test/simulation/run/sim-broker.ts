@@ -24,6 +24,8 @@ export interface SimBrokerOptions {
   readonly network: SimNetwork;
   readonly nodeId: number;
   readonly founders: number;
+  /** The number of all brokers in a run in which brokers join. Default: `founders`. */
+  readonly brokers?: number;
   readonly racks: number;
   readonly pace: number;
   readonly journalBytesMax: number;
@@ -44,9 +46,11 @@ export class SimBroker {
   readonly disk: SimDisk;
   readonly address: string;
   process: SimProcess | undefined;
+  /** The machine is not in use: before its broker joins, and after its removal. */
+  isOff: boolean;
   replicas: LocalReplicaManager | undefined;
   readonly #options: SimBrokerOptions;
-  readonly #config: Config;
+  #config: Config;
   #running: RunningBroker | undefined;
   #stopping: AbortController | undefined;
 
@@ -57,15 +61,23 @@ export class SimBroker {
     this.machine = new Machine({ world, name: `b${nodeId}` });
     this.disk = new SimDisk({ world, machine: this.machine, capacityBytes: DISK_BYTES });
     this.address = `${this.machine.name}:${CLIENT_PORT}`;
-    this.#config = configOf(options);
+    this.isOff = nodeId > options.founders;
+    this.#config = configOf(options, { isFounder: !this.isOff });
   }
 
   get isRunning(): boolean {
     return this.process !== undefined;
   }
 
+  /** Starts a machine that is off as a new broker, with an empty disk. */
+  join(): void {
+    this.isOff = false;
+    this.#config = configOf(this.#options, { isFounder: false });
+    this.start();
+  }
+
   start(): void {
-    if (this.process !== undefined) return;
+    if (this.process !== undefined || this.isOff) return;
     const { network, observer, onEnd } = this.#options;
     const process = this.machine.start();
     this.process = process;
@@ -120,7 +132,9 @@ export class SimBroker {
   }
 }
 
-function configOf({ nodeId, founders, racks, pace, journalBytesMax, inflightBytesMax, keepsGroups }: SimBrokerOptions): Config {
+function configOf(options: SimBrokerOptions, { isFounder }: { readonly isFounder: boolean }): Config {
+  const { nodeId, founders, racks, pace, journalBytesMax, inflightBytesMax, keepsGroups, brokers = founders } = options;
+  const others = Array.from({ length: brokers }, (_, at) => at + 1).filter((other) => other !== nodeId);
   const peers = Array.from({ length: founders }, (_, at) => `${at + 1}@b${at + 1}:${PEER_PORT}`).join(",");
   const { config } = resolve({
     flags: {
@@ -128,7 +142,8 @@ function configOf({ nodeId, founders, racks, pace, journalBytesMax, inflightByte
       "data-folder": FOLDER,
       listen: `b${nodeId}:${CLIENT_PORT}`,
       "peer-listen": `b${nodeId}:${PEER_PORT}`,
-      peers,
+      ...(isFounder && { peers }),
+      ...(brokers > founders && { join: others.map((other) => `b${other}:${PEER_PORT}`).join(",") }),
       rack: racks > 1 ? `rack-${nodeId % racks}` : "",
       "timing-heartbeat-ms": `${100 * pace}`,
       "timing-election-timeout-ms": `${1_000 * pace}`,

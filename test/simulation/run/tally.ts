@@ -17,6 +17,9 @@ export interface Tally {
   transactions: number;
   committedRecords: number;
   abortedRecords: number;
+  /** The replicas that were deleted after they had moved away or their move was cancelled, and the brokers that were removed. */
+  movedReplicas: number;
+  removedBrokers: number;
   elections: number;
   /** The runs in the mode `within` in which a partition halted because its logs were in doubt. */
   halted: number;
@@ -38,6 +41,8 @@ export const emptyTally = (): Tally => ({
   transactions: 0,
   committedRecords: 0,
   abortedRecords: 0,
+  movedReplicas: 0,
+  removedBrokers: 0,
   elections: 0,
   halted: 0,
   faults: {},
