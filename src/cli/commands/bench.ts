@@ -81,6 +81,22 @@ const catchUpCommand = command({
   run: async (args) => (await import("../bench/catch-up.js")).benchCatchUp(args),
 });
 
+const replaceCommand = command({
+  usage: "bench replace",
+  summary: "The speed at which a new broker replaces a lost one under load",
+  options: {
+    ...filling,
+    ...producing,
+    rate: totalRate(5_000),
+    throttle: { type: "string", default: "0", describe: "Bytes per second that each broker sends to the new one; 0 for no limit" },
+    ...topic,
+    ...timing,
+    ...testbed,
+  },
+  examples: [["$0 bench replace --bytes 10GB --rate 30000 --record-bytes 1KiB", "starts its own cluster of three brokers"]],
+  run: async (args) => (await import("../bench/replace.js")).benchReplace(args),
+});
+
 const partitionsCommand = command({
   usage: "bench partitions",
   summary: "The cost of many partitions: to create them, idle, and with --rate under load",
@@ -104,5 +120,6 @@ export const benchCommands = [
   failoverCommand,
   recoveryCommand,
   catchUpCommand,
+  replaceCommand,
   partitionsCommand,
 ];

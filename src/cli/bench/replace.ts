@@ -1,0 +1,69 @@
+import { machineMonotonicMs } from "../../base/system-ports.js";
+import { folderBytes } from "./bench-folder.js";
+import type { FillingArgs, ProducingArgs, TestbedArgs, TimingArgs, TopicArgs } from "./bench-options.js";
+import { Load } from "./load.js";
+import { type Measured, runBench } from "./run-bench.js";
+import { fillTopic } from "./steady-load.js";
+import { measurePhase, watchLoad } from "./watch-load.js";
+import { checkedTestbedOptions, parseSize, parseTiming, produceJobs, topicOptions } from "./workload.js";
+
+type ReplaceArgs = TestbedArgs & TopicArgs & ProducingArgs & FillingArgs & TimingArgs & { readonly throttle: string };
+
+/** Measures how fast a new broker gets the replicas of a lost one, and how that affects producers. */
+export const benchReplace = (args: ReplaceArgs): Promise<void> =>
+  runBench({
+    mode: "replace",
+    testbed: checkedTestbedOptions(args, { ownsBrokers: true, brokersMin: 3 }),
+    args,
+    jobs: (target) => ({
+      timing: parseTiming(args),
+      bytes: parseSize("bytes", args.bytes),
+      bytesPerSecond: parseSize("throttle", args.throttle),
+      filling: produceJobs({ ...args, rate: 0 }, target),
+      producing: produceJobs(args, target),
+    }),
+    run: async (testbed, { timing, bytes, bytesPerSecond, filling, producing }): Promise<Measured> => {
+      const { cluster, quire, signal } = testbed;
+      const { admin } = quire;
+      testbed.checkFreeSpace(2 * bytes, args.replicas);
+      await admin.throttleMoves(bytesPerSecond, { signal });
+      await testbed.createTopic(topicOptions(args));
+      const filled = await fillTopic(testbed, filling, bytes);
+      const load = await Load.start(testbed, producing);
+      await watchLoad(testbed, load, { what: "warming up", timeoutMs: timing.warmUpMs });
+      const before = await measurePhase(testbed, load, "before", () => watchLoad(testbed, load, { what: "before", timeoutMs: timing.measuredMs }));
+      const lost = cluster.broker(cluster.brokers.length);
+      lost.signal("SIGKILL");
+      await lost.gone();
+      const logBytes = folderBytes(testbed.dataFolder(lost.nodeId));
+      const added = await cluster.join();
+      // The elections after the kill are over before the measurement begins. `bench failover` measures them.
+      await watchLoad(testbed, load, { what: `broker ${lost.nodeId} is lost`, timeoutMs: timing.warmUpMs });
+
+      const startMs = machineMonotonicMs();
+      let isRemoved = false;
+      const share = (): number => (isRemoved ? 1 : Math.min(0.99, folderBytes(testbed.dataFolder(added.nodeId)) / logBytes));
+      const replace = async (): Promise<void> => {
+        await admin.removeBroker(lost.nodeId, { successor: added.nodeId, signal });
+        await admin.waitForBroker(lost.nodeId, { signal });
+        isRemoved = true;
+      };
+      const watch = (): Promise<void> => watchLoad(testbed, load, { what: `broker ${added.nodeId} replaces it`, timeoutMs: Number.POSITIVE_INFINITY, share });
+      const replacing = await measurePhase(testbed, load, "replacing", async () => void (await Promise.all([replace(), watch()])));
+      const replacedMs = machineMonotonicMs() - startMs;
+      const megabytesPerSecond = folderBytes(testbed.dataFolder(added.nodeId)) / 1e3 / replacedMs;
+      const ratio = (a: number | undefined, b: number | undefined): number | undefined => (a === undefined || !b ? undefined : a / b);
+      return {
+        phases: [before, replacing],
+        totals: await load.end(),
+        figures: {
+          logBytes,
+          fillMegabytesPerSecond: filled.megabytesPerSecond,
+          replacedMs,
+          replacedMegabytesPerSecond: megabytesPerSecond,
+          replacedToProduceRate: ratio(megabytesPerSecond, replacing.acknowledged?.megabytesPerSecond),
+          replacingToBeforeP99: ratio(replacing.acknowledgementMs?.p99, before.acknowledgementMs?.p99),
+        },
+      };
+    },
+  });
