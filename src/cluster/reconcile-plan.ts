@@ -2,7 +2,7 @@
  * Decides whether a broker starts or removes a replica, and how the configuration of a replica set changes. The functions are pure. `reconciler.ts` carries out
  * their decisions.
  */
-import type { ReplicaId } from "../base/ids.js";
+import type { NodeId, ReplicaId } from "../base/ids.js";
 import { limits } from "../base/limits.js";
 import type { Configuration, Member } from "../replica/replica-ports.js";
 import type { TargetConfiguration } from "./metadata/metadata-state.js";
@@ -45,10 +45,20 @@ export type ConfigurationPlan =
  * Plans the next step from the present configuration to the target. A new replica that will vote is a learner until it has caught up. Then it replaces the
  * former replica of its broker. Until then, the former replica stays a voter, even if its disk is lost. If the new replica voted before it had the committed
  * entries, a candidate without them could win an election. The consensus core changes the voters through a joint configuration.
+ *
+ * After a recovery, a set has fewer voters than its target. It does not wait for brokers that are still lost (`lost-broker.ts`) once the other replicas are
+ * enough for its quorums. Their replicas then count like those of any broker that is down.
  */
-export function planConfiguration(current: Configuration, goal: TargetConfiguration, isCaughtUp: (replica: ReplicaId) => boolean): ConfigurationPlan {
+export function planConfiguration(
+  current: Configuration,
+  goal: TargetConfiguration,
+  isCaughtUp: (replica: ReplicaId) => boolean,
+  isLost: (broker: NodeId) => boolean = () => false,
+): ConfigurationPlan {
   if (current.incoming !== undefined) return { kind: "wait" };
-  const voters = nextVoters(current, goal, (member) => includes(current.voters, member) || isCaughtUp(member.replicaId));
+  const isReady = (member: Member): boolean => includes(current.voters, member) || isCaughtUp(member.replicaId);
+  const isEnoughReady = (): boolean => current.voters.length < goal.voters.length && goal.voters.filter(isReady).length >= Math.max(goal.w, goal.r);
+  const voters = nextVoters(current, goal, (member) => isReady(member) || (isLost(member.nodeId) && isEnoughReady()));
   const late = goal.voters.filter((member) => !includes(voters, member));
   const learners = [...late, ...goal.learners.filter((member) => !includes(voters, member))];
   // W and R are chosen for a certain number of voters. With another number, they could be unsafe or invalid.

@@ -4,6 +4,7 @@ import type { Clock, Logger } from "../base/ports.js";
 import type { Configuration, LogSettings, Member, QuorumSet, Replica, ReplicaManager, ReplicaRecord } from "../replica/replica-ports.js";
 import { handOver } from "./controller/transfer-leader.js";
 import { LearnerCatchUp } from "./learner-catch-up.js";
+import { isLost } from "./lost-broker.js";
 import type { MetadataMachine } from "./metadata/metadata-machine.js";
 import type { MetadataChange } from "./metadata/metadata-section.js";
 import type { TargetConfiguration } from "./metadata/metadata-state.js";
@@ -239,7 +240,8 @@ export class Reconciler {
     const basis = host.get(METADATA_REPLICA_SET)?.appliedIndex ?? 0;
     if ((replica.configuration.basis ?? 0) > basis) return "again";
     const isCaughtUp = (learner: ReplicaId): boolean => this.#catchUp.isCaughtUp(replica, learner, clock.monotonicMs());
-    const plan = planExit(planConfiguration(replica.configuration, target, isCaughtUp), replica.configuration, replica.replicaId);
+    const hasNoDisk = (nodeId: NodeId): boolean => isLost(machine.state.sections.brokers.all.get(nodeId) ?? { incarnation: "" });
+    const plan = planExit(planConfiguration(replica.configuration, target, isCaughtUp, hasNoDisk), replica.configuration, replica.replicaId);
     if (plan.kind === "wait") return "again";
     this.#catchUp.forget(id);
     if (plan.kind === "done") return "done";

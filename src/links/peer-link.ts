@@ -38,6 +38,8 @@ export interface PeerNetworkEvents extends PeerEvents {
   onNote(from: NodeId, note: string): void;
   /** Called each time a peer refuses a stream because this broker was removed from the cluster. */
   onRemoved(): void;
+  /** Called each time the broker at this address refuses a stream because it belongs to another cluster, or is another broker. */
+  onMismatch?(address: string): void;
 }
 
 export interface PeerLinkOptions {
@@ -299,6 +301,7 @@ export class PeerLink {
         // `#review` must come first: it logs "peer down", and `report` then does not also log that the peer is
         // unreachable.
         this.#review();
+        if (error.reason === "CLUSTER_MISMATCH" && kind === "control") this.#options.events.onMismatch?.(this.#dialers.control.address);
         if (error.reason === "BROKER_REMOVED") this.#options.events.onRemoved();
         else this.report(error);
       },

@@ -14,6 +14,7 @@ import type { ReplicaManagerObserver } from "./create-replica-manager.js";
 import { openDisk } from "./disk.js";
 import { endAll } from "./end-all.js";
 import { openAudit } from "./open-audit.js";
+import { refusePendingRecovery } from "./pending-recovery.js";
 import { recordDurations } from "./record-durations.js";
 import { reportExposure } from "./report-exposure.js";
 
@@ -77,6 +78,7 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
     undo.push(closeAudit);
     const disk = await openDisk({ config, ports, logger, metrics });
     undo.push(() => disk.close());
+    await refusePendingRecovery(disk.folder.store, config.dataFolder);
     const self = brokerInfoOf(config, disk.folder.identity.incarnation, addresses);
     const peerClient = new PeerClient(transport.dial, clock, transport);
     undo.push(async () => peerClient.close());

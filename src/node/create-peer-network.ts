@@ -7,6 +7,7 @@ import { PeerNetwork } from "../links/peer-network.js";
 import { peerTimingOf } from "../links/peer-timing.js";
 import type { LocalReplicaManager } from "../replica/replica-manager.js";
 import type { BrokerContext } from "./broker-context.js";
+import { stopIfLeftBehind } from "./stop-if-left-behind.js";
 
 interface PeerNetworkParts {
   readonly view: LocalView;
@@ -17,10 +18,8 @@ interface PeerNetworkParts {
 }
 
 /** Creates the `PeerNetwork` of a broker, and passes the events of the network to the cluster view, the replica manager and the cluster clock. */
-export function createPeerNetwork(
-  { self, membership, config, disk, transport, ports, logger, fatal }: BrokerContext,
-  { view, metadata, replicas, onNote }: PeerNetworkParts,
-): PeerNetwork {
+export function createPeerNetwork(context: BrokerContext, { view, metadata, replicas, onNote }: PeerNetworkParts): PeerNetwork {
+  const { self, membership, config, disk, transport, ports, logger, fatal } = context;
   return new PeerNetwork({
     self: { ...self, clusterId: membership.founding.clusterId, featureLevel: NEWEST_FEATURE_LEVEL },
     events: {
@@ -39,6 +38,7 @@ export function createPeerNetwork(
       },
       onClock: (from, wallMs) => disk.time.onPeerClock(from, wallMs),
       onNote,
+      onMismatch: (address) => void stopIfLeftBehind(context, address),
       onRemoved: () => fatal(brokerRemoved(self.nodeId)),
     },
     admission: {

@@ -231,7 +231,10 @@ async function createIfAbsent({ spec, known, store, machine }: OpenOptions): Pro
  * the log looks empty: the former process may have ended before the empty log was synced, and a power loss would then
  * bring back the old log without its snapshots. No entry is lost, because nothing is appended during an installation.
  */
-async function finishInstallation({ spec, store }: OpenOptions, log: Log): Promise<void> {
+export async function finishInstallation(
+  { spec, store }: { readonly spec: Pick<ReplicaSpec, "replicaSetId">; readonly store: ReplicaStore },
+  log: Log,
+): Promise<void> {
   const mark = await store.get(installingKey(spec.replicaSetId));
   if (mark === undefined || mark.length === 0) return;
   const start = JSON.parse(mark.toString()) as Snapshot;

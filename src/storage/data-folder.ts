@@ -130,6 +130,11 @@ export class DataFolder {
     return this.#change((identity) => inCluster(this.#folder, identity, clusterId));
   }
 
+  /** Binds the folder to another cluster. Only for a recovery, which gives the cluster a new id. Resolves when the id is on disk. */
+  changeCluster(clusterId: string): Promise<void> {
+    return this.#change((identity) => ({ ...identity, clusterId }));
+  }
+
   /**
    * Raises the format of the folder to at least `formatVersion`. Resolves when the new format is on disk. Releases that do not know the format refuse the
    * folder from then on. Idempotent.

@@ -39,8 +39,9 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "statistics",
     "security",
   ],
+  doctor: ["base", "tls", "config", "consensus", "storage", "replica", "cluster", "broker", "wire", "links", "node"],
   client: ["base", "wire"],
-  cli: ["base", "tls", "config", "node", "client", "observe", "console"],
+  cli: ["base", "tls", "config", "node", "doctor", "client", "observe", "console"],
   console: ["base", "tls", "observe", "client"],
 };
 const FOLDERS = Object.keys(MAY_IMPORT);

@@ -117,6 +117,17 @@ const quotaCommands: Commands = {
   list: async () => (await import("../commands/quota-list.js")).quotaListCommand,
 };
 
+const recoveryCommands: Commands = {
+  survey: async () => (await import("../commands/doctor-survey.js")).doctorSurveyCommand,
+  recover: async () => (await import("../commands/doctor-recover.js")).doctorRecoverCommand,
+};
+
+/** `quire doctor` is a command itself, and a group only if a word follows it. */
+async function doctorCommands(args: readonly string[]): Promise<CommandModule> {
+  if (args[0] === undefined || args[0].startsWith("-")) return (await import("../commands/doctor.js")).doctorCommand;
+  return commandGroup("doctor", "Recover a cluster that has lost a quorum", await load("doctor", recoveryCommands, args));
+}
+
 async function benchCommands(): Promise<Commands> {
   const { benchCommands: all } = await import("../commands/bench.js");
   return Object.fromEntries(all.map((each) => [nameOf(each), async () => each]));
@@ -147,6 +158,7 @@ const commands: Commands = {
   rule: async (args) => commandGroup("rule", "Say who may do what", await load("rule", ruleCommands, args)),
   quota: async (args) => commandGroup("quota", "Limit the traffic of users and clients", await load("quota", quotaCommands, args)),
   config: async () => (await import("../commands/config.js")).configCommand,
+  doctor: doctorCommands,
   bench: async (args) => commandGroup("bench", "Measure a cluster", await load("bench", await benchCommands(), args)),
 };
 

@@ -1,6 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import type { NodeId } from "../../base/ids.js";
 import type { LocalView } from "../local-view.js";
+import { isLost } from "../lost-broker.js";
 import { finalBrokers } from "../metadata/partition-move.js";
 import { type Load, spreadLeaders, spreadReplicas } from "./spread.js";
 
@@ -29,7 +30,8 @@ export function candidatesFor(replicas: number, view: Pick<LocalView, "brokers" 
   }
   const all = view
     .brokers()
-    .filter(({ state }) => state !== "leaving")
+    // A replica set whose first voters include lost brokers might never elect a leader.
+    .filter((broker) => broker.state !== "leaving" && !isLost(broker))
     .map(({ nodeId, rack }): Candidate => ({ nodeId, rack, ...(counts.get(nodeId) ?? { replicas: 0, preferredLeaders: 0 }) }));
   const alive = all.filter(({ nodeId }) => view.isAlive(nodeId));
   return alive.length >= replicas ? alive : all;

@@ -25,6 +25,8 @@ export interface FoundingRecord {
   readonly peerList: string;
   /** The feature level with which the cluster was created. Absent for level 1, so that the record has the format of release 0.1.0. */
   readonly featureLevel?: number;
+  /** The former ids of a cluster that was recovered after the loss of a quorum, oldest first. A recovery copies the record, and gives it a new id. */
+  readonly recoveredFrom?: readonly string[];
 }
 
 /** The proof that a broker belongs to a cluster. It is written to the broker's disk once, before any other data of the cluster. */
@@ -108,6 +110,7 @@ function checkFounding(value: unknown): asserts value is FoundingRecord {
   if (featureLevel !== undefined && !isCount(featureLevel)) throw malformed("founding record", `has feature level ${String(featureLevel)}`);
   if (featureLevel !== undefined && featureLevel > NEWEST_FEATURE_LEVEL)
     throw malformed("founding record", `has feature level ${featureLevel}; this broker supports level ${NEWEST_FEATURE_LEVEL} and below: upgrade this broker`);
+  if (record.recoveredFrom !== undefined && !Array.isArray(record.recoveredFrom)) throw malformed("founding record", "has no list of former ids");
   if (founders.length < 1 || founders.length > limits.replicasPerPartition) throw malformed("founding record", `names ${founders.length} founders`);
   for (const founder of founders as Partial<Founder>[]) {
     const texts = [founder.incarnation, founder.address, founder.peerAddress, founder.rack];

@@ -118,11 +118,7 @@ export class Topics implements MetadataSection {
   }
 
   save(): { readonly topics: readonly TopicRow[] } {
-    const topics = [...this.#topics.values()].map(({ assignments, partitions: _, ...topic }) => {
-      const moves = assignments.flatMap(({ partition, move }) => (move === undefined ? [] : [[partition, move] as const]));
-      return { ...topic, rows: assignments.map((partition) => rowOf(partition, topic)), ...(moves.length > 0 && { moves: Object.fromEntries(moves) }) };
-    });
-    return { topics };
+    return { topics: [...this.#topics.values()].map(topicRowOf) };
   }
 
   restore({ topics }: ReturnType<Topics["save"]>): void {
@@ -207,6 +203,11 @@ export class Topics implements MetadataSection {
     if (move === undefined) this.#moving.delete(replicaSetId);
     else this.#moving.add(replicaSetId);
   }
+}
+
+export function topicRowOf({ assignments, partitions: _, ...topic }: StoredTopic): TopicRow {
+  const moves = assignments.flatMap(({ partition, move }) => (move === undefined ? [] : [[partition, move] as const]));
+  return { ...topic, rows: assignments.map((partition) => rowOf(partition, topic)), ...(moves.length > 0 && { moves: Object.fromEntries(moves) }) };
 }
 
 const changeOf = ({ name, assignments }: StoredTopic): MetadataChange => ({

@@ -1,0 +1,36 @@
+import { command } from "../command-line/command.js";
+import { ExitCode } from "../command-line/exit-codes.js";
+import { askCluster } from "../doctor/ask-cluster.js";
+import { deepOption, doctorCommandWith } from "../doctor/doctor-options.js";
+import { findingsText } from "../doctor/findings-text.js";
+import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.js";
+import { connectionOptions } from "../options/connection.js";
+import { jsonOption } from "../options/shared-options.js";
+import { print, printJson } from "../output/print.js";
+
+export const doctorCommand = command({
+  usage: "doctor",
+  summary: "Check a broker's data folder, settings, clock, disk and network, and say what to do",
+  options: {
+    ...settingsFileOption,
+    ...deepOption,
+    ...jsonOption,
+    ...connectionOptions,
+    brokers: { ...connectionOptions.brokers, describe: "Address at which the running broker is asked about its cluster. Default: its own" },
+    timeout: { ...connectionOptions.timeout, default: "5s", describe: "Wait this long for the running broker" },
+    ...brokerSettingOptions,
+  },
+  examples: [
+    ["$0 doctor --config /etc/quire/quire.yaml", "with the settings of quire server; changes nothing; exit code 1 if there is a problem"],
+    ["$0 doctor --config /etc/quire/quire.yaml --deep", "also verify every record of a stopped broker"],
+    ["$0 doctor recover --help", "after brokers are lost for good, and with them a quorum"],
+  ],
+  async run(args) {
+    const { config } = await resolveBrokerSettings(args, process.env);
+    const { examine } = await import("../../doctor/examine.js");
+    const examination = await examine({ config, isDeep: args.deep, doctorCommand: doctorCommandWith(args), askCluster: () => askCluster(config, args) });
+    if (examination.findings.some(({ severity }) => severity === "problem")) process.exitCode = ExitCode.failed;
+    if (args.json) printJson(examination);
+    else print(findingsText(examination));
+  },
+});

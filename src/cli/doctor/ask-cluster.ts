@@ -1,0 +1,52 @@
+/** Asks a running broker, as a client, what its cluster reports. */
+import { toQuireError } from "../../base/errors.js";
+import { plural } from "../../base/format.js";
+import type { Problem, Quire } from "../../client/index.js";
+import type { Config } from "../../config/settings.js";
+import type { ClusterReport } from "../../doctor/examine.js";
+import { type Finding, ok, problem, warning } from "../../doctor/finding.js";
+import { type ConnectionArgs, withQuire } from "../options/connection.js";
+import { isComplete, missingInCluster } from "../status/incomplete-replicas.js";
+
+export async function askCluster({ advertise, listen, tls }: Config, args: ConnectionArgs): Promise<ClusterReport> {
+  const usesTls = tls.certFile !== "" && tls.mode === "require";
+  const connection = { ...args, brokers: args.brokers ?? (advertise || listen), ...(usesTls && { "ca-file": args["ca-file"] ?? tls.caFile }) };
+  try {
+    return await withQuire(connection, report);
+  } catch (thrown) {
+    const { status, message } = toQuireError(thrown);
+    const summary = `the broker does not report on its cluster: ${message.split(/; |\n/)[0]}`;
+    if (status === "UNAUTHENTICATED" || status === "PERMISSION_DENIED") {
+      const advice = {
+        meaning: "The state of the cluster was not checked.",
+        remedy: "Add --profile with the profile of an administrator, or set QUIRE_TOKEN.",
+      };
+      return { findings: [warning("cluster", summary, advice)], isHalted: false };
+    }
+    const advice = { meaning: "Clients cannot use this broker.", remedy: "Mend the other problems first. If there are none, read the broker's log." };
+    return { findings: [problem("cluster", summary, advice)], isHalted: true };
+  }
+}
+
+async function report(quire: Quire): Promise<ClusterReport> {
+  const cluster = await quire.cluster();
+  const { brokers, controllerNodeId, leaderlessPartitions, partitions } = cluster;
+  // Brokers of release 0.1.0 have no statistics.
+  const statistics = await quire
+    .statistics()
+    .cluster()
+    .catch(() => undefined);
+  const isHalted = controllerNodeId === 0 || leaderlessPartitions > 0;
+  const findings = (statistics?.problems ?? []).map(findingOf);
+  if (isComplete(cluster))
+    findings.unshift(ok("cluster", `${plural(brokers.length, "broker")}, ${plural(partitions, "partition")}, every replica is complete`));
+  else {
+    const meaning = isHalted ? "Without a leader, a partition cannot be written or read." : "The cluster tolerates fewer failures than it should.";
+    const advice = { meaning, remedy: "Start all brokers, and stop none until every replica is complete.", command: "quire cluster status --wait" };
+    findings.unshift((isHalted ? problem : warning)("cluster", missingInCluster(cluster).join(" "), advice));
+  }
+  return { findings, brokers, isHalted };
+}
+
+const findingOf = ({ kind, severity, summary, remedy }: Problem): Finding =>
+  (severity === "critical" ? problem : warning)("cluster", summary, { meaning: `The cluster reports this as ${kind}.`, remedy: `${remedy}.` });

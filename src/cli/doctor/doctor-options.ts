@@ -1,0 +1,12 @@
+import { flagOf, settingNames } from "../../config/settings.js";
+import { shellWord } from "../../doctor/finding.js";
+
+export const deepOption = {
+  deep: { type: "boolean", default: false, describe: "Read all records and verify their checksums" },
+} as const;
+
+/** Returns a function that gives the command line of `quire doctor` with further words, and with the settings that `args` has. */
+export function doctorCommandWith(args: Readonly<Record<string, unknown>>): (words: string) => string {
+  const settings = ["config", ...settingNames.map(flagOf)].flatMap((flag) => (typeof args[flag] === "string" ? [`--${flag}`, shellWord(args[flag])] : []));
+  return (words) => ["quire doctor", words, ...settings].filter((part) => part !== "").join(" ");
+}

@@ -1,0 +1,81 @@
+/** The report of `quire doctor recover` for people. */
+import { COORDINATOR_TOPIC } from "../../base/coordinator-topic.js";
+import { brokersText, listed } from "../../doctor/finding.js";
+import type { LossReport, PartitionReport } from "../../doctor/recovery/loss-report.js";
+import { paragraph, plural, table } from "../output/print.js";
+
+const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, "Z");
+const rangeText = (from: number, to: number): string => (to > from ? `offsets ${from} to ${to - 1}` : "-");
+const nameOf = ({ topic, partition }: PartitionReport): string => `${topic}/${partition}`;
+
+export function lossText(report: LossReport): string {
+  const { clusterId, survivors, lost } = report;
+  const partitions = report.partitions.filter(({ topic }) => topic !== COORDINATOR_TOPIC);
+  const affected = partitions.filter(({ loss }) => loss !== "none");
+  const groups = affected.flatMap((partition) => partition.groups.map(({ name, offset }) => [name, nameOf(partition), offset]));
+  const head = ["PARTITION", "FROM BROKER", "CERTAINLY KEPT", "CERTAINLY LOST", "POSSIBLY LOST"];
+  return [
+    `Cluster ${clusterId}. Surviving: ${brokersText(survivors)}. Lost: ${lost.length === 0 ? "none" : brokersText(lost)}.`,
+    ...(partitions.length === 0 ? [] : [table(head, partitions.map(partitionRow))]),
+    ...(groups.length === 0 ? [] : [table(["GROUP", "PARTITION", "CONTINUES AT"], groups)]),
+    ...[recordsNote(partitions, affected), ...metadataNotes(report), ...clientNotes(report), ...durabilityNotes(report)].map(paragraph),
+  ].join("\n\n");
+}
+
+function partitionRow(report: PartitionReport): (string | number)[] {
+  const { sourceNodeId = "-", keptFrom, keptTo, loss, lostTo, lastEntryMs } = report;
+  const possibly = `offsets from ${lostTo}${lastEntryMs === undefined ? "" : `, sent after ${timeText(lastEntryMs)}`}`;
+  const isOpenEnded = loss === "possible" || loss === "certain";
+  return [nameOf(report), sourceNodeId, rangeText(keptFrom, keptTo), loss === "all" ? "all records" : rangeText(keptTo, lostTo), isOpenEnded ? possibly : "-"];
+}
+
+function recordsNote(partitions: readonly PartitionReport[], affected: readonly PartitionReport[]): string {
+  const damaged = partitions.filter(({ damage, loss }) => damage !== undefined && loss !== "all").map(nameOf);
+  const damage =
+    damaged.length === 0 ? "" : ` The logs of ${listed(damaged)} are damaged; if kept records cannot be read, quire doctor --deep says what to do.`;
+  if (affected.length === 0) return `Records: none that a quorum has acknowledged is lost.${damage}`;
+  return (
+    `Records: in ${plural(affected.length, "partition")}, the lost or damaged replicas were enough to acknowledge records that no survivor has. ` +
+    `New records get the offsets of the lost ones. The newest records that are kept may never have been acknowledged.${damage}`
+  );
+}
+
+function metadataNotes({ metadata: { loss, lastEntryMs }, partitions, forgottenGroups }: LossReport): string[] {
+  if (loss === "none") return ["Metadata: nothing is lost."];
+  const what = "topics, groups, schedules, users, tokens and rules";
+  const changes =
+    loss === "all" ? `all ${what} are lost.` : `changes to ${what}${lastEntryMs === undefined ? "" : ` after ${timeText(lastEntryMs)}`} may be lost.`;
+  const adopted = partitions.filter(({ action }) => action === "adopted").map(({ topic }) => topic);
+  return [
+    [
+      `Metadata: ${changes} Repeat such changes, above all deletions of users, tokens and rules.`,
+      ...(adopted.length === 0 ? [] : [`Partitions whose topics are unknown keep their records, each as a topic of its own: ${listed(adopted)}.`]),
+      ...(forgottenGroups.length === 0 ? [] : [`These groups are unknown, and lose their offsets: ${listed(forgottenGroups)}.`]),
+    ].join(" "),
+  ];
+}
+
+function clientNotes({ partitions, hasQueues, transactions }: LossReport): string[] {
+  const isLossy = partitions.some(({ loss }) => loss !== "none");
+  const notes: string[] = [];
+  if (isLossy) {
+    notes.push(
+      `Groups: commits are kept and lost with the records of their partition, so a consumer group skips no record, but may get some again.${hasQueues ? " Finished jobs may run again." : ""} ` +
+        "A program that stores offsets elsewhere must lower those that are beyond the kept records.",
+    );
+  }
+  if (transactions === undefined) return notes;
+  const { committed, aborted, abortedInDoubt } = transactions;
+  const parts = [
+    ...(isLossy ? ["The newest committed ones may be kept in some partitions and lost in others."] : []),
+    ...(committed.length === 0 ? [] : [`Open, and will be committed: ${listed(committed)}.`]),
+    ...(aborted.length === 0 ? [] : [`Open, and will be aborted: ${listed(aborted)}.`]),
+    ...(abortedInDoubt.length === 0 ? [] : [`Open, and will be aborted, although their commit may have been confirmed: ${listed(abortedInDoubt)}.`]),
+  ];
+  return [...notes, `Transactions: ${parts.join(" ") || "none is open, and none is lost."}`];
+}
+
+function durabilityNotes({ partitions }: LossReport): string[] {
+  const alone = partitions.filter(({ action, topic }) => action !== "unchanged" && topic !== COORDINATOR_TOPIC).length;
+  return alone === 0 ? [] : [`Afterwards: in ${plural(alone, "partition")}, one broker alone acknowledges records until enough other replicas are filled.`];
+}

@@ -1,0 +1,8 @@
+/** A broker that a recovery has declared lost stays in the metadata, with an incarnation that no disk has. */
+import type { BrokerInfo } from "./view.js";
+
+const PREFIX = "lost-";
+
+export const lostIncarnation = (clusterId: string, nodeId: number): string => `${PREFIX}${nodeId}-${clusterId}`;
+
+export const isLost = ({ incarnation }: Pick<BrokerInfo, "incarnation">): boolean => incarnation.startsWith(PREFIX);

@@ -1,0 +1,142 @@
+/** Runs all checks of `quire doctor`. */
+import { readFile } from "node:fs/promises";
+import { toQuireError } from "../base/errors.js";
+import { plural } from "../base/format.js";
+import { METADATA_REPLICA_SET } from "../base/ids.js";
+import { systemClock } from "../base/system-ports.js";
+import type { Config } from "../config/settings.js";
+import { nodeFiles } from "../storage/disk/node-files.js";
+import type { Identity } from "../storage/identity.js";
+import { TimeFile } from "../storage/time-file.js";
+import { checkClock } from "./check-clock.js";
+import { type ContentsOptions, checkContents } from "./check-contents.js";
+import { checkDisk } from "./check-disk.js";
+import { checkFolder } from "./check-folder.js";
+import { checkOwnAddresses, judgePeer, type PeerAddress, type ProbedPeer, peerName } from "./check-network.js";
+import { checkExpiries, checkSettings } from "./check-settings.js";
+import { isInUse } from "./disk-copy.js";
+import { brokersText, type Finding, problem, refusal, skipped } from "./finding.js";
+import type { FolderContents } from "./folder-contents.js";
+import { openTransport } from "./open-transport.js";
+import { probeBroker } from "./probe-broker.js";
+import { hasQuorum } from "./recovery/quorum.js";
+
+/** The cluster as a running broker reports it to a client. */
+export interface ClusterReport {
+  readonly findings: readonly Finding[];
+  /** Undefined if the broker did not report. */
+  readonly brokers?: readonly KnownBroker[];
+  /** Whether the controller or the leader of a partition is missing. */
+  readonly isHalted: boolean;
+}
+
+export interface KnownBroker {
+  readonly nodeId: number;
+  readonly peerAddress: string;
+}
+
+export interface ExamineOptions extends ContentsOptions {
+  readonly askCluster: () => Promise<ClusterReport>;
+}
+
+export interface Examination {
+  readonly nodeId: number;
+  readonly isRunning: boolean;
+  readonly findings: readonly Finding[];
+}
+
+const NEEDS_STOP = skipped("logs", "the databases, the journal and the logs are checked only while the broker is stopped");
+
+export async function examine(options: ExamineOptions): Promise<Examination> {
+  const { config } = options;
+  const wasRunning = await isInUse(config.dataFolder);
+  const folder = await checkFolder(config, wasRunning);
+  const read = folder.isReadable && !wasRunning ? await checkContents(options) : undefined;
+  // If the broker has started meanwhile, its writes may have looked like damage.
+  const isRunning = wasRunning || (await isInUse(config.dataFolder));
+  const stored = isRunning ? undefined : read;
+  const cluster = isRunning ? await options.askCluster() : undefined;
+  const known = cluster?.brokers ?? (stored?.contents && [...stored.contents.metadata.sections.brokers.all.values()]);
+  const { certificates, network, peers } = await checkPeers(config, folder.identity, peerAddresses(config, known));
+  const clocks = peers.flatMap(({ probe, ...peer }) =>
+    probe.kind === "answer" && probe.clockAheadMs !== undefined ? [{ name: peerName(peer), aheadMs: probe.clockAheadMs }] : [],
+  );
+  const findings = [
+    checkSettings(config),
+    ...certificates,
+    ...folder.findings,
+    ...(isRunning ? [NEEDS_STOP] : (stored?.findings ?? [])),
+    ...(await checkDisk({ config, pid: isRunning ? await brokerPid(config) : undefined })),
+    ...checkClock({ savedMs: await new TimeFile(nodeFiles, config.dataFolder).load(), nowMs: systemClock.wallMs(), peers: clocks }),
+    ...(await checkOwnAddresses(config, isRunning)),
+    ...network,
+    ...(cluster?.findings ?? []),
+    ...checkQuorums(missingBrokers(peers, folder.identity), { contents: stored?.contents, cluster }, options),
+  ];
+  return { nodeId: config.nodeId, isRunning, findings };
+}
+
+/** Returns the addresses of the other brokers. `peers` may still name founders that were removed, so it counts in full only if no brokers are known. */
+export function peerAddresses({ nodeId: self, peers, join }: Config, known: readonly KnownBroker[] | undefined): PeerAddress[] {
+  const configured = peers.filter(({ nodeId }) => known?.some((broker) => broker.nodeId === nodeId) ?? true);
+  const all = [
+    ...(known ?? []).map(({ nodeId, peerAddress }) => ({ nodeId, address: peerAddress })),
+    ...configured,
+    ...(known === undefined ? join.map((address) => ({ nodeId: undefined, address })) : []),
+  ].filter(({ nodeId }) => nodeId !== self);
+  return [...new Map(all.map((peer) => [peerName(peer), peer])).values()];
+}
+
+async function checkPeers(config: Config, identity: Identity | undefined, addresses: readonly PeerAddress[]) {
+  const transport = await openTransport(config).catch((thrown: unknown) => toQuireError(thrown).message);
+  if (typeof transport === "string") {
+    return {
+      certificates: [refusal("certificates", transport)],
+      network: [skipped("network", "other brokers cannot be asked without certificates")],
+      peers: [],
+    };
+  }
+  try {
+    const probed = await Promise.all(addresses.map(async (peer): Promise<ProbedPeer> => ({ ...peer, probe: await probeBroker(transport.dial, peer.address) })));
+    // A broker that has moved answers at one of its two addresses, which is enough.
+    const answering = new Set(probed.filter(({ probe }) => probe.kind === "answer").map(({ nodeId }) => nodeId));
+    const peers = probed.filter(({ nodeId, probe }) => probe.kind === "answer" || nodeId === undefined || !answering.has(nodeId));
+    const network = peers.map((peer) => judgePeer(peer, { config, identity, tlsFailureAt: transport.tlsFailureAt }));
+    return { certificates: checkExpiries(transport.certificateExpiries(), systemClock.wallMs()), network, peers };
+  } finally {
+    transport.close();
+  }
+}
+
+/** Returns the brokers that do not answer, or have lost their data. */
+function missingBrokers(peers: readonly ProbedPeer[], identity: Identity | undefined): number[] {
+  if (identity?.clusterId === undefined) return [];
+  const missing = peers.filter(({ probe }) => probe.kind !== "answer" || probe.answer.clusterId === undefined);
+  return [...new Set(missing.flatMap(({ nodeId }) => nodeId ?? []))].sort((a, b) => a - b);
+}
+
+function checkQuorums(
+  missing: readonly number[],
+  { contents, cluster }: { readonly contents: FolderContents | undefined; readonly cluster: ClusterReport | undefined },
+  { doctorCommand }: ExamineOptions,
+): Finding[] {
+  if (missing.length === 0) return [];
+  const halted = (contents?.copies ?? []).filter(({ log }) => log !== undefined && !hasQuorum(log.configuration, ({ nodeId }) => !missing.includes(nodeId)));
+  if (halted.length === 0 && cluster?.isHalted !== true) return [];
+  const partitions = halted.filter(({ replicaSetId }) => replicaSetId !== METADATA_REPLICA_SET).length;
+  const parts = [...(partitions < halted.length ? ["the cluster metadata"] : []), ...(partitions > 0 ? [plural(partitions, "partition")] : [])];
+  return [
+    problem("cluster", `without ${brokersText(missing)}, there is no quorum${parts.length > 0 ? ` for ${parts.join(" and ")}` : ""}`, {
+      meaning: "The cluster continues by itself, and loses nothing, when enough of them return with their data folders.",
+      remedy: `Bring them back if at all possible. Only if their disks are lost for good, ${cluster === undefined ? "" : "stop all brokers and "}see what a recovery would lose. This command changes nothing.`,
+      command: doctorCommand(`recover --lost ${missing.join(",")}`),
+    }),
+  ];
+}
+
+/** Returns undefined if the process id in the folder is not that of a broker here, for example because the broker runs in another container. */
+async function brokerPid({ dataFolder }: Config): Promise<number | undefined> {
+  const textOf = (path: string): Promise<string> => readFile(path, "utf8").catch(() => "");
+  const pid = Number(await textOf(`${dataFolder}/broker.pid`));
+  return (await textOf(`/proc/${pid}/cmdline`)).split("\0").includes("server") ? pid : undefined;
+}

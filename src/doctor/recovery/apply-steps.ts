@@ -1,0 +1,79 @@
+/** Changes the data folder of a survivor. Every step can be repeated after an interruption at any point. */
+import { dirname } from "node:path";
+import { assert } from "../../base/assert.js";
+import { EntryKind } from "../../base/entry-kind.js";
+import { indexPlus, METADATA_REPLICA_SET, offset } from "../../base/ids.js";
+import { encodeClusterMembership } from "../../cluster/formation/cluster-membership.js";
+import type { Disk } from "../../node/disk.js";
+import { savePendingRecovery } from "../../node/pending-recovery.js";
+import { framesOf } from "../../replica/frames.js";
+import { installingKey } from "../../replica/snapshots.js";
+import { type Files, makeLastingFolder } from "../../storage/files.js";
+import { isDamage } from "../../storage/log.js";
+import { logKeyOf, type ReplicaRecord } from "../../storage/replica-store.js";
+import { UNUSED_LOGS } from "../check-folder.js";
+import { withLog } from "../replica-copy.js";
+import type { BrokerSteps, ForcedReplica } from "./broker-steps.js";
+
+export async function applySteps(disk: Disk, files: Files, steps: BrokerSteps): Promise<void> {
+  const { folder } = disk;
+  await savePendingRecovery(folder.store, steps);
+  if (steps.featureLevel >= 2) await folder.raiseFormat(2);
+  for (const replica of steps.forced) await force(disk, replica, steps.featureLevel);
+  for (const record of steps.unused) await moveAway(disk, files, record);
+  await restartMetadata(disk, steps);
+  await disk.membership.save(encodeClusterMembership(steps.membership));
+  await folder.changeCluster(steps.membership.founding.clusterId);
+  await savePendingRecovery(folder.store, undefined);
+}
+
+/** Appends the new configuration as an entry of a new term. The replica commits it, and all entries before it, when it has elected itself. */
+async function force(disk: Disk, replica: ForcedReplica, featureLevel: number): Promise<void> {
+  const { replicaSetId, last, term, configuration } = replica;
+  const index = indexPlus(last.index, 1);
+  await disk.folder.store.saveHardState(replicaSetId, { term, votedFor: null });
+  await withLog(disk, replica, async (log) => {
+    if (log.termAt(index) !== term) {
+      assert(log.termAt(last.index) === last.term, () => `the log of replica set ${replicaSetId} has entry ${last.index}, as in its survey`);
+      // The survey has found the entries after `last` to be unreadable.
+      if (log.lastIndex >= index) log.truncate(index);
+      const entry = { index, term, kind: EntryKind.configuration, payload: null, configuration };
+      log.append(framesOf([entry], log.endOffset, { featureLevel: () => featureLevel, time: disk.time }));
+    }
+    if (log.doubt !== undefined) await log.clearDoubt();
+  });
+}
+
+/** Keeps the files, because they may be needed if the chosen log turns out to be damaged. */
+async function moveAway(disk: Disk, files: Files, record: ReplicaRecord): Promise<void> {
+  const { logs, store } = disk.folder;
+  const aside = `${dirname(logs)}/${UNUSED_LOGS}`;
+  const [from, to] = [`${logs}/${logKeyOf(record)}`, `${aside}/${logKeyOf(record)}`];
+  if ((await files.list(from)) !== undefined && (await files.list(to)) === undefined) {
+    // Opening the log writes its entries from the journal to its own files.
+    await withLog(disk, record, async () => undefined).catch((thrown: unknown) => {
+      if (!isDamage(thrown)) throw thrown;
+    });
+    await makeLastingFolder(files, aside);
+    await files.rename(from, to);
+    await files.syncFolder(aside);
+  }
+  await disk.logs.delete(record);
+  await store.removeReplica(record.replicaSetId);
+}
+
+/** Replaces the log of the metadata with the snapshot that all survivors share. The former log may be damaged, so it is not opened. */
+async function restartMetadata(disk: Disk, { membership, metadata }: BrokerSteps): Promise<void> {
+  const { store } = disk.folder;
+  const record = { replicaSetId: METADATA_REPLICA_SET, replicaId: membership.metadataReplicaId };
+  const { index, term } = metadata;
+  await store.put(installingKey(METADATA_REPLICA_SET), Buffer.alloc(0));
+  await disk.logs.delete(record);
+  await store.removeReplica(METADATA_REPLICA_SET);
+  await store.createReplica(record, { ...metadata, nextOffset: offset(0), state: Buffer.from(metadata.state) });
+  await store.saveHardState(METADATA_REPLICA_SET, { term, votedFor: null });
+  await withLog(disk, record, async (log) => {
+    await log.reset({ index, term }, offset(0));
+    await log.clearDoubt();
+  });
+}

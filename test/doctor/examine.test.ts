@@ -1,0 +1,97 @@
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import { test } from "node:test";
+import { freePorts } from "../../src/cli/local/free-ports.js";
+import { examine } from "../../src/doctor/examine.js";
+import type { Finding } from "../../src/doctor/finding.js";
+import { startBroker } from "../../src/node/broker.js";
+import { encodeCheckedJson } from "../../src/storage/checked-json.js";
+import { makeCertificates } from "../support/certificates.js";
+import { folderDigest } from "./folder-digest.js";
+import { configOf, copyOfFolder, damage, LOGS, parent, segmentOf } from "./stopped-broker.js";
+
+/** Returns the warnings and problems, except those about the disk of this machine. Fails if the folder changes. */
+async function troubleOf(folder: string, flags: Readonly<Record<string, unknown>> = {}, isDeep = false): Promise<Finding[]> {
+  const digest = fs.existsSync(folder) ? folderDigest(folder) : undefined;
+  const askCluster = () => assert.fail("the broker is stopped");
+  const { findings } = await examine({ config: configOf(folder, flags), isDeep, doctorCommand: (words) => `quire doctor ${words}`, askCluster });
+  assert.deepEqual(fs.existsSync(folder) ? folderDigest(folder) : undefined, digest);
+  return findings.filter(({ check, remedy }) => remedy !== undefined && check !== "disk");
+}
+
+const textOf = (findings: readonly Finding[]): string =>
+  findings.map(({ severity, check, summary, command = "" }) => `${severity} ${check}: ${summary} $ ${command}`).join("\n");
+
+test("a healthy folder has no findings, also after a check of all checksums", async () => assert.deepEqual(await troubleOf(copyOfFolder(), {}, true), []));
+
+const CASES: readonly (readonly [string, (folder: string) => void, RegExp])[] = [
+  ["a missing folder", (folder) => fs.rmSync(folder, { recursive: true }), /^warning folder: \S+ has no data/],
+  ["a damaged identity file", (folder) => damage(join(folder, "identity"), "nodeId"), /^warning folder: the identity file .* is damaged/],
+  ["one lost database", (folder) => fs.rmSync(join(folder, "db", "CURRENT")), /^warning database: the database in \S+copy-\d+\/db is missing/],
+  [
+    "two lost databases",
+    (folder) => ["db", "db-copy"].forEach((name) => fs.rmSync(join(folder, name, "CURRENT"))),
+    /^problem database: .* its copy is damaged .* \$ mv \S+ \S+\.broken$/,
+  ],
+  [
+    "a short log without other replicas",
+    (folder) => fs.truncateSync(segmentOf(folder, LOGS.orders), 500),
+    /^problem logs: orders\/0 is damaged, and has no other replica.* \$ quire doctor recover --lost none$/,
+  ],
+  ["a failed opening", (folder) => fs.writeFileSync(join(folder, "logs", LOGS.orders, "unsure"), ""), /^problem logs: a write, a sync or the opening .*\/1-2 /],
+  ["a log that was set aside", (folder) => fs.mkdirSync(join(folder, "logs", "1-2.damaged")), /^warning logs: 1 damaged log set aside.* \$ rm -r /],
+  ["a file that its owner may not write", (folder) => fs.chmodSync(join(folder, "identity"), 0o400), /^problem folder: .*identity \$ chmod -R u\+rwX/],
+  [
+    "a clock that was set back",
+    (folder) => fs.writeFileSync(join(folder, "time"), encodeCheckedJson({ clusterTimeMs: Date.now() + 86_400_000 })),
+    /^problem clock: the clock is .* behind the time that the broker saved last/,
+  ],
+];
+
+for (const [name, change, expected] of CASES) {
+  test(`the doctor names ${name}, and nothing else`, async () => {
+    const folder = copyOfFolder();
+    change(folder);
+    const findings = await troubleOf(folder);
+    assert.match(textOf(findings), expected);
+    assert.equal(findings.length, 1, textOf(findings));
+  });
+}
+
+test("a damaged record before the checkpoint is found only by a deep check", async () => {
+  const folder = copyOfFolder();
+  damage(segmentOf(folder, LOGS.orders), "second");
+  assert.deepEqual(await troubleOf(folder), []);
+  assert.match(textOf(await troubleOf(folder, {}, true)), /^problem logs: orders\/0 is damaged.* \$ quire topic trim orders --partition 0 --before 3$/);
+});
+
+test("the folder of another broker is a problem", async () => {
+  assert.match(textOf(await troubleOf(copyOfFolder(), { "node-id": 2 })), /^problem folder: .* belongs to broker 1, and this is broker 2/);
+});
+
+test("a port that another program has is a problem", async (context) => {
+  const [port] = await freePorts(1);
+  const server = createServer();
+  await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));
+  context.after(() => void server.close());
+  assert.match(textOf(await troubleOf(copyOfFolder(), { listen: `127.0.0.1:${port}` })), /^problem network: cannot listen at .*EADDRINUSE/);
+});
+
+test("a broker with TLS answers a certificate of its authority, and the doctor says why another one fails", async (context) => {
+  const [ours, theirs] = await Promise.all(["ours", "theirs"].map((name) => makeCertificates(join(parent, name), { brokers: [1, 2] })));
+  const tlsOf = (certificates: typeof ours, nodeId: number) => {
+    const { certFile, keyFile } = certificates?.broker(nodeId) ?? {};
+    return { "node-id": nodeId, "tls-cert-file": certFile, "tls-key-file": keyFile, "tls-ca-file": certificates?.caFile };
+  };
+  const broker = await startBroker(configOf(copyOfFolder(), tlsOf(ours, 1)));
+  context.after(() => broker.stop());
+  const joining = { join: broker.peerAddress, listen: "127.0.0.1:0", "peer-listen": "127.0.0.1:0" };
+  const networkOf = async (flags: object): Promise<string> =>
+    textOf((await troubleOf(join(parent, "new"), { ...joining, ...flags })).filter(({ check }) => check === "network"));
+
+  assert.equal(await networkOf(tlsOf(ours, 2)), "");
+  assert.match(await networkOf(tlsOf(theirs, 2)), /^problem network: .* TLS fails: .*no authority in tls.caFile/);
+  assert.match(await networkOf({ "node-id": 2 }), /^problem network: .* accepts connections, but does not answer/);
+});

@@ -1,0 +1,48 @@
+/** The checks whose faults a test cannot cause on this machine. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { checkClock } from "../../src/doctor/check-clock.js";
+import { judgeMount, judgeOpenFiles, judgeSpace, judgeSync } from "../../src/doctor/check-disk.js";
+import { checkExpiries } from "../../src/doctor/check-settings.js";
+
+test("free space is a warning below a tenth of the disk, and a problem below the reserve", () => {
+  const severities = [500, 99, 9].map((freeBytes) => judgeSpace({ freeBytes, sizeBytes: 1_000 }, 10).severity);
+  assert.deepEqual(severities, ["ok", "warning", "problem"]);
+});
+
+test("the file system of a folder is its innermost and latest mount", () => {
+  const mounts = ["a / ext4 rw 0 0", "b /data xfs rw 0 0", "c /data nfs4 rw 0 0", "d /my\\040disk ext4 ro 0 0", "e /fast ext4 rw,nobarrier 0 0", ""].join("\n");
+  const found = ["/database", "/data/quire", "/my disk", "/fast/quire"].map((folder) => judgeMount(mounts, folder));
+  assert.deepEqual(
+    found.map(({ severity, summary }) => `${severity}: ${summary}`),
+    [
+      "ok: file system ext4 at /",
+      "warning: file system nfs4 at /data",
+      "problem: file system ext4 at /my disk is read-only",
+      "warning: file system ext4 at /fast is mounted without barriers",
+    ],
+  );
+});
+
+test("slow syncs are a warning", () => assert.deepEqual([judgeSync(2).severity, judgeSync(80).severity], ["ok", "warning"]));
+
+test("the hard limit of open files must have room for all logs", () => {
+  const limits = "Max processes  100  100  processes\nMax open files  1024  4096  files\n";
+  assert.deepEqual(
+    [100, 4_000].map((logs) => judgeOpenFiles(limits, { logs, whose: "it" }).severity),
+    ["ok", "warning"],
+  );
+});
+
+test("a clock that differs from another broker's is a warning, and a problem if the brokers do not count it as agreeing", () => {
+  const severities = [900, -30_000, 600_000].map((aheadMs) => checkClock({ nowMs: 0, savedMs: undefined, peers: [{ name: "b", aheadMs }] })[0]?.severity);
+  assert.deepEqual(severities, ["ok", "warning", "problem"]);
+});
+
+test("a certificate is a warning in its last 30 days", () => {
+  const expiries = [31, 29].map((days) => ({ kind: "broker" as const, file: "broker.crt", subject: "", expiresMs: days * 86_400_000 }));
+  assert.deepEqual(
+    checkExpiries(expiries, 0).map(({ command }) => command),
+    [undefined, "quire certs renew"],
+  );
+});

@@ -1,0 +1,166 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { logIndex, nodeId, offset, replicaId, replicaSetId, term } from "../../src/base/ids.js";
+import { makeFoundingRecord } from "../../src/cluster/formation/cluster-membership.js";
+import { MetadataState } from "../../src/cluster/metadata/metadata-state.js";
+import { planConfiguration } from "../../src/cluster/reconcile-plan.js";
+import { resolve } from "../../src/config/resolve.js";
+import type { Configuration } from "../../src/consensus/types.js";
+import type { Copy, PartitionFacts } from "../../src/doctor/folder-contents.js";
+import { stepsOf } from "../../src/doctor/recovery/broker-steps.js";
+import { lossReport } from "../../src/doctor/recovery/loss-report.js";
+import { planRecovery } from "../../src/doctor/recovery/plan-recovery.js";
+import type { Survey } from "../../src/doctor/recovery/survey.js";
+import { topicDefaultsOf } from "../../src/node/topic-defaults.js";
+
+const NODES = [1, 2, 3, 4, 5].map(nodeId);
+const brokerOf = (id: number) => ({ nodeId: nodeId(id), incarnation: `disk-${id}`, address: `b${id}:1`, peerAddress: `b${id}:2`, rack: "" });
+const founding = makeFoundingRecord("former", "", NODES.map(brokerOf), 6);
+const ORDERS = replicaSetId(1);
+
+/** Five brokers, and the topic `orders` with one partition on all of them. */
+const metadata = new MetadataState(founding);
+const spec = { name: "orders", partitions: 1, replicas: 5, writeQuorum: 3, readQuorum: 3, settings: topicDefaultsOf(resolve({}).config) };
+metadata.apply({ kind: "create-topic", topicId: "t", createdMs: 0, spec, placements: [NODES] });
+metadata.apply({ kind: "init-producer", name: "shop" });
+
+interface Log {
+  /** The term of each entry. Each entry has one record. */
+  readonly terms: readonly number[];
+  readonly committed?: number;
+  readonly doubt?: "torn";
+  readonly configuration?: Partial<Configuration>;
+  readonly facts?: Partial<PartitionFacts>;
+}
+
+function copyOf(set: number, node: number, { terms, committed = 0, doubt, configuration, facts }: Log): Copy {
+  const target = metadata.targetOf(replicaSetId(set)) ?? assert.fail();
+  const at = (index: number) => ({ index: logIndex(index), term: term(terms[index - 1] ?? 0) });
+  return {
+    replicaSetId: replicaSetId(set),
+    replicaId: target.voters[node - 1]?.replicaId ?? assert.fail(),
+    term: at(terms.length).term,
+    committedOffset: committed,
+    log: {
+      ...{
+        start: at(0),
+        committed: at(committed),
+        last: at(terms.length),
+        startOffset: offset(0),
+        endOffset: offset(terms.length),
+        bytes: 0,
+        lastAcceptedMs: 0,
+      },
+      termRuns: terms.map((each, index) => ({ term: term(each), first: logIndex(index + 1) })),
+      configuration: { ...target, ...configuration },
+      ...(doubt && { doubt }),
+    },
+    facts: { groups: [], producerIdMax: 0, epochs: [], openTransactions: [], committing: [], ...facts },
+  };
+}
+
+const surveyOf = (node: number, log: Log): Survey => ({
+  broker: brokerOf(node),
+  metadataReplicaId: replicaId(node),
+  founding,
+  metadata: metadata.snapshot().toString(),
+  copies: [copyOf(0, node, { terms: [1, 1] }), copyOf(ORDERS, node, log)],
+});
+
+/** The first brokers survive with these logs, and the others are lost. */
+const planOf = (...logs: Log[]) =>
+  planRecovery(
+    logs.map((log, at) => surveyOf(at + 1, log)),
+    NODES.slice(logs.length),
+  );
+
+function outcomeOf(...logs: Log[]): string {
+  const { action, sourceNodeId, keptTo, loss } = lossReport(planOf(...logs)).partitions[0] ?? assert.fail();
+  return `${action} from ${sourceNodeId} to ${keptTo}, loss ${loss}`;
+}
+
+test("the most complete survivor continues, and the log of the other one is kept aside", () => {
+  const logs = [{ terms: [1, 1, 1] }, { terms: [1, 2] }];
+  assert.equal(outcomeOf(...logs), "forced from 2 to 2, loss possible");
+  const [first, second] = [1, 2].map((node) => stepsOf(planOf(...logs), nodeId(node)));
+  assert.deepEqual([first?.forced, first?.unused.length, second?.unused], [[], 1, []]);
+  assert.deepEqual([second?.forced[0]?.term, second?.forced[0]?.configuration.voters.length], [3, 1]);
+});
+
+test("a log with a higher term does not replace an entry that another survivor knows to be committed", () => {
+  assert.equal(outcomeOf({ terms: [1, 3] }, { terms: [1, 2, 2], committed: 3 }), "forced from 2 to 3, loss possible");
+});
+
+test("with a quorum of survivors nothing changes or is lost, but a log in doubt does not count", () => {
+  const whole = { terms: [1] };
+  assert.equal(outcomeOf(whole, whole, { terms: [1, 1] }), "unchanged from 3 to 2, loss none");
+  assert.equal(outcomeOf(whole, whole, { ...whole, doubt: "torn" }), "forced from 1 to 1, loss possible");
+});
+
+test("nothing is lost with fewer than W replicas, although the quorum may be", () => {
+  const log = { terms: [1], configuration: { w: 4 } };
+  assert.equal(outcomeOf(log, log), "forced from 1 to 1, loss none");
+});
+
+test("a partition whose members are newer than the metadata gets replicas with unused ids, and stays open to changes", () => {
+  const learners = [{ replicaId: replicaId(70), nodeId: nodeId(3) }];
+  const log = { terms: [1], configuration: { learners, basis: 40 } };
+  const plan = planOf(log, log, log);
+  const ids = plan.after.targetOf(ORDERS)?.voters.map((voter) => voter.replicaId) ?? [];
+  assert.equal(ids.filter((id) => id > 70).length, 4);
+  assert.ok(plan.metadataStart.index > 40);
+});
+
+test("ids of producers, their epochs and generations continue above those in the partitions", () => {
+  const facts = { producerIdMax: 2 ** 40, epochs: [[1, 2 ** 28]] as const, groups: [{ name: "billing", offset: 1, generation: 2 ** 41 }] };
+  const plan = planOf({ terms: [1], facts });
+  const { producers, groups } = plan.after.sections;
+  assert.ok((producers.save().producers?.[0] ?? 0) > 2 ** 40);
+  assert.ok((producers.epochOf(1) ?? 0) > 2 ** 28);
+  assert.ok(groups.newestGeneration > 2 ** 41);
+  assert.deepEqual(lossReport(plan).forgottenGroups, ["billing"]);
+});
+
+test("an open transaction whose coordinator is lost is reported as aborted in doubt", () => {
+  assert.deepEqual(lossReport(planOf({ terms: [1], facts: { openTransactions: ["7-1"] } })).transactions?.abortedInDoubt, ["7-1"]);
+});
+
+test("the cluster gets a new id, which does not depend on the order of the surveys, and the lost disks are retired", () => {
+  const surveys = [surveyOf(1, { terms: [1] }), surveyOf(2, { terms: [1] })];
+  const { founding: recovered, after } = planRecovery(surveys, [3, 4, 5]);
+  assert.deepEqual(planRecovery(surveys.toReversed(), [5, 4, 3]).founding, recovered);
+  assert.deepEqual([recovered.recoveredFrom, recovered.clusterId === "former"], [["former"], false]);
+  assert.throws(() => after.apply({ kind: "register-broker", broker: brokerOf(3), featureLevel: 6 }), /cannot be used again/);
+});
+
+test("a survivor that did not vote on the metadata takes the vote of a lost broker", () => {
+  const three = makeFoundingRecord("former", "", NODES.slice(0, 3).map(brokerOf), 6);
+  const survey = { broker: brokerOf(4), metadataReplicaId: replicaId(4), founding: three, metadata: "", copies: [] };
+  const { after, metadataStart } = planRecovery([survey], [1, 2, 3]);
+  assert.deepEqual(after.sections.brokers.voters, [4, 2, 3]);
+  assert.deepEqual(metadataStart.configuration.voters, [{ replicaId: 4, nodeId: 4 }]);
+});
+
+test("every broker must be either surveyed or lost", () => {
+  const survey = surveyOf(1, { terms: [1] });
+  assert.throws(() => planRecovery([survey], [3, 4, 5]), /nothing is known about broker 2/);
+  assert.throws(() => planRecovery([survey], [1, 2, 3, 4, 5]), /--lost names broker 1, whose data folder/);
+  assert.throws(() => planRecovery([survey], [2, 3, 4, 5, 6]), /--lost names broker 6, but the cluster has/);
+  assert.throws(() => planRecovery([survey, survey], [2, 3, 4, 5]), /two surveys of broker 1/);
+  const foreign = { ...surveyOf(2, { terms: [1] }), founding: { ...founding, clusterId: "other" } };
+  assert.throws(() => planRecovery([survey, foreign], [3, 4, 5]), /different clusters/);
+});
+
+test("a sole voter returns to its quorums when enough replicas are filled, without waiting for brokers that are still lost", () => {
+  const goal = metadata.targetOf(ORDERS) ?? assert.fail();
+  const alone = { voters: goal.voters.slice(0, 1), w: 1, r: 1, learners: goal.voters.slice(1) };
+  const nextWith = (filled: number) =>
+    planConfiguration(
+      alone,
+      goal,
+      (id) => goal.voters.slice(0, filled).some((voter) => voter.replicaId === id),
+      (broker) => broker > filled,
+    );
+  assert.deepEqual(nextWith(2), { kind: "wait" });
+  assert.deepEqual(nextWith(3), { kind: "reconfigure", target: goal });
+});
