@@ -174,7 +174,7 @@ groups:
           summary: Broker {{ $labels.broker }} needs {{ $value | humanizeDuration }} to store a record, far longer than the others
           cause: A slow disk, a busy processor, or a slow network.
           effect: Records wait for this broker if their write quorum needs it.
-          first_step: Compare this broker with the others in the dashboard (syncs, event loop, processor). `quire topic move-leader` relieves it for a while.
+          first_step: Compare this broker with the others in the dashboard (syncs, event loop, processor). `quire broker drain` relieves it meanwhile.
 
       - alert: QuireDiskSlow
         expr: |
@@ -200,7 +200,7 @@ groups:
           summary: The event loop of broker {{ $labels.instance }} is up to {{ $value | humanizeDuration }} late
           cause: The processor is overloaded, or memory is short and garbage collection takes long.
           effect: All requests to this broker wait. After a second, other brokers take over its partitions.
-          first_step: Check the processor and memory of the machine. `quire topic move-leader` relieves the broker for a while.
+          first_step: Check the processor and memory of the machine. `quire broker drain` relieves the broker meanwhile.
 
       - alert: QuireBrokerErrors
         expr: |

@@ -3,6 +3,7 @@
  * figure. Machines are noisy, so a person has to judge the figures. Only `consumers`, `queues`, `transfers` and
  * `word-count` check their results, and set the exit code.
  */
+
 import { parseArgs } from "node:util";
 import { measureCommits } from "./commits.js";
 import { measureConnectionFlood } from "./connection-flood.js";
@@ -10,6 +11,7 @@ import { measureConsumerFaults } from "./consumer-faults.js";
 import { measureFailover, measureFirstRecord, measureRestart } from "./failover.js";
 import { printFigure } from "./figures.js";
 import { measureGroup } from "./groups.js";
+import { measureGrow } from "./grow.js";
 import { measureManyUsers } from "./many-users.js";
 import { measureMemory, measureMemoryOfPartitions } from "./memory.js";
 import { measureMonitoringCost } from "./monitoring-cost.js";
@@ -28,7 +30,8 @@ const MEASUREMENTS: Readonly<Record<string, () => Promise<void>>> = {
   "first-record": measureFirstRecord,
   failover: () => measureFailover({ kills: 10, pauses: 4 }),
   restart: () => measureRestart(2_000 * MIB),
-  rolling: () => measureRolling(partitions),
+  rolling: () => measureRolling(partitions ?? 48),
+  grow: () => measureGrow(partitions ?? 1_000),
   groups: async () => {
     for (const members of [100, 1_000]) {
       await withCluster(({ cluster, quire }) => measureGroup(cluster, quire, { members, partitions: 1_000, printFigure }));
@@ -59,15 +62,16 @@ const { values: options, positionals: names } = parseArgs({
     minutes: { type: "string", default: "5" },
     kills: { type: "string", default: "50" },
     against: { type: "string" },
-    partitions: { type: "string", default: "48" },
+    partitions: { type: "string" },
   },
 });
 const minutes = Number(options.minutes);
 if (!(minutes > 0)) throw new Error(`--minutes is ${options.minutes}; use a number above 0`);
 const kills = Number(options.kills);
 if (!Number.isInteger(kills) || kills < 1) throw new Error(`--kills is ${options.kills}; use a whole number above 0`);
-const partitions = Number(options.partitions);
-if (!Number.isInteger(partitions) || partitions < 1) throw new Error(`--partitions is ${options.partitions}; use a whole number above 0`);
+const partitions = options.partitions === undefined ? undefined : Number(options.partitions);
+if (partitions !== undefined && (!Number.isInteger(partitions) || partitions < 1))
+  throw new Error(`--partitions is ${options.partitions}; use a whole number above 0`);
 const known = Object.keys({ ...MEASUREMENTS, ...FAULT_LOOPS });
 const unknown = names.find((name) => !known.includes(name));
 if (unknown !== undefined) throw new Error(`there is no measurement ${unknown}; use ${known.join(", ")}`);

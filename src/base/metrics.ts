@@ -161,6 +161,27 @@ export const metrics = {
     labels: [],
     help: "Brokers of the cluster that this broker is connected to, itself included.",
   },
+  quire_brokers_inactive: {
+    type: "gauge",
+    labels: ["state"],
+    help: "Brokers of the cluster that are drained or leaving.",
+  },
+  quire_moves: {
+    type: "gauge",
+    labels: ["phase"],
+    help: "Partitions of the cluster that move to other brokers: waiting, copying or switching. Only the controller exports it.",
+  },
+  quire_moves_blocked: {
+    type: "gauge",
+    labels: [],
+    help: "Moves that make no progress, for example because a broker is down. Only the controller exports it.",
+  },
+  quire_moves_missing_bytes: {
+    type: "gauge",
+    unit: "bytes",
+    labels: [],
+    help: "Bytes that the moves of the cluster have not copied yet. Only the controller exports it.",
+  },
   quire_controller: {
     type: "gauge",
     labels: [],

@@ -26,6 +26,7 @@ import { createStatistics } from "./create-statistics.js";
 import { endAll } from "./end-all.js";
 import { followBrokers } from "./follow-brokers.js";
 import { handOverAll } from "./hand-over.js";
+import { addMoveGauges } from "./move-gauges.js";
 import { addPartitionGauges } from "./partition-gauges.js";
 import { raiseDataFormat } from "./raise-data-format.js";
 import { recordCodec } from "./record-codec.js";
@@ -61,6 +62,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   const statistics = createStatistics(context, { view, replicas, dataPlane, clientServer: () => clientServer });
   const clientServer: PublicServer = createClientServer(context, { routing, controlPlane, statistics });
   addPartitionGauges(metrics, { view, replicas });
+  addMoveGauges(metrics, view, controlPlane.controller);
   addStatisticsGauges(metrics, { view, traffic: dataPlane.traffic, statistics, clock });
   addBrokerGauges(context, { view, replicas, network, dataPlane, clientServer });
   return { metadata, view, network, replicas, controlPlane, dataPlane, coordinator, routing, statistics, clientServer, hasRoomAt };

@@ -1,4 +1,5 @@
 /** Converts statistics to messages. */
+import { brokerStateNumber } from "../base/broker-state.js";
 import type { ReplicaSetId } from "../base/ids.js";
 import type { ClusterView, PartitionInfo } from "../cluster/view.js";
 import type { PartitionReport } from "../statistics/broker-report.js";
@@ -25,11 +26,12 @@ export const listedTopics = ({ topics }: GroupProgress): readonly string[] => to
 
 export function brokerMessage({ info, isAlive, report, traffic }: BrokerState): Init<BrokerStatisticsMessage> {
   const { nodeId, address } = info;
-  if (report === undefined) return { nodeId, address, alive: isAlive };
+  const state = brokerStateNumber(info.state ?? "active");
+  if (report === undefined) return { nodeId, address, state, alive: isAlive };
   const { topics: _topics, groups: _groups, queues: _queues, followers: _followers, refusesRecords: _refuses, ...rest } = report;
   // Clients get these as problems.
   const { lacksTls: _tls, lacksLogins: _logins, certificates: _certificates, ...reported } = rest;
-  return { ...reported, nodeId, address, alive: isAlive, reported: true, traffic };
+  return { ...reported, nodeId, address, state, alive: isAlive, reported: true, traffic };
 }
 
 export const problemMessage = (problem: Problem): Init<ProblemMessage> => ({ ...problem, severity: ProblemSeverityCode[severities[problem.kind]] });
@@ -55,6 +57,7 @@ export function partitionMessage(view: ClusterView, info: PartitionInfo, report:
     partition: info.partition,
     leaderNodeId: view.leader(info.replicaSetId)?.nodeId ?? 0,
     replicaNodeIds: nodeIds,
+    targetNodeIds: info.move?.target ?? [],
     incompleteNodeIds: nodeIds.filter((nodeId) => down.includes(nodeId) || report?.incompleteNodeIds.includes(nodeId)),
   };
   if (report === undefined) return known;

@@ -41,7 +41,11 @@ export async function getClusterStatistics(edge: Edge, _request: Empty, context:
   const { snapshot, problems: all } = await edge.statistics.cluster();
   const problems = all.filter(({ topic, group }) => (!topic || maySee(context, "topic", topic)) && (!group || maySee(context, "group", group)));
   let partitions = 0;
-  for (const { topic } of snapshot.topics.values()) partitions += topic.partitions;
+  let movingPartitions = snapshot.coordinators?.moving ?? 0;
+  for (const { topic, moving } of snapshot.topics.values()) {
+    partitions += topic.partitions;
+    movingPartitions += moving;
+  }
   return {
     measuredMs: snapshot.measuredMs,
     traffic: snapshot.traffic,
@@ -50,6 +54,7 @@ export async function getClusterStatistics(edge: Edge, _request: Empty, context:
     problemCount: problems.length,
     topics: snapshot.topics.size,
     partitions,
+    movingPartitions,
     groups: snapshot.groups.size,
     queues: snapshot.queues.length,
     answeredByNodeId: edge.view.self,

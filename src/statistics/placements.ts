@@ -18,6 +18,8 @@ export interface Placement {
   readonly blocked: number;
   /** The number of partitions without a known leader, although none of their brokers is down. */
   readonly unexplained: number;
+  /** The number of partitions that move to other brokers. */
+  readonly moving: number;
   /** What each broker that is down means for the topic. */
   readonly losses: ReadonlyMap<NodeId, Loss>;
 }
@@ -63,6 +65,7 @@ export class Placements {
         degraded: 0,
         blocked: 0,
         unexplained: 0,
+        moving: 0,
         losses: new Map(),
       };
       for (const partition of topic.assignments) {
@@ -76,7 +79,8 @@ export class Placements {
     return all;
   }
 
-  #add(placement: MutablePlacement, { replicaSetId, replicas }: PartitionInfo): void {
+  #add(placement: MutablePlacement, { replicaSetId, replicas, move }: PartitionInfo): void {
+    if (move !== undefined) placement.moving += 1;
     const { writeQuorum } = placement.topic;
     const leader = this.#view.leader(replicaSetId);
     let alive = 0;

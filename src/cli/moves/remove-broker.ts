@@ -38,6 +38,6 @@ export async function removeBroker(quire: Quire, nodeId: number, successor: numb
 
 function remainder({ replicas, moves }: BrokerProgress): Remainder {
   if (moves.moves > 0) return movesRemainder(moves);
-  const text = replicas > 0 ? `finding connected brokers with room for ${plural(replicas, "replica")}` : "handing over its part in the cluster metadata";
+  const text = replicas > 0 ? `choosing brokers for ${plural(replicas, "replica")}; they must be connected and have room` : "handing over its part in the cluster metadata";
   return { text, count: replicas, bytes: 0, obstacles: [] };
 }

@@ -1,3 +1,4 @@
+import { type BrokerStateName, brokerStateOfNumber } from "../../base/broker-state.js";
 import {
   type BrokerStatisticsMessage,
   type GetClusterStatisticsResponse,
@@ -33,6 +34,8 @@ export interface BrokerStatistics {
   readonly address: string;
   /** Whether the broker is connected to the broker that answered the request, or is that broker itself. */
   readonly alive: boolean;
+  /** `active`, `drained` or `leaving`. */
+  readonly state: BrokerStateName;
   /** The address of the broker's console and metrics (`host:port`). Undefined also if the broker serves none. */
   readonly httpAddress: string | undefined;
   /** The release of Quire that the broker runs. */
@@ -96,6 +99,8 @@ export interface ClusterStatistics {
   readonly problemCount: number;
   readonly topics: number;
   readonly partitions: number;
+  /** The number of partitions that move to other brokers. */
+  readonly movingPartitions: number;
   /** The number of consumer groups. */
   readonly groups: number;
   /** The number of queue groups. */
@@ -128,6 +133,8 @@ export interface PartitionStatistics {
   readonly partition: number;
   /** The node id of the leader. Undefined if it is unknown. */
   readonly leaderNodeId: number | undefined;
+  /** Present while the partition moves: the node ids of the brokers that have its replicas afterwards. */
+  readonly targetNodeIds?: readonly number[];
   /** The node ids of the brokers that have a replica. The first one is the preferred leader. */
   readonly replicaNodeIds: readonly number[];
   readonly traffic: Traffic | undefined;
@@ -259,6 +266,7 @@ function brokerStatistics(message: BrokerStatisticsMessage): BrokerStatistics {
     nodeId,
     address,
     alive,
+    state: brokerStateOfNumber(message.state) ?? "active",
     httpAddress: orUndefined(message.httpAddress),
     release: known?.release,
     startedMs: known?.startedMs,
@@ -300,6 +308,7 @@ export function partitionStatistics(message: PartitionStatisticsMessage): Partit
     partition,
     leaderNodeId: leaderNodeId === 0 ? undefined : leaderNodeId,
     replicaNodeIds,
+    ...(message.targetNodeIds.length > 0 && { targetNodeIds: message.targetNodeIds }),
     traffic: trafficOf(known?.traffic ?? null),
     logBytes: known?.logBytes,
     earliest: known?.logStartOffset,

@@ -6,12 +6,15 @@ const PLAN_MS = 1_000;
 
 export interface Work {
   readonly moves: number;
-  /** The most bytes that one broker copies. The brokers work at the same time, so the busiest one decides. */
-  readonly brokerBytesMax: number;
+  /** The most bytes that one broker sends, and that one receives. The brokers work at the same time, so the busiest one decides. */
+  readonly sentBytesMax: number;
+  readonly receivedBytesMax: number;
 }
 
-/** @param bytesPerSecond the throttle of moves; 0 means no limit */
-export function estimateDurationMs({ moves, brokerBytesMax }: Work, bytesPerSecond: number): number {
+/** @param bytesPerSecond the throttle, which applies to the senders; 0 means no limit */
+export function estimateDurationMs({ moves, sentBytesMax, receivedBytesMax }: Work, bytesPerSecond: number): number {
   if (moves === 0) return 0;
-  return Math.round(PLAN_MS + moves * MOVE_MS + (1_000 * brokerBytesMax) / (bytesPerSecond || BYTES_PER_SECOND_UNLIMITED));
+  const throttledSeconds = bytesPerSecond === 0 ? 0 : sentBytesMax / bytesPerSecond;
+  const seconds = Math.max(throttledSeconds, Math.max(sentBytesMax, receivedBytesMax) / BYTES_PER_SECOND_UNLIMITED);
+  return Math.round(PLAN_MS + moves * MOVE_MS + 1_000 * seconds);
 }

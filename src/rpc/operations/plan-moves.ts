@@ -1,4 +1,5 @@
 import type { CallContext } from "../../base/call-context.js";
+import { QuireError } from "../../base/errors.js";
 import { plural } from "../../base/format.js";
 import type { NodeId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
@@ -53,7 +54,9 @@ async function goalOf(edge: Edge, request: PlanMovesRequest, context: CallContex
     }
     case "replicaCount": {
       const { name } = await findTopic(edge, topicName(request.replicaCount.topic, "replica_count.topic"), context);
-      return { kind: "replica-count", topic: name, replicas: integer(request.replicaCount.replicas, "replica_count.replicas", 1, limits.replicasPerPartition) };
+      const replicas = integer(request.replicaCount.replicas, "replica_count.replicas", 1, limits.replicasPerPartition);
+      checkEnoughBrokers(edge, replicas);
+      return { kind: "replica-count", topic: name, replicas };
     }
     default:
       return refuseField("goal", "is missing", "set one of rebalance, removal, move and replica_count");
@@ -75,4 +78,16 @@ function checkRemoval({ view }: Edge, nodeId: NodeId, successor: NodeId | undefi
   if (view.broker(nodeId) === undefined) return;
   if (successor !== undefined) checkSuccessor({ nodeId, successor }, new Map(view.brokers().map((broker) => [broker.nodeId, broker])));
   checkEnoughStay(nodeId, view.brokers(), allTopics(view));
+}
+
+function checkEnoughBrokers({ view }: Edge, replicas: number): void {
+  const brokers = view.brokers().filter(({ state }) => state !== "leaving").length;
+  if (replicas <= brokers) return;
+  throw new QuireError(
+    "NOT_ENOUGH_BROKERS",
+    `${replicas} replicas need ${replicas} brokers; the cluster has ${brokers}: request fewer replicas or add brokers`,
+    {
+      details: { replicas, brokers },
+    },
+  );
 }

@@ -103,7 +103,9 @@ function previewRemoval({ view }: MeasureOptions, cluster: MeasuredCluster, { no
   const receivers = others.filter((broker) => (successor ?? broker.nodeId) === broker.nodeId);
   const lacksRoom = receivers.length > 0 && cluster.silent.length === 0 && bytes > receivers.reduce((sum, { roomBytes }) => sum + Math.max(0, roomBytes), 0);
   const notes = lacksRoom ? ["The disks that receive the replicas will be nearly full, or too small. Add a broker first, or shorten retention."] : [];
-  return { ...NO_LIST, notes, bytes, work: { moves: affected.length, brokerBytesMax: bytes / Math.max(1, receivers.length) } };
+  // The leaving broker hands its leaderships over, so the other brokers of each partition send it.
+  const sentBytesMax = mostBytes(affected, ({ replicas }) => (replicas.length === 1 ? replicas : replicas.filter((other) => other !== nodeId)));
+  return { ...NO_LIST, notes, bytes, work: { moves: affected.length, sentBytesMax, receivedBytesMax: bytes / Math.max(1, receivers.length) } };
 }
 
 function previewMove({ view }: MeasureOptions, cluster: MeasuredCluster, move: MoveRequest): Preview {
@@ -130,18 +132,30 @@ function previewMove({ view }: MeasureOptions, cluster: MeasuredCluster, move: M
 
 function previewReplicaCount({ partitions, brokers }: MeasuredCluster, { topic, replicas }: PreviewGoal & { kind: "replica-count" }): Preview {
   const affected = partitions.filter((partition) => partition.topic === topic && partition.replicas.length !== replicas);
-  const bytes = affected.reduce((sum, partition) => sum + partition.bytes * Math.max(0, replicas - partition.replicas.length), 0);
+  const copies = affected.map((partition) => ({ ...partition, bytes: partition.bytes * Math.max(0, replicas - partition.replicas.length) }));
+  const bytes = copies.reduce((sum, copy) => sum + copy.bytes, 0);
+  const sentBytesMax = mostBytes(copies, (copy) => copy.replicas.slice(0, 1));
   const receivers = Math.min(affected.length, brokers.filter(({ isAvailable }) => isAvailable).length);
-  return { ...NO_LIST, bytes, work: { moves: affected.length, brokerBytesMax: bytes / Math.max(1, receivers) } };
+  return { ...NO_LIST, bytes, work: { moves: affected.length, sentBytesMax, receivedBytesMax: bytes / Math.max(1, receivers) } };
 }
 
-function workOf(moves: readonly PlannedMove[]): Pick<Preview, "work" | "bytes"> {
-  const received = new Map<NodeId, number>();
-  for (const { target, present, bytes } of moves) {
-    const added = target.filter((nodeId) => !present.includes(nodeId));
-    for (const nodeId of added) received.set(nodeId, (received.get(nodeId) ?? 0) + bytes / added.length);
+const workOf = (moves: readonly PlannedMove[]): Pick<Preview, "work" | "bytes"> => ({
+  bytes: moves.reduce((sum, { bytes }) => sum + bytes, 0),
+  work: {
+    moves: moves.length,
+    sentBytesMax: mostBytes(moves, ({ present }) => present.slice(0, 1)),
+    receivedBytesMax: mostBytes(moves, ({ target, present }) => target.filter((nodeId) => !present.includes(nodeId))),
+  },
+});
+
+/** Divides the bytes of each item among its brokers, and returns the highest sum of a broker. */
+function mostBytes<Item extends { readonly bytes: number }>(items: readonly Item[], brokersOf: (item: Item) => readonly NodeId[]): number {
+  const sums = new Map<NodeId, number>();
+  for (const item of items) {
+    const brokers = brokersOf(item);
+    for (const nodeId of brokers) sums.set(nodeId, (sums.get(nodeId) ?? 0) + item.bytes / brokers.length);
   }
-  return { bytes: moves.reduce((sum, { bytes }) => sum + bytes, 0), work: { moves: moves.length, brokerBytesMax: Math.max(0, ...received.values()) } };
+  return Math.max(0, ...sums.values());
 }
 
 const noLoad = (): Load => ({ replicas: 0, leaders: 0, bytes: 0 });

@@ -30,11 +30,17 @@ export function* brokersDown({ now, seen }: Findings): Iterable<Problem> {
     yield {
       kind: "BROKER_DOWN",
       summary: `Broker ${info.nodeId} is down or unreachable${effect === "" ? "" : `: ${effect}`}`,
-      remedy: `Start the broker at ${info.address} again; if it runs, check its network, and if it does not start, read the end of its log`,
+      remedy: remedyFor(info),
       sinceMs: seen.since(isDown(info.nodeId)),
       nodeId: info.nodeId,
     };
   }
+}
+
+function remedyFor({ nodeId, address, state }: BrokerState["info"]): string {
+  if (state === "leaving") return `Wait until its removal is complete; \`quire broker remove ${nodeId}\` shows the progress`;
+  const start = `Start the broker at ${address} again; if it runs, check its network, and if it does not start, read the end of its log`;
+  return `${start}. If it is lost for good, add a broker and run \`quire broker replace ${nodeId} NEW\``;
 }
 
 /** `a`, `a, and b`, `a, b, and c` */

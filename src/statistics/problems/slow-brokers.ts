@@ -28,7 +28,7 @@ const SIGNS: readonly Sign[] = [
     msMin: 100,
     ms: ({ report }) => report?.eventLoopDelayMs,
     summary: (ms, othersMs) => `its process is up to ${ms} late, and the others up to ${othersMs}`,
-    remedy: "Look for other programs that use the processor or memory of its machine; `quire topic move-leader` relieves it meanwhile",
+    remedy: "Look for other programs that use the processor or memory of its machine; `quire broker drain` relieves it meanwhile",
   },
   {
     msMin: 100,

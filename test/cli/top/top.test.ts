@@ -15,7 +15,18 @@ const traffic = { recordsIn: 1_200, bytesIn: 2_097_152, recordsOut: 2_400, bytes
 const UNKNOWN = undefined;
 
 const broker = (nodeId: number, changes: Partial<BrokerStatistics> = {}): BrokerStatistics => ({
-  ...{ nodeId, address: `127.0.0.1:970${nodeId}`, alive: true, httpAddress: UNKNOWN, release: "0.2.0", startedMs: NOW_MS, traffic, leaders: 4, replicas: 12 },
+  ...{
+    nodeId,
+    address: `127.0.0.1:970${nodeId}`,
+    alive: true,
+    state: "active" as const,
+    httpAddress: UNKNOWN,
+    release: "0.2.0",
+    startedMs: NOW_MS,
+    traffic,
+    leaders: 4,
+    replicas: 12,
+  },
   ...{
     logBytes: 1_000,
     diskBytes: 1_000,
@@ -66,6 +77,7 @@ class FakeSource implements StatisticsSource {
       traffic,
       brokers,
       problems,
+      movingPartitions: 0,
       problemCount: problems.length,
       topics: 2,
       partitions: 12,

@@ -9,6 +9,7 @@ const cluster: ClusterStatistics = {
   traffic: undefined,
   brokers: [],
   problems: [],
+  movingPartitions: 0,
   problemCount: 0,
   topics: 0,
   partitions: 0,

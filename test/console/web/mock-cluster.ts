@@ -75,6 +75,7 @@ export class MockCluster {
       traffic: this.#scenario === "empty" ? { bytesIn: 0, bytesOut: 0, recordsIn: 0, recordsOut: 0 } : trafficOf("cluster", 48e6, 118_000, now),
       brokers: NODES.map((nodeId) => this.#broker(nodeId, httpAddresses[nodeId])),
       problems,
+      movingPartitions: 0,
       problemCount: problems.length,
       topics: topics.length,
       partitions: topics.reduce((sum, { partitions }) => sum + partitions, 0),
@@ -90,12 +91,25 @@ export class MockCluster {
     const address = `10.0.0.${nodeId}:9600`;
     const unknown = { release: undefined, startedMs: undefined, traffic: undefined, leaders: undefined, replicas: undefined, logBytes: undefined };
     const noResources = { diskBytes: undefined, diskFreeBytes: undefined, diskFullInMs: undefined, memoryBytes: undefined, cpu: undefined };
-    if (!alive) return { nodeId, address, alive, httpAddress, ...unknown, ...noResources, eventLoopDelayMs: undefined, syncMs: undefined, streams: undefined };
+    if (!alive)
+      return {
+        nodeId,
+        address,
+        alive,
+        state: "active" as const,
+        httpAddress,
+        ...unknown,
+        ...noResources,
+        eventLoopDelayMs: undefined,
+        syncMs: undefined,
+        streams: undefined,
+      };
     const isSlow = this.#isBusy && nodeId === 2;
     return {
       nodeId,
       address,
       alive,
+      state: "active",
       httpAddress,
       release: "0.3.0",
       startedMs: now - 9 * DAY_MS,

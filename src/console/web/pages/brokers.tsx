@@ -2,7 +2,7 @@ import { signal, useSignal } from "@preact/signals";
 import type { BrokerStatistics } from "../../../client/index.js";
 import { diskUse, QUANTITIES, type Quantity } from "../model/broker-resources.js";
 import { standOuts } from "../model/comparison.js";
-import { formatByteRate, formatBytes, formatCount, formatDuration, formatShare, UNKNOWN } from "../model/format.js";
+import { formatByteRate, formatBytes, formatCount, formatDuration, formatShare, plural, UNKNOWN } from "../model/format.js";
 import { HistoryChart, RangeChoice } from "../parts/history-chart.js";
 import { Condition } from "../parts/mark.js";
 import { Page } from "../parts/page.js";
@@ -27,9 +27,15 @@ const CHARTS_MAX = 12;
 export const Brokers = () => (
   <Page title="Brokers">
     <Loaded polled={cluster.value}>
-      {({ brokers, problems }) => (
+      {({ brokers, problems, movingPartitions }) => (
         <>
           <Problems problems={problems.filter(({ nodeId }) => nodeId !== undefined)} isLinked={false} />
+          {movingPartitions > 0 && (
+            <p>
+              {plural(movingPartitions, "partition")} {movingPartitions === 1 ? "is" : "are"} moving to other brokers. <code>quire move list</code> shows the
+              progress.
+            </p>
+          )}
           <BrokerTable brokers={brokers} />
           <Charts brokers={brokers} />
         </>
@@ -86,9 +92,12 @@ const Name = ({ broker: { nodeId, address, release } }: { readonly broker: Broke
   </span>
 );
 
-const State = ({ broker: { alive, leaders } }: { readonly broker: BrokerStatistics }) => (
+const State = ({ broker: { alive, state, leaders } }: { readonly broker: BrokerStatistics }) => (
   <span class="two-lines">
-    {alive ? <Condition severity="good">up</Condition> : <Condition severity="bad">down</Condition>}
+    <Condition severity={alive ? (state === "active" ? "good" : "warning") : "bad"}>
+      {alive ? "up" : "down"}
+      {state !== "active" && `, ${state}`}
+    </Condition>
     {leaders !== undefined && <small>leads {formatCount(leaders)}</small>}
   </span>
 );

@@ -74,14 +74,18 @@ function Attention({ answer: { problems, problemCount, brokers, topics, groups, 
   );
 }
 
-function ClusterFigures({ answer: { traffic, brokers } }: { readonly answer: ClusterAnswer }) {
+function ClusterFigures({ answer: { traffic, brokers, movingPartitions } }: { readonly answer: ClusterAnswer }) {
   const alive = brokers.filter((broker) => broker.alive).length;
   return (
     <Figures
       figures={[
         { name: "In", value: formatByteRate(traffic?.bytesIn), more: `${formatAbout(traffic?.recordsIn)} records/s` },
         { name: "Out", value: formatByteRate(traffic?.bytesOut), more: `${formatAbout(traffic?.recordsOut)} records/s` },
-        { name: "Brokers", value: `${alive} of ${brokers.length}`, ...leaderSpread(brokers) },
+        {
+          name: "Brokers",
+          value: `${alive} of ${brokers.length}`,
+          ...(movingPartitions > 0 ? { more: `${plural(movingPartitions, "partition")} moving` } : leaderSpread(brokers)),
+        },
         { name: "Fullest disk", ...fullestDisk(brokers) },
       ]}
     />

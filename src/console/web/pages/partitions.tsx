@@ -24,7 +24,7 @@ function offsets({ earliest, latest }: PartitionStatistics): string {
   return earliest === latest ? "empty" : `${earliest}–${latest - 1}`;
 }
 
-const Replicas = ({ partition: { replicaNodeIds, incompleteNodeIds } }: { readonly partition: PartitionStatistics }) => (
+const Replicas = ({ partition: { replicaNodeIds, incompleteNodeIds, targetNodeIds } }: { readonly partition: PartitionStatistics }) => (
   <span class="replicas">
     {replicaNodeIds.map((nodeId) =>
       incompleteNodeIds.includes(nodeId) ? (
@@ -38,6 +38,7 @@ const Replicas = ({ partition: { replicaNodeIds, incompleteNodeIds } }: { readon
         </span>
       ),
     )}
+    {targetNodeIds !== undefined && <small>moving to {targetNodeIds.join(", ")}</small>}
   </span>
 );
 
