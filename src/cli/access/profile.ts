@@ -77,7 +77,16 @@ export async function changeProfile({ path, settings }: Profile, changes: Profil
 
 /** The XDG Base Directory Specification says to ignore a relative path. */
 function configFolder({ XDG_CONFIG_HOME: folder = "" }: NodeJS.ProcessEnv): string {
-  return isAbsolute(folder) ? folder : join(homedir(), ".config");
+  return isAbsolute(folder) ? folder : join(homeFolder(), ".config");
+}
+
+/** In a container, a user may have neither HOME nor an entry in /etc/passwd. Such a user has no profiles. */
+function homeFolder(): string {
+  try {
+    return homedir();
+  } catch {
+    return "/nonexistent";
+  }
 }
 
 async function readDocument(path: string): Promise<Document> {
