@@ -1,6 +1,7 @@
 import { nodeId } from "../base/ids.js";
 import { type Logger, type Metrics, noOpMetrics, silentLogger } from "../base/ports.js";
 import { Formation } from "../cluster/formation/formation.js";
+import { OwnCompleteness } from "../cluster/own-completeness.js";
 import type { Config } from "../config/settings.js";
 import { GrpcFormationPeers } from "../links/grpc-formation-peers.js";
 import { PeerClient } from "../links/peer-client.js";
@@ -40,6 +41,8 @@ export interface RunningBroker {
   readonly peerAddress: string;
   /** Says why this broker should get no requests. Undefined while `grpc.health.v1` reports SERVING. */
   readonly notReady: string | undefined;
+  /** Says why the next broker of a rolling restart must wait for this one. Undefined if this broker is ready and its replicas have caught up. */
+  notCaughtUp(): Promise<string | undefined>;
   /** Resolves with the reason when this broker cannot continue, for example BROKER_REMOVED. Never rejects. */
   readonly failed: Promise<Error>;
   /** Moves leaderships to other brokers, waits a limited time for running requests, and closes all parts. Idempotent. */
@@ -107,13 +110,16 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
     created.parts.clientServer.addForwardedServices(peerServer);
     undo.push(() => created.stop());
     await created.start();
+    const notReady = (): string | undefined => (stopping === undefined ? created.notReady : "the broker stops");
+    const ownCompleteness = new OwnCompleteness({ self: self.nodeId, survey: created.parts.controlPlane.completeness.survey, notReady });
     return {
       nodeId: self.nodeId,
       address: self.address,
       peerAddress: self.peerAddress,
       get notReady() {
-        return stopping === undefined ? created.notReady : "the broker stops";
+        return notReady();
       },
+      notCaughtUp: () => ownCompleteness.notCaughtUp(),
       failed,
       stop,
     };

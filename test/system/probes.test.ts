@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { BrokerProcess } from "../../src/cli/local/broker-process.js";
 import { freePorts } from "../../src/cli/local/free-ports.js";
+import { runQuire } from "../support/run-quire.js";
 import { until } from "./test-cluster.js";
 
 /** The status and text of an answer, or undefined if the connection failed. */
@@ -35,8 +36,13 @@ test("the probes follow a broker from its start to its stop, which a browser wit
   await until("the broker answers", async () => (await probe(`${url}/livez`)) === "200 ok");
   assert.match((await probe(`${url}/readyz`)) ?? "", /^503 the broker starts: .* other founders/);
   assert.match((await probe(`${url}/api/cluster`)) ?? "", /^503 .*does not belong to a cluster yet/);
+  const health = (...flags: string[]) => runQuire(["health", "--http-listen", address(4), ...flags]);
+  const [isLive, isComplete] = await Promise.all([health("--check", "live"), health("--check", "complete")]);
+  assert.deepEqual([isLive.code, isLive.stdout, isComplete.code], [0, "ok\n", 3]);
+  assert.match(isComplete.stderr, /^quire: the broker starts: /);
   await Promise.all([started, second.start()]);
   await until("the broker is ready", async () => (await probe(`${url}/readyz`)) === "200 ok");
+  await until("the broker has caught up", async () => (await probe(`${url}/completez`)) === "200 ok");
 
   const headers = { "content-type": "application/json", origin: url };
   await until("the topic exists", async () => (await fetch(`${url}/api/topics`, { method: "POST", headers, body: '{"name":"t","ifNotExists":true}' })).ok);
@@ -50,6 +56,8 @@ test("the probes follow a broker from its start to its stop, which a browser wit
     return answers.at(-1) === undefined;
   });
   assert.equal(await stopped, true, "the process was not killed");
+  const afterStop = await health();
+  assert.deepEqual([afterStop.code, /no answer from .*\/readyz: .*ECONNREFUSED/.test(afterStop.stderr)], [3, true]);
   const isStopping = answers.slice(
     answers.findIndex((answer) => answer !== "200 ok"),
     -1,

@@ -159,6 +159,7 @@ const commands: Commands = {
   quota: async (args) => commandGroup("quota", "Limit the traffic of users and clients", await load("quota", quotaCommands, args)),
   config: async () => (await import("../commands/config.js")).configCommand,
   doctor: doctorCommands,
+  health: async () => (await import("../commands/health.js")).healthCommand,
   bench: async (args) => commandGroup("bench", "Measure a cluster", await load("bench", await benchCommands(), args)),
 };
 

@@ -22,6 +22,8 @@ export interface ServerConsole {
   stop(): Promise<void>;
 }
 
+const STARTING = "the broker starts: it reads its data, or waits for the other founders of the cluster";
+
 const none: ServerConsole = { address: "", metrics: noOpMetrics, attach() {}, async stop() {} };
 
 /**
@@ -43,7 +45,7 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
   const runtime = measureRuntime();
   let broker: RunningBroker | undefined;
   const state = () => ({
-    notReady: broker === undefined ? "the broker starts: it reads its data, or waits for the other founders of the cluster" : broker.notReady,
+    notReady: broker === undefined ? STARTING : broker.notReady,
     address: broker?.address ?? "",
   });
   try {
@@ -53,7 +55,11 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
       readOnly,
       security: securityOf(config),
       tls: certificates && { material: certificates.material, acceptsPlaintext: config.tls.mode !== "require" },
-      broker: { state: async () => state(), metrics: async () => [...(await metrics.collect()), ...runtime.collect()] },
+      broker: {
+        state: async () => state(),
+        notCaughtUp: async () => (broker === undefined ? STARTING : broker.notCaughtUp()),
+        metrics: async () => [...(await metrics.collect()), ...runtime.collect()],
+      },
       clock: systemClock,
       logger: logger.child({ part: "console" }),
     });

@@ -1,4 +1,4 @@
-/** Answers the requests of monitoring systems: `/livez`, `/readyz` and `/metrics`. */
+/** Answers the requests of monitoring systems: `/livez`, `/readyz`, `/completez` and `/metrics`. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
@@ -17,6 +17,8 @@ export interface BrokerState {
 /** What the console's server asks the broker beside it. The answers come from the broker's event loop, and can therefore take long. */
 export interface BrokerSource {
   state(): Promise<BrokerState>;
+  /** Why the next broker of a rolling restart must wait. Undefined if the broker is ready and its replicas have caught up. */
+  notCaughtUp(): Promise<string | undefined>;
   metrics(): Promise<readonly MetricFamily[]>;
 }
 
@@ -45,6 +47,10 @@ export function brokerProbes(broker: BrokerSource): Readonly<Record<string, Answ
       const state = await within(ANSWER_TIMEOUT_MS, broker.state());
       if (state === undefined) sendText(response, NO_ANSWER);
       else sendText(response, state.notReady === undefined ? OK : { status: 503, text: state.notReady });
+    },
+    async "/completez"(_request, response) {
+      const answer = broker.notCaughtUp().then((why) => (why === undefined ? OK : { status: 503, text: why }));
+      sendText(response, (await within(ANSWER_TIMEOUT_MS, answer)) ?? NO_SURVEY);
     },
     async "/metrics"(request, response) {
       const isOpenMetrics = preferred(request.headers.accept, ["text/plain", "application/openmetrics-text"]) === "application/openmetrics-text";
@@ -75,6 +81,7 @@ async function readMetrics(broker: BrokerSource, format: MetricsFormat, isCompre
 
 const OK = { status: 200, text: "ok" };
 const NO_ANSWER = { status: 503, text: "the broker's event loop does not answer" };
+const NO_SURVEY = { status: 503, text: "the brokers have not reported on their replicas in time" };
 
 function sendText(response: ServerResponse, { status, text }: { readonly status: number; readonly text: string }): void {
   response.writeHead(status, { "Content-Type": "text/plain; charset=utf-8" }).end(`${text}\n`);

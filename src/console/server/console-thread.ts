@@ -61,7 +61,7 @@ async function run(port: MessagePort, options: ThreadOptions): Promise<void> {
       ...options,
       https: options.tls && httpsOf(port, options.tls),
       brokers: async () => [(await questions.ask("state")).address].filter((broker) => broker !== ""),
-      broker: { state: () => questions.ask("state"), metrics: () => questions.ask("metrics") },
+      broker: { state: () => questions.ask("state"), notCaughtUp: () => questions.ask("notCaughtUp"), metrics: () => questions.ask("metrics") },
       logger: loggerFor(send),
     });
     send({ kind: "listening", address });

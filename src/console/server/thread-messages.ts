@@ -17,6 +17,7 @@ export interface ThreadOptions {
 /** The answers to the thread's questions, by question. */
 export interface Answers {
   readonly state: BrokerState;
+  readonly notCaughtUp: string | undefined;
   readonly metrics: readonly MetricFamily[];
 }
 

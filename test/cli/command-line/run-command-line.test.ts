@@ -80,6 +80,7 @@ test("the help of every command contains an example and the exit codes", async (
     ["produce"],
     ["consume"],
     ["config"],
+    ["health"],
     ["cluster", "status"],
     ["cluster", "upgrade"],
     ["top"],
@@ -126,6 +127,7 @@ test("the help of the program and of each group of commands lists all their comm
     "rule",
     "quota",
     "config",
+    "health",
     "bench",
   ]);
   assert.deepEqual(await listed("group"), ["list", "describe", "reset", "delete"]);

@@ -9,7 +9,7 @@ import { recordingLogger } from "../../support/recording-logger.js";
 import { until } from "../../support/until.js";
 import { ask, serveConsole } from "./harness.js";
 
-const broker = { state: async () => ({ notReady: "the broker starts", address: "" }), metrics: async () => [] };
+const broker = { state: async () => ({ notReady: "the broker starts", address: "" }), notCaughtUp: async () => "1 replica is behind", metrics: async () => [] };
 const options = { listen: "127.0.0.1:0", hosts: [], readOnly: false, broker, clock: new FakeClock(), logger: recordingLogger([]) };
 
 test("a thread answers for the broker, and its port is free after the stop", async () => {
@@ -17,6 +17,8 @@ test("a thread answers for the broker, and its port is free after the stop", asy
   const { status, body } = await ask(console.address, "/readyz");
   assert.deepEqual([status, body.toString()], [503, "the broker starts\n"]);
   assert.equal((await ask(console.address, "/livez")).status, 200);
+  const incomplete = await ask(console.address, "/completez");
+  assert.deepEqual([incomplete.status, incomplete.body.toString()], [503, "1 replica is behind\n"]);
   const taken = { ...options, listen: console.address };
   await assert.rejects(BrokerConsole.start(taken), (error) => error instanceof CannotListenError && error.code === "EADDRINUSE");
   await console.stop();

@@ -30,7 +30,7 @@ test("only the page of the same host can change something", async (context) => {
 });
 
 test("other sites cannot read anything, and each refusal names the remedy", async (context) => {
-  const broker = { state: async () => ({ notReady: undefined, address: "" }), metrics: async () => [] };
+  const broker = { state: async () => ({ notReady: undefined, address: "" }), notCaughtUp: async () => undefined, metrics: async () => [] };
   const { address } = await serveConsole(context, { broker });
   const get = async (path: string, headers: Question["headers"] = {}): Promise<{ status: number; text: string }> => {
     const { status, body } = await ask(address, path, { headers });
