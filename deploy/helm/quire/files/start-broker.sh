@@ -1,0 +1,20 @@
+# Starts the broker of this pod. All pods have the same template, so that scaling restarts none of them.
+set -eu
+export QUIRE_ADVERTISE="$POD_HOST:9701" QUIRE_PEER_ADVERTISE="$POD_HOST:9801"
+if [ "$QUIRE_NODE_ID" -le "$FOUNDERS" ]; then
+  export QUIRE_PEERS="$FOUNDER_PEERS"
+else
+  export QUIRE_JOIN="$FOUNDER_ADDRESSES"
+fi
+if [ -f /run/quire/rack/name ]; then
+  QUIRE_RACK="$(cat /run/quire/rack/name)"
+  export QUIRE_RACK
+fi
+
+# The certificate of a new broker may arrive after its pod. The first process of a container ignores signals that it does not handle.
+trap 'exit 0' TERM
+while [ -n "${QUIRE_TLS_CERT_FILE:-}" ] && [ ! -f "$QUIRE_TLS_CERT_FILE" ]; do
+  echo "waiting for $QUIRE_TLS_CERT_FILE; add the certificate of broker $QUIRE_NODE_ID to its Secret, or look at its Certificate"
+  sleep 2
+done
+exec quire server

@@ -1,0 +1,87 @@
+# docs/deployment.md describes this chart.
+
+image:
+  # Required. Build the Dockerfile, and push the image to a registry of your own.
+  repository: ""
+  # Default: the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# The number of brokers. Pod N is broker N. Change it only with `helm upgrade`, which first moves the replicas off the brokers that leave.
+replicas: 3
+# The brokers that create the cluster; all others join it. It never changes, and `replicas` is never lower.
+founders: 3
+
+tls:
+  # secret: certificates of `quire certs`, in the two Secrets below.
+  # cert-manager: the chart orders them, and cert-manager renews them.
+  # none: neither TLS nor logins. Whoever reaches a pod may do everything.
+  source: secret
+  # Has ca.crt, and broker-N.crt and broker-N.key for each broker. Default: NAME-brokers.
+  brokersSecret: ""
+  # Has ca.crt, tls.crt and tls.key of the administrator. Default: NAME-admin.
+  adminSecret: ""
+  certManager:
+    # An issuer of this cluster alone, such as { name: quire, kind: Issuer }. It must provide ca.crt. Default: the chart makes one.
+    issuerRef: {}
+    duration: 8760h
+    # Brokers warn from 30 days before the end.
+    renewBefore: 1440h
+
+# The user who may do everything, and as whom the hook and `kubectl exec … quire` log in.
+administrator: admin
+
+# Further settings of the brokers, as in quire.yaml: { topics: { retentionMs: 30d } }. A change restarts them one at a time.
+settings: {}
+# Further environment variables, in the form of Kubernetes.
+env: []
+
+# Kubernetes cannot change these for a StatefulSet that exists.
+storage:
+  size: 50Gi
+  # Default: the default class. Choose SSDs, because every acknowledgement waits for fsync.
+  className: ""
+
+resources:
+  requests: { cpu: 500m, memory: 512Mi }
+  limits: { memory: 1Gi }
+
+# required: no two brokers share a node. preferred: they do if there are too few nodes.
+antiAffinity: required
+# The label of nodes that names their rack, such as topology.kubernetes.io/zone. Pods, and the replicas of each partition, are then spread over the racks.
+# To read the label, the pods get the right to read nodes.
+rackLabel: ""
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}
+podLabels: {}
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 9701
+  runAsGroup: 9701
+  fsGroup: 9701
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+
+# A Job that runs before each upgrade and rollback. It removes the brokers above `replicas` from the cluster.
+hook:
+  enabled: true
+  # An upgrade is refused unless all replicas are complete within this time. 0 skips the check, for an upgrade that repairs a broker.
+  completeWithinSeconds: 120
+
+metrics:
+  # Serves /metrics without a login, including the names of all topics and groups.
+  open: false
+  # For the Prometheus Operator.
+  serviceMonitor: false
+  # A Secret whose key `token` has the API token of a user who may describe the cluster.
+  tokenSecret: ""
+  interval: 10s
+  # Makes a PrometheusRule: --set-file metrics.alerts=deploy/alerts.yml
+  alerts: ""
+  # The labels by which your Prometheus selects both.
+  labels: {}
+
+clusterDomain: cluster.local

@@ -1,0 +1,74 @@
+/** Checks that need no namespaces. */
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { parse, parseAllDocuments } from "yaml";
+import { prepared } from "./prepared.js";
+import { attempt, lacks, run } from "./tools.js";
+
+const CHART = "deploy/helm/quire";
+const IMAGE = "--set=image.repository=registry.example/quire";
+const VARIANTS: Readonly<Record<string, readonly string[]>> = {
+  default: [],
+  open: ["--set=tls.source=none,replicas=1,founders=1,antiAffinity=preferred,hook.enabled=false,metrics.serviceMonitor=true"],
+  full: [
+    "--set=tls.source=cert-manager,replicas=17,rackLabel=topology.kubernetes.io/zone,storage.className=ssd,priorityClassName=high,image.pullSecrets={pull}",
+    "--set=nodeSelector.disk=ssd,tolerations[0].operator=Exists,podLabels.team=a,podAnnotations.note=b,env[0].name=TZ,env[0].value=UTC",
+    "--set=metrics.serviceMonitor=true,metrics.tokenSecret=token,metrics.labels.release=prometheus",
+    "--set-file=metrics.alerts=deploy/alerts.yml",
+  ],
+};
+const skip = lacks("helm");
+
+const template = (...flags: readonly string[]): string[] => ["helm", "template", "quire", CHART, "--kube-version=1.28.0", ...flags];
+async function rendered(kind: string, ...flags: readonly string[]) {
+  const objects = parseAllDocuments(await run(template(IMAGE, ...flags))).map((document) => document.toJS());
+  return objects.find((object) => object?.kind === kind);
+}
+
+test("hadolint accepts the Dockerfile", { skip: lacks("hadolint") }, async () => {
+  await run(["hadolint", "--failure-threshold=style", "Dockerfile"]);
+});
+
+test("helm lint accepts the chart in each variant", { skip }, async () => {
+  for (const flags of Object.values(VARIANTS)) await run(["helm", "lint", "--strict", CHART, "--kube-version=1.28.0", IMAGE, ...flags]);
+});
+
+test("each variant of the chart fits the schemas of Kubernetes", { skip: lacks("helm", "kubernetes-validate") }, async () => {
+  const file = join(prepared().folder, "rendered.yaml");
+  writeFileSync(file, (await Promise.all(Object.values(VARIANTS).map((flags) => run(template(IMAGE, ...flags))))).join("\n"));
+  assert.match(await run(["kubernetes-validate", "--strict", file]), /passed for resource statefulset/);
+});
+
+test("the chart refuses wrong values, and names the remedy", { skip }, async () => {
+  const refusals: readonly (readonly [string, RegExp])[] = [
+    ["image.repository=", /image.repository is not set; build/],
+    ["replicaCount=5", /replicaCount/],
+    ["replicas=2", /replicas is 2, but the cluster has 3 founders/],
+    ["founders=2", /founders/],
+    ["tls.source=off", /source/],
+    ["settings.nodeId=1", /settings.nodeId is set by the chart/],
+    ["metrics.serviceMonitor=true", /set metrics.tokenSecret, or/],
+    ["metrics.alerts=true", /alerts/],
+  ];
+  for (const [value, message] of refusals) {
+    const { code, output } = await attempt(template(IMAGE, `--set=${value}`));
+    assert.deepEqual([code, message.test(output)], [1, true], `${value}: ${output}`);
+  }
+});
+
+test("further settings add to those of the chart, and cannot turn logins off", { skip }, async () => {
+  const { data } = await rendered("ConfigMap", "--set=settings.auth.mode=off,settings.auth.administrators={ada},settings.http.hosts={quire.example}");
+  const { auth, http, security } = parse(data["quire.yaml"]);
+  assert.deepEqual([auth, security, http.hosts.at(-1)], [{ mode: "required", administrators: ["admin", "ada"] }, { required: true }, "quire.example"]);
+});
+
+test("scaling leaves the template of the pods as it is, also with cert-manager", { skip }, async () => {
+  const [three, six] = await Promise.all([3, 6].map((count) => rendered("StatefulSet", `--set=tls.source=cert-manager,replicas=${count}`)));
+  assert.deepEqual(three.spec.template, six.spec.template);
+});
+
+test("the rule for the Prometheus Operator has the alerts unchanged", { skip }, async () => {
+  assert.deepEqual((await rendered("PrometheusRule", ...(VARIANTS["full"] ?? []))).spec, parse(readFileSync("deploy/alerts.yml", "utf8")));
+});
