@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.js";
+import { matcher } from "../../base/matcher.js";
 import type { GroupInfo, GroupSubscription } from "../../cluster/group-info.js";
 import type { TopicInfo } from "../../cluster/view.js";
-import { matcher } from "./assignment-input.js";
 
 /** The topics for which a group needs start offsets. */
 export interface MissingStartOffsets {

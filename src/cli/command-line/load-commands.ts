@@ -148,6 +148,7 @@ const commands: Commands = {
   broker: async (args) => commandGroup("broker", "Drain, remove and replace brokers", await load("broker", brokerCommands, args)),
   partition: async (args) => commandGroup("partition", "Move a partition to other brokers", await load("partition", partitionCommands, args)),
   move: async (args) => commandGroup("move", "Show, cancel and throttle the moves of partitions", await load("move", moveCommands, args)),
+  mirror: async () => (await import("../commands/mirror.js")).mirrorCommand,
   certs: async (args) => commandGroup("certs", "Make and renew the certificates of brokers and users", await load("certs", certsCommands, args)),
   top: async () => (await import("../commands/top.js")).topCommand,
   login: async () => (await import("../commands/login.js")).loginCommand,

@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { type ReplicaSetId, replicaSetId } from "../../../src/base/ids.js";
+import { matcher } from "../../../src/base/matcher.js";
 import { type AssignmentInput, assign, type TargetAssignment } from "../../../src/broker/groups/assignment.js";
-import { assignmentInput, matcher } from "../../../src/broker/groups/assignment-input.js";
+import { assignmentInput } from "../../../src/broker/groups/assignment-input.js";
 import type { Sliced } from "../../../src/broker/groups/sliced.js";
 import type { AssignmentStrategy } from "../../../src/cluster/group-info.js";
 

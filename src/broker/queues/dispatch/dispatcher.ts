@@ -2,6 +2,7 @@ import { toQuireError } from "../../../base/errors.js";
 import { queueLimits } from "../../../base/limits.js";
 import type { Timer } from "../../../base/ports.js";
 import type { PrioritySet } from "../../../base/priority-share.js";
+import { isUntouchedCopy } from "../../copies/is-untouched-copy.js";
 import type { JobBatch } from "../leader/job-batch.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { Taker } from "../queues-port.js";
@@ -160,7 +161,8 @@ export class Dispatcher implements GroupObserver {
     const nowMs = this.partition.services.nowMs();
     this.#queue?.finder.tick(nowMs);
     this.#queue?.lanes.slots.shrink();
-    this.#unfit.expireMarked(nowMs, this.leases.granting);
+    // The jobs of a copy run in its source. Their dead letters would collide with those that the mirror brings from there.
+    if (!isUntouchedCopy(this.partition.replica)) this.#unfit.expireMarked(nowMs, this.leases.granting);
     // Jobs that were finished without running stay in the lanes until they are taken, which needs a worker.
     const unfinished = this.state.countUnfinished(0, this.partition.replica.highWatermark);
     if ((this.#queue?.lanes.slots.size ?? 0) > 2 * unfinished + DROPPED_MAX) this.cleared();

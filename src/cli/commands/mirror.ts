@@ -1,0 +1,84 @@
+import { QuireError } from "../../base/errors.js";
+import { systemClock } from "../../base/system-ports.js";
+import type { Quire } from "../../client/index.js";
+import { parseDuration } from "../../config/units.js";
+import { command } from "../command-line/command.js";
+import { withoutMark } from "../command-line/operands.js";
+import { interruption, onStopSignal, surviveClosedOutput } from "../command-line/signals.js";
+import { endedOrAborted } from "../live/interruptible.js";
+import { Findings } from "../mirror/findings.js";
+import { Mirror } from "../mirror/mirror.js";
+import { sideConnection, withSide } from "../mirror/mirror-connection.js";
+import { runMirror } from "../mirror/run-mirror.js";
+import { topicChoice } from "../mirror/topic-choice.js";
+import { printMessage } from "../output/print.js";
+
+const INTERVAL_MS_MIN = 100;
+const INTERVAL_MS_MAX = 3_600_000;
+
+const text = { type: "string", requiresArg: true } as const;
+
+export const mirrorCommand = command({
+  usage: "mirror <topics..>",
+  summary: "Keep copies of topics in another cluster up to date, with the same offsets",
+  positionals: { topics: { type: "string", array: true, demandOption: true, default: undefined, describe: "Names of topics, or patterns such as 'orders.*'" } },
+  options: {
+    "source-brokers": { ...text, describe: "Addresses of the cluster to copy from: host:port,…" },
+    "source-profile": { ...text, describe: "Profile with its brokers, TLS and login. Variables such as QUIRE_SOURCE_TOKEN work too" },
+    "target-brokers": { ...text, describe: "Addresses of the cluster to copy to" },
+    "target-profile": { ...text, describe: "Profile with its brokers, TLS and login. Variables such as QUIRE_TARGET_TOKEN work too" },
+    exclude: { ...text, describe: "Leave out these topics or patterns: a,b,…" },
+    prefix: { ...text, default: "", describe: "Put this text before the names of the copies" },
+    groups: { ...text, default: "*", describe: "Copy the positions of these consumer groups and queue groups: a,b,… or '' for none" },
+    "keep-settings": { type: "boolean", default: false, describe: "Do not change the settings of existing copies, such as their retention" },
+    once: { type: "boolean", default: false, describe: "Stop when everything that the source has at the start is copied" },
+    interval: { ...text, default: "5s", describe: "Time between two looks at topics and groups, and between two reports. Records are copied at once" },
+    json: { type: "boolean", default: false, describe: "Print each report as one line of JSON" },
+    timeout: { ...text, default: "10s", describe: "Time limit for connecting, and for a request about topics or groups" },
+  },
+  examples: [
+    ["$0 mirror '*' --source-profile main --target-profile standby", "a standby cluster for all topics, until Ctrl-C"],
+    ["$0 mirror orders 'payments.*' --source-profile old --target-profile new --once", "the last step of a migration"],
+    ["$0 mirror 'sales.*' --source-profile paris --target-profile hub --prefix paris.", "collect the topics of several clusters"],
+  ],
+  async run(args) {
+    const { once, json, prefix, timeout } = args;
+    const intervalMs = intervalOf(args.interval);
+    const topics = args.topics.flatMap((topic) => listOf(withoutMark(topic)));
+    const choice = topicChoice({ topics, exclude: listOf(args.exclude), groups: listOf(args.groups), prefix });
+    const from = await sideConnection("source", { brokers: args["source-brokers"], profile: args["source-profile"] });
+    const to = await sideConnection("target", { brokers: args["target-brokers"], profile: args["target-profile"] });
+    const signal = once ? interruption() : regularStop();
+    // A mirror must not end because the reader of its reports has.
+    surviveClosedOutput();
+    const run = async (source: Quire, target: Quire): Promise<void> => {
+      if (source.clusterId === target.clusterId && prefix === "") {
+        throw new QuireError("INVALID_SETTING", "source and target are the same cluster; name another target, or copy within the cluster with --prefix");
+      }
+      const findings = new Findings((line) => printMessage(`quire: ${line}`));
+      const mirror = new Mirror({ source, target, choice, followsSettings: !args["keep-settings"], clock: systemClock, findings });
+      await runMirror(mirror, { once, json, intervalMs, signal });
+    };
+    const limits = { timeout, signal };
+    await endedOrAborted(
+      withSide("source", from, limits, (source) => withSide("target", to, limits, (target) => run(source, target))),
+      signal,
+    );
+  },
+});
+
+const listOf = (given = ""): string[] => given.split(",").filter((item) => item !== "");
+
+/** Returns a signal for the regular end of a mirror, after which the exit code is 0. */
+function regularStop(): AbortSignal {
+  const controller = new AbortController();
+  onStopSignal(() => controller.abort());
+  return controller.signal;
+}
+
+/** @throws QuireError INVALID_SETTING */
+function intervalOf(interval: string): number {
+  const ms = parseDuration(interval);
+  if (ms !== undefined && ms >= INTERVAL_MS_MIN && ms <= INTERVAL_MS_MAX) return ms;
+  throw new QuireError("INVALID_SETTING", `--interval ${interval} is not a duration from 100ms to 1h`);
+}

@@ -1,0 +1,99 @@
+import { QuireError } from "../../base/errors.js";
+import type { GroupPosition } from "../../client/copy/group-positions.js";
+import { at, attempt, hasReason, type MirrorContext } from "./mirror-context.js";
+import type { TopicMirror } from "./topic-mirror.js";
+
+interface Wanted extends GroupPosition {
+  /** Names the partition of the copy, and differs for a copy that was created again. */
+  readonly key: string;
+}
+
+/**
+ * Decides whether the position of a group in the target is set. It moves back only from where this mirror has put it, because the group was then reset in the
+ * source. Any other position ahead of the source is the work of consumers in the target.
+ */
+export const shouldMove = ({ wanted, present, copied }: { wanted: number; present: number | undefined; copied: number | undefined }): boolean =>
+  present === undefined || present < wanted || (present > wanted && present === copied);
+
+/** Copies the committed offsets of consumer groups. */
+export class GroupMirror {
+  readonly #context: MirrorContext;
+  /** For each group, the positions that the source had at the last success, as far as the records were copied. */
+  #copied = new Map<string, ReadonlyMap<string, number>>();
+
+  constructor(context: MirrorContext) {
+    this.#context = context;
+  }
+
+  /** The number of groups with a position in a mirrored topic. */
+  get count(): number {
+    return this.#copied.size;
+  }
+
+  /** @param topics by their names in the source */
+  async round(topics: ReadonlyMap<string, TopicMirror>): Promise<void> {
+    const { source, choice, findings } = this.#context;
+    let names: string[] = [];
+    await attempt(this.#context, "consumer groups", async () => {
+      names = (await at("source", source.groups().list())).map(({ name }) => name).filter(choice.hasGroup);
+      const existing = new Set(names);
+      this.#copied = new Map([...this.#copied].filter(([name]) => existing.has(name)));
+      findings.forget((subject) => subject.startsWith("group ") && !existing.has(subject.slice("group ".length)));
+    });
+    await Promise.all(names.map((name) => attempt(this.#context, `group ${name}`, () => this.#copy(name, topics))));
+  }
+
+  async #copy(group: string, topics: ReadonlyMap<string, TopicMirror>): Promise<void> {
+    const { wanted, failure } = await this.#wanted(group, topics);
+    const copied = this.#copied.get(group);
+    const changed = wanted.filter(({ key, offset }) => copied?.get(key) !== offset);
+    if (changed.length > 0 && !(await this.#set(group, changed))) return;
+    if (wanted.length > 0) this.#copied.set(group, new Map(wanted.map(({ key, offset }) => [key, offset])));
+    if (failure !== undefined) throw new QuireError(failure.reason, `source: ${failure.message}`, { cause: failure });
+  }
+
+  /** Returns the positions in the source, but none beyond the copied records, which consumers in the target would otherwise skip. */
+  async #wanted(group: string, topics: ReadonlyMap<string, TopicMirror>): Promise<{ wanted: Wanted[]; failure: QuireError | undefined }> {
+    const described = await at("source", this.#context.source.groups().describe(group)).catch((thrown: unknown) => {
+      if (hasReason(thrown, "GROUP_NOT_FOUND")) return undefined;
+      throw thrown;
+    });
+    const wanted: Wanted[] = [];
+    let failure: QuireError | undefined;
+    for (const { topic, partition, committed, error } of described?.partitions ?? []) {
+      const mirror = topics.get(topic);
+      const writer = mirror?.partitions[partition]?.writer;
+      if (mirror === undefined || writer === undefined || !mirror.isRunning) continue;
+      failure ??= error;
+      if (committed === undefined) continue;
+      const offset = Math.min(Math.max(committed, writer.logStartOffset), writer.endOffset);
+      wanted.push({ topic: mirror.copy.name, partition, offset, key: `${mirror.copy.topicId}/${partition}` });
+    }
+    return { wanted, failure };
+  }
+
+  /** Returns false if the group has members in the target. */
+  async #set(group: string, changed: readonly Wanted[]): Promise<boolean> {
+    const { target, findings } = this.#context;
+    const copier = target.copier();
+    const found = await at("target", copier.groupPositions(group, changed)).catch((thrown: unknown) => {
+      if (hasReason(thrown, "GROUP_NOT_FOUND")) return [];
+      throw thrown;
+    });
+    const present = new Map(found.map(({ topic, partition, offset }) => [`${topic}/${partition}`, offset]));
+    const moved = changed.filter(({ topic, partition, offset, key }) =>
+      shouldMove({ wanted: offset, present: present.get(`${topic}/${partition}`), copied: this.#copied.get(group)?.get(key) }),
+    );
+    try {
+      const outcomes = await at("target", copier.setGroupPositions(group, moved));
+      // If the retention of the target has passed a position, the group begins at the first record there anyway.
+      const failed = outcomes.find(({ error }) => error !== undefined && error.reason !== "OFFSET_OUT_OF_RANGE")?.error;
+      if (failed !== undefined) throw new QuireError(failed.reason, `target: ${failed.message}`, { cause: failed });
+      return true;
+    } catch (thrown) {
+      if (!hasReason(thrown, "GROUP_NOT_EMPTY")) throw thrown;
+      findings.notice(`group ${group}`, "has members in the target, so its positions are not copied");
+      return false;
+    }
+  }
+}

@@ -1,0 +1,59 @@
+/** Connects to the two clusters of a mirror. Each has its own flags and environment variables, so that no credential reaches the other one. */
+import { QuireError } from "../../base/errors.js";
+import type { Quire } from "../../client/index.js";
+import { chooseCluster, DEV_ADDRESSES } from "../access/choose-cluster.js";
+import { isExposed, readProfile } from "../access/profile.js";
+import { type Connection, withConnection } from "../options/connection.js";
+import { printMessage } from "../output/print.js";
+import { type Side, sideError } from "./mirror-context.js";
+
+export interface SideFlags {
+  readonly brokers: string | undefined;
+  readonly profile: string | undefined;
+}
+
+/** Returns the variables of one side under their usual names: QUIRE_SOURCE_TOKEN as QUIRE_TOKEN. The usual ones themselves are left out. */
+export function environmentOf(side: Side, environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  const prefix = `QUIRE_${side.toUpperCase()}_`;
+  return Object.fromEntries(
+    Object.entries(environment).flatMap(([name, value]) => {
+      if (name.startsWith(prefix)) return [[`QUIRE_${name.slice(prefix.length)}`, value]];
+      return name.startsWith("QUIRE_") ? [] : [[name, value]];
+    }),
+  );
+}
+
+/** @throws QuireError INVALID_SETTING */
+export async function sideConnection(side: Side, { brokers, profile: name }: SideFlags): Promise<Connection> {
+  const environment = environmentOf(side, process.env);
+  const profile = await readProfile(name, environment);
+  const cluster = chooseCluster({ brokers }, environment, profile);
+  const hasBrokers = (brokers ?? environment["QUIRE_BROKERS"]) !== undefined;
+  // A default could make the mirror write to a cluster that the user has not thought of.
+  if (!hasBrokers && (!profile.isChosen || cluster.brokers === DEV_ADDRESSES)) {
+    throw new QuireError("INVALID_SETTING", `the ${side} cluster is not named; give --${side}-brokers, or --${side}-profile with a profile that has brokers`);
+  }
+  if (isExposed(profile)) printMessage(`quire: other users of this machine can read the token in ${profile.path}; run chmod 600 on the file`);
+  return { profile, cluster };
+}
+
+/** Like `withConnection`, and a failure to connect names the side. */
+export async function withSide<T>(
+  side: Side,
+  connection: Connection,
+  options: { timeout: string; signal: AbortSignal },
+  run: (quire: Quire) => Promise<T>,
+): Promise<T> {
+  let isConnected = false;
+  const connected = (quire: Quire): Promise<T> => {
+    isConnected = true;
+    return run(quire);
+  };
+  try {
+    return await withConnection(connection, options.timeout, connected, { signal: options.signal });
+  } catch (thrown) {
+    if (isConnected || !(thrown instanceof QuireError) || thrown.reason === "INVALID_SETTING") throw thrown;
+    const hint = `\nquire mirror takes TLS and logins from --${side}-profile, or from variables such as QUIRE_${side.toUpperCase()}_TOKEN and QUIRE_${side.toUpperCase()}_CA_FILE`;
+    throw sideError(side, thrown, thrown.status === "UNAUTHENTICATED" ? hint : "");
+  }
+}

@@ -1,0 +1,160 @@
+import { QuireError, toQuireError } from "../../base/errors.js";
+import { formatCount } from "../../base/format.js";
+import { pause } from "../../client/abortable.js";
+import type { CopiedPartition, Copier, ReadCopyOptions, ReadRange } from "../../client/copy/copier.js";
+import type { CopyWriter } from "../../client/copy/copy-writer.js";
+import { at, type MirrorContext } from "./mirror-context.js";
+
+/** The time for which an idle partition waits for records. It then checks that nobody else has written to the copy. */
+const IDLE_MS = 30_000;
+const RETRY_MS = 1_000;
+
+export interface PartitionMirrorOptions {
+  readonly source: CopiedPartition;
+  readonly writer: CopyWriter;
+  /** Ends the copying. */
+  readonly signal: AbortSignal;
+  /** Called with an error after which no partition of the topic may be copied. */
+  readonly halt: (error: QuireError) => void;
+}
+
+/** Copies the records of one partition as they are committed, and continues after every failure. */
+export class PartitionMirror {
+  readonly source: CopiedPartition;
+  readonly writer: CopyWriter;
+  /** The number of offsets that the source has deleted before this process could copy them. */
+  missed = 0;
+  readonly #context: MirrorContext;
+  readonly #options: PartitionMirrorOptions;
+  readonly #copier: Copier;
+  readonly #subject: string;
+  #sourceEnd = 0;
+  /** An end of the source that is not copied yet, and when it was first seen. */
+  #oldest: { readonly end: number; readonly seenMs: number } | undefined;
+
+  constructor(context: MirrorContext, options: PartitionMirrorOptions) {
+    this.source = options.source;
+    this.writer = options.writer;
+    this.#context = context;
+    this.#options = options;
+    this.#copier = context.source.copier();
+    this.#subject = `${options.source.topic}/${options.source.partition}`;
+  }
+
+  /** The number of offsets that the source is known to have beyond the copy. */
+  get lag(): number {
+    return Math.max(0, this.#sourceEnd - this.writer.endOffset);
+  }
+
+  /** The time for which the mirror has known of records that are still not copied. The oldest of them is at least this old. */
+  get lagMs(): number {
+    const oldest = this.#oldest;
+    return oldest === undefined || oldest.end <= this.writer.endOffset ? 0 : this.#context.clock.monotonicMs() - oldest.seenMs;
+  }
+
+  /** Asks for the state of the source without reading records. Keeps the lag up to date while the copying waits. */
+  look(withQueuePositions = false): Promise<ReadRange> {
+    return this.#read(0, { bytesMax: 0, withQueuePositions });
+  }
+
+  /** Resolves when the signal is aborted. */
+  async run(): Promise<void> {
+    const { clock, findings } = this.#context;
+    const { signal, halt } = this.#options;
+    for (let isRetry = false; !signal.aborted; isRetry = true) {
+      try {
+        if (isRetry) await at("target", this.writer.findEnd());
+        await this.#copy();
+      } catch (thrown) {
+        if (signal.aborted) return;
+        const error = explain(toQuireError(thrown));
+        if (error.reason === "NOT_A_COPY") return halt(error);
+        // Another mirror has cut the records into other batches, so the copy continues from its end.
+        if (error.reason !== "END_OFFSET_MISMATCH") findings.problem(this.#subject, error);
+        await pause(clock, RETRY_MS, signal);
+      }
+    }
+  }
+
+  /** Reads each range while the previous one is written. */
+  async #copy(): Promise<void> {
+    const { ranges } = this.#context;
+    const { signal } = this.#options;
+    let writing = Promise.resolve();
+    let next = this.writer.endOffset;
+    try {
+      while (!signal.aborted) {
+        if (next >= this.#sourceEnd) {
+          await writing;
+          next = this.writer.endOffset;
+          await this.#untilRecords(next);
+          continue;
+        }
+        await ranges.acquire();
+        const [range] = await Promise.all([this.#read(next, {}), writing]).catch((thrown: unknown) => {
+          ranges.release();
+          throw thrown;
+        });
+        writing = this.#write(range).finally(() => ranges.release());
+        // The failure is thrown where `writing` is awaited, which may be after the wait for a slot.
+        writing.catch(() => {});
+        next = Math.max(range.nextOffset, this.writer.endOffset);
+      }
+    } finally {
+      await writing.catch(() => {});
+    }
+  }
+
+  async #untilRecords(offset: number): Promise<void> {
+    const { findings } = this.#context;
+    // After a problem, the first answer must come at once, because it shows that the problem is over.
+    const waitMs = findings.has(this.#subject) ? 0 : IDLE_MS;
+    const { endOffset } = await this.#read(offset, { bytesMax: 0, waitMs });
+    if (endOffset > offset || this.#options.signal.aborted) return;
+    await at("target", this.writer.findEnd());
+    findings.solved(this.#subject);
+  }
+
+  async #read(offset: number, options: ReadCopyOptions): Promise<ReadRange> {
+    const range = await at("source", this.#copier.read(this.source, offset, options));
+    this.#sourceEnd = Math.max(this.#sourceEnd, range.endOffset);
+    if ((this.#oldest?.end ?? 0) <= this.writer.endOffset) this.#oldest = { end: this.#sourceEnd, seenMs: this.#context.clock.monotonicMs() };
+    return range;
+  }
+
+  async #write(range: ReadRange): Promise<void> {
+    const { copied, findings } = this.#context;
+    const { writer } = this;
+    if (this.#options.signal.aborted) return;
+    // Another mirror may have copied what the source has deleted.
+    if (range.logStartOffset > writer.endOffset) await at("target", writer.findEnd());
+    const from = writer.endOffset;
+    await at("target", writer.write(range));
+    findings.solved(this.#subject);
+    for (const { baseOffset, recordCount, records } of range.batches) {
+      if (baseOffset < from) continue;
+      copied.records += recordCount;
+      copied.bytes += records.length;
+    }
+    // A new copy begins where its source begins, and lacks nothing.
+    if (from > 0 && range.logStartOffset > from) this.#reportMissed(from, range.logStartOffset);
+  }
+
+  #reportMissed(from: number, to: number): void {
+    this.missed += to - from;
+    this.#context.findings.notice(
+      this.#subject,
+      `the source deleted offsets ${formatCount(from)} to ${formatCount(to - 1)} before they were copied, so the copy lacks their records; keep the retention of the source longer than any outage of the mirror`,
+    );
+  }
+}
+
+/** Only a read beyond the end of the source is out of range. */
+function explain(error: QuireError): QuireError {
+  if (error.reason !== "OFFSET_OUT_OF_RANGE") return error;
+  const { partition, offset, latest } = error.details;
+  return new QuireError(
+    "NOT_A_COPY",
+    `the copy of partition ${partition} ends at offset ${offset}, but the source only at ${latest}: the source has lost records that were copied; switch to the copy, or delete it to begin again`,
+  );
+}

@@ -1,0 +1,73 @@
+import { isDeepStrictEqual } from "node:util";
+import type { QueueDescription, QueueOptions, QueueSummary } from "../../client/index.js";
+import { at, attempt, type MirrorContext } from "./mirror-context.js";
+import type { PartitionMirror } from "./partition-mirror.js";
+import type { TopicMirror } from "./topic-mirror.js";
+
+const optionsOf = ({ order, afterDeadLetter, retries, deadLetterTopic, onExpiry, limits, strict }: QueueSummary, prefix = ""): QueueOptions => ({
+  order,
+  afterDeadLetter,
+  retries,
+  deadLetterTopic: prefix + deadLetterTopic,
+  onExpiry,
+  limits,
+  strict,
+});
+
+/** Copies the queue groups of topics: their settings, and in each partition the offset before which all jobs are finished. Returns the number of groups. */
+export async function mirrorQueues(context: MirrorContext, topics: ReadonlyMap<string, TopicMirror>): Promise<number> {
+  const { source, target, choice, findings } = context;
+  let groups: readonly QueueDescription[] = [];
+  let copies: readonly QueueDescription[] = [];
+  await attempt(context, "queue groups", async () => {
+    const chosen = (await at("source", source.queues())).filter(({ topic, group }) => topics.get(topic)?.isRunning === true && choice.hasGroup(group));
+    copies = chosen.length === 0 ? [] : await at("target", target.queues());
+    groups = chosen;
+    const subjects = new Set(groups.map(({ topic }) => subjectOf(topic)));
+    findings.forget((subject) => subject.startsWith(subjectOf("")) && !subjects.has(subject));
+  });
+  const mirrors = [...topics.values()].filter((mirror) => groups.some(({ topic }) => topic === mirror.source.name));
+  await Promise.all(mirrors.map((mirror) => attempt(context, subjectOf(mirror.source.name), () => mirrorTopic(context, mirror, { groups, copies }))));
+  return groups.length;
+}
+
+const subjectOf = (topic: string): string => `queue groups of ${topic}`;
+
+async function mirrorTopic(
+  context: MirrorContext,
+  mirror: TopicMirror,
+  { groups, copies }: Record<"groups" | "copies", readonly QueueDescription[]>,
+): Promise<void> {
+  const followed = new Set<string>();
+  for (const original of groups.filter(({ topic }) => topic === mirror.source.name)) {
+    const copy = copies.find(({ topic, group }) => topic === mirror.copy.name && group === original.group);
+    if (copy !== undefined && copy.workers.length > 0) {
+      context.findings.notice(`queue group ${original.group} of ${original.topic}`, "has workers in the target, so it is not copied");
+      continue;
+    }
+    await configure(context, mirror.copy.name, original, copy);
+    followed.add(original.group);
+  }
+  if (followed.size > 0) for (const partition of mirror.partitions) await copyPositions(partition, followed);
+}
+
+async function configure(
+  { target, choice, followsSettings }: MirrorContext,
+  topic: string,
+  original: QueueSummary,
+  copy: QueueSummary | undefined,
+): Promise<void> {
+  const queue = target.topic(topic).queue(original.group);
+  const options = optionsOf(original, choice.prefix);
+  if (copy !== undefined && !followsSettings) return;
+  if (copy === undefined || !isDeepStrictEqual(options, optionsOf(copy))) await at("target", queue.create(options));
+  if (original.paused !== (copy?.paused ?? false)) await at("target", original.paused ? queue.pause() : queue.resume());
+}
+
+/** The leader of the copy writes nothing for a group that is at its position already. */
+async function copyPositions(partition: PartitionMirror, groups: ReadonlySet<string>): Promise<void> {
+  const { writer } = partition;
+  const { queuePositions } = await partition.look(true);
+  const positions = queuePositions.filter(({ group }) => groups.has(group)).map(({ group, offset }) => ({ group, offset: Math.min(offset, writer.endOffset) }));
+  if (positions.length > 0) await at("target", writer.setQueuePositions(positions));
+}
