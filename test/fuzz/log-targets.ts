@@ -8,6 +8,8 @@ import { decodeProducersEntry, encodeProducersEntry } from "../../src/base/produ
 import { decodeTrimEntry, encodeTrimEntry } from "../../src/base/trim-entry.js";
 import { decodeStep, encodeStep } from "../../src/broker/compaction/pass-steps.js";
 import { decodeRuns, type Run, RunTableWriter } from "../../src/broker/compaction/runs.js";
+import { encodeOrigins, readOrigins } from "../../src/broker/copies/copy-state.js";
+import { ByteReader } from "../../src/broker/queues/state/bytes.js";
 import { decodeCarriedRecords, encodeCarried } from "../../src/broker/queues/state/carried-entry.js";
 import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../../src/broker/queues/state/job-index.js";
 import * as queueSteps from "../../src/broker/queues/state/queue-steps.js";
@@ -120,6 +122,7 @@ export const logTargets: readonly Target[] = [
   entry("a producers entry", decodeProducersEntry, encodeProducersEntry({ nowMs: 5, forgotten: [1, 2] })),
   entry("an entry of group offsets", decodeGroupOffsetsEntry, encodeGroupOffsetsEntry({ nowMs: 5, changes: [commit, commit] })),
   entry("a record index", decodeJobIndex, encodeJobIndex({ occurrence: { scheduleId: 1, timeMs: 2 }, jobs: [job, { ...job, position: 1, jobId: "" }] })),
+  entry("the origins of a copy", (bytes) => readOrigins(new ByteReader(bytes)), encodeOrigins(["first", "second"])),
   entry("carried records", decodeCarriedRecords, encodeCarried({ from: 8, to: 20 }, carried)),
   entry("a chunk of compaction", decodeCompactionStep, encodedChunk()),
   entry("the end of a pass of compaction", decodeCompactionStep, encodeStep({ pass: 4, sequence: 2, step: passEnd })),

@@ -4,12 +4,10 @@ import { after, before, test } from "node:test";
 import type { CopiedBatch } from "../../src/base/copied-batch.js";
 import type { Copier } from "../../src/client/copy/copier.js";
 import type { Quire } from "../../src/client/index.js";
-import { callUnary } from "../../src/wire/call.js";
 import type { WriteCopyRequest } from "../../src/wire/copy-messages.js";
-import { dial } from "../../src/wire/grpc-channel.js";
 import type { Init } from "../../src/wire/messages.js";
 import { copyService } from "../../src/wire/services.js";
-import { batchAt, offsetsOf, recordsOf } from "./copy-workload.js";
+import { batchAt, callBroker, offsetsOf, recordsOf } from "./copy-workload.js";
 import { numbers, sorted, untilQueue } from "./queue-workload.js";
 import { TestCluster, until } from "./test-cluster.js";
 
@@ -17,7 +15,7 @@ let cluster: TestCluster;
 let quire: Quire;
 let copier: Copier;
 before(async () => {
-  cluster = await TestCluster.start();
+  cluster = await TestCluster.start({ flags: ["--retention-check-ms", "100"] });
   await cluster.untilComplete();
   quire = await cluster.connect();
   copier = quire.copier();
@@ -37,15 +35,7 @@ async function writerOf(topic: string, origins = ["source"]) {
 const copy = async (topic: string, batches: readonly CopiedBatch[], nextOffset: number): Promise<void> =>
   (await writerOf(topic)).write({ batches, nextOffset });
 
-/** Sends one request to a broker, without the checks and retries of the client. */
-async function send(request: Init<WriteCopyRequest>, address = cluster.addresses[0] as string) {
-  const channel = dial(address, {});
-  try {
-    return await callUnary(channel, copyService.WriteCopy, request);
-  } finally {
-    channel.close();
-  }
-}
+const send = (request: Init<WriteCopyRequest>, address = cluster.addresses[0] as string) => callBroker(address, copyService.WriteCopy, request);
 
 test("readers and lookups of offsets pass gaps of any size, also at the end", async () => {
   await copy("sparse", SPARSE, 2 * FAR);
@@ -145,6 +135,36 @@ test("a copy that begins inside a compressed batch has the later records with th
     (await queue.jobs("delayed")).map(({ offset }) => offset),
     [4],
   );
+});
+
+test("a copy with gaps is compacted, and keeps its place for further records", async () => {
+  const topic = quire.topic("compacted");
+  await topic.create({ settings: { cleanup: "compact" } });
+  await quire.topic("keyed").create();
+  await quire.topic("keyed").sendAll(["a", "b"], { key: String });
+  const { batches: keyed } = await copier.read({ topic: "keyed", partition: 0 }, 0);
+  const keysAt = (offset: number): CopiedBatch[] => keyed.map((batch) => ({ ...batch, baseOffset: offset + batch.baseOffset }));
+  await copy("compacted", [...keysAt(3), ...keysAt(9), ...keysAt(FAR)], 2 * FAR);
+  await until("the older records are removed", async () => (await offsetsOf(quire, "compacted")).join() === `${FAR},${FAR + 1}`);
+  await copy("compacted", [batchAt(2 * FAR + 1)], 2 * FAR + 2);
+  assert.deepEqual(await offsetsOf(quire, "compacted"), [FAR, FAR + 1, 2 * FAR + 1]);
+});
+
+test("jobs expire in a copy only when it is in use, because the mirror brings the dead letters of the source", async () => {
+  const [source, topic] = [quire.topic("expiring"), quire.topic("expiring-copy")];
+  await source.create();
+  await source.send("old", { expiresAt: new Date(1) });
+  const writer = await writerOf("expiring-copy");
+  await writer.write(await copier.read({ topic: "expiring", partition: 0 }, 0));
+  await topic.queue("expiry").create({ onExpiry: "discard" });
+  // Each of these groups waits for a check that every leader makes once a second.
+  for (const clock of [source.queue("first"), source.queue("second")]) {
+    await clock.create({ onExpiry: "discard" });
+    await untilQueue(clock, ({ totals }) => totals.expired === 1);
+  }
+  assert.equal((await topic.queue("expiry").describe()).waiting, 1);
+  await topic.send("own");
+  await untilQueue(topic.queue("expiry"), ({ totals }) => totals.expired === 1);
 });
 
 test("consumer groups and queue groups count and get only the records, also after a restart of all brokers", async () => {

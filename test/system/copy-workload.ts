@@ -1,8 +1,13 @@
 /** What the tests of copies and mirrors share. */
+
 import type { CopiedBatch } from "../../src/base/copied-batch.js";
 import { crc32 } from "../../src/base/crc32.js";
 import type { Quire } from "../../src/client/index.js";
 import { recordCodec } from "../../src/node/record-codec.js";
+import { callUnary } from "../../src/wire/call.js";
+import { dial } from "../../src/wire/grpc-channel.js";
+import type { Init } from "../../src/wire/messages.js";
+import type { UnaryMethod } from "../../src/wire/method.js";
 
 /** Returns an uncompressed batch whose values are their offsets, as JSON. */
 export function batchAt(baseOffset: number, recordCount = 1, timestampMs = 1_000): CopiedBatch {
@@ -22,3 +27,13 @@ export async function recordsOf(quire: Quire, topic: string) {
 }
 
 export const offsetsOf = async (quire: Quire, topic: string): Promise<number[]> => (await recordsOf(quire, topic)).map(({ offset }) => offset);
+
+/** Sends one request to a broker, without the checks and retries of the client. */
+export async function callBroker<Request, Response>(address: string, method: UnaryMethod<Request, Response>, request: Init<Request>): Promise<Response> {
+  const channel = dial(address, {});
+  try {
+    return await callUnary(channel, method, request);
+  } finally {
+    channel.close();
+  }
+}

@@ -1,11 +1,13 @@
 /** `quire mirror` between two clusters of real brokers. */
+
 import assert from "node:assert/strict";
 import type { ChildProcess } from "node:child_process";
 import { after, before, type TestContext, test } from "node:test";
 import type { MirrorReport } from "../../src/cli/mirror/mirror-report.js";
 import type { Quire } from "../../src/client/index.js";
+import { produceService, transactionService } from "../../src/wire/services.js";
 import { type QuireResult, runQuire } from "../support/run-quire.js";
-import { offsetsOf, recordsOf } from "./copy-workload.js";
+import { callBroker, offsetsOf, recordsOf } from "./copy-workload.js";
 import { gate, numbers, sorted, untilQueue } from "./queue-workload.js";
 import { TestCluster, until } from "./test-cluster.js";
 
@@ -14,7 +16,7 @@ let b: TestCluster;
 let source: Quire;
 let target: Quire;
 before(async () => {
-  [a, b] = await Promise.all([TestCluster.start(), TestCluster.start()]);
+  [a, b] = await Promise.all([TestCluster.start({ flags: ["--retention-check-ms", "100"] }), TestCluster.start()]);
   await Promise.all([a.untilComplete(), b.untilComplete()]);
   [source, target] = await Promise.all([a.connect({ compression: "lz4" }), b.connect()]);
 });
@@ -92,6 +94,25 @@ test("a migration keeps records, offsets, settings and the positions of both kin
   const queue = await untilQueue(copy.queue("mailer"), ({ waiting }) => waiting === 5);
   assert.deepEqual([queue.retries.attempts, queue.deadLetterTopic], [9, "eu.shop.orders.mailer.dead"]);
   assert.deepEqual(sorted((await copy.queue("mailer").jobs("waiting")).map(({ offset }) => offset)), [6, 7, 8, 9, 10]);
+});
+
+test("aborted and compacted records leave gaps in the copy, and tombstones are copied", async () => {
+  const [aborted, table] = [await filled("gaps.aborted", 1), source.topic<number>("gaps.table")];
+  const broker = a.addresses[0] as string;
+  const { producerId } = await callBroker(broker, transactionService.RegisterProducer, {});
+  const records = [{ value: Buffer.from("1") }];
+  const { participant } = await callBroker(broker, produceService.Append, { topic: "gaps.aborted", partition: 0, records, producerId, transactional: true });
+  await aborted.send(2);
+  await callBroker(broker, transactionService.EndTransaction, { producerId, participants: [participant] });
+  await table.create({ settings: { cleanup: "compact" } });
+  await table.sendAll(numbers(3_000), { key: (n) => (n % 2 === 0 ? `${n}` : "odd") });
+  await table.sendTombstone("odd");
+  await until("the source is compacted", async () => (await offsetsOf(source, "gaps.table")).length === 1_501);
+
+  await completes("gaps.*");
+  assert.deepEqual(await offsetsOf(target, "gaps.aborted"), [0, 2]);
+  assert.deepEqual(await recordsOf(target, "gaps.table"), await recordsOf(source, "gaps.table"));
+  assert.equal((await target.topic("gaps.table").describe()).settings.cleanup, "compact");
 });
 
 test("a running mirror follows topics, partitions, settings and resets, spares a group with members, and ends at a signal", async (context) => {

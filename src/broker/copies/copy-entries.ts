@@ -8,7 +8,7 @@ import { limits, queueLimits } from "../../base/limits.js";
 import type { RecordBatchHeader, RecordIndex } from "../../base/record-batch.js";
 import { encodeTrimEntry } from "../../base/trim-entry.js";
 import type { Proposal, Replica } from "../../replica/replica-ports.js";
-import { type BatchLimits, checkBatch } from "../check-batch.js";
+import { checkBatch } from "../check-batch.js";
 import { findState } from "../partition-state.js";
 import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../queues/state/job-index.js";
 import { QueueState } from "../queues/state/queue-state.js";
@@ -25,7 +25,7 @@ const WIDE_GAPS_MAX = 100_000;
  *
  * @throws QuireError as `checkBatch`; INVALID_FIELD for the options of jobs; QUOTA_EXCEEDED
  */
-export function copyEntries(request: CopyWrite, replica: Replica, end: number, batchLimits: BatchLimits): Proposal[] {
+export function copyEntries(request: CopyWrite, replica: Replica, end: number, batchBytesMax: number): Proposal[] {
   if ((findState(replica, AbortedOffsets)?.wideGaps.all.length ?? 0) >= WIDE_GAPS_MAX) {
     throw full(request, WIDE_GAPS_MAX, "long ranges of unused offsets; trim the partition");
   }
@@ -41,7 +41,7 @@ export function copyEntries(request: CopyWrite, replica: Replica, end: number, b
   }
   for (const batch of request.batches) {
     skipTo(batch.baseOffset);
-    const header = checkedHeader(batch, batchLimits);
+    const header = checkedHeader(batch, batchBytesMax);
     entries.push({ kind: EntryKind.records, batch: header, recordIndex: recordIndexOf(request, batch, replica), body: batch.records });
     next = batchEnd(batch);
   }
@@ -50,7 +50,7 @@ export function copyEntries(request: CopyWrite, replica: Replica, end: number, b
 }
 
 /** The ids of producers mean nothing in another cluster, so a copied batch has none. */
-function checkedHeader(batch: CopiedBatch, batchLimits: BatchLimits): RecordBatchHeader {
+function checkedHeader(batch: CopiedBatch, batchBytesMax: number): RecordBatchHeader {
   const { recordCount, compression, baseTimestampMs, maxTimestampMs, priority, uncompressedBytes, records: body } = batch;
   const header = checkBatch(
     {
@@ -66,7 +66,8 @@ function checkedHeader(batch: CopiedBatch, batchLimits: BatchLimits): RecordBatc
       uncompressedBytes,
       body,
     },
-    batchLimits,
+    // The source has accepted these records, perhaps compressed or under other limits, so only the size of the batch counts.
+    { recordBytesMax: batchBytesMax, batchBytesMax },
   );
   return Object.assign(header, { producerEpoch: COPIED_EPOCH });
 }

@@ -63,7 +63,8 @@ export function encodeOrigins(origins: readonly string[]): Buffer {
   return writer.written;
 }
 
-function readOrigins(reader: ByteReader): string[] {
+/** @throws QuireError LOG_CORRUPT */
+export function readOrigins(reader: ByteReader): string[] {
   const origins: string[] = [];
   while (reader.hasMore) origins.push(reader.text());
   return origins;

@@ -12,7 +12,7 @@ import { findState } from "../partition-state.js";
 import type { LocalQueues } from "../queues/local-queues.js";
 import type { RecordCodec } from "../queues/record-codec.js";
 import { decodeJobIndex, encodeJobIndex } from "../queues/state/job-index.js";
-import { earliestOffset } from "../readable-range.js";
+import { earliestOffset, readableOffset } from "../readable-range.js";
 import { copiedPartition } from "./copied-partition.js";
 import type { CopyRead, CopyReadResult } from "./copies-port.js";
 import { CopyState } from "./copy-state.js";
@@ -52,9 +52,14 @@ async function fetchRetained(
   served: () => Replica,
   { topic, partition, offset: wanted, maxBytes, maxWaitMs }: CopyRead,
   signal: AbortSignal,
-): Promise<{ from: number; fetched: FetchResult }> {
+): Promise<{ from: number; fetched: Omit<FetchResult, "leader"> }> {
   for (;;) {
-    const from = offset(Math.max(wanted, earliestOffset(served())));
+    const replica = served();
+    const logStartOffset = earliestOffset(replica);
+    const from = offset(Math.max(wanted, logStartOffset));
+    const end = readableOffset(replica);
+    // A request without batches needs no read from the disk.
+    if (maxBytes === 0 && end > wanted) return { from, fetched: { frames: [], readableOffset: end, logStartOffset, nextOffset: from } };
     const request = {
       topic,
       partition,
@@ -85,7 +90,7 @@ const copiedBatch = ({ baseOffset, batch, body, recordIndex }: Frame): CopiedBat
   jobs: recordIndex?.bytes ?? NO_JOBS,
 });
 
-/** Returns the records of a batch from an offset on, uncompressed. If they are too large for one batch, the next read gets the others. */
+/** Returns the records of a batch from an offset on. If they are too large for one batch, the next read gets the others. */
 async function restOf({ records: codec, fetch: { clock } }: ReadCopyOptions, frame: Frame, from: number): Promise<CopiedBatch> {
   const body = frame.batch.compression === Compression.none ? frame.body : await codec.uncompress(frame);
   const { ends } = await codec.layoutInSlices(body, frame.batch.recordCount, () => new Promise((resolve) => clock.soon(resolve)));
@@ -93,7 +98,10 @@ async function restOf({ records: codec, fetch: { clock } }: ReadCopyOptions, fra
   const start = ends[first - 1] as number;
   let recordCount = 1;
   while (from + recordCount < endOffsetOf(frame) && (ends[first + recordCount] as number) - start <= copyLimits.readBytes) recordCount += 1;
-  const records = body.subarray(start, ends[first + recordCount - 1]);
+  const plain = body.subarray(start, ends[first + recordCount - 1]);
+  // One record of a compressed batch can be larger than any batch.
+  const isCompressed = frame.batch.compression !== Compression.none && plain.length > copyLimits.readBytes;
+  const records = isCompressed ? await codec.gzip(plain) : plain;
   const jobs = (frame.recordIndex === undefined ? [] : decodeJobIndex(frame.recordIndex.bytes).jobs)
     .filter(({ position }) => position >= first && position < first + recordCount)
     .map((job) => ({ ...job, position: job.position - first }));
@@ -101,8 +109,8 @@ async function restOf({ records: codec, fetch: { clock } }: ReadCopyOptions, fra
     ...copiedBatch(frame),
     baseOffset: from,
     recordCount,
-    compression: Compression.none,
-    uncompressedBytes: records.length,
+    compression: isCompressed ? Compression.gzip : Compression.none,
+    uncompressedBytes: plain.length,
     crc32: crc32(records),
     records,
     jobs: jobs.length === 0 ? NO_JOBS : encodeJobIndex({ occurrence: undefined, jobs }),

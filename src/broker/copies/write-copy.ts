@@ -38,7 +38,7 @@ export async function writeCopy(options: WriteCopyOptions, request: CopyWrite, t
     await confirm(options, request, replica);
     throw endMismatch(request, end);
   }
-  const copies = expectedEndOffset === undefined ? [] : copyEntries(request, replica, end, options);
+  const copies = expectedEndOffset === undefined ? [] : copyEntries(request, replica, end, options.batchBytesMax);
   const entries = [...copies, ...queuePositionEntries(replica, options.queues.view.groupsOf(request.topic), request.queuePositions)];
   if (entries.length > 0) await append(options, request, { replica, entries, timeoutMs });
   else await confirm(options, request, replica);
