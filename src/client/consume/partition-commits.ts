@@ -26,6 +26,8 @@ export class PartitionCommits {
   #waiters: Waiter[] = [];
   #processed = -1;
   #committed: number;
+  /** The latest range of offsets without records. */
+  #gap: { readonly from: number; readonly to: number } | undefined;
   #error: QuireError | undefined;
   /** Whether a commit of this partition is in flight. The `OffsetCommitter` uses this field, `failuresInRow` and `retryMs`. */
   isInFlight = false;
@@ -64,8 +66,14 @@ export class PartitionCommits {
   markProcessed(offset: number): void {
     if (offset <= this.#processed) return;
     const wasDirty = this.isDirty;
-    this.#processed = offset;
+    this.#processed = offset === this.#gap?.from ? this.#gap.to : offset;
     if (!wasDirty && this.#error === undefined) this.#events.onChange(this, false);
+  }
+
+  /** Notes a range of offsets without records. It counts as processed as soon as all records before it are. */
+  markGap(from: number, to: number): void {
+    this.#gap = { from: this.#gap?.to === from ? this.#gap.from : from, to };
+    if (Math.max(this.#processed, this.#committed) >= from) this.markProcessed(to);
   }
 
   /** Marks all records before `offset` as processed, and commits this offset immediately. @throws QuireError if the offset can no longer be committed */

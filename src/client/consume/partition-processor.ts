@@ -198,7 +198,7 @@ export class PartitionProcessor<Value> implements HandledPartition {
     const { reader, serializer } = this.#parts;
     const { topic, partition } = this;
     this.#highWatermark = Math.max(this.#highWatermark, buffered.highWatermark);
-    if (buffered.from === buffered.to) return this.#passAborted(buffered.to);
+    if (buffered.from === buffered.to) return this.#passGap(buffered.to);
     const body = this.#decompressor.body(buffered, reader.peek(partition));
     const batch = new ReceivedBatch({ ...buffered, topic, partition }, buffered.batch, body instanceof Promise ? await body : body, serializer);
     const records = batch[Symbol.iterator]();
@@ -295,8 +295,9 @@ export class PartitionProcessor<Value> implements HandledPartition {
     return this.signal.aborted || (this.#isStopping && record.offset >= this.#committedAhead);
   }
 
-  /** With `commit: "manual"`, nothing is committed, because the program may not have finished the records before the aborted ones. */
-  #passAborted(next: number): true {
+  /** Moves past aborted or compacted records. With `commit: "manual"`, the program may not have finished the records before them. */
+  #passGap(next: number): true {
+    if (this.#parts.options.commit === "manual") this.#parts.commits.markGap(this.#position, next);
     this.#handled(next, next);
     if (this.#parts.options.commit === "before") this.#parts.commits.markProcessed(next);
     return true;
