@@ -4,7 +4,7 @@ import { onAbort } from "../../base/on-abort.js";
 import { abortable, pause } from "../abortable.js";
 import type { Admin } from "../admin/admin.js";
 import type { CallLimits } from "../connection/calls.js";
-import { mayRetryRead } from "../connection/retry.js";
+import { mayRetryRead, retryDelayMs } from "../connection/retry.js";
 import type { OffsetLookup } from "../read/offset-lookup.js";
 import type { ReaderParts } from "../read/reader.js";
 import { latest } from "../read/topic-position.js";
@@ -79,16 +79,31 @@ export class CatchUp<Value> {
     const feed = this.#feed;
     for (;;) {
       const asked = feed.now();
-      const tombstoneRetentionMs = await this.#describe(signal);
+      const tombstoneRetentionMs = await this.#ask(() => this.#describe(signal), signal);
       const partitions = feed.partitions.slice();
       const passes = partitions.map(({ pass }) => pass);
-      const ends = await offsets.offsets(topic, [...partitions.keys()], latest, { signal }, signal);
+      const ends = await this.#ask(() => offsets.offsets(topic, [...partitions.keys()], latest, { signal }, signal), signal);
       const isReached = (): boolean => partitions.every((progress, at) => progress.hasReached(ends.get(at) ?? 0));
       // After a new pass has begun, the end offsets may belong to records that no longer exist.
       const isOutdated = (): boolean => partitions.some(({ pass }, at) => pass !== passes[at]);
       while (!isReached() && !isOutdated()) await feed.until(() => isReached() || isOutdated(), signal);
       signal.throwIfAborted();
       if (!isOutdated() && this.#confirm(partitions, asked, tombstoneRetentionMs)) return;
+    }
+  }
+
+  /** Repeats a request that a broker refuses because it does not know the topic or a new partition yet, although this client does. */
+  async #ask<Answer>(request: () => Promise<Answer>, signal: AbortSignal): Promise<Answer> {
+    const { topic, metadata, ports, options } = this.#parts;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await request();
+      } catch (error) {
+        const isMissing = error instanceof QuireError && (error.reason === "PARTITION_NOT_FOUND" || error.reason === "TOPIC_NOT_FOUND");
+        if (!isMissing || this.#topicId === undefined || metadata.cache.topic(topic)?.topicId !== this.#topicId) throw error;
+      }
+      await pause(ports.clock, retryDelayMs(attempt, options, ports.random), signal);
+      signal.throwIfAborted();
     }
   }
 

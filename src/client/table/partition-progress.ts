@@ -19,8 +19,8 @@ interface ReadRange {
  *
  * A gap may have contained the tombstone of a key that the table has. That is impossible for `tombstoneRetentionMs` after two moments:
  * - the moment before which the table has read all committed records, because later tombstones are younger;
- * - the beginning of a pass from the earliest offset, because a replica keeps a tombstone that long after it has removed the earlier records of the key. This
- *   holds only for one replica. Another one may have removed both long ago.
+ * - the beginning of a pass from the earliest offset, because a tombstone stays that long after the earlier records of its key were removed. This holds
+ *   only while the leader stays the same. A former leader may have sent records that its successor had removed long ago.
  *
  * After any other gap, the table makes a new pass over the partition, and then removes the keys that this pass has not seen.
  *
