@@ -6,6 +6,7 @@
 
 import { parseArgs } from "node:util";
 import { measureCommits } from "./commits.js";
+import { measureCompaction } from "./compaction.js";
 import { measureConnectionFlood } from "./connection-flood.js";
 import { measureConsumerFaults } from "./consumer-faults.js";
 import { measureFailover, measureFirstRecord, measureRestart } from "./failover.js";
@@ -46,6 +47,7 @@ const MEASUREMENTS: Readonly<Record<string, () => Promise<void>>> = {
     await measureScrapes({ partitions: 1_000, groups: 100 });
     await measureScrapes({ partitions: 10_000, groups: 1_000 });
   },
+  compaction: () => measureCompaction(gigabytes),
   monitoring: () => measureMonitoringCost(options.against),
   "security-throughput": measureSecurityThroughput,
   "security-latency": measureSecurityLatency,
@@ -61,6 +63,7 @@ const { values: options, positionals: names } = parseArgs({
   options: {
     minutes: { type: "string", default: "5" },
     kills: { type: "string", default: "50" },
+    gigabytes: { type: "string", default: "1" },
     against: { type: "string" },
     partitions: { type: "string" },
   },
@@ -72,6 +75,8 @@ if (!Number.isInteger(kills) || kills < 1) throw new Error(`--kills is ${options
 const partitions = options.partitions === undefined ? undefined : Number(options.partitions);
 if (partitions !== undefined && (!Number.isInteger(partitions) || partitions < 1))
   throw new Error(`--partitions is ${options.partitions}; use a whole number above 0`);
+const gigabytes = Number(options.gigabytes);
+if (!(gigabytes > 0)) throw new Error(`--gigabytes is ${options.gigabytes}; use a number above 0`);
 const known = Object.keys({ ...MEASUREMENTS, ...FAULT_LOOPS });
 const unknown = names.find((name) => !known.includes(name));
 if (unknown !== undefined) throw new Error(`there is no measurement ${unknown}; use ${known.join(", ")}`);
