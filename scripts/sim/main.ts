@@ -34,12 +34,16 @@ const options = await yargs(hideBin(process.argv))
     queues: { type: "boolean", default: false, describe: "Clients use queue groups instead of producers and consumer groups. The pace is then 1" },
     operations: { type: "boolean", default: false, describe: "Brokers join and leave, and partitions move. Combines with the other options" },
     transactions: { type: "boolean", default: false, describe: "Clients use transactions. The pace is then 1" },
+    compaction: { type: "boolean", default: false, describe: "Clients use a compacted topic, with tombstones and tables. The pace is then 1" },
     jobs: { type: "number", requiresArg: true, default: 2, describe: "Number of processes" },
     lines: { type: "number", requiresArg: true, default: 400, describe: "With --seed: number of lines from the end of the trace to print" },
   })
   .example("$0 --seed 42", "repeat one run")
   .example("$0 --seeds 1..500 --minutes 5 --jobs 2", "run many seeds")
-  .check(({ queues, transactions }) => !(queues && transactions) || "use either --queues or --transactions")
+  .check(
+    ({ queues, transactions, compaction }) =>
+      [queues, transactions, compaction].filter(Boolean).length <= 1 || "use one of --queues, --transactions and --compaction",
+  )
   .strict()
   .version(false)
   .parseAsync();
@@ -48,7 +52,7 @@ if (options.seed !== undefined) await repeatRun(options.seed);
 else await runMany(options.seeds.split(",").flatMap(rangesOf));
 
 async function repeatRun(seed: number): Promise<void> {
-  const { minutes, pace, brokers, queues, transactions, operations } = options;
+  const { minutes, pace, brokers, queues, transactions, compaction, operations } = options;
   const mode = options.mode === "both" ? modeOf(seed) : options.mode;
   const outcome = await new ClusterSimulation({
     seed,
@@ -58,6 +62,7 @@ async function repeatRun(seed: number): Promise<void> {
     brokers,
     queues,
     transactions,
+    compaction,
     operations,
     linesMax: Math.max(0, options.lines),
   }).run();
@@ -65,16 +70,16 @@ async function repeatRun(seed: number): Promise<void> {
   console.log(`seed ${seed}, ${mode} the promise, trace hash ${outcome.hash}`);
   console.log(summaryOf({ seeds: 1, tally: outcome.tally, violations: outcome.violation === undefined ? 0 : 1 }));
   if (outcome.violation === undefined) return;
-  console.error(reportOf({ seed, mode, minutes, pace, brokers, queues, transactions, operations, report: outcome.violation.report() }));
+  console.error(reportOf({ seed, mode, minutes, pace, brokers, queues, transactions, compaction, operations, report: outcome.violation.report() }));
   process.exitCode = 1;
 }
 
 async function runMany(ranges: readonly SeedRange[]): Promise<void> {
-  const { mode, minutes, pace, brokers, queues, transactions, operations, jobs } = options;
+  const { mode, minutes, pace, brokers, queues, transactions, compaction, operations, jobs } = options;
   const sum: Total = { seeds: 0, violations: 0, tally: emptyTally(), realMs: 0 };
   for (const range of ranges) {
     const total = await runSeeds(
-      { range, jobs, minutes, pace, brokers, queues, transactions, operations, mode: mode === "both" ? modeOf : () => mode },
+      { range, jobs, minutes, pace, brokers, queues, transactions, compaction, operations, mode: mode === "both" ? modeOf : () => mode },
       (failure) => console.error(`${reportOf(failure)}\n`),
     );
     addTotal(sum, total);

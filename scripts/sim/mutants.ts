@@ -28,7 +28,7 @@ const options = await yargs(hideBin(process.argv))
   .parseAsync();
 
 /** The option of `npm run sim` that selects the clients. */
-type Workload = "queues" | "transactions" | "operations" | undefined;
+type Workload = "queues" | "transactions" | "compaction" | "operations" | undefined;
 
 interface Finding {
   readonly mutant: Mutant;
@@ -59,7 +59,8 @@ async function find(mutant: Mutant): Promise<Finding> {
   try {
     const { leftTo } = mutant;
     if (leftTo !== undefined) return { mutant, foundBy: (await failsTests(build.folder, leftTo)) ? leftTo : undefined };
-    const workload = mutant.part === "queues" || mutant.part === "transactions" || mutant.part === "operations" ? mutant.part : undefined;
+    const workload =
+      mutant.part === "queues" || mutant.part === "transactions" || mutant.part === "compaction" || mutant.part === "operations" ? mutant.part : undefined;
     for (let first = 1; first <= seeds; ) {
       const failure = await firstFailure({ first, count: seeds - first + 1 }, workload, build.worker);
       if (failure === undefined) break;

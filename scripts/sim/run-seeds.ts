@@ -16,6 +16,7 @@ export interface SeedsOptions {
   readonly brokers?: number | undefined;
   readonly queues?: boolean | undefined;
   readonly transactions?: boolean | undefined;
+  readonly compaction?: boolean | undefined;
   readonly operations?: boolean | undefined;
   /** Whether to start no more seeds after a violation. */
   readonly stopAtFirst?: boolean;
@@ -25,7 +26,7 @@ export interface SeedsOptions {
 
 /** Runs seeds in `jobs` processes. Calls `onFailure` for each violation. */
 export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failure) => void): Promise<Total> {
-  const { range, jobs, minutes, mode, pace, brokers, queues, transactions, operations, stopAtFirst = false, worker = WORKER } = options;
+  const { range, jobs, minutes, mode, pace, brokers, queues, transactions, compaction, operations, stopAtFirst = false, worker = WORKER } = options;
   const startMs = performance.now();
   const tally = emptyTally();
   const progress = showProgressBar("seeds");
@@ -36,7 +37,7 @@ export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failu
     try {
       while (!isOver()) {
         const seed = next++;
-        const task: Task = { seed, mode: mode(seed), minutes, pace, brokers, queues, transactions, operations };
+        const task: Task = { seed, mode: mode(seed), minutes, pace, brokers, queues, transactions, compaction, operations };
         const answer = await child.call("run", task);
         done += 1;
         addTally(tally, answer.tally);

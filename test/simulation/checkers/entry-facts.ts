@@ -1,8 +1,10 @@
 import { crc32 } from "node:zlib";
 import { EntryKind } from "../../../src/base/entry-kind.js";
 import { endOffsetOf, type Frame } from "../../../src/base/frame.js";
+import { type Offset, offset } from "../../../src/base/ids.js";
 import { decodeProducersEntry } from "../../../src/base/producers-entry.js";
 import { decodeTrimEntry } from "../../../src/base/trim-entry.js";
+import { decodeStep } from "../../../src/broker/compaction/pass-steps.js";
 import { mixed } from "./known-entries.js";
 import type { EntryFacts } from "./observations.js";
 
@@ -26,9 +28,15 @@ export function factsOf(frame: Frame): EntryFacts {
   digest = mixed(digest, priority);
   digest = mixed(digest, uncompressedBytes);
   digest = mixed(digest, body.length);
-  const trimsBefore = kind === EntryKind.trim ? decodeTrimEntry(body) : undefined;
+  const trimsBefore = droppableBefore(frame);
   const forgets = kind === EntryKind.producers ? decodeProducersEntry(body).forgotten : undefined;
   const isOfProducer = producerId !== 0 && trimsBefore === undefined && forgets === undefined;
   const producer = isOfProducer ? { id: producerId, epoch: producerEpoch, baseSequence } : undefined;
   return { index, term: inTerm, kind, baseOffset, endOffset: endOffsetOf(frame), digest, bodyCrc32, trimsBefore, producer, forgets };
+}
+
+function droppableBefore({ kind, body }: Frame): Offset | undefined {
+  if (kind === EntryKind.trim) return decodeTrimEntry(body);
+  const step = kind === EntryKind.compactionStep ? decodeStep(body).step : undefined;
+  return step?.kind === "chunk" ? offset(step.wholeTo) : undefined;
 }

@@ -12,7 +12,7 @@ export interface EntryFacts extends LogPosition {
   readonly digest: number;
   /** Checksum of the batch as the producer sent it. */
   readonly bodyCrc32: number;
-  /** For a trim: once it is committed, records below this offset may be deleted. */
+  /** For a trim or a chunk of compaction: once it is committed, the batches below this offset may be deleted. */
   readonly trimsBefore?: Offset | undefined;
   /** For records with a sequence: their idempotent producer. */
   readonly producer?: { readonly id: number; readonly epoch: number; readonly baseSequence: number } | undefined;

@@ -1,6 +1,7 @@
 import { brokerMutants } from "./broker-mutants.js";
 import { clientMutants } from "./client-mutants.js";
 import { clusterMutants } from "./cluster-mutants.js";
+import { compactionMutants } from "./compaction-mutants.js";
 import { consensusMutants } from "./consensus-mutants.js";
 import { groupMutants } from "./group-mutants.js";
 import type { Mutant } from "./mutant.js";
@@ -24,5 +25,6 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...queueMutants,
   ...transactionMutants,
   ...operationMutants,
+  ...compactionMutants,
   ...consensusMutants,
 ];

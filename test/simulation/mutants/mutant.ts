@@ -15,7 +15,19 @@ export interface Edit {
   readonly replace: string;
 }
 
-export const PARTS = ["consensus", "storage", "replica", "cluster", "broker", "client", "groups", "queues", "transactions", "operations"] as const;
+export const PARTS = [
+  "consensus",
+  "storage",
+  "replica",
+  "cluster",
+  "broker",
+  "client",
+  "groups",
+  "queues",
+  "transactions",
+  "compaction",
+  "operations",
+] as const;
 export type Part = (typeof PARTS)[number];
 
 type EditList = readonly (readonly [file: string, find: string, replace: string])[];

@@ -97,7 +97,7 @@ export class BrokerObserver implements ReplicaManagerObserver {
   }
 
   #observeMachine(id: ReplicaSetId, machine: StateMachine): void {
-    const { names, groups, queues, transactions, trims, producers } = this.#options.cluster.options;
+    const { names, groups, queues, transactions, compaction, trims, producers } = this.#options.cluster.options;
     if (machine instanceof MetadataMachine) {
       this.#metadata = machine;
       names.watch(machine);
@@ -111,17 +111,19 @@ export class BrokerObserver implements ReplicaManagerObserver {
     groups?.observePartition(id, machine);
     queues?.observePartition(id, machine);
     transactions?.observePartition(id, machine, this.#options.process);
+    compaction?.observePartition(id, machine);
   }
 
   #observeProposals(replica: LocalReplica, checker: ReplicaSetChecker): void {
     const { cluster, process } = this.#options;
-    const { world, queues, transactions } = cluster.options;
+    const { world, queues, transactions, compaction } = cluster.options;
     this.#observed.add(replica);
     const propose = replica.propose.bind(replica);
     replica.propose = (proposal, done, options) => {
       const atMs = world.nowMs;
       const refused = queues?.proposed(replica.replicaSetId, replica.term, proposal);
       transactions?.proposed(replica.replicaSetId, proposal);
+      compaction?.proposed(proposal);
       propose(
         proposal,
         (outcome) => {

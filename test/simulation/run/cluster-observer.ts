@@ -13,6 +13,7 @@ import type { SimProcess } from "../kernel/sim-process.js";
 import type { World } from "../kernel/world.js";
 import { BrokerObserver } from "./broker-observer.js";
 import { replicasBySet } from "./cluster-state.js";
+import type { CompactionObserver } from "./compaction/compaction-observer.js";
 import type { GroupObserver } from "./group-observer.js";
 import type { PartitionNames } from "./partition-names.js";
 import type { ProducerObserver } from "./producer-observer.js";
@@ -31,6 +32,8 @@ export interface ClusterObserverOptions {
   readonly queues: QueueObserver | undefined;
   /** Undefined in a run without transactions. */
   readonly transactions: TransactionObserver | undefined;
+  /** Undefined in a run without a compacted topic. */
+  readonly compaction: CompactionObserver | undefined;
 }
 
 /** Reports everything that happens in the brokers to the checkers of their replica sets. */

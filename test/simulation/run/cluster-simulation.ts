@@ -7,6 +7,9 @@ import { World } from "../kernel/world.js";
 import { SimNetwork } from "../network/sim-network.js";
 import { ClusterObserver } from "./cluster-observer.js";
 import { describeReplicas, mayHaveHalted, whyClusterUnsettled } from "./cluster-state.js";
+import { CompactionClients } from "./compaction/compaction-clients.js";
+import { CompactionObserver } from "./compaction/compaction-observer.js";
+import { withCompaction } from "./compaction/compaction-plan.js";
 import { createWorkload } from "./create-workload.js";
 import { FaultInjector } from "./fault-injector.js";
 import { FinalReads } from "./final-reads.js";
@@ -70,6 +73,7 @@ export class ClusterSimulation {
   readonly groups: GroupClients;
   readonly queues: QueueClients | undefined;
   readonly transactions: TransactionClients | undefined;
+  readonly compaction: CompactionClients | undefined;
   readonly tally = emptyTally();
   readonly #faults: FaultInjector;
   readonly #changes: ClusterChanges | undefined;
@@ -90,6 +94,7 @@ export class ClusterSimulation {
     const groupObserver = new GroupObserver(now, onViolation);
     const queueObserver = plan.queues && new QueueObserver({ world, plan, names, recorder, onViolation });
     const transactionObserver = plan.transactions && new TransactionObserver({ world, plan: plan.transactions, names, recorder, onViolation });
+    const compactionObserver = plan.compaction && new CompactionObserver(world, plan, names);
     this.observer = new ClusterObserver({
       world,
       names,
@@ -98,6 +103,7 @@ export class ClusterSimulation {
       groups: plan.groups.length > 0 ? groupObserver : undefined,
       queues: queueObserver,
       transactions: transactionObserver,
+      compaction: compactionObserver,
     });
     this.brokers = this.#createBrokers();
     const brokers = this.addresses;
@@ -110,7 +116,11 @@ export class ClusterSimulation {
       plan.transactions &&
       transactionObserver &&
       new TransactionClients({ world, network, plan: plan.transactions, brokers, connect, observer: transactionObserver, isReady });
-    const others = [...(this.queues?.senders ?? []), ...(this.transactions?.others ?? [])];
+    this.compaction =
+      plan.compaction &&
+      compactionObserver &&
+      new CompactionClients({ world, network, plan: plan.compaction, brokers, connect, observer: compactionObserver, isReady });
+    const others = [...(this.queues?.senders ?? []), ...(this.transactions?.others ?? []), ...(this.compaction?.writers ?? [])];
     this.clients = [...createWorkload({ world, network, plan, brokers, recorder }), ...others, ...this.#finishers];
     this.#faults = new FaultInjector(this);
     this.#changes = plan.operations && new ClusterChanges(this, this.#faults.keeper, plan.operations);
@@ -133,6 +143,7 @@ export class ClusterSimulation {
     tally.commits = groups.observer.commits;
     this.queues?.observer.addTo(tally);
     this.transactions?.observer.addTo(tally);
+    this.compaction?.observer.addTo(tally);
     return { hash: world.trace.hash, tally, violation, lines: world.trace.lines() };
   }
 
@@ -142,7 +153,7 @@ export class ClusterSimulation {
 
   /** The clients that go on after the faults, until they have processed all records. */
   get #finishers(): SimClient[] {
-    return [...this.groups.clients, ...(this.queues?.finishers ?? []), ...(this.transactions?.finishers ?? [])];
+    return [...this.groups.clients, ...(this.queues?.finishers ?? []), ...(this.transactions?.finishers ?? []), ...(this.compaction?.finishers ?? [])];
   }
 
   async #run(): Promise<void> {
@@ -174,12 +185,14 @@ export class ClusterSimulation {
     this.groups.faultsEnded();
     this.queues?.faultsEnded();
     this.transactions?.faultsEnded();
+    this.compaction?.faultsEnded();
     for (const client of clients) client.end();
     const isAnswered = await this.#until(() => clients.every(({ isDone }) => isDone));
     if (mustServe && !isAnswered && !mayHaveHalted(this.#managers())) throw this.#timeout("every request is answered or refused");
     if (this.plan.groups.length > 0) await this.#settleGroups(mustServe);
     if (this.queues !== undefined) await this.#settleQueues(this.queues, mustServe);
     if (this.transactions !== undefined) await this.#settleTransactions(this.transactions, mustServe);
+    if (this.compaction !== undefined) await this.#settleCompaction(this.compaction, mustServe);
     for (const client of [...clients, ...this.#finishers]) client.crash();
     finalReads.start();
     const isRead = await this.#until(() => finalReads.isDone, mustServe || this.transactions === undefined ? SETTLE_MS : SETTLE_MS / 8);
@@ -190,7 +203,8 @@ export class ClusterSimulation {
     }
     if (!isRead) throw this.#timeout("every partition has a leader and can be read");
     // This wait would be a third of a run with queue groups or transactions, and the other runs check what happens in it.
-    if (this.queues === undefined && this.transactions === undefined) await this.world.run(this.world.nowMs + LAST_TIME_ENTRY_MS * this.plan.pace);
+    if (this.queues === undefined && this.transactions === undefined && this.compaction === undefined)
+      await this.world.run(this.world.nowMs + LAST_TIME_ENTRY_MS * this.plan.pace);
     while (!(await this.#compareReplicas()));
   }
 
@@ -235,6 +249,15 @@ export class ClusterSimulation {
     await waitFor(() => observer.whyUnsettled());
     for (const client of finishers) client.end();
     await waitFor(() => (finishers.every(({ isDone, process }) => isDone || process === undefined) ? observer.whyUnsettled() : "a client has not closed"));
+  }
+
+  /** Waits until compaction has done its work, and all readers have arrived at the last writes. */
+  async #settleCompaction(compaction: CompactionClients, mustServe: boolean): Promise<void> {
+    compaction.writersEnded();
+    const isSettled = await this.#until(() => compaction.unfinished().length === 0, mustServe ? SETTLE_MS : SETTLE_MS / 4);
+    if (!this.observer.isDeceived) compaction.observer.check();
+    if (isSettled || !mustServe || mayHaveHalted(this.#managers())) return;
+    throw this.#timeout(`compaction removes all replaced records, and readers reach the end (${compaction.unfinished().join(", ")})`);
   }
 
   /**
@@ -306,7 +329,8 @@ export class ClusterSimulation {
           journalBytesMax,
           inflightBytesMax,
           // A group that expired would process its records again.
-          keepsGroups: plan.transactions !== undefined,
+          keepsGroups: plan.transactions !== undefined || plan.compaction !== undefined,
+          compactionMemoryBytes: plan.compaction?.memoryBytes,
           observer,
           onDeath: (broker) => this.#faults.keeper.startSoon(broker),
           onEnd: (broker, reason) => this.#faults.keeper.ended(broker, reason),
@@ -316,6 +340,11 @@ export class ClusterSimulation {
 }
 
 function planOf(world: World, options: PlanOptions): Plan {
+  if (options.compaction === true) {
+    const random = world.random("compaction plan");
+    const brokers = options.brokers ?? (random.oneIn(8) ? 4 + random.below(2) : 3);
+    return withCompaction(drawPlan(world.random("plan"), { ...options, pace: 1, brokers }), random);
+  }
   if (options.queues !== true && options.transactions !== true) return drawPlan(world.random("plan"), options);
   // The timers of queue groups and transactions have no settings, so a slower pace would only add idle events.
   if (options.queues === true) return withQueues(drawPlan(world.random("plan"), { ...options, pace: 1 }), world.random("queue plan"));

@@ -43,6 +43,8 @@ export class FinalReads {
 
   async #readAll(quire: Quire, isOn: () => boolean): Promise<void> {
     for (const [name, partitions] of this.#topics) {
+      // The compacted topic has its own readers and checks.
+      if (name === this.#simulation.plan.compaction?.topic.name) continue;
       for (let partition = 0; partition < partitions && isOn(); partition++) {
         while (isOn() && !(await this.#read(quire, name, partition)));
       }

@@ -146,5 +146,5 @@ export class Operator {
   }
 }
 
-const create = (quire: Quire, { name, partitions, replicas, w, r, retention }: TopicPlan): Promise<unknown> =>
-  quire.topic(name).create({ partitions, replicas, writeQuorum: w, readQuorum: r, ifNotExists: true, ...(retention !== undefined && { settings: retention }) });
+const create = (quire: Quire, { name, partitions, replicas, w, r, retention, settings }: TopicPlan): Promise<unknown> =>
+  quire.topic(name).create({ partitions, replicas, writeQuorum: w, readQuorum: r, ifNotExists: true, settings: { ...retention, ...settings } });

@@ -1,6 +1,8 @@
 import { KIB, MIB } from "../../../src/base/limits.js";
 import { quorumProblem } from "../../../src/base/quorum-settings.js";
+import type { TopicSettings } from "../../../src/client/index.js";
 import type { RandomStream } from "../kernel/random-stream.js";
+import type { CompactionPlan } from "./compaction/compaction-plan.js";
 import { FAULT_KINDS, type FaultKind, isDeceptive, isDestructive } from "./fault-kinds.js";
 import { drawGroups, type GroupPlan } from "./group-plan.js";
 import type { QueuesPlan } from "./queues/queue-plan.js";
@@ -20,6 +22,7 @@ export interface TopicPlan {
   readonly r: number;
   /** Segments are short, and the retention job deletes old ones. */
   readonly retention: { readonly segmentAgeMs: number; readonly retentionMs: number } | undefined;
+  readonly settings?: TopicSettings;
 }
 
 export interface ProducerPlan {
@@ -77,6 +80,8 @@ export interface Plan {
   readonly transactions?: TransactionsPlan;
   /** Set only in a run with `PlanOptions.operations`. */
   readonly operations?: OperationsPlan;
+  /** Set only in a run with `PlanOptions.compaction`. */
+  readonly compaction?: CompactionPlan;
   /** The mean time between two faults of each kind. Kinds without a time do not happen. */
   readonly faultSeconds: FaultSeconds;
   /**
@@ -108,6 +113,8 @@ export interface PlanOptions {
   readonly transactions?: boolean | undefined;
   /** Whether brokers join and leave, and partitions move. */
   readonly operations?: boolean | undefined;
+  /** Whether the clients use a compacted topic. */
+  readonly compaction?: boolean | undefined;
 }
 
 /** Draws what happens in a run: the size of the cluster, its topics, clients and faults. */

@@ -32,6 +32,7 @@ export interface SimBrokerOptions {
   readonly inflightBytesMax: number;
   /** Whether consumer groups without members are kept for the whole run. */
   readonly keepsGroups?: boolean;
+  readonly compactionMemoryBytes?: number | undefined;
   readonly observer: { observe(...parts: Parameters<ClusterObserver["observe"]>): ReplicaManagerObserver };
   /** Called after the process has died, for any reason. */
   readonly onDeath: (broker: SimBroker) => void;
@@ -133,7 +134,7 @@ export class SimBroker {
 }
 
 function configOf(options: SimBrokerOptions, { isFounder }: { readonly isFounder: boolean }): Config {
-  const { nodeId, founders, racks, pace, journalBytesMax, inflightBytesMax, keepsGroups, brokers = founders } = options;
+  const { nodeId, founders, racks, pace, journalBytesMax, inflightBytesMax, keepsGroups, compactionMemoryBytes, brokers = founders } = options;
   const others = Array.from({ length: brokers }, (_, at) => at + 1).filter((other) => other !== nodeId);
   const peers = Array.from({ length: founders }, (_, at) => `${at + 1}@b${at + 1}:${PEER_PORT}`).join(",");
   const { config } = resolve({
@@ -157,6 +158,7 @@ function configOf(options: SimBrokerOptions, { isFounder }: { readonly isFounder
       "disk-reserve-bytes": "1MiB",
       "journal-append-bytes-max": `${journalBytesMax}B`,
       "replication-inflight-bytes-max": `${inflightBytesMax}B`,
+      ...(compactionMemoryBytes !== undefined && { "compaction-memory-bytes": `${compactionMemoryBytes}B` }),
     },
   });
   return { ...config, cache: { ...config.cache, bytesMax: CACHE_BYTES } };

@@ -20,6 +20,10 @@ export interface Tally {
   /** The replicas that were deleted after they had moved away or their move was cancelled, and the brokers that were removed. */
   movedReplicas: number;
   removedBrokers: number;
+  /** Of a compacted topic: all records, those that compaction has removed, and the comparisons of tables and readers with the last writes. */
+  keyedRecords: number;
+  compactedRecords: number;
+  views: number;
   elections: number;
   /** The runs in the mode `within` in which a partition halted because its logs were in doubt. */
   halted: number;
@@ -43,6 +47,9 @@ export const emptyTally = (): Tally => ({
   abortedRecords: 0,
   movedReplicas: 0,
   removedBrokers: 0,
+  keyedRecords: 0,
+  compactedRecords: 0,
+  views: 0,
   elections: 0,
   halted: 0,
   faults: {},
