@@ -193,15 +193,15 @@ export class Cursor {
       this.#position = offset(compactedOffset(replica));
       return undefined;
     }
-    let runs = chunk.records === 0 ? [] : this.#chunks.find(chunk);
-    if (runs === undefined) {
+    let fragments = chunk.records === 0 ? [] : this.#chunks.find(chunk);
+    if (fragments === undefined) {
       if (disk.turn === undefined) return await this.#awaitTurn(replica, options, disk);
-      runs = await this.#chunks.load(replica.log, chunk);
+      fragments = await this.#chunks.load(replica.log, chunk);
       disk.bytes += chunk.bytes;
       if (directory?.next(this.#position) !== chunk) return undefined;
     }
     const to = Math.min(chunk.to, compactedOffset(replica));
-    const { frames, next } = this.#chunks.take(chunk, runs, { from: this.#position, to, bytesMax: options.bytesMax, atLeastOne: options.atLeastOne });
+    const { frames, next } = this.#chunks.take(chunk, fragments, { from: this.#position, to, bytesMax: options.bytesMax, atLeastOne: options.atLeastOne });
     this.#position = offset(next);
     return frames.length > 0 || next < to ? frames : undefined;
   }

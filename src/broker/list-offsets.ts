@@ -6,8 +6,8 @@ import { MIB } from "../base/limits.js";
 import type { TopicPartition } from "../cluster/view.js";
 import { EntryKind, type Replica } from "../replica/replica-ports.js";
 import { ChunkDirectory } from "./compaction/chunk-directory.js";
-import { findRun } from "./compaction/read-chunk.js";
-import { type Run, runOfFrame } from "./compaction/runs.js";
+import { type Fragment, fragmentOfFrame } from "./compaction/fragments.js";
+import { findFragment } from "./compaction/read-chunk.js";
 import { type ConfirmOptions, confirm } from "./confirm-read.js";
 import type { Position } from "./data-plane-port.js";
 import { findState } from "./partition-state.js";
@@ -62,17 +62,17 @@ async function atTimestamp(replica: Replica, timestampMs: number): Promise<Omit<
 }
 
 /** Searches the chunks and then the batches after them. Compaction may move records from the latter to the former meanwhile. */
-async function findBatch(replica: Replica, timestampMs: number, start: Offset): Promise<Run | undefined> {
+async function findBatch(replica: Replica, timestampMs: number, start: Offset): Promise<Fragment | undefined> {
   const isLate = ({ maxTimestampMs }: { readonly maxTimestampMs: number }): boolean => maxTimestampMs >= timestampMs;
   for (let from = start; ; ) {
     const directory = findState(replica, ChunkDirectory);
     const searchedTo = offset(Math.max(from, compactedOffset(replica)));
-    const compacted = directory && (await findRun(replica.log, directory, { from, mayHave: isLate, isWanted: isLate }));
+    const compacted = directory && (await findFragment(replica.log, directory, { from, mayHave: isLate, isWanted: isLate }));
     if (compacted !== undefined || searchedTo >= replica.highWatermark) return compacted;
     from = searchedTo;
     try {
       const frame = await findFrame(replica, timestampMs, from);
-      if (compactedOffset(replica) <= from) return frame && runOfFrame(frame);
+      if (compactedOffset(replica) <= from) return frame && fragmentOfFrame(frame);
     } catch (thrown) {
       if (compactedOffset(replica) <= from) throw thrown;
     }

@@ -24,7 +24,7 @@ export const readableOffset = (replica: Replica): Offset =>
 
 const NONE = new OffsetSet();
 
-/** Returns the offsets of the records of aborted transactions, and the gaps of a copy. The result is reliable only from the earliest and the compacted offset on. */
+/** Returns the offsets of the records of aborted transactions, and the gaps of a copy. Those of trimmed or compacted records may be missing. */
 export const abortedOffsets = (replica: Replica): Pick<OffsetSet, "has" | "count" | "nextGap"> => findState(replica, AbortedOffsets) ?? NONE;
 
 /** Returns how many offsets of a range have no record for consumers. Within a chunk, the number is an estimate. */

@@ -200,11 +200,12 @@ function compare(committed: GroupOffset, { replica, writer, records, row, lag, n
   const next = offset(aborted.nextGap(Math.max(committed.offset ?? 0, earliestOffset(replica))));
   const end = readableOffset(replica);
   row.recordsPerSecond += writer.rateOf(group);
-  if (next >= end) {
+  const lagRecords = next < end ? end - next - countAbsent(replica, next, end) : 0;
+  if (lagRecords === 0) {
     records.forget(group);
     return;
   }
-  lag.lagRecords = end - next - countAbsent(replica, next, end);
+  lag.lagRecords = lagRecords;
   row.lagRecords += lag.lagRecords;
   const movedMs = committed.offset === undefined ? records.begunMs(group, nowMs) : committed.committedMs;
   const acceptedMs = records.timeOf(group, next, { end, nowMs });

@@ -96,7 +96,10 @@ export interface Log {
    */
   date(now: Moment): void;
 
-  /** Drops the segments that are completely on disk and end at or before entry `through`, but never the newest segment. Resolves with the new `logStart`. */
+  /**
+   * Drops the segments that are completely on disk and end at or before entry `through`, but never the newest segment. With `flush: interval`, syncs all
+   * entries first. Resolves with the new `logStart`.
+   */
   dropThrough(through: LogIndex): Promise<LogPosition>;
 
   /** Removes all entries, and lets the log begin after `start`, the position of a snapshot. Resolves when the change is on disk. */

@@ -6,8 +6,8 @@ import { decodeGroupOffsetsEntry, encodeGroupOffsetsEntry } from "../../src/base
 import { nodeId, offset, replicaId, replicaSetId } from "../../src/base/ids.js";
 import { decodeProducersEntry, encodeProducersEntry } from "../../src/base/producers-entry.js";
 import { decodeTrimEntry, encodeTrimEntry } from "../../src/base/trim-entry.js";
+import { decodeFragments, type Fragment, FragmentTableWriter } from "../../src/broker/compaction/fragments.js";
 import { decodeStep, encodeStep } from "../../src/broker/compaction/pass-steps.js";
-import { decodeRuns, type Run, RunTableWriter } from "../../src/broker/compaction/runs.js";
 import { encodeOrigins, readOrigins } from "../../src/broker/copies/copy-state.js";
 import { ByteReader } from "../../src/broker/queues/state/bytes.js";
 import { decodeCarriedRecords, encodeCarried } from "../../src/broker/queues/state/carried-entry.js";
@@ -76,7 +76,7 @@ const voters = { voters: [1, 2, 3].map((id) => ({ replicaId: replicaId(id), node
 const grant = { kind: "grant", group: 1, lease: 2, worker: "w", leaseMs: 500, offsets: [4, 5, 9] } as const;
 const commit = { kind: "commit", group: "billing", generation: 2, offset: offset(9) } as const;
 
-const run: Run = {
+const fragment: Fragment = {
   baseOffset: 9,
   recordCount: 2,
   term: 3,
@@ -92,16 +92,16 @@ const run: Run = {
 };
 
 function encodedChunk(): Buffer {
-  const table = new RunTableWriter();
-  for (const each of [run, { ...run, baseOffset: 20, baseTimestampMs: 5, compression: 0, recordIndex: undefined } as const]) table.add(each);
+  const table = new FragmentTableWriter();
+  for (const each of [fragment, { ...fragment, baseOffset: 20, baseTimestampMs: 5, compression: 0, recordIndex: undefined } as const]) table.add(each);
   const summary = { records: 2, hiddenBytes: 7, maxTimestampMs: 2 ** 41, newestMs: 2 ** 40 };
-  const content = { summary, table: table.written, uncompressedBytes: 0, bodies: Buffer.concat([run.body, run.body]) };
-  return encodeStep({ pass: 4, sequence: 1, step: { kind: "chunk", from: 8, to: 30, wholeTo: 22, ...content } });
+  const content = { summary, table: table.written, uncompressedBytes: 0, bodies: Buffer.concat([fragment.body, fragment.body]) };
+  return encodeStep({ pass: 4, sequence: 1, step: { kind: "chunk", from: 8, to: 30, wholeTo: 22, fragmentsFrom: 9, fragmentsTo: 22, ...content } });
 }
 
 function decodeCompactionStep(bytes: Buffer): unknown {
   const { step } = decodeStep(bytes);
-  return step.kind === "chunk" ? decodeRuns(step.table, step.bodies) : step;
+  return step.kind === "chunk" ? decodeFragments(step.table, step.bodies) : step;
 }
 
 const passEnd = { kind: "end", cleanTo: 30, tombstonesTo: 9, hasTombstones: true, isPartial: false } as const;

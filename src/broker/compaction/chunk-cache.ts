@@ -3,8 +3,8 @@ import { frameBytes } from "../../base/frame-codec.js";
 import type { RecordCodec } from "../queues/record-codec.js";
 import { firstPosition } from "../queues/state/first-position.js";
 import type { Chunk } from "./chunk-directory.js";
+import { endOfFragment, type Fragment, frameOfFragment } from "./fragments.js";
 import { type ChunkLog, readChunk } from "./read-chunk.js";
-import { endOfRun, frameOfRun, type Run } from "./runs.js";
 
 const CHUNKS_MAX = 8;
 
@@ -20,41 +20,41 @@ export interface ChunkRequest {
 export class ChunkCache {
   readonly #records: Pick<RecordCodec, "uncompress">;
   /** In the order of their last use. */
-  readonly #runs = new Map<Chunk, readonly Run[]>();
+  readonly #fragments = new Map<Chunk, readonly Fragment[]>();
 
   constructor(records: Pick<RecordCodec, "uncompress">) {
     this.#records = records;
   }
 
-  find(chunk: Chunk): readonly Run[] | undefined {
-    return this.#runs.get(chunk);
+  find(chunk: Chunk): readonly Fragment[] | undefined {
+    return this.#fragments.get(chunk);
   }
 
-  /** Returns the runs that consumers can read. @throws QuireError as `readChunk` */
-  async load(log: ChunkLog, chunk: Chunk): Promise<readonly Run[]> {
-    return (await readChunk(log, chunk, this.#records)).runs.filter(({ isHidden }) => !isHidden);
+  /** Returns the fragments that consumers can read. @throws QuireError as `readChunk` */
+  async load(log: ChunkLog, chunk: Chunk): Promise<readonly Fragment[]> {
+    return (await readChunk(log, chunk, this.#records)).fragments.filter(({ isHidden }) => !isHidden);
   }
 
-  /** Returns the batches for a request, and the offset at which the next one continues. Keeps the runs if some are left. */
-  take(chunk: Chunk, runs: readonly Run[], { from, to, bytesMax, atLeastOne }: ChunkRequest): { readonly frames: Frame[]; readonly next: number } {
+  /** Returns the batches for a request, and the offset at which the next one continues. Keeps the fragments if some are left. */
+  take(chunk: Chunk, fragments: readonly Fragment[], { from, to, bytesMax, atLeastOne }: ChunkRequest): { readonly frames: Frame[]; readonly next: number } {
     const frames: Frame[] = [];
     let bytes = 0;
-    let at = firstPosition(runs.length, (position) => endOfRun(runs[position] as Run) > from);
-    this.#runs.delete(chunk);
-    for (let run = runs[at]; run !== undefined && run.baseOffset < to; run = runs[++at]) {
-      const frame = frameOfRun(run, chunk.index);
+    let at = firstPosition(fragments.length, (position) => endOfFragment(fragments[position] as Fragment) > from);
+    this.#fragments.delete(chunk);
+    for (let fragment = fragments[at]; fragment !== undefined && fragment.baseOffset < to; fragment = fragments[++at]) {
+      const frame = frameOfFragment(fragment, chunk.index);
       bytes += frameBytes(frame);
       if (bytes > bytesMax && !(atLeastOne && frames.length === 0)) {
-        this.#keep(chunk, runs);
-        return { frames, next: Math.max(from, run.baseOffset) };
+        this.#keep(chunk, fragments);
+        return { frames, next: Math.max(from, fragment.baseOffset) };
       }
       frames.push(frame);
     }
     return { frames, next: to };
   }
 
-  #keep(chunk: Chunk, runs: readonly Run[]): void {
-    if (this.#runs.size >= CHUNKS_MAX) for (const oldest of this.#runs.keys()) if (this.#runs.delete(oldest)) break;
-    this.#runs.set(chunk, runs);
+  #keep(chunk: Chunk, fragments: readonly Fragment[]): void {
+    if (this.#fragments.size >= CHUNKS_MAX) for (const oldest of this.#fragments.keys()) if (this.#fragments.delete(oldest)) break;
+    this.#fragments.set(chunk, fragments);
   }
 }

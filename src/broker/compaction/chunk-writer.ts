@@ -3,12 +3,12 @@ import { KIB, limits, MIB } from "../../base/limits.js";
 import type { Moment } from "../../base/ports.js";
 import { Compression } from "../../base/record-batch.js";
 import type { RecordCodec } from "../queues/record-codec.js";
+import { endOfFragment, type Fragment, FragmentTableWriter } from "./fragments.js";
 import type { ChunkStep } from "./pass-steps.js";
-import { type Run, RunTableWriter } from "./runs.js";
 
-/** A chunk is full at this size or this number of runs. A consumer that wants one record reads and decodes its whole chunk. */
+/** A chunk is full at this size or this number of fragments. A consumer that wants one record reads and decodes its whole chunk. */
 export const CHUNK_BYTES = MIB;
-const CHUNK_RUNS = 8_192;
+const CHUNK_FRAGMENTS = 8_192;
 /** A chunk also ends when it replaces this many bytes, so that the log is cut during a pass in which few records remain. */
 const REPLACED_BYTES = 64 * MIB;
 
@@ -22,8 +22,10 @@ export interface ChunkWriterOptions {
 }
 
 class Draft {
-  readonly table = new RunTableWriter();
-  runs = 0;
+  readonly table = new FragmentTableWriter();
+  fragments = 0;
+  fragmentsFrom: number | undefined;
+  fragmentsTo: number | undefined;
   bodyBytes = 0;
   /** The part of `bodyBytes` that was compressed before. */
   compressibleBytes = 0;
@@ -35,7 +37,7 @@ class Draft {
   newestMs = 0;
 }
 
-/** Collects the remaining runs of a pass in chunks, which cover all offsets from `from` on. */
+/** Collects the remaining fragments of a pass in chunks, which cover all offsets from `from` on. */
 export class ChunkWriter {
   readonly #options: ChunkWriterOptions;
   #draft = new Draft();
@@ -51,33 +53,35 @@ export class ChunkWriter {
   }
 
   get isFull(): boolean {
-    const { table, runs, bodyBytes, replacedBytes } = this.#draft;
-    return table.length + bodyBytes >= CHUNK_BYTES || runs >= CHUNK_RUNS || replacedBytes >= REPLACED_BYTES;
+    const { table, fragments, bodyBytes, replacedBytes } = this.#draft;
+    return table.length + bodyBytes >= CHUNK_BYTES || fragments >= CHUNK_FRAGMENTS || replacedBytes >= REPLACED_BYTES;
   }
 
-  /** Whether a run is too much newer than the first one in the chunk. */
-  isTooLate({ acceptedMs }: Run): boolean {
+  /** Whether a fragment is too much newer than the first one in the chunk. */
+  isTooLate({ acceptedMs }: Fragment): boolean {
     return acceptedMs - this.#draft.oldestMs > this.#options.spanMsMax;
   }
 
-  add(run: Run, wasCompressed: boolean): void {
+  add(fragment: Fragment, wasCompressed: boolean): void {
     const draft = this.#draft;
-    const bytes = run.body.length;
+    const bytes = fragment.body.length;
     if (draft.bodyBytes + bytes > this.#bodies.length) this.#bodies = Buffer.concat([this.#bodies], 2 * (draft.bodyBytes + bytes));
-    this.#bodies.set(run.body, draft.bodyBytes);
-    draft.table.add(run);
-    draft.runs += 1;
+    this.#bodies.set(fragment.body, draft.bodyBytes);
+    draft.table.add(fragment);
+    draft.fragments += 1;
+    draft.fragmentsFrom ??= fragment.baseOffset;
+    draft.fragmentsTo = endOfFragment(fragment);
     draft.bodyBytes += bytes;
-    if (wasCompressed && run.compression === Compression.none) draft.compressibleBytes += bytes;
-    if (run.isHidden) draft.hiddenBytes += bytes;
-    else draft.records += run.recordCount;
-    draft.maxTimestampMs = Math.max(draft.maxTimestampMs, run.maxTimestampMs);
-    const acceptedMs = this.#dateOf(run);
+    if (wasCompressed && fragment.compression === Compression.none) draft.compressibleBytes += bytes;
+    if (fragment.isHidden) draft.hiddenBytes += bytes;
+    else draft.records += fragment.recordCount;
+    draft.maxTimestampMs = Math.max(draft.maxTimestampMs, fragment.maxTimestampMs);
+    const acceptedMs = this.#dateOf(fragment);
     draft.oldestMs = Math.min(draft.oldestMs, acceptedMs);
     draft.newestMs = Math.max(draft.newestMs, acceptedMs);
   }
 
-  /** Notes that all runs before `to` are added, and that no batch continues there. */
+  /** Notes that all fragments before `to` are added, and that no batch continues there. */
   passed(to: number, replacedBytes: number): void {
     this.#wholeTo = Math.max(this.#wholeTo, to);
     this.#draft.replacedBytes += replacedBytes;
@@ -94,21 +98,34 @@ export class ChunkWriter {
     const plain = this.#bodies.subarray(0, draft.bodyBytes);
     const compressed = 2 * draft.compressibleBytes > plain.length ? await this.#options.records.gzip(plain) : plain;
     const [bodies, uncompressedBytes] = compressed.length < plain.length ? [compressed, plain.length] : [plain, 0];
-    await this.#options.write({ kind: "chunk", from, to, wholeTo, summary: draft, table: draft.table.written, uncompressedBytes, bodies });
+    // A malformed batch stays whole even if it begins before the log start offset.
+    const { fragmentsFrom = from, fragmentsTo = from } = draft;
+    await this.#options.write({
+      kind: "chunk",
+      from: Math.min(from, fragmentsFrom),
+      to,
+      wholeTo,
+      fragmentsFrom,
+      fragmentsTo,
+      summary: draft,
+      table: draft.table.written,
+      uncompressedBytes,
+      bodies,
+    });
   }
 
-  /** Returns a run that fits into an answer. A record of a compressed batch can be larger than any batch, and then stays compressed. */
-  async shrink(run: Run): Promise<Run> {
-    const body = await this.#options.records.gzip(run.body);
-    if (body.length <= limits.batchBytes) return { ...run, compression: Compression.gzip, body };
+  /** Returns a fragment that fits into an answer. A record of a compressed batch can be larger than any batch, and then stays compressed. */
+  async shrink(fragment: Fragment): Promise<Fragment> {
+    const body = await this.#options.records.gzip(fragment.body);
+    if (body.length <= limits.batchBytes) return { ...fragment, compression: Compression.gzip, body };
     throw new QuireError(
       "RECORD_TOO_LARGE",
-      `the record at offset ${run.baseOffset} is ${body.length} bytes after compression; the limit is ${limits.batchBytes}; write a smaller record with its key`,
+      `the record at offset ${fragment.baseOffset} is ${body.length} bytes after compression; the limit is ${limits.batchBytes}; write a smaller record with its key`,
     );
   }
 
   /** Frames of version 1 have no accepted time, and a time in the future comes from a wrong clock. Such records count as accepted now. */
-  #dateOf({ acceptedMs }: Run): number {
+  #dateOf({ acceptedMs }: Fragment): number {
     const { latestMs, isCertain } = this.#options.now;
     return acceptedMs === 0 || (isCertain && acceptedMs > latestMs) ? latestMs : acceptedMs;
   }

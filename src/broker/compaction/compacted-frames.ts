@@ -3,11 +3,11 @@ import type { Replica } from "../../replica/replica-ports.js";
 import { findState } from "../partition-state.js";
 import type { RecordCodec } from "../queues/record-codec.js";
 import { ChunkDirectory } from "./chunk-directory.js";
+import { endOfFragment, frameOfFragment } from "./fragments.js";
 import { readChunk } from "./read-chunk.js";
-import { endOfRun, frameOfRun } from "./runs.js";
 
 export interface CompactedFrames {
-  /** The runs from the offset on, hidden ones too. */
+  /** The fragments from the offset on, hidden ones too. */
   readonly frames: readonly Frame[];
   /** The ranges without records, from the offset to the end of the frames or of their chunk. */
   readonly removed: readonly { readonly from: number; readonly to: number }[];
@@ -25,11 +25,11 @@ export async function compactedFrames(
   const chunk = directory?.next(offset);
   const end = Math.min(chunk?.to ?? Number.POSITIVE_INFINITY, directory?.compactedTo ?? offset);
   if (chunk === undefined) return { frames: [], removed: [{ from: offset, to: end }] };
-  const { runs } = await readChunk(replica.log, chunk, records);
+  const { fragments } = await readChunk(replica.log, chunk, records);
   if (directory?.next(offset) !== chunk) return await compactedFrames(replica, records, { offset, framesMax });
-  const later = runs.filter((run) => endOfRun(run) > offset && run.baseOffset < end);
+  const later = fragments.filter((fragment) => endOfFragment(fragment) > offset && fragment.baseOffset < end);
   const taken = later.slice(0, framesMax);
-  const starts = [offset, ...taken.map(endOfRun)];
+  const starts = [offset, ...taken.map(endOfFragment)];
   const removed = starts.map((from, at) => ({ from, to: later[at]?.baseOffset ?? end })).filter(({ from, to }) => from < to);
-  return { frames: taken.map((run) => frameOfRun(run, chunk.index)), removed };
+  return { frames: taken.map((fragment) => frameOfFragment(fragment, chunk.index)), removed };
 }

@@ -25,7 +25,7 @@ const SPAN_OF_RETENTION = 1 / 8;
 export interface CompactorOptions {
   readonly replicas: () => Iterable<Replica>;
   readonly view: Pick<ClusterView, "partitionOf" | "self">;
-  readonly queues: Pick<LocalQueues, "duringCompaction">;
+  readonly queues: Pick<LocalQueues, "beforeCompaction">;
   readonly pace: Pick<ReadPace, "turn" | "done">;
   readonly records: RecordCodec;
   /** Returns whether this broker's disk has room for this many more bytes, and reserves them if so. */
@@ -100,14 +100,16 @@ export class Compactor {
 
   /** Returns whether the pass was partial. */
   async #compact(due: Due): Promise<boolean> {
-    const { clock, metrics, logger } = this.#options;
+    const { queues, clock, metrics, logger } = this.#options;
     const { replica, partition, at, plan } = due;
     const beganMs = clock.monotonicMs();
     try {
       if (plan.needsOldRecord && !(await this.#beginsWithOldRecord(due))) return false;
       // Each interrupted pass may have used the overdraft.
       const mayOverdraw = !partition.stateOf(PassState).isBehind;
-      if (!mayOverdraw && !this.#hasRoom(replica, 0)) return false;
+      if ((!mayOverdraw && !this.#hasRoom(replica, 0)) || this.#obstacle(due) !== undefined) return false;
+      // Carried records within the pass would count as growth of the log, and make the next pass due.
+      await queues.beforeCompaction(replica, plan.to);
       if (this.#obstacle(due) !== undefined) return false;
       const { cleanTo, removedRecords, isPartial } = await this.#run(due, replica.log.bytes + (mayOverdraw ? OVERDRAFT_BYTES : 0));
       metrics.counter("quire_compaction_passes_total", { outcome: "completed" }).add();
@@ -123,7 +125,7 @@ export class Compactor {
   }
 
   #run(due: Due, logBytesMax: number): Promise<PassResult> {
-    const { queues, pace, records, random, clock, time, metrics } = this.#options;
+    const { pace, records, random, clock, time, metrics } = this.#options;
     const { replica, partition, settings, plan } = due;
     const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
     const log = new PassLog({
@@ -145,7 +147,6 @@ export class Compactor {
       random,
       pause,
       now: time.now(),
-      prepareQueues: async (end) => (this.#obstacle(due) === undefined ? await queues.duringCompaction(replica, end) : undefined),
       isOldEnough: ({ baseOffset, acceptedMs }) => baseOffset < plan.oldTo || this.#hasAged(acceptedMs, settings),
       tombstonesTo: plan.tombstonesTo,
       spanMsMax: hasRetention(settings) && settings.retentionMs > 0 ? settings.retentionMs * SPAN_OF_RETENTION : Number.POSITIVE_INFINITY,
@@ -153,7 +154,8 @@ export class Compactor {
   }
 
   async #beginsWithOldRecord({ replica: { log }, partition, plan, settings }: Due): Promise<boolean> {
-    const index = await log.indexOfOffset(offset(Math.max(plan.from, partition.firstBatchOffset())));
+    if (plan.from < partition.firstBatchOffset()) return true;
+    const index = await log.indexOfOffset(offset(plan.from));
     const [frame] = await log.read(index, index, 0, "outline");
     return frame !== undefined && this.#hasAged(frame.acceptedTimeMs, settings);
   }

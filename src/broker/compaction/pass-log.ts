@@ -9,10 +9,10 @@ import type { RecordCodec } from "../queues/record-codec.js";
 import type { ReadPace } from "../read-pace.js";
 import { abortedOffsets } from "../readable-range.js";
 import type { Chunk } from "./chunk-directory.js";
+import { type Fragment, fragmentOfFrame } from "./fragments.js";
 import type { PassState } from "./pass-state.js";
 import { type ChunkStep, type EndStep, encodeStep } from "./pass-steps.js";
 import { type ReadChunk, readChunk } from "./read-chunk.js";
-import { type Run, runOfFrame } from "./runs.js";
 
 const READ_BYTES = MIB;
 /** The number of steps that may wait for their commit. A batch of a producer waits behind them. */
@@ -55,7 +55,7 @@ export class PassLog {
     return placed.baseOffset;
   }
 
-  /** Proposes a step. Waits for the commit only if it is the end, or if too many steps are waiting. */
+  /** Proposes a step. Waits only if it is the end, or if too many steps are not applied yet. */
   async write(step: ChunkStep | EndStep): Promise<void> {
     this.#check();
     const body = encodeStep({ pass: this.#pass, sequence: this.#sequence++, step });
@@ -63,7 +63,12 @@ export class PassLog {
       throw new QuireError("DISK_FULL", "the disk of a replica is nearly full; free some space");
     this.#options.writtenBytes.add(body.length);
     this.#proposed.push(this.#propose({ kind: EntryKind.compactionStep, body }));
-    while (this.#proposed.length > (step.kind === "end" ? 0 : PROPOSED_MAX)) {
+    await this.applied(step.kind === "end" ? 0 : PROPOSED_MAX);
+  }
+
+  /** Waits until at most this many of the proposed steps are not applied. */
+  async applied(except = 0): Promise<void> {
+    while (this.#proposed.length > except) {
       const outcome = await this.#proposed.shift();
       if (outcome instanceof Error) throw outcome;
     }
@@ -78,7 +83,7 @@ export class PassLog {
   }
 
   /** Returns the batches from `from` on that begin before `to`, except aborted ones. Reads ahead while the caller works. */
-  async *batches(from: number, to: number): AsyncGenerator<readonly Run[]> {
+  async *batches(from: number, to: number): AsyncGenerator<readonly Fragment[]> {
     const { replica } = this.#options;
     const start = Math.max(from, replica.log.startOffset);
     if (start >= to) return;
@@ -87,16 +92,22 @@ export class PassLog {
       while (reading !== undefined) {
         const frames: Frame[] = await reading;
         const last = frames.at(-1);
-        reading = last !== undefined && endOffsetOf(last) < to ? this.#read(indexPlus(last.index, 1)) : undefined;
+        reading = last !== undefined && endOffsetOf(last) < to ? this.#readAfter(last) : undefined;
         // The failure of the next read is thrown when that read is awaited.
         reading?.catch(() => undefined);
         const aborted = abortedOffsets(replica);
         const isCommitted = (frame: Frame): boolean => !(frame.isTransactional && aborted.has(endOffsetOf(frame) - 1));
-        yield frames.filter((frame) => frame.kind === EntryKind.records && frame.baseOffset < to && isCommitted(frame)).map(runOfFrame);
+        yield frames.filter((frame) => frame.kind === EntryKind.records && frame.baseOffset < to && isCommitted(frame)).map(fragmentOfFrame);
       }
     } finally {
       await reading?.catch(() => undefined);
     }
+  }
+
+  /** Passes over the chunks of earlier passes without reading them all. */
+  async #readAfter(last: Frame): Promise<Frame[]> {
+    const { log } = this.#options.replica;
+    return await this.#read(last.kind === EntryKind.compactionStep ? await log.indexOfOffset(last.baseOffset) : indexPlus(last.index, 1));
   }
 
   #read(from: LogIndex): Promise<Frame[]> {

@@ -27,8 +27,9 @@ interface RecentPass {
   readonly index: number;
   /** The next offset of the log at the beginning. */
   readonly offset: number;
-  /** The log index of the last chunk, and the size of all. */
+  /** The log index of the last chunk, the next offset of the log there, and the size of all chunks. */
   lastIndex: number;
+  lastOffset: number;
   bytes: number;
 }
 
@@ -140,28 +141,33 @@ export class PassState implements ModuleState {
     passes.running = { index, term, newestGroup: this.#newestGroup, sequence: 0, writtenTo: 0 };
     passes.unfinished ??= { index, offset };
     passes.isBehind = true;
-    const all = [...passes.recent, { index, offset, lastIndex: index, bytes: 0 }];
+    const all = [...passes.recent, { index, offset, lastIndex: index, lastOffset: offset, bytes: 0 }];
     passes.recent = all.filter((_, at) => (all[at + 1]?.offset ?? Number.POSITIVE_INFINITY) > Math.max(compactedTo, logStartOffset));
     if (passes.recent.length <= LIST_LENGTH_MAX) return;
     const [first, second] = passes.recent as [RecentPass, RecentPass];
-    passes.recent.splice(0, 2, { ...first, lastIndex: second.lastIndex, bytes: first.bytes + second.bytes });
+    passes.recent.splice(0, 2, { ...first, lastIndex: second.lastIndex, lastOffset: second.lastOffset, bytes: first.bytes + second.bytes });
   }
 
   #fits(step: ChunkStep | EndStep, { writtenTo }: RunningPass, { baseOffset: nextOffset }: Frame, logStartOffset: number): boolean {
     const replacedTo = Math.max(this.#directory.compactedTo, logStartOffset);
     if (step.kind === "end") return step.cleanTo <= replacedTo && step.tombstonesTo <= this.cleanTo;
     const end = Math.min(nextOffset, this.#states.find(OpenTransactions)?.firstNeededOffset() ?? nextOffset);
-    return step.from >= writtenTo && step.from <= Math.max(replacedTo, writtenTo) && step.to <= end;
+    return step.from <= Math.max(replacedTo, writtenTo) && step.to <= end;
   }
 
-  #addChunk({ from, to, wholeTo, summary, table }: ChunkStep, running: RunningPass, entry: Frame, logStartOffset: number): void {
+  #addChunk({ from, to, wholeTo, fragmentsFrom, fragmentsTo, summary }: ChunkStep, running: RunningPass, entry: Frame, logStartOffset: number): void {
     const directory = this.#directory;
     const bytes = frameBytes(entry);
     running.writtenTo = to;
     const pass = this.#passes.recent.at(-1) as RecentPass;
     pass.lastIndex = entry.index;
+    pass.lastOffset = entry.baseOffset;
     pass.bytes += bytes;
-    directory.replace(from, to, table.length === 0 ? undefined : chunkOf({ from, to, index: entry.index, bytes }, summary));
+    directory.replace(
+      from,
+      to,
+      fragmentsFrom === fragmentsTo ? undefined : chunkOf({ from: fragmentsFrom, to: fragmentsTo, index: entry.index, bytes }, summary),
+    );
     directory.trimmed(logStartOffset);
     directory.compactedTo = Math.max(directory.compactedTo, wholeTo);
     directory.lastIndex = entry.index;

@@ -15,8 +15,11 @@ export interface ChunkStep {
   readonly to: number;
   /** The end of the last batch whose records this chunk or earlier ones replace completely. At most `to`. */
   readonly wholeTo: number;
+  /** The start of the first fragment and the end of the last one. Both are `from` if no record of the range remains. */
+  readonly fragmentsFrom: number;
+  readonly fragmentsTo: number;
   readonly summary: ChunkSummary;
-  /** The descriptions of the runs (`runs.ts`). Empty if no record of the range remains. */
+  /** The descriptions of the fragments (`fragments.ts`). */
   readonly table: Buffer;
   /** The size of `bodies` before compression with gzip; 0 if they are not compressed. */
   readonly uncompressedBytes: number;
@@ -54,7 +57,7 @@ export function encodeStep({ pass, sequence, step }: NumberedStep): Buffer {
     for (const value of [step.cleanTo, step.tombstonesTo, Number(step.hasTombstones), Number(step.isPartial)]) writer.number(value);
     return writer.written;
   }
-  for (const value of [step.from, step.to, step.wholeTo, step.uncompressedBytes]) writer.number(value);
+  for (const value of [step.from, step.to, step.wholeTo, step.fragmentsFrom, step.fragmentsTo, step.uncompressedBytes]) writer.number(value);
   writeSummary(writer, step.summary);
   writer.bytes(step.table);
   writer.number(step.bodies.length);
@@ -76,8 +79,23 @@ function readChunk(reader: ByteReader): ChunkStep {
   const from = reader.number();
   const to = reader.number();
   const wholeTo = reader.number();
-  if (from >= to || wholeTo > to) throw corruptEntry(`a chunk has the offsets ${from} to ${to}, and is whole to ${wholeTo}`);
-  return { kind: "chunk", from, to, wholeTo, uncompressedBytes: reader.number(), summary: readSummary(reader), table: reader.bytes(), bodies: reader.bytes() };
+  const fragmentsFrom = reader.number();
+  const fragmentsTo = reader.number();
+  if (from >= to || wholeTo > to || fragmentsFrom < from || fragmentsTo < fragmentsFrom || fragmentsTo > to) {
+    throw corruptEntry(`a chunk has the offsets ${from} to ${to}, fragments from ${fragmentsFrom} to ${fragmentsTo}, and is whole to ${wholeTo}`);
+  }
+  return {
+    kind: "chunk",
+    from,
+    to,
+    wholeTo,
+    fragmentsFrom,
+    fragmentsTo,
+    uncompressedBytes: reader.number(),
+    summary: readSummary(reader),
+    table: reader.bytes(),
+    bodies: reader.bytes(),
+  };
 }
 
 const readEnd = (reader: ByteReader): EndStep => ({

@@ -7,13 +7,13 @@ import { QueueState } from "../queues/state/queue-state.js";
 import { OpenTransactions } from "../transactions/participant/open-transactions.js";
 import { type Chunk, ChunkDirectory } from "./chunk-directory.js";
 import { CHUNK_BYTES, ChunkWriter } from "./chunk-writer.js";
+import { endOfFragment, type Fragment } from "./fragments.js";
 import { HASH_WORDS, KeyHash } from "./key-hash.js";
 import { KeyMap, type KeyMemory } from "./key-map.js";
 import type { PassLog } from "./pass-log.js";
 import { PassState } from "./pass-state.js";
-import { endOfRun, type Run } from "./runs.js";
 import { RecordType, ScannedRecords, SLICE_RECORDS } from "./scanned-records.js";
-import { Fate, splitRun } from "./split-run.js";
+import { Fate, splitFragment } from "./split-fragment.js";
 
 export interface PassOptions {
   readonly log: PassLog;
@@ -23,10 +23,8 @@ export interface PassOptions {
   readonly random: Random;
   readonly pause: () => Promise<void>;
   readonly now: Moment;
-  /** See `LocalQueues.duringCompaction`. */
-  readonly prepareQueues: (end: number) => Promise<void>;
   /** Whether the records of a batch may be removed, as far as their age is concerned. */
-  readonly isOldEnough: (batch: Run) => boolean;
+  readonly isOldEnough: (batch: Fragment) => boolean;
   /** The offset before which the time of the tombstones has passed. */
   readonly tombstonesTo: number;
   /** See `ChunkWriterOptions.spanMsMax`. */
@@ -69,10 +67,9 @@ export class Pass {
 
   /** @throws QuireError as `PassLog`; UNSUPPORTED if this broker lacks the compression of a batch */
   async run(): Promise<PassResult> {
-    const { log, partition, prepareQueues, tombstonesTo } = this.#options;
+    const { log, partition, tombstonesTo } = this.#options;
     const nextOffset = await log.begin();
     const end = Math.min(nextOffset, partition.find(OpenTransactions)?.firstNeededOffset() ?? nextOffset);
-    await prepareQueues(end);
     const cleanTo = await this.#noteKeys(Math.max(this.#start, this.#state.cleanTo), end);
     await this.#rewrite(Math.max(cleanTo, this.#directory.compactedTo));
     await log.write({ kind: "end", cleanTo, tombstonesTo, hasTombstones: this.#hasTombstones, isPartial: this.#isPartial });
@@ -82,28 +79,28 @@ export class Pass {
   /** Returns the offset before which all keys are noted. */
   async #noteKeys(from: number, to: number): Promise<number> {
     const { memory, isOldEnough } = this.#options;
-    for await (const runs of this.#runs(from, to)) {
-      for (const run of runs) {
-        if (run.isHidden || endOfRun(run) <= from) continue;
-        if (!isOldEnough(run)) return Math.max(from, run.baseOffset);
-        this.#keys ??= new KeyMap(memory, run.baseOffset, { min: run.recordCount, max: to - run.baseOffset });
-        this.#isPartial = !this.#keys.hasRoom(run.recordCount, endOfRun(run));
-        if (this.#isPartial) return run.baseOffset;
-        if (await this.#scanned.scan(run)) await this.#inSlices(run, (first, end) => this.#noteSlice(run, first, end));
+    for await (const fragments of this.#fragments(from, to)) {
+      for (const fragment of fragments) {
+        if (fragment.isHidden || endOfFragment(fragment) <= from) continue;
+        if (!isOldEnough(fragment)) return Math.max(from, fragment.baseOffset);
+        this.#keys ??= new KeyMap(memory, fragment.baseOffset, { min: fragment.recordCount, max: to - fragment.baseOffset });
+        this.#isPartial = !this.#keys.hasRoom(fragment.recordCount, endOfFragment(fragment));
+        if (this.#isPartial) return fragment.baseOffset;
+        if (await this.#scanned.scan(fragment)) await this.#inSlices(fragment, (first, end) => this.#noteSlice(fragment, first, end));
       }
     }
     return Math.max(from, to);
   }
 
-  /** The runs begin in chunks if an earlier pass was interrupted. */
-  async *#runs(from: number, to: number): AsyncGenerator<readonly Run[]> {
+  /** The fragments begin in chunks if an earlier pass was interrupted. */
+  async *#fragments(from: number, to: number): AsyncGenerator<readonly Fragment[]> {
     const { log } = this.#options;
     const directory = this.#directory;
-    for (let chunk = directory.next(from); chunk !== undefined; chunk = directory.next(chunk.to)) yield (await log.chunk(chunk)).runs;
+    for (let chunk = directory.next(from); chunk !== undefined; chunk = directory.next(chunk.to)) yield (await log.chunk(chunk)).fragments;
     yield* log.batches(Math.max(from, directory.compactedTo), to);
   }
 
-  #noteSlice({ baseOffset }: Run, first: number, end: number): void {
+  #noteSlice({ baseOffset }: Fragment, first: number, end: number): void {
     const { types, hashes } = this.#scanned;
     for (let at = first; at < end; at++) {
       if (types[at] !== RecordType.keyless) this.#keys?.set(hashes, at * HASH_WORDS, baseOffset + at);
@@ -112,68 +109,86 @@ export class Pass {
   }
 
   async #rewrite(to: number): Promise<void> {
+    const directory = this.#directory;
+    const { lastIndex, compactedTo } = directory;
+    // The batches that were appended between the old chunks come first. Until they are replaced, no segment with an old chunk can be dropped.
+    const betweenTo = Math.min(to, this.#state.recent.at(-2)?.lastOffset ?? 0);
+    if (betweenTo > compactedTo && directory.bytes > CHUNK_BYTES) {
+      await this.#rewriteBatches(betweenTo, this.#writerFrom(compactedTo));
+      await this.#options.log.applied();
+    }
+    const writer = this.#writerFrom(Math.min(this.#start, directory.chunks[0]?.from ?? this.#start));
+    for (const chunk of [...directory.chunks]) {
+      // Small chunks are always written again, which merges them.
+      const mayStay = chunk.index > this.#state.freshAfter && chunk.index <= lastIndex && chunk.bytes >= CHUNK_BYTES / 16;
+      await this.#rewriteChunk(chunk, writer, mayStay);
+    }
+    await this.#rewriteBatches(to, writer);
+  }
+
+  #writerFrom(from: number): ChunkWriter {
     const { log, records, now, spanMsMax } = this.#options;
-    const { chunks, compactedTo } = this.#directory;
-    const from = Math.min(this.#start, chunks[0]?.from ?? this.#start);
-    const writer = new ChunkWriter({ from, write: (step) => log.write(step), records, now, spanMsMax });
-    for (const chunk of [...chunks]) await this.#rewriteChunk(chunk, writer);
-    for await (const batches of log.batches(Math.max(this.#start, compactedTo), to)) {
-      for (const batch of batches) await this.#rewriteRun(batch, writer, { isBatch: true, wasCompressed: batch.compression !== Compression.none });
+    this.#nextNeeded = -1;
+    return new ChunkWriter({ from, write: (step) => log.write(step), records, now, spanMsMax });
+  }
+
+  /** Replaces the batches before `to`, and ends the writer's last chunk. */
+  async #rewriteBatches(to: number, writer: ChunkWriter): Promise<void> {
+    for await (const batches of this.#options.log.batches(Math.max(this.#start, this.#directory.compactedTo), to)) {
+      for (const batch of batches) await this.#rewriteFragment(batch, writer, { isBatch: true, wasCompressed: batch.compression !== Compression.none });
     }
     writer.passed(to, 0);
     await writer.flush();
   }
 
-  async #rewriteChunk(chunk: Chunk, writer: ChunkWriter): Promise<void> {
-    const { runs, isCompressed } = await this.#options.log.chunk(chunk);
-    // Small chunks are always written again, which merges them.
-    const mayStay = chunk.index > this.#state.freshAfter && chunk.bytes >= CHUNK_BYTES / 16;
-    if (mayStay && !(await this.#changesAny(runs))) {
+  async #rewriteChunk(chunk: Chunk, writer: ChunkWriter, mayStay: boolean): Promise<void> {
+    const { fragments, isCompressed } = await this.#options.log.chunk(chunk);
+    if (mayStay && !(await this.#changesAny(fragments))) {
       writer.passed(chunk.from, 0);
       await writer.flush(chunk.from, chunk.to);
-    } else for (const run of runs) await this.#rewriteRun(run, writer, { isBatch: false, wasCompressed: isCompressed });
+    } else for (const fragment of fragments) await this.#rewriteFragment(fragment, writer, { isBatch: false, wasCompressed: isCompressed });
     writer.passed(chunk.to, 0);
   }
 
-  async #changesAny(runs: readonly Run[]): Promise<boolean> {
+  async #changesAny(fragments: readonly Fragment[]): Promise<boolean> {
     const nextNeeded = this.#nextNeeded;
-    for (const run of runs) {
-      const present = run.isHidden ? Fate.hide : Fate.keep;
-      if (!(await this.#judge(run)) || this.#fates.subarray(0, run.recordCount).every((fate) => fate === present)) continue;
-      // The runs are judged again.
+    for (const fragment of fragments) {
+      const present = fragment.isHidden ? Fate.hide : Fate.keep;
+      if (!(await this.#judge(fragment)) || this.#fates.subarray(0, fragment.recordCount).every((fate) => fate === present)) continue;
+      // The fragments are judged again.
       this.#nextNeeded = nextNeeded;
       return true;
     }
     return false;
   }
 
-  /** A chunk may end within a batch, which readers use until its last part is written, but not within a run of an earlier chunk. */
-  async #rewriteRun(run: Run, writer: ChunkWriter, { isBatch, wasCompressed }: { isBatch: boolean; wasCompressed: boolean }): Promise<void> {
-    writer.passed(run.baseOffset, 0);
-    if (writer.isFull || writer.isTooLate(run)) await writer.flush();
-    if (await this.#judge(run)) {
+  /** A chunk may end within a batch, which readers use until its last part is written, but not within a fragment of an earlier chunk. */
+  async #rewriteFragment(fragment: Fragment, writer: ChunkWriter, { isBatch, wasCompressed }: { isBatch: boolean; wasCompressed: boolean }): Promise<void> {
+    writer.passed(fragment.baseOffset, 0);
+    if (writer.isFull || writer.isTooLate(fragment)) await writer.flush();
+    if (await this.#judge(fragment)) {
       let visible = 0;
-      for (const part of splitRun(run, this.#scanned, this.#fates)) {
+      for (const part of splitFragment(fragment, this.#scanned, this.#fates)) {
         if (isBatch && writer.isFull) await writer.flush(part.baseOffset);
         writer.add(part.body.length > limits.batchBytes ? await writer.shrink(part) : part, wasCompressed);
         if (!part.isHidden) visible += part.recordCount;
       }
-      if (!run.isHidden) this.#removedRecords += run.recordCount - visible;
-    } else if (endOfRun(run) > this.#start) writer.add(run, false);
-    writer.passed(endOfRun(run), run.body.length);
+      if (!fragment.isHidden) this.#removedRecords += fragment.recordCount - visible;
+    } else if (endOfFragment(fragment) > this.#start) writer.add(fragment, false);
+    writer.passed(endOfFragment(fragment), fragment.body.length);
   }
 
-  /** Sets `#fates`. Returns false for a malformed run, which stays as it is, because its keys are unknown. */
-  async #judge(run: Run): Promise<boolean> {
-    if (!(await this.#scanned.scan(run))) return false;
-    if (this.#fates.length < run.recordCount) this.#fates = new Uint8Array(this.#scanned.ends.length);
-    await this.#inSlices(run, (first, end) => {
-      for (let at = first; at < end; at++) this.#fates[at] = this.#fateOf(run, at);
+  /** Sets `#fates`. Returns false for a malformed fragment, which stays as it is, because its keys are unknown. */
+  async #judge(fragment: Fragment): Promise<boolean> {
+    if (!(await this.#scanned.scan(fragment))) return false;
+    if (this.#fates.length < fragment.recordCount) this.#fates = new Uint8Array(this.#scanned.ends.length);
+    await this.#inSlices(fragment, (first, end) => {
+      for (let at = first; at < end; at++) this.#fates[at] = this.#fateOf(fragment, at);
     });
     return true;
   }
 
-  #fateOf({ baseOffset, isHidden }: Run, at: number): number {
+  #fateOf({ baseOffset, isHidden }: Fragment, at: number): number {
     const offset = baseOffset + at;
     if (offset < this.#start) return Fate.remove;
     if (!isHidden && !this.#isObsolete(offset, at)) return Fate.keep;
@@ -188,7 +203,7 @@ export class Pass {
     return (this.#keys?.get(hashes, at * HASH_WORDS) ?? -1) > offset;
   }
 
-  async #inSlices({ recordCount }: Run, work: (first: number, end: number) => void): Promise<void> {
+  async #inSlices({ recordCount }: Fragment, work: (first: number, end: number) => void): Promise<void> {
     for (let first = 0; first < recordCount; first += SLICE_RECORDS) {
       if (first > 0) await this.#options.pause();
       work(first, Math.min(recordCount, first + SLICE_RECORDS));

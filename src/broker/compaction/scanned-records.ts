@@ -2,8 +2,8 @@ import { QuireError } from "../../base/errors.js";
 import { MIB } from "../../base/limits.js";
 import { Compression } from "../../base/record-batch.js";
 import type { RecordCodec, RecordCursor } from "../queues/record-codec.js";
+import type { Fragment } from "./fragments.js";
 import { HASH_WORDS, type KeyHash } from "./key-hash.js";
-import type { Run } from "./runs.js";
 
 export const RecordType = { keyless: 0, value: 1, tombstone: 2 } as const;
 
@@ -11,7 +11,7 @@ export const RecordType = { keyless: 0, value: 1, tombstone: 2 } as const;
 const SLICE_BYTES = 2 * MIB;
 export const SLICE_RECORDS = 16_384;
 
-/** The positions, keys and timestamps of the records in one run. Each scan reuses the arrays. */
+/** The positions, keys and timestamps of the records in one fragment. Each scan reuses the arrays. */
 export class ScannedRecords {
   /** The uncompressed records. */
   body: Buffer = Buffer.alloc(0);
@@ -30,15 +30,19 @@ export class ScannedRecords {
     this.#pause = pause;
   }
 
-  /** Returns false if the run is malformed. @throws QuireError UNSUPPORTED if this broker lacks its compression */
-  async scan(run: Run): Promise<boolean> {
+  /** Returns false if the fragment is malformed. @throws QuireError UNSUPPORTED if this broker lacks its compression */
+  async scan(fragment: Fragment): Promise<boolean> {
     try {
-      this.body = run.compression === Compression.none ? run.body : await this.#codec.uncompress({ baseOffset: run.baseOffset, batch: run, body: run.body });
+      this.body =
+        fragment.compression === Compression.none
+          ? fragment.body
+          : await this.#codec.uncompress({ baseOffset: fragment.baseOffset, batch: fragment, body: fragment.body });
       // A record takes at least two bytes.
-      if (2 * run.recordCount > this.body.length) return false;
-      this.#reserve(run.recordCount);
+      if (2 * fragment.recordCount > this.body.length) return false;
+      this.#reserve(fragment.recordCount);
       const cursor = this.#codec.cursor(this.body);
-      for (let at = this.#scanSlice(cursor, 0, run.recordCount); at < run.recordCount; at = this.#scanSlice(cursor, at, run.recordCount)) await this.#pause();
+      for (let at = this.#scanSlice(cursor, 0, fragment.recordCount); at < fragment.recordCount; at = this.#scanSlice(cursor, at, fragment.recordCount))
+        await this.#pause();
       return !cursor.next();
     } catch (thrown) {
       if (thrown instanceof QuireError && thrown.reason === "CORRUPT_BATCH") return false;

@@ -2,8 +2,8 @@ import { QuireError } from "../../base/errors.js";
 import type { Offset } from "../../base/ids.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import { ChunkDirectory } from "../compaction/chunk-directory.js";
-import { findRun } from "../compaction/read-chunk.js";
-import { type Run, runOfFrame } from "../compaction/runs.js";
+import { type Fragment, fragmentOfFrame } from "../compaction/fragments.js";
+import { findFragment } from "../compaction/read-chunk.js";
 import type { ModuleStates } from "../partition-module.js";
 
 /** The maximum number of remembered times. Remembering them saves reads while the committed offsets of consumer groups do not change. */
@@ -49,15 +49,15 @@ export class BatchTimes {
   }
 
   /** For a record that compaction has removed, returns the batch of the next one. */
-  async #find(offset: Offset): Promise<Run | undefined> {
+  async #find(offset: Offset): Promise<Fragment | undefined> {
     const log = this.#log;
     const directory = this.#states.find(ChunkDirectory);
-    const compacted = directory && (await findRun(log, directory, { from: offset, mayHave: () => true, isWanted: () => true }));
+    const compacted = directory && (await findFragment(log, directory, { from: offset, mayHave: () => true, isWanted: () => true }));
     const next = Math.max(offset, directory?.compactedTo ?? 0) as Offset;
     if (compacted !== undefined || next >= log.endOffset) return compacted;
     const index = await log.indexOfOffset(next);
     const [frame] = log.readCached(index, index, 1) ?? (await log.read(index, index, 1, "outline"));
-    return frame && runOfFrame(frame);
+    return frame && fragmentOfFrame(frame);
   }
 
   #keep(offset: Offset, time: BatchTime): void {

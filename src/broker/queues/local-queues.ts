@@ -111,8 +111,8 @@ export class LocalQueues implements QueuePartitionOwner {
     return offset(this.#uses(replica) ? await carryForward(this.#partitionOf(replica), expired) : (expired.at(-1)?.endOffset ?? 0));
   }
 
-  /** Lets a pass of compaction that has begun remove the records before `end` that queue groups no longer need, and free the segments before it. */
-  async duringCompaction(replica: Replica, end: number): Promise<void> {
+  /** Lets a pass of compaction remove the records before `end` that queue groups no longer need, and free the segments with carried records. */
+  async beforeCompaction(replica: Replica, end: number): Promise<void> {
     if (this.#uses(replica)) await carryForCompaction(this.#partitionOf(replica), end);
   }
 

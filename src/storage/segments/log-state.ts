@@ -125,7 +125,7 @@ export class LogState {
     return isChanged;
   }
 
-  /** Adds the next entry. `bytes` is the size of its frame. Begins a new segment if there is none, or if the last one is full or too old, or for a pass of compaction. */
+  /** Adds the next entry. `bytes` is the size of its frame. Begins a new segment if there is none, if the last is full or old, or for compaction. */
   append(entry: EntryExtent & Pick<Frame, "kind">, bytes: number, settings: LogSettings, now: Moment): void {
     const { head } = this;
     const isFull = head !== undefined && head.last >= head.first && head.bytes + bytes > settings.segmentBytes;

@@ -76,7 +76,7 @@ export class LogWriter {
   #bytesSinceCheckpoint = 0;
   /** Called when no write, sync or other step is under way any more. */
   #quietWaiters: (() => void)[] = [];
-  #idleWaiters: { resolve: () => void; reject: (error: Error) => void }[] = [];
+  #idleWaiters: { through: number; resolve: () => void; reject: (error: Error) => void }[] = [];
   /** The number of syncs of segments since the log was opened. */
   syncs = 0;
 
@@ -160,11 +160,11 @@ export class LogWriter {
     this.#continue();
   }
 
-  /** Resolves when all appended entries are synced in the segments and all truncated entries are removed from the files. */
-  idle(): Promise<void> {
+  /** Resolves when all appended entries are synced in the segments and all truncated ones are removed, or as soon as entry `through` is synced there. */
+  idle(through = Number.POSITIVE_INFINITY): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     return new Promise((resolve, reject) => {
-      this.#idleWaiters.push({ resolve, reject });
+      this.#idleWaiters.push({ through, resolve, reject });
       this.#continue();
     });
   }
@@ -201,7 +201,9 @@ export class LogWriter {
     if (this.#isBusy || this.#failure !== undefined) return;
     const { state, settings } = this.#options;
     const { submitted } = this.#writes;
+    while ((this.#idleWaiters[0]?.through ?? Number.POSITIVE_INFINITY) <= this.durable.index) this.#idleWaiters.shift()?.resolve();
     const isIdleAwaited = this.#idleWaiters.length > 0;
+    this.#isFlushDue ||= isIdleAwaited && this.#isDirty && this.#idleWaiters.some(({ through }) => through <= this.writtenIndex);
     const journaled = this.inJournal?.index ?? 0;
     const hasJournaled = submitted < journaled;
     const hasNew = Math.max(submitted, journaled) < state.lastIndex;

@@ -217,6 +217,8 @@ export class SegmentedLog implements Log {
   async dropThrough(through: LogIndex): Promise<LogPosition> {
     this.#assertUsable();
     const { files, folder, openSegments } = this.#options;
+    // Later entries may contain copies of the dropped records. A power failure must not take the copies too, because the records may be years old.
+    if (this.#deferredIn !== undefined) await this.#writer.idle(this.lastIndex);
     const dropped = this.#state.drop(logIndex(Math.min(through, this.#writer.durable.index)));
     if (dropped.length === 0) return this.logStart;
     const { logStart } = this;

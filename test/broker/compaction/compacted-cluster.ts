@@ -118,7 +118,7 @@ export class CompactedCluster {
     await new Compactor({
       replicas: () => [this.leader],
       view: this.#view,
-      queues: { duringCompaction: async () => undefined },
+      queues: { beforeCompaction: async () => undefined },
       pace: this.dataPlane.pace,
       records: recordCodec,
       hasRoom: () => true,

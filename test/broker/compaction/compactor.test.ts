@@ -70,6 +70,7 @@ test("a tombstone stays for its time after the pass that has removed the earlier
   assert.deepEqual(await cluster.read(), ["1:b=", "4:c"]);
   await cluster.compact({ afterMs: HOUR_MS });
   assert.deepEqual(await cluster.read(), ["1:b="]);
+  assert.equal(countAbsent(cluster.leader, 2, 5), 3, "a group that has read the last record has no lag");
 });
 
 test("records that are younger than the lag stay", async () => {
@@ -227,6 +228,22 @@ test("a pass that loses its leader at any read leaves the latest values, and the
       cluster.replicas.replicas().every(({ machine }) => machine.snapshot().equals(cluster.leader.machine.snapshot())),
     );
   }
+});
+
+test("a pass frees the old chunks as it goes, although batches were appended between them", async () => {
+  const cluster = await CompactedCluster.start();
+  const value = "v".repeat(100 * KIB);
+  for (let batch = 0; batch < 12; batch++) await cluster.write(...times(10, (at) => `${batch * 10 + at}=${value}`));
+  await cluster.compact({ pace: beforeRead(15, () => cluster.write("between=1", "between=2")) });
+  const { bytes } = cluster.leader.log;
+  let peakBytes = 0;
+  const done = (): void => {
+    peakBytes = Math.max(peakBytes, cluster.leader.log.bytes);
+  };
+  await cluster.compact({ afterMs: HOUR_MS, pace: { turn: async (source) => ({ source, bytesMax: 0 }), done } });
+  assert.deepEqual(await cluster.read({ from: 120 }), ["121:between=2"]);
+  assert.equal((await cluster.read()).length, 121);
+  assert.ok(peakBytes < bytes + 5 * MIB, `the log has grown from ${bytes} to ${peakBytes} bytes`);
 });
 
 test("a replica that has missed several passes gets the chunks, and can lead", async () => {

@@ -1,8 +1,16 @@
-import { type Mutant, mutantsOf } from "./mutant.js";
+import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("compaction");
 
 const PASS = "broker/compaction/pass.js";
+const STATE = "broker/compaction/pass-state.js";
+
+const leftToTests = [
+  mutant("compaction removes the latest record of a key", [PASS, "?? -1) > offset;", "?? -1) >= offset;"]),
+  mutant("compaction removes unfinished jobs", [PASS, "this.#nextNeeded === offset ? Fate.hide : Fate.remove", "Fate.remove"]),
+  mutant("a pass continues after a queue group has begun", [STATE, " && running.newestGroup === this.#newestGroup", ""]),
+  mutant("the log is cut after chunks that are still needed", ["broker/compaction/chunk-directory.js", "Math.min(oldest, index)", "oldest"]),
+].map((each) => leftTo("test/broker/compaction/compactor.test.ts", each));
 
 export const compactionMutants: readonly Mutant[] = [
   mutant("a tombstone is removed together with the earlier records of its key", [PASS, "&& offset < this.#options.tombstonesTo", ""]),
@@ -13,4 +21,5 @@ export const compactionMutants: readonly Mutant[] = [
     "progress.mayHaveMissedTombstone(tombstoneRetentionMs)",
     "false",
   ]),
+  ...leftToTests,
 ];

@@ -278,6 +278,26 @@ test("with deferred syncs an entry is reported when it is written, and synced wi
   assert.equal(kept.log.lastIndex, 4);
 });
 
+test("with deferred syncs, no segment is dropped before the later entries are synced, even if appends never pause", async () => {
+  const files = new FaultyFiles();
+  const settings = { flush: "interval" as const, flushIntervalMs: 60_000, segmentBytes: 100_000 };
+  const { log, settled } = await openTestLog({ files, settings });
+  const appendNext = (bodyBytes = 10): void => log.append(frames(log.lastIndex + 1, log.lastIndex + 1, { bodyBytes }));
+  for (const bodyBytes of [100_000, 10, 10]) {
+    appendNext(bodyBytes);
+    await settled();
+  }
+  let isDropped = false;
+  const dropping = log.dropThrough(logIndex(1)).finally(() => {
+    isDropped = true;
+  });
+  for (; !isDropped; await turns(1)) appendNext();
+  assert.equal((await dropping).index, 1);
+  const again = await openTestLog({ files: files.crash(() => 1), settings, isNew: false, bootId: "next boot" });
+  assert.ok(again.log.lastIndex >= 3, `the log ends at ${again.log.lastIndex}`);
+  await log.close();
+});
+
 test("a closed log with deferred syncs is whole after the next boot", async () => {
   const files = new FaultyFiles();
   const settings = { flush: "interval" as const };

@@ -1,30 +1,30 @@
 import { KIB } from "../../base/limits.js";
 import { Compression } from "../../base/record-batch.js";
 import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../queues/state/job-index.js";
-import type { Run } from "./runs.js";
+import type { Fragment } from "./fragments.js";
 import type { ScannedRecords } from "./scanned-records.js";
 
 /** What a pass does with a record. `hide` removes it for consumers, and keeps it for queue groups. */
 export const Fate = { remove: 0, keep: 1, hide: 2 } as const;
 
-/** A run ends before it exceeds this size or number of records. This bounds a chunk, which cannot end within the parts of an earlier run. */
-const RUN_BYTES_MAX = 256 * KIB;
-const RUN_RECORDS_MAX = 4_096;
+/** A fragment ends before it exceeds this size or number of records. This bounds a chunk, which cannot end within the parts of an earlier fragment. */
+const FRAGMENT_BYTES_MAX = 256 * KIB;
+const FRAGMENT_RECORDS_MAX = 4_096;
 
-/** Returns the remaining parts of a run, uncompressed. `fates` has the fate of each record. */
-export function* splitRun(run: Run, records: ScannedRecords, fates: Uint8Array): Generator<Run> {
-  const jobs = run.recordIndex === undefined ? [] : decodeJobIndex(run.recordIndex).jobs;
+/** Returns the remaining parts of a fragment, uncompressed. `fates` has the fate of each record. */
+export function* splitFragment(fragment: Fragment, records: ScannedRecords, fates: Uint8Array): Generator<Fragment> {
+  const jobs = fragment.recordIndex === undefined ? [] : decodeJobIndex(fragment.recordIndex).jobs;
   let nextJob = 0;
-  for (let first = 0, end = 1; first < run.recordCount; first = end++) {
+  for (let first = 0, end = 1; first < fragment.recordCount; first = end++) {
     if (fates[first] === Fate.remove) continue;
-    const endMax = Math.min(run.recordCount, first + RUN_RECORDS_MAX);
-    const bytesEnd = records.startOf(first) + RUN_BYTES_MAX;
+    const endMax = Math.min(fragment.recordCount, first + FRAGMENT_RECORDS_MAX);
+    const bytesEnd = records.startOf(first) + FRAGMENT_BYTES_MAX;
     while (end < endMax && fates[end] === fates[first] && (records.ends[end] as number) <= bytesEnd) end++;
     const own: IndexedJob[] = [];
     for (let job = jobs[nextJob]; job !== undefined && job.position < end; job = jobs[++nextJob]) {
       if (job.position >= first) own.push({ ...job, position: job.position - first });
     }
-    yield partOf(run, records, { first, end, isHidden: fates[first] === Fate.hide, jobs: own });
+    yield partOf(fragment, records, { first, end, isHidden: fates[first] === Fate.hide, jobs: own });
   }
 }
 
@@ -35,18 +35,18 @@ interface Part {
   readonly jobs: readonly IndexedJob[];
 }
 
-function partOf(run: Run, records: ScannedRecords, { first, end, isHidden, jobs }: Part): Run {
+function partOf(fragment: Fragment, records: ScannedRecords, { first, end, isHidden, jobs }: Part): Fragment {
   const body = records.body.subarray(records.startOf(first), records.startOf(end));
   let deltaMs = 0;
   for (let at = first; at < end; at++) deltaMs = Math.max(deltaMs, records.timestampDeltasMs[at] as number);
   return {
-    baseOffset: run.baseOffset + first,
+    baseOffset: fragment.baseOffset + first,
     recordCount: end - first,
-    term: run.term,
-    acceptedMs: run.acceptedMs,
-    baseTimestampMs: run.baseTimestampMs,
-    maxTimestampMs: Math.min(run.maxTimestampMs, run.baseTimestampMs + deltaMs),
-    priority: run.priority,
+    term: fragment.term,
+    acceptedMs: fragment.acceptedMs,
+    baseTimestampMs: fragment.baseTimestampMs,
+    maxTimestampMs: Math.min(fragment.maxTimestampMs, fragment.baseTimestampMs + deltaMs),
+    priority: fragment.priority,
     compression: Compression.none,
     uncompressedBytes: body.length,
     isHidden,
