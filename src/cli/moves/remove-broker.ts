@@ -25,7 +25,8 @@ export async function removeBroker(quire: Quire, nodeId: number, successor: numb
     await admin.removeBroker(nodeId, to);
   } else if (args.bytesPerSecond !== undefined) await admin.throttleMoves(args.bytesPerSecond);
   const again = `quire broker remove ${nodeId}`;
-  if (args["no-wait"]) return report(await admin.broker(nodeId), plan, `Broker ${nodeId} is leaving. To wait until it may be switched off: ${again}`);
+  if (args["no-wait"])
+    return report(await admin.broker(nodeId), plan, `The removal of broker ${nodeId} has started. To wait until it may be switched off: ${again}`);
   const after = await follow({
     label: `Removing broker ${nodeId}`,
     advice: [`to wait again: ${again}`, `to cancel: quire broker resume ${nodeId}`],
@@ -38,6 +39,9 @@ export async function removeBroker(quire: Quire, nodeId: number, successor: numb
 
 function remainder({ replicas, moves }: BrokerProgress): Remainder {
   if (moves.moves > 0) return movesRemainder(moves);
-  const text = replicas > 0 ? `choosing brokers for ${plural(replicas, "replica")}; they must be connected and have room` : "handing over its part in the cluster metadata";
+  const text =
+    replicas > 0
+      ? `choosing brokers for ${plural(replicas, "replica")}; they must be connected and have room`
+      : "handing over its part in the cluster metadata";
   return { text, count: replicas, bytes: 0, obstacles: [] };
 }
