@@ -25,7 +25,7 @@ export interface QueuePosition {
 export const copyLimits = {
   readBytes: MIB,
   waitMs: 60_000,
-  /** The leader proposes their entries without a pause, which must take much less than an election timeout. */
+  /** The leader checks all of them without a pause, which must take much less than an election timeout. */
   batchesPerWrite: 1_000,
   origins: 16,
   originLength: 64,

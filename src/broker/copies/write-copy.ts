@@ -1,9 +1,8 @@
-import { assert } from "../../base/assert.js";
 import { EntryKind } from "../../base/entry-kind.js";
 import { QuireError } from "../../base/errors.js";
 import { FRAME_HEADER_BYTES_MAX } from "../../base/frame-codec.js";
 import type { ClusterView } from "../../cluster/view.js";
-import type { Committed, Proposal, Replica } from "../../replica/replica-ports.js";
+import type { Proposal, Replica } from "../../replica/replica-ports.js";
 import { confirm } from "../confirm-read.js";
 import { findState } from "../partition-state.js";
 import { checkRoom, type ProduceOptions } from "../produce.js";
@@ -13,6 +12,7 @@ import { copiedPartition } from "./copied-partition.js";
 import type { CopyWrite, CopyWriteResult } from "./copies-port.js";
 import { copyEntries } from "./copy-entries.js";
 import { CopyState, encodeOrigins } from "./copy-state.js";
+import { proposeInRow } from "./propose-in-row.js";
 import { queuePositionEntries } from "./queue-positions.js";
 
 export interface WriteCopyOptions extends ProduceOptions {
@@ -21,8 +21,8 @@ export interface WriteCopyOptions extends ProduceOptions {
 }
 
 /**
- * Appends batches at their offsets if the log ends where the request expects it. The check and the proposals happen without a wait between them, so no other
- * entry can take one of the offsets.
+ * Appends batches at their offsets if the log ends where the request expects it. The check and the first proposal happen without a wait between them, so no
+ * other entry can take one of the offsets.
  */
 export async function writeCopy(options: WriteCopyOptions, request: CopyWrite, timeoutMs: number): Promise<CopyWriteResult> {
   const { expectedEndOffset, origins } = request;
@@ -93,42 +93,10 @@ function append(options: WriteCopyOptions, at: CopyWrite, { replica, entries, ti
     timeoutMs,
     () => unknown(`was not confirmed within ${timeoutMs} ms`),
     (resolve, reject) =>
-      proposeAll(options, replica, entries, (failure, isPartial) => {
+      proposeInRow(options, replica, entries, (failure, isPartial) => {
         options.inflight.give(bytes);
         if (failure === undefined) resolve();
         else reject(isPartial ? unknown(`was interrupted (${failure.message})`) : options.partitions.explain(at, failure));
       }),
   );
-}
-
-/** Calls `done` when every proposed entry has its outcome. Proposes nothing after a refused entry, because the later ones would get its offsets. */
-function proposeAll(
-  { traffic }: WriteCopyOptions,
-  replica: Replica,
-  entries: readonly Proposal[],
-  done: (failure: Error | undefined, isPartial: boolean) => void,
-): void {
-  let open = 1;
-  let placedCount = 0;
-  let isPartial = false;
-  let failure: Error | undefined;
-  const close = (): void => {
-    if (--open === 0) done(failure, isPartial);
-  };
-  const placed = (): void => {
-    placedCount += 1;
-  };
-  for (const [position, entry] of entries.entries()) {
-    open += 1;
-    const settle = (outcome: Committed | Error): void => {
-      if (outcome instanceof Error) failure ??= outcome;
-      else isPartial = true;
-      if (!(outcome instanceof Error) && entry.batch !== undefined) traffic.written(replica.replicaSetId, entry.batch.recordCount, entry.body.length);
-      close();
-    };
-    replica.propose(entry, settle, { placed, isFollowed: position < entries.length - 1 });
-    if (failure !== undefined || replica.failure !== undefined) break;
-    assert(placedCount === position + 1, "a copy is not proposed from a callback of its replica");
-  }
-  close();
 }
