@@ -5,4 +5,4 @@ const PREFIX = "lost-";
 
 export const lostIncarnation = (clusterId: string, nodeId: number): string => `${PREFIX}${nodeId}-${clusterId}`;
 
-export const isLost = ({ incarnation }: Pick<BrokerInfo, "incarnation">): boolean => incarnation.startsWith(PREFIX);
+export const isLost = (broker: Pick<BrokerInfo, "incarnation"> | undefined): boolean => broker?.incarnation.startsWith(PREFIX) === true;

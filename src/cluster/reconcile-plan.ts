@@ -46,7 +46,7 @@ export type ConfigurationPlan =
  * former replica of its broker. Until then, the former replica stays a voter, even if its disk is lost. If the new replica voted before it had the committed
  * entries, a candidate without them could win an election. The consensus core changes the voters through a joint configuration.
  *
- * After a recovery, a set has fewer voters than its target. It does not wait for brokers that are still lost (`lost-broker.ts`) once the other replicas are
+ * After a recovery, a set does not wait for brokers that are still lost (`lost-broker.ts`) once the other replicas are
  * enough for its quorums. Their replicas then count like those of any broker that is down.
  */
 export function planConfiguration(
@@ -57,7 +57,7 @@ export function planConfiguration(
 ): ConfigurationPlan {
   if (current.incoming !== undefined) return { kind: "wait" };
   const isReady = (member: Member): boolean => includes(current.voters, member) || isCaughtUp(member.replicaId);
-  const isEnoughReady = (): boolean => current.voters.length < goal.voters.length && goal.voters.filter(isReady).length >= Math.max(goal.w, goal.r);
+  const isEnoughReady = (): boolean => goal.voters.filter(isReady).length >= Math.max(goal.w, goal.r);
   const voters = nextVoters(current, goal, (member) => isReady(member) || (isLost(member.nodeId) && isEnoughReady()));
   const late = goal.voters.filter((member) => !includes(voters, member));
   const learners = [...late, ...goal.learners.filter((member) => !includes(voters, member))];

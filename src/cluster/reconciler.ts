@@ -240,7 +240,7 @@ export class Reconciler {
     const basis = host.get(METADATA_REPLICA_SET)?.appliedIndex ?? 0;
     if ((replica.configuration.basis ?? 0) > basis) return "again";
     const isCaughtUp = (learner: ReplicaId): boolean => this.#catchUp.isCaughtUp(replica, learner, clock.monotonicMs());
-    const hasNoDisk = (nodeId: NodeId): boolean => isLost(machine.state.sections.brokers.all.get(nodeId) ?? { incarnation: "" });
+    const hasNoDisk = (nodeId: NodeId): boolean => isLost(machine.state.sections.brokers.all.get(nodeId));
     const plan = planExit(planConfiguration(replica.configuration, target, isCaughtUp, hasNoDisk), replica.configuration, replica.replicaId);
     if (plan.kind === "wait") return "again";
     this.#catchUp.forget(id);

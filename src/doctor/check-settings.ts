@@ -19,7 +19,8 @@ export function checkSettings(config: Config): Finding {
 
 /** The certificates have passed the checks of a start, so none has expired. */
 export function checkExpiries(expiries: readonly CertificateExpiry[], nowMs: number): Finding[] {
-  return expiries.map(({ kind, file, expiresMs }) => {
+  // The authorities of brokers and users are often in the same file.
+  return [...new Map(expiries.map((expiry) => [expiry.file, expiry])).values()].map(({ kind, file, expiresMs }) => {
     const summary = `${file} is valid for ${formatDuration(expiresMs - nowMs)}`;
     if (expiresMs - nowMs > EXPIRY_NOTICE_MS) return ok("certificates", summary);
     return warning("certificates", summary, {

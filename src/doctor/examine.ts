@@ -4,6 +4,7 @@ import { toQuireError } from "../base/errors.js";
 import { plural } from "../base/format.js";
 import { METADATA_REPLICA_SET } from "../base/ids.js";
 import { systemClock } from "../base/system-ports.js";
+import { isLost } from "../cluster/lost-broker.js";
 import type { Config } from "../config/settings.js";
 import { nodeFiles } from "../storage/disk/node-files.js";
 import type { Identity } from "../storage/identity.js";
@@ -15,7 +16,7 @@ import { checkFolder } from "./check-folder.js";
 import { checkOwnAddresses, judgePeer, type PeerAddress, type ProbedPeer, peerName } from "./check-network.js";
 import { checkExpiries, checkSettings } from "./check-settings.js";
 import { isInUse } from "./disk-copy.js";
-import { brokersText, type Finding, problem, refusal, skipped } from "./finding.js";
+import { brokersText, type Finding, problem, refusal, skipped, warning } from "./finding.js";
 import type { FolderContents } from "./folder-contents.js";
 import { openTransport } from "./open-transport.js";
 import { probeBroker } from "./probe-broker.js";
@@ -32,6 +33,7 @@ export interface ClusterReport {
 
 export interface KnownBroker {
   readonly nodeId: number;
+  readonly incarnation: string;
   readonly peerAddress: string;
 }
 
@@ -57,7 +59,14 @@ export async function examine(options: ExamineOptions): Promise<Examination> {
   const stored = isRunning ? undefined : read;
   const cluster = isRunning ? await options.askCluster() : undefined;
   const known = cluster?.brokers ?? (stored?.contents && [...stored.contents.metadata.sections.brokers.all.values()]);
-  const { certificates, network, peers } = await checkPeers(config, folder.identity, peerAddresses(config, known));
+  const { certificates, network, peers } = await checkPeers(
+    config,
+    folder.identity,
+    peerAddresses(
+      config,
+      known?.filter((broker) => !isLost(broker)),
+    ),
+  );
   const clocks = peers.flatMap(({ probe, ...peer }) =>
     probe.kind === "answer" && probe.clockAheadMs !== undefined ? [{ name: peerName(peer), aheadMs: probe.clockAheadMs }] : [],
   );
@@ -70,11 +79,18 @@ export async function examine(options: ExamineOptions): Promise<Examination> {
     ...checkClock({ savedMs: await new TimeFile(nodeFiles, config.dataFolder).load(), nowMs: systemClock.wallMs(), peers: clocks }),
     ...(await checkOwnAddresses(config, isRunning)),
     ...network,
+    ...(isRunning ? [] : (known ?? []).filter(isLost).map(stillLost)),
     ...(cluster?.findings ?? []),
     ...checkQuorums(missingBrokers(peers, folder.identity), { contents: stored?.contents, cluster }, options),
   ];
   return { nodeId: config.nodeId, isRunning, findings };
 }
+
+const stillLost = ({ nodeId }: KnownBroker): Finding =>
+  warning("cluster", `broker ${nodeId} was declared lost in a recovery, and is not replaced yet`, {
+    meaning: "Its partitions lack a replica.",
+    remedy: `Start it with an empty data folder, or add a broker and run quire broker replace ${nodeId} NEW.`,
+  });
 
 /** Returns the addresses of the other brokers. `peers` may still name founders that were removed, so it counts in full only if no brokers are known. */
 export function peerAddresses({ nodeId: self, peers, join }: Config, known: readonly KnownBroker[] | undefined): PeerAddress[] {

@@ -105,7 +105,8 @@ async function replay(log: Log, snapshot: Snapshot, machine: StateMachine): Prom
     });
   }
   const doubt = damage === undefined ? log.doubt?.kind : "damaged";
-  const startOffset = Math.max(log.startOffset, machine.logStartOffset?.() ?? 0) as Offset;
+  // Compaction keeps records in later entries, so a log may have records before its first batch.
+  const startOffset = log.startOffset > (machine.firstBatchOffset?.() ?? 0) ? log.startOffset : (machine.logStartOffset?.() ?? log.startOffset);
   const { logStart: start, termRuns, bytes } = log;
   return { start, committed, last, termRuns: [...termRuns], startOffset, endOffset, bytes, lastAcceptedMs, configuration, ...(doubt && { doubt }), damage };
 }

@@ -1,4 +1,5 @@
 import { QuireError, toQuireError } from "../base/errors.js";
+import { isLost } from "../cluster/lost-broker.js";
 import type { BrokerInfo, ClusterView } from "../cluster/view.js";
 import type { Config } from "../config/settings.js";
 import type { GrpcFormationPeers } from "../links/grpc-formation-peers.js";
@@ -8,8 +9,11 @@ import type { Peer } from "../links/peer-network.js";
  * Returns the brokers of the cluster, with their addresses from the cluster metadata and from the configuration. The addresses in the metadata can be outdated:
  * until the log of the metadata is replayed, they are the founders' first addresses. If the addresses of all brokers have changed, the metadata cannot be
  * updated until the brokers have found each other.
+ *
+ * Brokers that a recovery has declared lost are left out. Cluster time would otherwise wait for a majority of clocks that does not exist.
  */
-export function peersOf(brokers: readonly BrokerInfo[], { peers }: Config): Peer[] {
+export function peersOf(all: readonly BrokerInfo[], { peers }: Config): Peer[] {
+  const brokers = all.filter((broker) => !isLost(broker));
   return [...new Set(brokers.map(({ nodeId }) => nodeId))].map((nodeId) => {
     const registered = brokers.filter((broker) => broker.nodeId === nodeId).map((broker) => broker.peerAddress);
     const configured = peers.filter((peer) => peer.nodeId === nodeId).map((peer) => peer.address);

@@ -1,6 +1,7 @@
 import type { NodeId } from "../base/ids.js";
 import type { Sliced } from "../broker/groups/sliced.js";
 import { allTopics } from "../cluster/all-topics.js";
+import { isLost } from "../cluster/lost-broker.js";
 import type { ClusterView, PartitionInfo, TopicInfo } from "../cluster/view.js";
 
 /** Where the partitions of a topic are, and how many of them lack brokers, according to the cluster view. */
@@ -81,7 +82,6 @@ export class Placements {
 
   #add(placement: MutablePlacement, { replicaSetId, replicas, move }: PartitionInfo): void {
     if (move !== undefined) placement.moving += 1;
-    const { writeQuorum } = placement.topic;
     const leader = this.#view.leader(replicaSetId);
     let alive = 0;
     for (const { nodeId } of replicas) {
@@ -95,6 +95,9 @@ export class Placements {
       return;
     }
     placement.degraded += 1;
+    // After a recovery, the leader acknowledges alone until enough brokers have taken the places of the lost ones.
+    const isAlone = alive < placement.topic.writeQuorum && replicas.some(({ nodeId }) => isLost(this.#view.broker(nodeId)));
+    const writeQuorum = isAlone ? 1 : placement.topic.writeQuorum;
     if (leader !== undefined && alive < writeQuorum) placement.blocked += 1;
     const isStopped = leader === undefined || alive < writeQuorum;
     for (const { nodeId } of replicas) {

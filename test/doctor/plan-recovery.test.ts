@@ -164,3 +164,15 @@ test("a sole voter returns to its quorums when enough replicas are filled, witho
   assert.deepEqual(nextWith(2), { kind: "wait" });
   assert.deepEqual(nextWith(3), { kind: "reconfigure", target: goal });
 });
+
+test("a lost broker takes the vote of another lost one, which could otherwise never be removed", () => {
+  const [first, second, third, fourth] = metadata.targetOf(ORDERS)?.voters ?? [];
+  assert.ok(first && second && third && fourth);
+  const goal = { voters: [first, third, fourth], w: 2, r: 2, learners: [second] };
+  const current = { ...goal, voters: [first, second, fourth], learners: [third] };
+  const isLost = (broker: number): boolean => broker === 2 || broker === 3;
+  assert.deepEqual(
+    planConfiguration(current, goal, () => false, isLost),
+    { kind: "reconfigure", target: goal },
+  );
+});

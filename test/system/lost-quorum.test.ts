@@ -84,7 +84,7 @@ test("with two of three brokers lost, the doctor leads to a report that changes 
   assert.equal(diagnosis.code, 1);
   assert.match(diagnosis.stdout, /without brokers 2, 3, there is no quorum for the cluster metadata and 7 partitions/);
   const report = await follow(diagnosis);
-  assert.match(report.stdout, /^orders\/0 +1 +offsets 0 to 100 +- +offsets from 101, sent after 20/m);
+  assert.match(report.stdout, /^orders\/0 +1 +offsets 0 to 100 +- +offsets from 101, written after 20/m);
   assert.match(report.stdout, new RegExp(`^single/${singleAt.get(1)} +1 +offsets 0 to 0 +- +-$`, "m"));
   assert.match(report.stdout, new RegExp(`^single/${singleAt.get(2)} +- +- +all records +-$`, "m"));
   assert.match(report.stdout, /^billing +orders\/0 +101$/m);
@@ -99,6 +99,13 @@ test("with two of three brokers lost, the doctor leads to a report that changes 
   await quire.transaction(async (tx) => tx.send(quire.topic("orders"), 102));
   assert.deepEqual(await consumed(quire, 2), [101, 102]);
   assert.equal((await quire.topic("single").send("again", { partition: singleAt.get(2) as number })).offset, 0);
+  // A delayed job needs cluster time, which must not wait for the clocks of the lost brokers.
+  await quire.topic("jobs").create({ partitions: 1, replicas: 1 });
+  await quire.topic("jobs").send("delayed", { delayMs: 50 });
+  const done: unknown[] = [];
+  const worker = await quire.topic("jobs").work("workers", (job) => void done.push(job));
+  await until("the job has run", () => done.length > 0);
+  await worker.close();
   await assert.rejects(quire.topic("later").create({ replicas: 3 }), { reason: "NOT_ENOUGH_BROKERS" });
   await quire.close();
 });

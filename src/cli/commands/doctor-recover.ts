@@ -79,7 +79,7 @@ function outcomeText(outcome: RecoveryOutcome, lost: readonly number[], confirma
 const nextSteps = (lost: readonly number[]): string =>
   [
     "If there are other survivors, run the same command there. Then start all survivors.",
-    ...(lost.length > 0 ? [`Start ${brokersText(lost)} again, on any machine, with an empty data folder. Never start a former folder.`] : []),
+    ...(lost.length > 0 ? [`Start ${brokersText(lost)} with an empty data folder, on any machine, or add brokers and use quire broker replace.`] : []),
     "Wait until all replicas are filled: quire cluster status --wait",
     "Restart all programs that use the cluster.",
   ]

@@ -43,7 +43,7 @@ async function report(quire: Quire): Promise<ClusterReport> {
   else {
     const meaning = isHalted ? "Without a leader, a partition cannot be written or read." : "The cluster tolerates fewer failures than it should.";
     const advice = { meaning, remedy: "Start all brokers, and stop none until every replica is complete.", command: "quire cluster status --wait" };
-    findings.unshift((isHalted ? problem : warning)("cluster", missingInCluster(cluster).join(" "), advice));
+    findings.unshift((isHalted ? problem : warning)("cluster", missingInCluster(cluster).join("\n"), advice));
   }
   return { findings, brokers, isHalted };
 }

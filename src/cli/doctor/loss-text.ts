@@ -24,7 +24,7 @@ export function lossText(report: LossReport): string {
 
 function partitionRow(report: PartitionReport): (string | number)[] {
   const { sourceNodeId = "-", keptFrom, keptTo, loss, lostTo, lastEntryMs } = report;
-  const possibly = `offsets from ${lostTo}${lastEntryMs === undefined ? "" : `, sent after ${timeText(lastEntryMs)}`}`;
+  const possibly = `offsets from ${lostTo}${lastEntryMs === undefined ? "" : `, written after ${timeText(lastEntryMs)}`}`;
   const isOpenEnded = loss === "possible" || loss === "certain";
   return [nameOf(report), sourceNodeId, rangeText(keptFrom, keptTo), loss === "all" ? "all records" : rangeText(keptTo, lostTo), isOpenEnded ? possibly : "-"];
 }
@@ -67,12 +67,12 @@ function clientNotes({ partitions, hasQueues, transactions }: LossReport): strin
   if (transactions === undefined) return notes;
   const { committed, aborted, abortedInDoubt } = transactions;
   const parts = [
-    ...(isLossy ? ["The newest committed ones may be kept in some partitions and lost in others."] : []),
+    isLossy ? "the newest committed ones may be kept in some partitions and lost in others." : "no committed one is lost.",
     ...(committed.length === 0 ? [] : [`Open, and will be committed: ${listed(committed)}.`]),
     ...(aborted.length === 0 ? [] : [`Open, and will be aborted: ${listed(aborted)}.`]),
     ...(abortedInDoubt.length === 0 ? [] : [`Open, and will be aborted, although their commit may have been confirmed: ${listed(abortedInDoubt)}.`]),
   ];
-  return [...notes, `Transactions: ${parts.join(" ") || "none is open, and none is lost."}`];
+  return [...notes, `Transactions: ${parts.join(" ")}`];
 }
 
 function durabilityNotes({ partitions }: LossReport): string[] {

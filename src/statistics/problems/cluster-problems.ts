@@ -1,4 +1,5 @@
 import { plural } from "../../base/format.js";
+import { isLost } from "../../cluster/lost-broker.js";
 import type { Loss } from "../placements.js";
 import type { BrokerState, Snapshot } from "../snapshot.js";
 import { type Findings, hasJustStarted } from "./findings.js";
@@ -37,8 +38,9 @@ export function* brokersDown({ now, seen }: Findings): Iterable<Problem> {
   }
 }
 
-function remedyFor({ nodeId, address, state }: BrokerState["info"]): string {
+function remedyFor({ nodeId, address, state, incarnation }: BrokerState["info"]): string {
   if (state === "leaving") return `Wait until its removal is complete; \`quire broker remove ${nodeId}\` shows the progress`;
+  if (isLost({ incarnation })) return `Start it with an empty data folder, or add a broker and run \`quire broker replace ${nodeId} NEW\``;
   const start = `Start the broker at ${address} again; if it runs, check its network, and if it does not start, read the end of its log`;
   return `${start}. If it is lost for good, add a broker and run \`quire broker replace ${nodeId} NEW\``;
 }
