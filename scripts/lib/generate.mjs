@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { bundleBroker } from "./broker-bundle.mjs";
 import { root, runTool } from "./project.mjs";
 
-const PUBLIC_FILES = ["admin", "cluster", "copy", "fetch", "group", "operations", "produce", "queue", "security", "statistics", "transaction"].map(
+const PUBLIC_FILES = ["admin", "backup", "cluster", "copy", "fetch", "group", "operations", "produce", "queue", "security", "statistics", "transaction"].map(
   (name) => `quire/v1/${name}.proto`,
 );
 const dist = (/** @type {string} */ path) => join(root, "dist", "src", path);

@@ -147,6 +147,11 @@ export const REASONS = {
   INVALID_SCHEDULE: row("INVALID_ARGUMENT", "never", "field"),
   INVALID_PAGE_TOKEN: row("INVALID_ARGUMENT", "never", "field"),
   UNSUPPORTED: row("UNIMPLEMENTED", "never", "compression field"),
+  // Backups. Only the command line reports these.
+  BACKUP_NOT_FOUND: row("NOT_FOUND", "never"),
+  BACKUP_IN_PROGRESS: row("UNAVAILABLE", "wait"),
+  BACKUP_STORE_FAILED: row("UNAVAILABLE", "wait"),
+  BACKUP_DAMAGED: row("DATA_LOSS", "never", "file problem"),
   // A disk, a data folder or the broker itself has a problem.
   LOG_CORRUPT: row("DATA_LOSS", "never"),
   REPLICA_FAILED: row("UNAVAILABLE", "refresh", "topic partition"),

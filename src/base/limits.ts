@@ -187,3 +187,17 @@ assert(limits.requestBytes >= limits.batchBytes + 64 * KIB, "the largest batch f
 assert(limits.peerMessageBytes >= limits.batchBytes + MIB, "the largest batch fits into a message between brokers");
 assert(timing.heartbeatTicks * 3 <= timing.electionTicks, "three heartbeats fit into an election timeout");
 assert(transactionLimits.producerIdleMs >= 2 * transactionLimits.timeoutMsMax, "a producer is not forgotten during its longest transaction");
+
+export const backupLimits = {
+  /** The longest pause of commits. It is below the default timeout of a transaction. */
+  pauseMsMax: 10_000,
+  /** The numbers of partitions, ranges of finished jobs, dead letters and carried records in one message. */
+  partitionsAtOnce: 100,
+  rangesAtOnce: 10_000,
+  deadLettersAtOnce: 500,
+  carriedAtOnce: 5_000,
+  /** The size of the batches in one response, unless the first one is larger. */
+  exportBytes: MIB,
+  /** The unfinished jobs of a restored group before its last finished one. Every 32,768 of them take memory. */
+  unfinishedMax: 2 ** 32,
+} as const;

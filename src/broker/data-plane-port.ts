@@ -8,6 +8,7 @@ import type { BatchJob, Duplicate } from "../base/job-options.js";
 import type { AcksName, RecordBatchHeader } from "../base/record-batch.js";
 import type { TopicPartition } from "../cluster/view.js";
 import type { Frame } from "../storage/log.js";
+import type { LocalBackup } from "./backup/local-backup.js";
 import type { Copies } from "./copies/copies-port.js";
 import type { GroupOffsets } from "./group-offsets/group-offsets-port.js";
 
@@ -98,6 +99,7 @@ export interface PartitionReader {
 }
 
 export interface DataPlane extends GroupOffsets, Copies {
+  readonly backup: LocalBackup;
   /**
    * Writes a batch. `done` is called exactly once with the outcome, possibly before this function returns.
    *

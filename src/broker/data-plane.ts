@@ -4,6 +4,7 @@ import type { Metrics } from "../base/ports.js";
 import type { TopicPartition } from "../cluster/view.js";
 import type { Replica } from "../replica/replica-ports.js";
 import type { SegmentInfo } from "../storage/log.js";
+import { LocalBackup } from "./backup/local-backup.js";
 import { ChunkCache } from "./compaction/chunk-cache.js";
 import { type ConfirmOptions, withConfirmedRange } from "./confirm-read.js";
 import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "./copies/copies-port.js";
@@ -53,6 +54,7 @@ export class LocalDataPlane implements DataPlane {
   readonly leaderships: ModuleLeaderships;
   readonly queues: LocalQueues;
   readonly transactions: LocalTransactions;
+  readonly backup: LocalBackup;
   readonly traffic = new TrafficCounters();
   readonly pace: ReadPace;
   readonly #partitions: ServedPartitions;
@@ -86,6 +88,7 @@ export class LocalDataPlane implements DataPlane {
     this.#fetch = { ...shared, reads: new ReadMetrics(options), chunks: new ChunkCache(options.records), waitersMax: fetchWaitersMax, waiters: 0 };
     this.#readCopy = { view, fetch: this.#fetch, records: options.records, queues: this.queues };
     this.#writeCopy = { ...this.#produce, view, queues: this.queues };
+    this.backup = new LocalBackup({ ...this.#fetch, view, groups, queues: this.queues });
   }
 
   get inflightBytes(): number {

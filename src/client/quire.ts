@@ -8,6 +8,7 @@ import { Operations } from "./admin/operations.js";
 import { Statistics } from "./admin/statistics.js";
 import type { TopicDescription } from "./admin/topic-description.js";
 import { Transactions } from "./admin/transactions.js";
+import type { BackupCalls } from "./backup/backup-calls.js";
 import type { ClientPorts } from "./client-ports.js";
 import type { BatchCompressor } from "./compression/batch-compressor.js";
 import type { ClientOptions } from "./connect-options.js";
@@ -110,6 +111,18 @@ export class Quire implements AsyncDisposable {
   /** @internal */
   start(signal: AbortSignal | undefined): Promise<void> {
     return this.#metadata.start(signal);
+  }
+
+  /** Returns the calls for `quire backup` and `quire restore`. @internal */
+  async backupCalls(): Promise<BackupCalls> {
+    const { BackupCalls } = await import("./backup/backup-calls.js");
+    return new BackupCalls({
+      options: this.#options,
+      ports: this.#ports,
+      metadata: this.#metadata,
+      connections: this.#connections,
+      closing: this.#closing.signal,
+    });
   }
 
   get clusterId(): string {

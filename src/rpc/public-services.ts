@@ -10,6 +10,7 @@ import type { Handlers } from "../wire/method.js";
 import {
   accessPeerService,
   adminService,
+  backupService,
   clusterService,
   copyService,
   fetchService,
@@ -27,6 +28,7 @@ import {
 import type { RpcServer } from "../wire/transport.js";
 import * as admin from "./admin-service.js";
 import { append } from "./append.js";
+import * as backup from "./backup-service.js";
 import type { CallPipeline } from "./call-pipeline.js";
 import { getClusterDescription, getMetadata, watchMetadata } from "./cluster-service.js";
 import { readCopy, writeCopy } from "./copy-service.js";
@@ -176,6 +178,19 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
     ListGroupStatistics: reads(LOOKUP_MS, listGroupStatistics),
     ListQueueStatistics: reads(LOOKUP_MS, listQueueStatistics),
     GetHistory: reads(LOOKUP_MS, getHistory),
+  });
+}
+
+/** Adds BackupService, which only the server for clients has, because brokers forward none of its calls. */
+export function addBackupService(server: Pick<RpcServer, "addService">, edge: Edge, calls: CallPipeline): void {
+  const { reads, writes, add } = registry(server, edge, calls);
+  add(backupService, {
+    PauseCommits: reads(ADMIN_MS, backup.pauseCommits),
+    ResumeCommits: reads(APPEND_MS, backup.resumeCommits),
+    CapturePartitions: reads(APPEND_MS, backup.capturePartitions),
+    CaptureJobs: reads(APPEND_MS, backup.captureJobs),
+    ExportBatches: reads(ADMIN_MS, backup.exportBatches),
+    RestoreJobs: writes(APPEND_MS, backup.restoreJobs),
   });
 }
 

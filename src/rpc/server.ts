@@ -10,7 +10,7 @@ import { countRefusedCalls, EdgeMetrics } from "./edge-metrics.js";
 import { acceptForwarded, acceptForwardedFromOldBrokers, ForwardedRequestDrain } from "./forwarded-requests.js";
 import { Health, type Readiness } from "./health.js";
 import { limitCalls } from "./limit-calls.js";
-import { addOperationsService, addPeerServices, addPublicServices, addSecurityService } from "./public-services.js";
+import { addBackupService, addOperationsService, addPeerServices, addPublicServices, addSecurityService } from "./public-services.js";
 import { addReflection } from "./reflection.js";
 import { SubscribeMemory } from "./subscribe-stream.js";
 
@@ -60,6 +60,7 @@ export class PublicServer {
     addPublicServices(this.#server, this.#edge, this.#calls, this.#subscribeMemory);
     addOperationsService(this.#server, this.#edge, this.#calls);
     addSecurityService(this.#server, this.#edge, this.#calls);
+    addBackupService(this.#server, this.#edge, this.#calls);
     metrics.gauge("quire_client_streams", (report) => {
       for (const [method, count] of streams) report(count, { method });
     });

@@ -1,5 +1,6 @@
 import type { MessageTypeDefinition } from "@grpc/proto-loader";
 import type { ProtoGrpcType as AdminProto } from "./generated/admin.js";
+import type { ProtoGrpcType as BackupProto } from "./generated/backup.js";
 import type { ProtoGrpcType as ClusterProto } from "./generated/cluster.js";
 import type { ProtoGrpcType as CopyProto } from "./generated/copy.js";
 import type { ProtoGrpcType as FetchProto } from "./generated/fetch.js";
@@ -12,6 +13,7 @@ import type { ProtoGrpcType as StatisticsProto } from "./generated/statistics.js
 import type { ProtoGrpcType as TransactionProto } from "./generated/transaction.js";
 
 type Definitions = (AdminProto &
+  BackupProto &
   ClusterProto &
   CopyProto &
   FetchProto &

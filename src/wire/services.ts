@@ -2,6 +2,7 @@
 
 import type * as admin from "./admin-messages.js";
 import { decodeAppendRequest, decodeTransactRequest } from "./append-codec.js";
+import type * as backup from "./backup-messages.js";
 import type * as copy from "./copy-messages.js";
 import type * as data from "./data-messages.js";
 import { fetchRequestCodec, fetchResponseCodec } from "./fetch-codec.js";
@@ -90,6 +91,16 @@ export type OperationsService = {
   readonly ThrottleMoves: UnaryMethod<operations.ThrottleMovesRequest, messages.Empty>;
 };
 export const operationsService = service<OperationsService>("quire.v1.OperationsService");
+
+export type BackupService = {
+  readonly PauseCommits: UnaryMethod<backup.PauseCommitsRequest, backup.PauseCommitsResponse>;
+  readonly ResumeCommits: UnaryMethod<backup.ResumeCommitsRequest, backup.ResumeCommitsResponse>;
+  readonly CapturePartitions: UnaryMethod<backup.CapturePartitionsRequest, backup.CapturePartitionsResponse>;
+  readonly CaptureJobs: UnaryMethod<backup.CaptureJobsRequest, backup.CaptureJobsResponse>;
+  readonly ExportBatches: UnaryMethod<backup.ExportBatchesRequest, backup.ExportBatchesResponse>;
+  readonly RestoreJobs: UnaryMethod<backup.RestoreJobsRequest, messages.Empty>;
+};
+export const backupService = service<BackupService>("quire.v1.BackupService");
 
 export type StatisticsService = {
   readonly GetClusterStatistics: UnaryMethod<messages.Empty, statistics.GetClusterStatisticsResponse>;

@@ -77,7 +77,7 @@ async function fetchRetained(
   }
 }
 
-const copiedBatch = ({ baseOffset, batch, body, recordIndex }: Frame): CopiedBatch => ({
+export const copiedBatch = ({ baseOffset, batch, body, recordIndex }: Frame): CopiedBatch => ({
   baseOffset,
   recordCount: batch.recordCount,
   baseTimestampMs: batch.baseTimestampMs,

@@ -75,6 +75,10 @@ export class LocalTransactions {
         return await this.#coordinator(request).outcome(request);
       case "describe":
         return this.#coordinator(request).describe(request.producerId);
+      case "pause":
+        return await this.#coordinator(request).pause(request.pauseMs);
+      case "resume":
+        return await this.#coordinator(request).resume();
       case "hold-offset":
         return await this.#participant(request).holdOffset(request);
       case "hold-jobs":

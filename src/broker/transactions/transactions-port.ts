@@ -58,6 +58,9 @@ interface Requests {
   /** The question of a participant in which the transaction has been open for `openMs`. */
   outcome(request: TransactionId & { readonly participant: number; readonly openMs: number }): "open" | "commit" | "abort";
   describe(request: { readonly producerId: number }): Pick<Registration, "description" | "timeoutMs"> | null;
+  /** Both return a text that changes with the term and with every commit. From feature level 6 on. */
+  pause(request: { readonly pauseMs: number }): string;
+  resume(request: object): string;
 
   /** For a participant. */
   "hold-offset"(request: TransactionId & OffsetProgress): Held;

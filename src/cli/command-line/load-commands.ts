@@ -128,6 +128,13 @@ async function doctorCommands(args: readonly string[]): Promise<CommandModule> {
   return commandGroup("doctor", "Recover a cluster that has lost a quorum", await load("doctor", recoveryCommands, args));
 }
 
+const backupCommands: Commands = {
+  create: async () => (await import("../commands/backup-create.js")).backupCreateCommand,
+  list: async () => (await import("../commands/backup-list.js")).backupListCommand,
+  verify: async () => (await import("../commands/backup-verify.js")).backupVerifyCommand,
+  prune: async () => (await import("../commands/backup-prune.js")).backupPruneCommand,
+};
+
 async function benchCommands(): Promise<Commands> {
   const { benchCommands: all } = await import("../commands/bench.js");
   return Object.fromEntries(all.map((each) => [nameOf(each), async () => each]));
@@ -149,6 +156,8 @@ const commands: Commands = {
   partition: async (args) => commandGroup("partition", "Move a partition to other brokers", await load("partition", partitionCommands, args)),
   move: async (args) => commandGroup("move", "Show, cancel and throttle the moves of partitions", await load("move", moveCommands, args)),
   mirror: async () => (await import("../commands/mirror.js")).mirrorCommand,
+  backup: async (args) => commandGroup("backup", "Make, list, verify and prune backups", await load("backup", backupCommands, args)),
+  restore: async () => (await import("../commands/restore.js")).restoreCommand,
   certs: async (args) => commandGroup("certs", "Make and renew the certificates of brokers and users", await load("certs", certsCommands, args)),
   top: async () => (await import("../commands/top.js")).topCommand,
   login: async () => (await import("../commands/login.js")).loginCommand,

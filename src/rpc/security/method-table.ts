@@ -160,6 +160,16 @@ const OperationsService = {
   ThrottleMoves: { ...altersCluster, change: whole },
 } satisfies ServiceRows<services.OperationsService>;
 
+const BackupService = {
+  PauseCommits: { ...altersCluster, change: whole },
+  ResumeCommits: altersCluster,
+  // The handler leaves out the groups that the user may not see.
+  CapturePartitions: { needs: ({ partitions }) => partitions.map(({ topic }) => onTopic("describe", topic)) },
+  CaptureJobs: { needs: ({ queueId }, lookup) => toListJobs(queueOf(lookup, queueId)) },
+  ExportBatches: { needs: ({ partition }) => [onTopic("read", partition?.topic ?? "")] },
+  RestoreJobs: { needs: ({ queueId }, lookup) => onQueue("delete", queueOf(lookup, queueId)), change: ({ queueId, partition }) => ({ queueId, partition }) },
+} satisfies ServiceRows<services.BackupService>;
+
 const StatisticsService = {
   GetClusterStatistics: describesCluster,
   ListTopicStatistics: filtered,
@@ -236,6 +246,6 @@ const byPath = (prefix: string, services: Record<string, Record<string, CallRow<
 /** The rows by the path of their method. */
 export const methodTable: ReadonlyMap<string, CallRow<never> | StreamRow> = new Map([
   ...byPath("quire.v1", { ProduceService, FetchService, CopyService, GroupService, TransactionService, QueueService }),
-  ...byPath("quire.v1", { ClusterService, AdminService, OperationsService, StatisticsService, SecurityService }),
+  ...byPath("quire.v1", { ClusterService, AdminService, OperationsService, BackupService, StatisticsService, SecurityService }),
   ...byPath("quire.internal.v1", { QueuePeerService, TransactionPeerService, AccessPeerService, OperationsPeerService }),
 ]);

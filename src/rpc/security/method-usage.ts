@@ -2,11 +2,12 @@
 import type { CopiedBatch } from "../../base/copied-batch.js";
 import { limits } from "../../base/limits.js";
 import type { Usage } from "../../security/quotas/meter.js";
+import type { ExportBatchesResponse } from "../../wire/backup-messages.js";
 import type { ReadCopyResponse, WriteCopyRequest } from "../../wire/copy-messages.js";
 import type { AppendRecord, AppendRequest } from "../../wire/data-messages.js";
 import type { FetchResponse, Init, ProduceRequest, RecordBatch, SubscribeRequest, SubscribeResponse } from "../../wire/messages.js";
 import type { TakeResponse } from "../../wire/queue-messages.js";
-import { copyService, fetchService, produceService, queueService, securityService, transactionService } from "../../wire/services.js";
+import { backupService, copyService, fetchService, produceService, queueService, securityService, transactionService } from "../../wire/services.js";
 import type { TransactRequest } from "../../wire/transaction-messages.js";
 
 export interface Amount {
@@ -30,9 +31,14 @@ const write = ({ records, bytes }: Amount): Usage => ({ ...REQUEST, bytesInPerSe
  * other readers wait. SetQuota lets an administrator correct a quota that is too low.
  */
 const EXEMPT: ReadonlySet<string> = new Set(
-  [queueService.RenewLeases, queueService.Settle, transactionService.AddProgress, transactionService.EndTransaction, securityService.SetQuota].map(
-    ({ path }) => path,
-  ),
+  [
+    queueService.RenewLeases,
+    queueService.Settle,
+    transactionService.AddProgress,
+    transactionService.EndTransaction,
+    securityService.SetQuota,
+    backupService.ResumeCommits,
+  ].map(({ path }) => path),
 );
 
 const USAGES: Readonly<Record<string, MethodUsage>> = {
@@ -46,6 +52,10 @@ const USAGES: Readonly<Record<string, MethodUsage>> = {
   },
   [copyService.ReadCopy.path]: { request: () => READ, response: ({ batches = [] }: Init<ReadCopyResponse>) => ofCopies(batches) },
   [copyService.WriteCopy.path]: { request: ({ batches }: WriteCopyRequest) => write(ofCopies(batches)) },
+  [backupService.ExportBatches.path]: {
+    request: () => READ,
+    response: ({ batches = [] }: Init<ExportBatchesResponse>) => ofCopies(batches.flatMap(({ batch }) => batch ?? [])),
+  },
   [queueService.Take.path]: { request: () => READ, response: ({ jobs = [] }: Init<TakeResponse>) => ofRecords(jobs) },
 };
 

@@ -90,6 +90,9 @@ function toAskLeader(request: TransactionRequest, lookup: Lookup): Permission[] 
       return [];
     case "describe":
       return [onCluster("describe")];
+    case "pause":
+    case "resume":
+      return [onCluster("alter")];
     case "hold-offset":
       return onQueue("read", request);
     case "hold-jobs":

@@ -1,16 +1,6 @@
 import type { ByteReader, ByteWriter } from "./bytes.js";
 import { OffsetSet } from "./offset-set.js";
-import type { DeadReason } from "./queue-steps.js";
-
-export interface DeadLetter {
-  readonly attempts: number;
-  /** Undefined for an older dead letter, whose reason and error are only in the dead-letter topic. */
-  readonly reason: DeadReason | undefined;
-  readonly error: string;
-  readonly timeMs: number;
-  /** The key whose later records the dead letter holds back, or 0. */
-  readonly heldKey: number;
-}
+import type { DeadLetter } from "./queue-steps.js";
 
 /** The number of dead letters whose reason and error are kept, in addition to those that hold a key. */
 const DESCRIBED_MAX = 1_000;

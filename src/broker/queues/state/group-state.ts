@@ -77,6 +77,12 @@ export class GroupState {
     return offset >= this.#next ? offset : Math.min(this.#unfinished.next(offset), this.#next);
   }
 
+  /** Returns the first finished offset at or after `offset`, or infinity. */
+  nextFinished(offset: number): number {
+    const gap = this.#unfinished.nextGap(offset);
+    return gap < this.#next ? gap : Number.POSITIVE_INFINITY;
+  }
+
   /** Like `nextUnfinished`, but passes over running jobs too. */
   nextUnleased(offset: number): number {
     const { leased } = this;

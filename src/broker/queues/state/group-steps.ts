@@ -1,10 +1,11 @@
 /** Applies steps to the state of one group. Deterministic. */
 import { unreachable } from "../../../base/assert.js";
 import { termOfLease } from "../../../base/lease-id.js";
+import { backupLimits } from "../../../base/limits.js";
 import { forEachRun } from "./for-each-run.js";
 import type { Finish, GroupState } from "./group-state.js";
 import { Lease, someJobs } from "./lease.js";
-import type { Ending, GrantStep, GroupStep, SettleStep } from "./queue-steps.js";
+import type { Ending, FinishedJobs, GrantStep, GroupStep, SettleStep } from "./queue-steps.js";
 import { type TriedJob, UNTRIED } from "./tried-jobs.js";
 
 /** Tells the leader what the steps have changed. Its methods are called while an entry is applied, so they must not propose entries. */
@@ -81,6 +82,9 @@ export class GroupSteps {
         break;
       case "follow":
         this.#follow(step.before);
+        break;
+      case "restore":
+        this.#restore(step);
         break;
       case "drain":
         this.#drain();
@@ -267,6 +271,20 @@ export class GroupSteps {
     const job = this.#group.tried.get(offset) ?? { ...UNTRIED, priority: lease.priorityAt(position), key: lease.keyAt(position), holdsKey: true };
     this.#group.tried.set(offset, { ...job, isCancelled: true });
     return true;
+  }
+
+  /** Changes only offsets beyond the end of the log, which have neither leases nor histories. */
+  #restore({ finished, deadLetters }: FinishedJobs): void {
+    const group = this.#group;
+    const { nextOffset, observer } = this.#context;
+    const ranges = finished.filter(([, to]) => to > nextOffset).map(([from, to]) => [Math.max(from, nextOffset), to] as const);
+    const end = ranges.at(-1)?.[1] ?? 0;
+    const unfinished = ranges.reduce((left, [from, to]) => left - group.countUnfinished(from, to), group.countUnfinished(0, end));
+    if (unfinished > backupLimits.unfinishedMax) return this.#count(end, false);
+    for (const [from, to] of ranges) group.omit(from, to);
+    for (const { offset, ...letter } of deadLetters) if (offset >= nextOffset && !group.dead.offsets.has(offset)) group.dead.add(offset, letter);
+    group.dead.shorten();
+    observer?.cleared();
   }
 
   #drain(): void {

@@ -6,7 +6,24 @@ import { corruptEntry, readEntrySteps } from "../../../base/corrupt-entry.js";
 import { fromDifferences, toDifferences } from "./bytes.js";
 import { checkVersion } from "./job-index.js";
 
-export type DeadReason = "failed" | "rejected" | "lost" | "expired" | "unreadable";
+export const DEAD_REASONS = ["failed", "rejected", "lost", "expired", "unreadable"] as const;
+export type DeadReason = (typeof DEAD_REASONS)[number];
+
+export interface DeadLetter {
+  readonly attempts: number;
+  /** Undefined for an older dead letter, whose reason and error are only in the dead-letter topic. */
+  readonly reason: DeadReason | undefined;
+  readonly error: string;
+  readonly timeMs: number;
+  /** The key whose later records the dead letter holds back, or 0. */
+  readonly heldKey: number;
+}
+
+/** The progress of a group in a backup. The ranges contain the dead letters. */
+export interface FinishedJobs {
+  readonly finished: readonly (readonly [from: number, to: number])[];
+  readonly deadLetters: readonly (DeadLetter & { readonly offset: number })[];
+}
 
 /** Leases waiting jobs to a worker. `offsets` are sorted. `priorities` is absent if all are 0, and `keys` if the group is not ordered. */
 export interface GrantStep {
@@ -69,6 +86,8 @@ export type GroupStep =
   | JobsStep<"cancel">
   /** Counts the jobs before an offset as done, because they are finished in the source of this copy. From feature level 6 on. */
   | { readonly kind: "follow"; readonly group: number; readonly before: number }
+  /** Finishes jobs whose records a restore will append. From feature level 6 on. */
+  | (FinishedJobs & { readonly kind: "restore"; readonly group: number })
   /** Discards all jobs that wait. */
   | { readonly kind: "drain"; readonly group: number };
 

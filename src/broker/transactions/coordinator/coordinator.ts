@@ -10,6 +10,7 @@ import { PartitionState } from "../../partition-state.js";
 import { CombiningWriter } from "../combining-writer.js";
 import type { TransactionServices } from "../transaction-services.js";
 import type { NamedInstance, Registration, TransactionAnswer, TransactionRequest } from "../transactions-port.js";
+import { CommitPause } from "./commit-pause.js";
 import { CoordinatorState, type CoordinatorStep, type Decision, isForeign, type RegisteredProducer } from "./coordinator-state.js";
 import { fenced, refusalOf } from "./decision-errors.js";
 import type { MarkerSender } from "./marker-sender.js";
@@ -31,6 +32,10 @@ export class Coordinator {
   /** The producers whose connection has ended, each with the epoch that it would have used next. */
   readonly #lost = new WeakMap<RegisteredProducer, number>();
   readonly #completed: string[] = [];
+  readonly #pause: CommitPause;
+  /** The number of committed transactions that lack a marker, and the pauses that wait until there is none. */
+  #undelivered = 0;
+  readonly #awaitingDelivery = new Set<() => void>();
 
   constructor(at: TopicPartition, replica: Replica, services: TransactionServices, markers: MarkerSender) {
     assert(replica.machine instanceof PartitionState && replica.serving, "a coordinator is a partition that this broker serves");
@@ -39,6 +44,7 @@ export class Coordinator {
     this.#state = replica.machine.stateOf(CoordinatorState);
     this.#services = services;
     this.#markers = markers;
+    this.#pause = new CommitPause(services.deadlines);
     this.#writer = new CombiningWriter({ at, replica, kind: EntryKind.coordinatorSteps, state: this.#state }, services);
     this.#deliverAll();
   }
@@ -71,6 +77,8 @@ export class Coordinator {
   /** Resolves with whether the transaction is committed. @throws QuireError TRANSACTION_ABORTED, PRODUCER_FENCED, PRODUCER_NOT_FOUND, INVALID_FIELD, PERMISSION_DENIED */
   async end({ producerId, epoch, commit, participants, user }: TransactionRequest<"end">): Promise<boolean> {
     const id = { producerId, epoch };
+    if (commit && this.#pause.ended !== undefined) await this.#pause.ended;
+    if (commit) this.#pause.admitted += 1;
     if (commit && !this.#state.committing.has(transactionName(id))) this.#checkCommit(participants);
     const decision = await this.#decide(commit ? { kind: "commit", ...id, participants, user } : { kind: "abort", ...id, user }, "aborted");
     if (decision === "commits" || decision === "committed") return true;
@@ -93,6 +101,37 @@ export class Coordinator {
     if (!isDecided && mayCommit) return "open";
     if (!isDecided) await this.#decide({ kind: "abort", producerId, epoch }, "timed_out");
     return this.#state.committing.get(name)?.participants.includes(participant) === true ? "commit" : "abort";
+  }
+
+  /** Lets commits wait. Resolves when every earlier commit has its markers in all participants. @throws QuireError NOT_READY if that takes `pauseMs` */
+  async pause(pauseMs: number): Promise<string> {
+    this.#pause.begin(pauseMs);
+    const token = await this.#confirmedToken();
+    this.#deliverAll();
+    if (this.#undelivered === 0) return token;
+    let wake = (): void => {};
+    const late = (): QuireError => {
+      this.#awaitingDelivery.delete(wake);
+      const message = `${this.#undelivered} committed transactions have waited for their partitions for ${pauseMs} ms; try again when all partitions have leaders`;
+      return new QuireError("NOT_READY", message, { retryAfterMs: 500 });
+    };
+    return await this.#services.deadlines.within<string>(pauseMs, late, (resolve) => {
+      wake = () => resolve(token);
+      this.#awaitingDelivery.add(wake);
+    });
+  }
+
+  resume(): Promise<string> {
+    const token = this.#confirmedToken();
+    this.#pause.end();
+    return token;
+  }
+
+  /** The empty step follows all commits that the token counts, and proves that no other leader has committed any. */
+  async #confirmedToken(): Promise<string> {
+    const token = `${this.term}.${this.#pause.admitted}`;
+    await this.#writer.write({ kind: "complete", names: [] });
+    return token;
   }
 
   async #decide(step: Extract<CoordinatorStep, { kind: "commit" | "abort" }>, ifAborts: "aborted" | "timed_out"): Promise<Decision> {
@@ -135,10 +174,14 @@ export class Coordinator {
     const transaction = this.#state.committing.get(name);
     if (transaction === undefined || this.#delivering.has(name)) return;
     this.#delivering.add(name);
+    this.#undelivered += 1;
     this.#markers.commit(transaction, {
       isWanted: () => this.isLed,
       done: () => {
         if (this.#completed.push(name) === 1) this.#services.deadlines.add({ expire: () => this.#complete() }, COMPLETE_MS);
+        if (--this.#undelivered > 0) return;
+        for (const wake of this.#awaitingDelivery) wake();
+        this.#awaitingDelivery.clear();
       },
     });
   }

@@ -112,6 +112,8 @@ export class JobLedger {
         return ifIn("waiting", () => this.#finish(job, "discarded"));
       case "purge":
         return job.record.offset < step.before ? () => this.#purge(job) : undefined;
+      case "restore":
+        return undefined;
       case "follow":
         return job.record.offset < step.before ? ifIn("waiting", () => this.#finish(job, "done")) : undefined;
       default:

@@ -1,0 +1,89 @@
+/** Reads the batches of a partition for a backup. */
+import type { CopiedBatch } from "../../base/copied-batch.js";
+import { QuireError } from "../../base/errors.js";
+import { endOffsetOf, type Frame } from "../../base/frame.js";
+import { logIndex, offset as toOffset } from "../../base/ids.js";
+import { backupLimits } from "../../base/limits.js";
+import { plainHeader } from "../../base/record-batch.js";
+import type { TopicPartition } from "../../cluster/view.js";
+import { EntryKind, type Replica } from "../../replica/replica-ports.js";
+import { PassState } from "../compaction/pass-state.js";
+import { copiedBatch } from "../copies/read-copy.js";
+import { Cursor, type CursorOptions } from "../cursor.js";
+import { findState } from "../partition-state.js";
+import { type CarriedRecord, decodeCarriedRecords } from "../queues/state/carried-entry.js";
+import { encodeJobIndex } from "../queues/state/job-index.js";
+import { QueueState } from "../queues/state/queue-state.js";
+import { abortedOffsets, compactedOffset } from "../readable-range.js";
+
+export interface ExportRange {
+  readonly offset: number;
+  readonly endOffset: number;
+}
+
+export interface ExportedBatch {
+  readonly batch: CopiedBatch;
+  readonly term: number;
+  readonly acceptedMs: number;
+  readonly producerId: number;
+  readonly epoch: number;
+}
+
+export interface Exported {
+  readonly batches: readonly ExportedBatch[];
+  readonly nextOffset: number;
+  readonly compactedOffset?: number;
+  readonly replacingOffset?: number;
+}
+
+/** Returns batches from the log, without waiting for open transactions. @throws QuireError as `Cursor.read` */
+export async function exportLog(options: CursorOptions, { topic, partition }: TopicPartition, range: ExportRange, signal: AbortSignal): Promise<Exported> {
+  const cursor = new Cursor(options, { topic, partition, uncommitted: true }, toOffset(range.offset));
+  const frames = await cursor.read(backupLimits.exportBytes, true, () => !signal.aborted);
+  const nextOffset = Math.min(cursor.position, range.endOffset);
+  // After a trim or a compaction during the read, the partition may have forgotten that a batch is aborted.
+  cursor.seek(toOffset(range.offset));
+  const replica = cursor.check();
+  const compacted = compactedOffset(replica);
+  if (frames.some(({ isTransactional, baseOffset }) => isTransactional && baseOffset < compacted)) throw moved("compaction", range.offset);
+  const aborted = abortedOffsets(replica);
+  const wanted = frames.filter((frame) => frame.baseOffset < range.endOffset && !(frame.isTransactional && aborted.has(endOffsetOf(frame) - 1)));
+  // A pass removes records long before the compacted offset reaches those that replace them.
+  const replacingOffset = range.offset < compacted ? (findState(replica, PassState)?.recent.at(-1)?.offset ?? compacted) : 0;
+  return { batches: wanted.map(fromFrame), nextOffset, compactedOffset: compacted, replacingOffset };
+}
+
+const moved = (by: string, offset: number): QuireError =>
+  new QuireError("NOT_READY", `${by} has just moved the record at offset ${offset}; try again in a moment`, { retryAfterMs: 20 });
+
+/** Returns the needed records of one entry with carried records. @throws QuireError LOG_CORRUPT; NOT_READY if retention has moved them during the read */
+export async function exportCarried(replica: Replica, { offset, endOffset }: ExportRange): Promise<Exported> {
+  const state = findState(replica, QueueState);
+  const piece = state?.pieces.find(({ to }) => to > offset);
+  if (state === undefined || piece === undefined || piece.from >= endOffset) return { batches: [], nextOffset: endOffset };
+  const index = logIndex(piece.index);
+  const [frame] = await replica.log.read(index, index, backupLimits.exportBytes).catch((thrown: unknown) => {
+    if (index > replica.log.logStart.index) throw thrown;
+    throw moved("retention", piece.from);
+  });
+  if (frame?.kind !== EntryKind.carriedRecords) throw new QuireError("LOG_CORRUPT", `entry ${index} does not contain the carried record ${piece.from}`);
+  const [from, to] = [Math.max(offset, piece.from), Math.min(endOffset, piece.to)];
+  // Jobs that were finished since the capture are included, because the backup has them as unfinished.
+  const records = decodeCarriedRecords(frame.body).filter((record) => record.offset >= from && record.offset < to && record.bytes.length > 0);
+  const some = records.slice(0, backupLimits.carriedAtOnce);
+  return { batches: some.map(fromCarried), nextOffset: records[some.length]?.offset ?? to };
+}
+
+const fromFrame = (frame: Frame): ExportedBatch => ({
+  batch: copiedBatch(frame),
+  term: frame.term,
+  acceptedMs: frame.acceptedTimeMs,
+  producerId: frame.isTransactional ? frame.batch.producerId : 0,
+  epoch: frame.isTransactional ? frame.batch.producerEpoch : 0,
+});
+
+function fromCarried({ offset, baseTimestampMs, acceptedMs, job, bytes }: CarriedRecord): ExportedBatch {
+  const header = plainHeader(bytes, { recordCount: 1, baseTimestampMs, maxTimestampMs: baseTimestampMs });
+  const jobs = job === undefined ? Buffer.alloc(0) : encodeJobIndex({ occurrence: undefined, jobs: [{ ...job, position: 0 }] });
+  return { batch: { ...header, baseOffset: offset, records: bytes, jobs }, term: 0, acceptedMs, producerId: 0, epoch: 0 };
+}

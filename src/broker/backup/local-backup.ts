@@ -1,0 +1,93 @@
+import { COORDINATOR_TOPIC } from "../../base/coordinator-topic.js";
+import { QuireError } from "../../base/errors.js";
+import { backupLimits } from "../../base/limits.js";
+import type { GroupsView } from "../../cluster/group-info.js";
+import type { ClusterView } from "../../cluster/view.js";
+import type { Replica } from "../../replica/replica-ports.js";
+import { ChunkDirectory } from "../compaction/chunk-directory.js";
+import { type ConfirmOptions, confirm } from "../confirm-read.js";
+import { copiedPartition } from "../copies/copied-partition.js";
+import type { CopyTarget } from "../copies/copies-port.js";
+import type { CursorOptions } from "../cursor.js";
+import { GroupOffsetTable } from "../group-offsets/group-offset-table.js";
+import { isDeletedGroup } from "../group-offsets/group-owners.js";
+import { findState } from "../partition-state.js";
+import type { LocalQueues } from "../queues/local-queues.js";
+import { QueueState } from "../queues/state/queue-state.js";
+import type { FinishedJobs } from "../queues/state/queue-steps.js";
+import { earliestOffset } from "../readable-range.js";
+import { OpenTransactions } from "../transactions/participant/open-transactions.js";
+import { type Exported, type ExportRange, exportCarried, exportLog } from "./export-batches.js";
+import { finishedJobs } from "./finished-jobs.js";
+
+export interface BackupOptions extends ConfirmOptions, CursorOptions {
+  readonly view: ClusterView;
+  readonly groups: GroupsView;
+  readonly queues: Pick<LocalQueues, "dispatcher">;
+}
+
+export interface CapturedPartition {
+  readonly startOffset: number;
+  readonly endOffset: number;
+  readonly open: readonly { readonly from: number; readonly to: number }[];
+  readonly groups: readonly { readonly group: string; readonly offset: number }[];
+  readonly hasTransactions: boolean;
+  readonly hasCarriedRecords: boolean;
+  readonly hasHiddenJobs: boolean;
+}
+
+/** Answers backups and restores for the partitions that this broker leads. backup.proto describes the requests. */
+export class LocalBackup {
+  readonly #options: BackupOptions;
+
+  constructor(options: BackupOptions) {
+    this.#options = options;
+  }
+
+  async capture(at: CopyTarget): Promise<CapturedPartition> {
+    const replica = await this.#confirmed(at);
+    const transactions = findState(replica, OpenTransactions);
+    const startOffset = earliestOffset(replica);
+    const isNeeded = ({ from, to }: { from: number; to: number }): boolean => (findState(replica, QueueState)?.nextNeeded(from) ?? to) < to;
+    const ranges = [...(transactions?.all.values() ?? [])].flatMap((transaction) => transaction.ranges);
+    return {
+      startOffset,
+      endOffset: replica.highWatermark,
+      open: ranges.map(([from, to]) => ({ from, to })).sort((a, b) => a.from - b.from),
+      groups: [...(findState(replica, GroupOffsetTable)?.entries() ?? [])].flatMap(([group, { offset, generation }]) =>
+        offset === undefined || isDeletedGroup(this.#options.groups, group, generation) ? [] : { group, offset },
+      ),
+      hasTransactions: transactions !== undefined || this.#options.view.topic(COORDINATOR_TOPIC) !== undefined,
+      hasCarriedRecords: isNeeded({ from: 0, to: startOffset }),
+      hasHiddenJobs: findState(replica, ChunkDirectory)?.chunks.some((chunk) => chunk.hiddenBytes > 0 && isNeeded(chunk)) === true,
+    };
+  }
+
+  /** The leadership is confirmed for each request, because a replaced leader may lack the marker that has aborted a batch. */
+  async export(at: CopyTarget, range: ExportRange & { readonly carried: boolean }, signal: AbortSignal): Promise<Exported> {
+    const replica = await this.#confirmed(at);
+    return await (range.carried ? exportCarried(replica, range) : exportLog(this.#options, at, range, signal));
+  }
+
+  async captureJobs(group: number, partition: number, from: number): Promise<ReturnType<typeof finishedJobs>> {
+    const { queues } = this.#options;
+    const led = queues.dispatcher(group, partition).partition;
+    await confirm(this.#options, led, led.replica);
+    return finishedJobs(queues.dispatcher(group, partition).state, from, led.replica.highWatermark);
+  }
+
+  async restoreJobs(group: number, partition: number, jobs: FinishedJobs): Promise<void> {
+    const { refused } = await this.#options.queues.dispatcher(group, partition).partition.writer.write({ kind: "restore", group, ...jobs });
+    if (refused.length === 0) return;
+    const limit = backupLimits.unfinishedMax;
+    throw new QuireError("INVALID_FIELD", `finished leaves more than ${limit} jobs before offset ${refused[0]} unfinished; send the ranges in rising order`, {
+      details: { field: "finished", limit },
+    });
+  }
+
+  async #confirmed(at: CopyTarget): Promise<Replica> {
+    const replica = copiedPartition(this.#options, at);
+    await confirm(this.#options, at, replica);
+    return replica;
+  }
+}

@@ -1,0 +1,81 @@
+/** Captures a consistent state of a cluster: everything of a backup but the records. README.md explains the order of the steps. */
+import { QuireError } from "../../base/errors.js";
+import { backupLimits } from "../../base/limits.js";
+import { systemClock } from "../../base/system-ports.js";
+import type { BackupCalls, BackupPartition, CapturedPartition, FinishedJobs, RawQueue } from "../../client/backup/backup-calls.js";
+import type { Quire, TopicDescription } from "../../client/index.js";
+import { forEachLimited } from "./for-each-limited.js";
+import type { QueueBackup } from "./manifest.js";
+
+export interface CapturedTopic {
+  readonly description: TopicDescription;
+  readonly partitions: readonly CapturedPartition[];
+  readonly queues: readonly QueueBackup[];
+}
+
+export interface Capture {
+  readonly topics: readonly CapturedTopic[];
+  /** The cluster time at the end, and the time of this machine at the beginning. */
+  readonly timeMs: number;
+  readonly beganMs: number;
+  /** The time for which commits have waited. */
+  readonly pausedMs: number;
+}
+
+/** The longest pause of each attempt. The first is short, because commits wait this long if the backup dies. */
+const PAUSES_MS = [2_000, 5_000, backupLimits.pauseMsMax, backupLimits.pauseMsMax];
+const CALLS_AT_ONCE = 32;
+
+const placesOf = ({ name, topicId, partitions }: Pick<TopicDescription, "name" | "topicId" | "partitions">): BackupPartition[] =>
+  Array.from({ length: partitions }, (_, partition) => ({ topic: name, topicId, partition }));
+
+/** @throws QuireError NOT_READY if commits have disturbed every attempt; TOPIC_NOT_FOUND and GROUP_NOT_FOUND after a deletion during the capture */
+export async function capture(quire: Quire, calls: BackupCalls, isWanted: (topic: string) => boolean): Promise<Capture> {
+  const list = async (): Promise<TopicDescription[]> => (await quire.topics()).filter(({ name }) => isWanted(name));
+  // The rehearsal finds the leaders and wakes idle partitions. No commit must wait for that, or for a partition that is unavailable.
+  let needsPause = hasTransactions((await calls.capture((await list()).flatMap(placesOf))).partitions);
+  for (const pauseMs of PAUSES_MS) {
+    const beganMs = systemClock.wallMs();
+    const token = needsPause ? await calls.pauseCommits(pauseMs) : undefined;
+    const [outcome] = await Promise.allSettled([list().then((topics) => captureOnce(calls, topics))]);
+    const isUndisturbed = token !== undefined && (await calls.resumeCommits(token));
+    if (outcome.status === "rejected") throw outcome.reason;
+    needsPause ||= hasTransactions(outcome.value.topics.flatMap(({ partitions }) => partitions));
+    if (isUndisturbed || !needsPause) return { ...outcome.value, beganMs, pausedMs: needsPause ? systemClock.wallMs() - beganMs : 0 };
+  }
+  const causes = `an election, another backup, or more than ${backupLimits.pauseMsMax / 1_000} s for all partitions`;
+  throw new QuireError("NOT_READY", `transactions were committed during ${PAUSES_MS.length} captures, because of ${causes}; try again, or choose fewer topics`);
+}
+
+const hasTransactions = (partitions: readonly CapturedPartition[]): boolean => partitions.some((partition) => partition.hasTransactions);
+
+async function captureOnce(calls: BackupCalls, topics: readonly TopicDescription[]): Promise<Pick<Capture, "topics" | "timeMs">> {
+  const places = topics.flatMap(placesOf);
+  const [progress, queues] = await Promise.all([calls.capture(places), captureQueues(calls, topics)]);
+  const ends = await calls.capture(places);
+  const partitions = ends.partitions.map((partition, at) => ({ ...partition, groups: progress.partitions[at]?.groups ?? [] }));
+  return {
+    topics: topics.map((description) => ({
+      description,
+      partitions: partitions.splice(0, description.partitions),
+      queues: queues.get(description.name) ?? [],
+    })),
+    timeMs: ends.timeMs || systemClock.wallMs(),
+  };
+}
+
+/** Returns the queue groups by the name of their topic. */
+async function captureQueues(calls: BackupCalls, topics: readonly TopicDescription[]): Promise<Map<string, QueueBackup[]>> {
+  const byTopic = new Map(topics.map(({ name }): [string, QueueBackup[]] => [name, []]));
+  const sizes = new Map(topics.map(({ name, partitions }) => [name, partitions]));
+  const wanted: { queue: RawQueue; partition: number; jobs: FinishedJobs[][] }[] = [];
+  for (const queue of await calls.queues()) {
+    const jobs: FinishedJobs[][] = [];
+    byTopic.get(queue.topic)?.push({ group: queue.group, settings: queue.settings, jobs });
+    for (let partition = 0; partition < (sizes.get(queue.topic) ?? 0); partition++) wanted.push({ queue, partition, jobs });
+  }
+  await forEachLimited(wanted, CALLS_AT_ONCE, async ({ queue, partition, jobs }) => {
+    jobs[partition] = await calls.captureJobs(queue, partition);
+  });
+  return byTopic;
+}

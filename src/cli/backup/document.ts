@@ -1,0 +1,32 @@
+/** The files of a destination that contain JSON have two lines: the format with the checksum of the second line, and the content. */
+import { createHash } from "node:crypto";
+import { QuireError } from "../../base/errors.js";
+
+const FORMAT = 1;
+
+export const sha256 = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
+
+export function encodeDocument(content: object): Buffer {
+  const line = Buffer.from(`${JSON.stringify(content)}\n`);
+  return Buffer.concat([Buffer.from(`${JSON.stringify({ format: FORMAT, sha256: sha256(line) })}\n`), line]);
+}
+
+/** @param name names the file in errors @throws QuireError BACKUP_DAMAGED; UNSUPPORTED for the format of a newer release */
+export function decodeDocument<Content>(name: string, bytes: Buffer): Content {
+  const line = bytes.subarray(bytes.indexOf("\n") + 1);
+  const { format, sha256: stated } = (parse(bytes.subarray(0, bytes.length - line.length)) ?? {}) as { format?: unknown; sha256?: unknown };
+  if (typeof format === "number" && format > FORMAT) {
+    throw new QuireError("UNSUPPORTED", `${name} has format ${format}, and this release knows ${FORMAT}; use the release that wrote it`);
+  }
+  const content = format === FORMAT && stated === sha256(line) ? parse(line) : undefined;
+  if (typeof content === "object" && content !== null) return content as Content;
+  throw new QuireError("BACKUP_DAMAGED", `${name} does not match its checksum; replace it with a good copy, or delete it`);
+}
+
+function parse(bytes: Buffer): unknown {
+  try {
+    return JSON.parse(bytes.toString());
+  } catch {
+    return undefined;
+  }
+}

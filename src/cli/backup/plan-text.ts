@@ -1,0 +1,50 @@
+/** The plan of a restore, for programs and for people. */
+import { formatBytes } from "../../base/format.js";
+import { paragraph, plural, table } from "../output/print.js";
+import { sumOf } from "./manifest.js";
+import { consumerGroupsOf, type RestorePlan } from "./restore-plan.js";
+import type { RestorePoint } from "./restore-point.js";
+import { timeText } from "./summary.js";
+
+export const planFacts = ({ point, topics, access }: RestorePlan) => ({
+  backup: point.backup ?? null,
+  laterBackup: point.laterBackup ?? null,
+  timeMs: point.timeMs,
+  topics: topics.map(({ name, source, action, options, bytes }) => ({
+    name,
+    from: source.name,
+    action,
+    partitions: source.partitions.length,
+    replicas: options.replicas,
+    bytes,
+    consumerGroups: consumerGroupsOf(source),
+    queueGroups: source.queues.map(({ group }) => group),
+    schedules: source.schedules.map((schedule) => schedule.name),
+  })),
+  users: access?.users.length ?? 0,
+  rules: access?.rules.length ?? 0,
+  quotas: access?.quotas.length ?? 0,
+});
+
+/** @param wantedMs the time that the user has asked for */
+export function planText(plan: RestorePlan, wantedMs: number | undefined): string {
+  const { topics, users, rules, quotas } = planFacts(plan);
+  const rows = topics.map(({ name, from, action, partitions, replicas, bytes, consumerGroups, queueGroups, schedules }) => [
+    name === from ? name : `${name} (was ${from})`,
+    ...[action, partitions, replicas, consumerGroups.length, queueGroups.length, schedules.length, formatBytes(bytes)],
+  ]);
+  const access = users + rules + quotas === 0 ? "" : `, with ${plural(users, "user")}, ${plural(rules, "rule")} and ${plural(quotas, "quota")}`;
+  return [
+    paragraph(pointText(plan.point, wantedMs)),
+    table(["TOPIC", "ACTION", "PARTITIONS", "REPLICAS", "GROUPS", "QUEUES", "SCHEDULES", "TO COPY"], rows),
+    `${plural(topics.length, "topic")} and ${formatBytes(sumOf(topics, ({ bytes }) => bytes))} to copy${access}.`,
+  ].join("\n\n");
+}
+
+function pointText({ backup, laterBackup, timeMs, clusterId }: RestorePoint, wantedMs = timeMs): string {
+  const state = `Cluster ${clusterId} at ${timeText(timeMs)}`;
+  if (laterBackup === undefined) return `${state}, from backup ${backup}.${wantedMs > timeMs ? ` No backup reaches ${timeText(wantedMs)}.` : ""}`;
+  const records = `${state}, with the records up to then from backup ${laterBackup}.`;
+  if (backup === undefined) return `${records} No backup is older, so groups begin at the first record.`;
+  return `${records} Groups continue where they were in backup ${backup}, and process the records since then again.`;
+}

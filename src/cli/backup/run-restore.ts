@@ -1,0 +1,140 @@
+/** Carries out the plan of a restore. Every step can be repeated, so the same command continues after an interruption. README.md explains the order. */
+import { QuireError } from "../../base/errors.js";
+import type { BackupCalls, RawQueue } from "../../client/backup/backup-calls.js";
+import type { CopyWriter } from "../../client/copy/copy-writer.js";
+import type { Quire } from "../../client/index.js";
+import type { Destination } from "./destination.js";
+import { forEachLimited } from "./for-each-limited.js";
+import { chainName, type QueueBackup, sumOf } from "./manifest.js";
+import { restoreAccess } from "./restore-access.js";
+import { type RestoreRun, restorePartition } from "./restore-partition.js";
+import { consumerGroupsOf, type PlannedTopic, type RestorePlan } from "./restore-plan.js";
+
+export interface RestoreOptions {
+  readonly signal: AbortSignal;
+  readonly onProgress?: (share: number, bytes: number) => void;
+}
+
+const PARTITIONS_AT_ONCE = 4;
+const CALLS_AT_ONCE = 16;
+
+/** @returns the users who need a new password or token @throws QuireError NOT_A_COPY if something else writes to a topic meanwhile; the reason of the signal */
+export async function runRestore(quire: Quire, destination: Destination, plan: RestorePlan, { signal, onProgress }: RestoreOptions): Promise<string[]> {
+  const calls = await quire.backupCalls();
+  const totalBytes = sumOf(plan.topics, ({ bytes }) => bytes);
+  let doneBytes = 0;
+  const advance = (bytes: number): void => {
+    doneBytes += bytes;
+    onProgress?.(doneBytes / totalBytes, doneBytes);
+  };
+  const topics = plan.topics.map((topic) => new TopicRestore(quire, calls, plan, topic));
+  for (const stage of deadLetterTopicsFirst(topics)) {
+    await forEachLimited(stage, CALLS_AT_ONCE, (topic) => topic.begin(signal));
+    const partitions = stage.flatMap((topic) => topic.planned.source.partitions.map((_, at) => [topic, at] as const));
+    await forEachLimited(partitions, PARTITIONS_AT_ONCE, ([topic, at]) => topic.fill({ destination, point: plan.point, signal, advance }, at));
+  }
+  for (const topic of topics) await topic.setOffsets(signal);
+  for (const topic of topics) await topic.startJobs(signal);
+  return plan.access === undefined ? [] : await restoreAccess(quire.security, plan.access);
+}
+
+/** Even a paused group writes the jobs that have expired to its dead-letter topic. That topic must be complete by then. */
+function* deadLetterTopicsFirst(topics: readonly TopicRestore[]): Generator<readonly TopicRestore[]> {
+  for (let rest = topics; rest.length > 0; ) {
+    const waiting = new Set(rest.map(({ planned }) => planned.source.name));
+    const ready = rest.filter(({ planned: { source } }) => !source.queues.some(({ settings }) => waiting.has(settings.deadLetterTopic ?? "")));
+    const stage = new Set(ready.length > 0 ? ready : rest);
+    yield [...stage];
+    rest = rest.filter((topic) => !stage.has(topic));
+  }
+}
+
+class TopicRestore {
+  readonly planned: PlannedTopic;
+  readonly #quire: Quire;
+  readonly #calls: BackupCalls;
+  readonly #plan: RestorePlan;
+  /** Undefined for a partition that is complete, and has got further records since. */
+  readonly #writers: (CopyWriter | undefined)[] = [];
+
+  constructor(quire: Quire, calls: BackupCalls, plan: RestorePlan, planned: PlannedTopic) {
+    this.planned = planned;
+    this.#quire = quire;
+    this.#calls = calls;
+    this.#plan = plan;
+  }
+
+  /** Creates the topic, and its queue groups with their finished jobs. No worker gets a job before `startJobs`. */
+  async begin(signal: AbortSignal): Promise<void> {
+    const { name, source, action, options } = this.planned;
+    const topic = this.#quire.topic(name);
+    const { topicId } = await (action === "create" ? topic.create({ ...options, signal }) : topic.describe({ signal }));
+    await forEachLimited(source.partitions.entries(), CALLS_AT_ONCE, async ([partition, { endOffset }]) => {
+      this.#writers[partition] = await this.#quire
+        .copier()
+        .writer({ topic: name, topicId, partition }, [this.planned.origin], { signal })
+        .catch((thrown: unknown) => {
+          const { reason, details } = thrown instanceof QuireError ? thrown : { reason: "", details: {} as QuireError["details"] };
+          if (reason !== "NOT_A_COPY" || details["origin"] !== this.planned.origin || Number(details["copiedEndOffset"]) < endOffset) throw thrown;
+          return undefined;
+        });
+    });
+    const hasRecords = this.#writers.some((writer) => writer === undefined || writer.endOffset > 0);
+    for (const queue of hasRecords ? [] : source.queues) {
+      const id = await this.#calls.configureQueue(this.#queueOf(queue, true));
+      await forEachLimited(queue.jobs.entries(), CALLS_AT_ONCE, async ([partition, pages]) => {
+        for (const page of pages) await this.#calls.restoreJobs({ id, topic: name }, partition, page);
+      });
+    }
+  }
+
+  async fill(run: RestoreRun, at: number): Promise<void> {
+    const { name, source } = this.planned;
+    const [partition, writer] = [source.partitions[at], this.#writers[at]];
+    if (partition === undefined || writer === undefined) return;
+    await restorePartition(run, chainName(source.topicId, at), partition, writer);
+    // The first batch may have records that were trimmed. A trim would also discard the jobs among carried records.
+    if (partition.carried.length === 0 && writer.logStartOffset < partition.startOffset) await this.#quire.topic(name).trim(at, partition.startOffset);
+  }
+
+  /** Leaves the offsets alone that a group has already, so that a repeated restore moves no group back. */
+  async setOffsets(signal: AbortSignal): Promise<void> {
+    const { name: topic, source } = this.planned;
+    const groups = consumerGroupsOf(source);
+    if (groups.length === 0) return;
+    const { topicId } = await this.#quire.topic(topic).describe({ signal });
+    const { partitions: now } = await this.#calls.capture(source.partitions.map((_, partition) => ({ topic, topicId, partition })));
+    for (const group of groups) {
+      const positions = source.partitions.flatMap(({ groups: saved }, partition) => {
+        const offset = saved.find((each) => each.group === group)?.offset;
+        const { groups: present = [], startOffset = 0 } = now[partition] ?? {};
+        return offset === undefined || present.some((each) => each.group === group) ? [] : { topic, partition, offset: Math.max(offset, startOffset) };
+      });
+      for (const { error } of await this.#quire.copier().setGroupPositions(group, positions, { signal })) if (error !== undefined) throw error;
+    }
+  }
+
+  async startJobs(signal: AbortSignal): Promise<void> {
+    const { name: topic, source } = this.planned;
+    signal.throwIfAborted();
+    for (const queue of source.queues) await this.#calls.configureQueue(this.#queueOf(queue, queue.settings.paused === true));
+    for (const { key, value, headers, ...schedule } of source.schedules) {
+      await this.#calls.setSchedule({
+        ...schedule,
+        topic,
+        ...(key !== undefined && { key: Buffer.from(key, "base64") }),
+        ...(value !== undefined && { value: Buffer.from(value, "base64") }),
+        headers: headers.map((header) => ({ key: header.key, value: Buffer.from(header.value, "base64") })),
+      });
+    }
+  }
+
+  /** The dead letters follow a renamed topic: the restored one, or else the default for the new name. */
+  #queueOf({ group, settings }: QueueBackup, paused: boolean): Omit<RawQueue, "id"> {
+    const { name: topic, source } = this.planned;
+    const { deadLetterTopic: saved, ...others } = settings;
+    const restored = this.#plan.topics.find((each) => each.source.name === saved)?.name;
+    const deadLetterTopic = restored ?? (saved === `${source.name}.${group}.dead` ? undefined : saved);
+    return { topic, group, settings: { ...others, paused, ...(deadLetterTopic !== undefined && { deadLetterTopic }) } };
+  }
+}

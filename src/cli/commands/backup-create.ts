@@ -1,0 +1,48 @@
+import { formatBytes, formatDuration } from "../../base/format.js";
+import { destinationArgument, openStore, storeOptions } from "../backup/stores/open-store.js";
+import { summaryOf } from "../backup/summary.js";
+import { command } from "../command-line/command.js";
+import { interruption } from "../command-line/signals.js";
+import { connectionOptions, withQuire } from "../options/connection.js";
+import { jsonOption } from "../options/shared-options.js";
+import { plural, print, printJson, printMessage } from "../output/print.js";
+import { showProgressBar } from "../output/progress-bar.js";
+
+export const backupCreateCommand = command({
+  usage: "backup create <destination>",
+  summary: "Write a consistent copy of the cluster while it works. Copies only what the destination lacks",
+  positionals: destinationArgument,
+  options: {
+    topic: { type: "string", array: true, requiresArg: true, describe: "Only these topics, without users, rules and quotas; * matches any text" },
+    full: { type: "boolean", default: false, describe: "Read all records again, for example after backup verify has found damage" },
+    ...storeOptions,
+    ...jsonOption,
+    ...connectionOptions,
+  },
+  examples: [
+    ["$0 backup create /mnt/backups/quire", "everything, into a folder"],
+    ["$0 backup create s3://backups/quire --s3-endpoint https://s3.eu-west-1.amazonaws.com", "into a bucket"],
+    ["$0 backup create /mnt/backups/shop --topic 'shop.*'", "some topics"],
+  ],
+  async run(args) {
+    // Loaded only here, because `--help` does not need gRPC.
+    const [{ createBackup }, { Destination }] = await Promise.all([import("../backup/create-backup.js"), import("../backup/destination.js")]);
+    const destination = new Destination(await openStore(args));
+    const signal = interruption();
+    const bar = showProgressBar("Backing up");
+    const onProgress = (share: number, bytes: number): void => bar.update(share, () => `${formatBytes(bytes)} written`);
+    const result = await withQuire(args, (quire) => createBackup(quire, destination, { topics: args.topic ?? [], full: args.full, signal, onProgress }), signal)
+      .catch((thrown: unknown) => {
+        if (!signal.aborted) throw thrown;
+      })
+      .finally(() => bar.stop());
+    if (result === undefined) return printMessage("Interrupted. The earlier backups are unchanged, and the same command continues this one.");
+    const { manifest, pausedMs, warnings } = result;
+    const summary = summaryOf(manifest);
+    if (args.json) return printJson({ ...summary, pausedMs, warnings });
+    for (const warning of warnings) printMessage(`Warning: ${warning}.`);
+    const content = `${plural(summary.topics.length, "topic")}, ${plural(summary.records, "record")}, ${formatBytes(summary.bytes)}`;
+    print(`Backup ${summary.id} is complete: ${content}. Wrote ${formatBytes(summary.writtenBytes)} to ${destination.store.name}.`);
+    if (pausedMs > 0) print(`Transactions waited for at most ${formatDuration(pausedMs)}.`);
+  },
+});

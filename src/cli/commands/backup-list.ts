@@ -1,0 +1,43 @@
+import { QuireError } from "../../base/errors.js";
+import { formatBytes, formatCount } from "../../base/format.js";
+import { destinationArgument, openStore, storeOptions } from "../backup/stores/open-store.js";
+import { summaryOf, timeText } from "../backup/summary.js";
+import { command } from "../command-line/command.js";
+import { ExitCode } from "../command-line/exit-codes.js";
+import { jsonOption } from "../options/shared-options.js";
+import { print, printJson, printMessage, table } from "../output/print.js";
+
+export const backupListCommand = command({
+  usage: "backup list <destination>",
+  summary: "List the backups of a destination, the oldest first. Needs no cluster",
+  positionals: destinationArgument,
+  options: { ...storeOptions, ...jsonOption },
+  examples: [["$0 backup list /mnt/backups/quire", "with their sizes, and what each has added"]],
+  async run(args) {
+    const { Destination } = await import("../backup/destination.js");
+    const destination = new Destination(await openStore(args));
+    const backups: ReturnType<typeof summaryOf>[] = [];
+    const damaged: string[] = [];
+    for (const id of await destination.someIds()) {
+      const manifest = await destination.manifestOrDamage(id);
+      if (manifest instanceof QuireError) damaged.push(id);
+      else backups.push(summaryOf(manifest));
+    }
+    if (damaged.length > 0) process.exitCode = ExitCode.failed;
+    if (args.json) return printJson({ backups, damaged });
+    print(
+      table(
+        ["BACKUP", "TIME", "TOPICS", "RECORDS", "SIZE", "WRITTEN"],
+        backups.map(({ id, timeMs, topics, records, bytes, writtenBytes }) => [
+          id,
+          timeText(timeMs),
+          topics.length,
+          formatCount(records),
+          formatBytes(bytes),
+          formatBytes(writtenBytes),
+        ]),
+      ),
+    );
+    for (const id of damaged) printMessage(`The manifest of backup ${id} is damaged; replace backups/${id}.jsonl with a good copy, or delete it.`);
+  },
+});

@@ -1,0 +1,51 @@
+import { QuireError } from "../../base/errors.js";
+import { formatBytes } from "../../base/format.js";
+import { systemClock } from "../../base/system-ports.js";
+import { parseDuration } from "../../config/units.js";
+import { destinationArgument, openStore, storeOptions } from "../backup/stores/open-store.js";
+import { command } from "../command-line/command.js";
+import { dryRunOption, jsonOption, yesOption } from "../options/shared-options.js";
+import { plural, print, printJson } from "../output/print.js";
+import { isConfirmed } from "../output/prompt.js";
+
+export const backupPruneCommand = command({
+  usage: "backup prune <destination>",
+  summary: "Delete old backups, and the chunks that no other backup needs. The newest backup always stays",
+  positionals: destinationArgument,
+  options: {
+    keep: { type: "number", requiresArg: true, describe: "Keep this many of the newest backups" },
+    "keep-within": { type: "string", requiresArg: true, describe: "Keep the backups that are younger than this, such as 30d" },
+    ...dryRunOption,
+    ...yesOption,
+    ...storeOptions,
+    ...jsonOption,
+  },
+  examples: [["$0 backup prune /mnt/backups/quire --keep-within 30d --keep 10", "keep 30 days, but at least 10 backups"]],
+  async run(args) {
+    const keep = parseKeep(args.keep, args["keep-within"]);
+    const [{ pruneBackups }, { Destination }] = await Promise.all([import("../backup/prune-backups.js"), import("../backup/destination.js")]);
+    const destination = new Destination(await openStore(args));
+    const dryRun = args["dry-run"];
+    if (!dryRun && !args.yes && process.stdin.isTTY === true) {
+      const { deleted } = await pruneBackups(destination, keep, { dryRun: true });
+      const question = `This deletes ${plural(deleted.length, "backup")} from ${destination.store.name}, up to ${deleted.at(-1)}.`;
+      if (!(await isConfirmed({ question, word: "prune", yes: deleted.length === 0 }))) return;
+    }
+    const pruned = await pruneBackups(destination, keep, { dryRun });
+    if (args.json) return printJson(pruned);
+    const verb = dryRun ? "Would delete" : "Deleted";
+    for (const id of pruned.deleted) print(`${verb} backup ${id}.`);
+    print(`${verb} ${plural(pruned.files, "chunk")}, ${formatBytes(pruned.bytes)}. Kept ${plural(pruned.kept.length, "backup")}.`);
+  },
+});
+
+/** @throws QuireError INVALID_FIELD */
+function parseKeep(count: number | undefined, within: string | undefined): { count: number; afterMs: number } {
+  if (count === undefined && within === undefined) throw new QuireError("INVALID_FIELD", "say what to keep: --keep 10, --keep-within 30d, or both");
+  if (count === 0) throw new QuireError("INVALID_FIELD", "--keep is 0, but the newest backup always stays; use 1 or more");
+  if (within === undefined) return { count: count ?? 1, afterMs: Number.POSITIVE_INFINITY };
+  // A number without a unit would be milliseconds, and delete nearly everything.
+  const ms = /[a-z]$/.test(within) ? parseDuration(within) : undefined;
+  if (ms === undefined) throw new QuireError("INVALID_FIELD", `--keep-within ${within} is not a duration such as 12h or 30d`);
+  return { count: count ?? 1, afterMs: systemClock.wallMs() - ms };
+}

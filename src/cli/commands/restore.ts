@@ -1,0 +1,107 @@
+import { QuireError } from "../../base/errors.js";
+import { formatBytes } from "../../base/format.js";
+import { systemClock } from "../../base/system-ports.js";
+import type { Quire } from "../../client/index.js";
+import type { RestoreChoices } from "../backup/restore-plan.js";
+import { destinationArgument, openStore, storeOptions } from "../backup/stores/open-store.js";
+import { command } from "../command-line/command.js";
+import { interruption } from "../command-line/signals.js";
+import { connectionOptions, withQuire } from "../options/connection.js";
+import { parseOffsetOption } from "../options/offset-option.js";
+import { dryRunOption, jsonOption, yesOption } from "../options/shared-options.js";
+import { paragraph, plural, print, printJson, printMessage } from "../output/print.js";
+import { showProgressBar } from "../output/progress-bar.js";
+import { isConfirmed } from "../output/prompt.js";
+
+const TIME_VALUES = "an age (15m), or a time (2026-01-31T08:00Z; without Z in local time; or @ and ms since 1970)";
+
+export const restoreCommand = command({
+  usage: "restore <destination>",
+  summary: "Bring a backup into a cluster, with every offset. The same command continues after an interruption",
+  positionals: destinationArgument,
+  options: {
+    backup: { type: "string", requiresArg: true, conflicts: "time", describe: "Id of the backup. Default: the newest" },
+    time: { type: "string", requiresArg: true, describe: `Restore the records up to this point: ${TIME_VALUES}` },
+    topic: { type: "string", array: true, requiresArg: true, describe: "Only these topics, without users, rules and quotas; * matches any text" },
+    rename: { type: "string", array: true, requiresArg: true, describe: "OLD=NEW: restore a topic under another name" },
+    replicas: { type: "number", requiresArg: true, describe: "At most this many replicas, for a smaller cluster" },
+    groups: { type: "boolean", default: true, describe: "Restore consumer groups, queue groups and schedules; --no-groups leaves them out" },
+    access: { type: "boolean", default: true, describe: "Restore users, rules and quotas; --no-access leaves them out" },
+    ...dryRunOption,
+    ...yesOption,
+    ...storeOptions,
+    ...jsonOption,
+    ...connectionOptions,
+  },
+  examples: [
+    ["$0 restore /mnt/backups/quire --dry-run", "show the plan for the newest backup"],
+    ["$0 restore /mnt/backups/quire --time 2026-01-31T08:00Z --replicas 1", "everything as it was at that time, into a single broker"],
+    ["$0 restore /mnt/backups/quire --topic orders --rename orders=orders-old --no-groups", "one topic, beside the one in use"],
+  ],
+  async run(args) {
+    const timeMs = args.time === undefined ? undefined : parseTime(args.time);
+    const choices = parseChoices(args);
+    // Loaded only here, because `--help` does not need gRPC.
+    const [{ Destination }, { pointAt, pointOf }, { planRestore }, { planFacts, planText }, { runRestore }] = await Promise.all([
+      import("../backup/destination.js"),
+      import("../backup/restore-point.js"),
+      import("../backup/restore-plan.js"),
+      import("../backup/plan-text.js"),
+      import("../backup/run-restore.js"),
+    ]);
+    const destination = new Destination(await openStore(args));
+    const point = args.backup === undefined ? await pointAt(destination, timeMs ?? Number.POSITIVE_INFINITY) : pointOf(await destination.manifest(args.backup));
+    await withQuire(args, async (quire: Quire) => {
+      const plan = await planRestore(quire, destination, point, choices);
+      if (!args.json) print(planText(plan, timeMs));
+      if (args["dry-run"]) return args.json ? printJson(planFacts(plan)) : print("\nNothing was changed.");
+      if (!(await isConfirmed({ question: `\nThis writes to cluster ${quire.clusterId}.`, word: "restore", yes: args.yes }))) return;
+      const signal = interruption();
+      const bar = showProgressBar("Restoring");
+      const again = [`--backup ${point.backup}`, `--time @${point.timeMs}`][Number(point.laterBackup !== undefined)];
+      const usersWithoutSecrets = await runRestore(quire, destination, plan, {
+        signal,
+        onProgress: (share, bytes) => bar.update(share, () => formatBytes(bytes)),
+      })
+        .finally(() => bar.stop())
+        .catch((thrown: unknown) => {
+          if (!args.json) printMessage(`The restore is not complete. To continue it, run the command again with ${again}.`);
+          if (!signal.aborted) throw thrown;
+        });
+      if (usersWithoutSecrets === undefined) return;
+      if (args.json) return printJson({ ...planFacts(plan), usersWithoutSecrets });
+      print(`\nRestored ${plural(plan.topics.length, "topic")}.`);
+      if (usersWithoutSecrets.length === 0) return;
+      print(paragraph(`A backup has no secrets. Use quire user update and quire token create for these users: ${usersWithoutSecrets.join(", ")}`));
+    });
+  },
+});
+
+/** @throws QuireError INVALID_FIELD */
+function parseTime(text: string): number {
+  try {
+    const time = parseOffsetOption("time", text, systemClock.wallMs());
+    if (typeof time === "object" && "timestampMs" in time) return time.timestampMs;
+  } catch (thrown) {
+    if (!(thrown instanceof QuireError)) throw thrown;
+  }
+  throw new QuireError("INVALID_FIELD", `--time ${text} is not ${TIME_VALUES}`);
+}
+
+interface ChoiceArgs extends Pick<RestoreChoices, "groups" | "access"> {
+  readonly topic: string[] | undefined;
+  readonly rename: string[] | undefined;
+  readonly replicas: number | undefined;
+}
+
+/** @throws QuireError INVALID_FIELD */
+function parseChoices({ topic = [], rename = [], replicas, groups, access }: ChoiceArgs): RestoreChoices {
+  if (replicas === 0) throw new QuireError("INVALID_FIELD", "--replicas is 0; use 1 or more");
+  const renames = new Map<string, string>();
+  for (const text of rename) {
+    const [, from, to] = /^([^=]+)=([^=]+)$/.exec(text) ?? [];
+    if (from === undefined || to === undefined || renames.has(from)) throw new QuireError("INVALID_FIELD", `--rename ${text}: use OLD=NEW, once for a topic`);
+    renames.set(from, to);
+  }
+  return { topics: topic, renames, replicasMax: replicas, groups, access };
+}

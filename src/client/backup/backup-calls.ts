@@ -1,0 +1,133 @@
+import { backupLimits } from "../../base/limits.js";
+import type { QueueSettings } from "../../base/queue-settings.js";
+import type { BackupPartition, CapturedPartition, CaptureJobsResponse } from "../../wire/backup-messages.js";
+import type { ScheduleMessage } from "../../wire/queue-messages.js";
+import { backupService, queueService } from "../../wire/services.js";
+import { type StoredBatch, storedBatches } from "./chunk-codec.js";
+import { type BackupClient, LeaderCalls } from "./leader-calls.js";
+
+/** @internal */
+export type { BackupPartition, CapturedPartition };
+/** @internal */
+export type FinishedJobs = Pick<CaptureJobsResponse, "finished" | "deadLetters">;
+/** @internal */
+export type RawSchedule = Omit<ScheduleMessage, "nextMs">;
+
+/** @internal */
+export interface RawQueue {
+  readonly id: number;
+  readonly topic: string;
+  readonly group: string;
+  readonly settings: Partial<QueueSettings>;
+}
+
+/** @internal */
+export interface ExportedPage {
+  readonly batches: readonly StoredBatch[];
+  readonly nextOffset: number;
+  readonly compactedOffset: number;
+  readonly replacingOffset: number;
+}
+
+/** The calls of `quire backup` and `quire restore` that the rest of the client does not offer. backup.proto describes most of them. @internal */
+export class BackupCalls {
+  readonly #client: BackupClient;
+  readonly #leaders: LeaderCalls;
+
+  constructor(client: BackupClient) {
+    this.#client = client;
+    this.#leaders = new LeaderCalls(client);
+  }
+
+  async pauseCommits(pauseMs: number): Promise<string> {
+    const timeoutMs = pauseMs + this.#client.options.adminTimeoutMs;
+    return (await this.#client.metadata.calls.call(backupService.PauseCommits, { pauseMs }, { timeoutMs })).token;
+  }
+
+  async resumeCommits(token: string): Promise<boolean> {
+    return (await this.#client.metadata.calls.call(backupService.ResumeCommits, { token })).undisturbed;
+  }
+
+  /** Returns the state of each partition, and a cluster time after all of them. Each broker gets one request at a time. */
+  async capture(places: readonly BackupPartition[]): Promise<{ readonly partitions: readonly CapturedPartition[]; readonly timeMs: number }> {
+    const partitions: CapturedPartition[] = [];
+    let timeMs = 0;
+    const askLeader = async (positions: number[]): Promise<void> => {
+      while (positions.length > 0) {
+        const some = positions.splice(0, backupLimits.partitionsAtOnce);
+        const wanted = some.map((at) => places[at] as BackupPartition);
+        const answer = await this.#leaders.once(wanted[0] as BackupPartition, backupService.CapturePartitions, { partitions: wanted });
+        for (const [n, at] of some.entries()) partitions[at] = answer.partitions[n] as CapturedPartition;
+        timeMs = Math.max(timeMs, answer.timeMs);
+      }
+    };
+    await this.#leaders.repeat(async () => {
+      const byLeader = new Map<string, number[]>();
+      for (const [at, place] of places.entries()) {
+        if (partitions[at] !== undefined) continue;
+        const leader = await this.#leaders.leaderOf(place);
+        if (byLeader.get(leader)?.push(at) === undefined) byLeader.set(leader, [at]);
+      }
+      for (const outcome of await Promise.allSettled([...byLeader.values()].map(askLeader))) if (outcome.status === "rejected") throw outcome.reason;
+    });
+    return { partitions, timeMs };
+  }
+
+  /** Returns the pages as the broker has sent them, so that each fits into a call to `restoreJobs`. */
+  async captureJobs({ id: queueId, topic }: RawQueue, partition: number): Promise<FinishedJobs[]> {
+    const pages: FinishedJobs[] = [];
+    for (let offset = 0; ; ) {
+      const { finished, deadLetters, nextOffset } = await this.#leaders.call({ topic, partition }, backupService.CaptureJobs, { queueId, partition, offset });
+      if (finished.length > 0) pages.push({ finished, deadLetters });
+      if (nextOffset === 0) return pages;
+      offset = nextOffset;
+    }
+  }
+
+  async restoreJobs({ id: queueId, topic }: Pick<RawQueue, "id" | "topic">, partition: number, jobs: FinishedJobs): Promise<void> {
+    await this.#leaders.call({ topic, partition }, backupService.RestoreJobs, { queueId, partition, ...jobs });
+  }
+
+  async export(partition: BackupPartition, range: { readonly offset: number; readonly endOffset: number; readonly carried?: boolean }): Promise<ExportedPage> {
+    const page = await this.#leaders.call(partition, backupService.ExportBatches, { partition, ...range });
+    return { ...page, batches: storedBatches(page.batches) };
+  }
+
+  async queues(): Promise<RawQueue[]> {
+    const queues: RawQueue[] = [];
+    for (let pageToken = ""; ; ) {
+      const page = await this.#client.metadata.calls.call(queueService.ListQueues, { pageToken });
+      for (const { id, topic, group, settings } of page.queues) queues.push({ id, topic, group, settings: withoutMarks(settings ?? {}) });
+      if (page.nextPageToken === "") return queues;
+      pageToken = page.nextPageToken;
+    }
+  }
+
+  /** Creates or changes a queue group, and returns its id. */
+  async configureQueue({ topic, group, settings }: Omit<RawQueue, "id">): Promise<number> {
+    const { queue } = await this.#client.metadata.calls.call(queueService.ConfigureQueue, { topic, group, settings }, this.#adminLimits());
+    return queue?.id ?? 0;
+  }
+
+  async schedules(): Promise<RawSchedule[]> {
+    const schedules: RawSchedule[] = [];
+    for (let pageToken = ""; ; ) {
+      const page = await this.#client.metadata.calls.call(queueService.ListSchedules, { pageToken });
+      for (const { nextMs: _, ...schedule } of page.schedules) schedules.push(withoutMarks(schedule));
+      if (page.nextPageToken === "") return schedules;
+      pageToken = page.nextPageToken;
+    }
+  }
+
+  async setSchedule(schedule: RawSchedule): Promise<void> {
+    await this.#client.metadata.calls.call(queueService.SetSchedule, { schedule }, this.#adminLimits());
+  }
+
+  #adminLimits(): { readonly timeoutMs: number } {
+    return { timeoutMs: this.#client.options.adminTimeoutMs };
+  }
+}
+
+/** Removes the properties that the protobuf decoder adds for optional fields. */
+const withoutMarks = <Message extends object>(message: Message): Message =>
+  Object.fromEntries(Object.entries(message).filter(([name]) => !name.startsWith("_"))) as Message;

@@ -1,0 +1,15 @@
+/** The content of a chunk: a serialized `ExportBatchesResponse` (backup.proto) with batches alone. */
+import type { ExportedBatch } from "../../wire/backup-messages.js";
+import { backupService } from "../../wire/services.js";
+
+/** @internal */
+export type StoredBatch = Omit<ExportedBatch, "batch"> & { readonly batch: NonNullable<ExportedBatch["batch"]> };
+
+/** The results of several calls, one after the other, are a chunk too. @internal */
+export const encodeChunk = (batches: readonly StoredBatch[]): Buffer => backupService.ExportBatches.responseSerialize({ batches });
+
+/** @throws Error if the bytes are no chunk @internal */
+export const decodeChunk = (bytes: Buffer): StoredBatch[] => storedBatches(backupService.ExportBatches.responseDeserialize(bytes).batches);
+
+/** @internal */
+export const storedBatches = (batches: readonly ExportedBatch[]): StoredBatch[] => batches.filter((each): each is StoredBatch => each.batch !== null);
