@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Topic } from "../../src/client/index.js";
+import type { ReceivedRecord, Topic } from "../../src/client/index.js";
 import { type ReadRecord, readRecord } from "./read-record.js";
 
 const POLL_MS = 20;
@@ -30,10 +30,15 @@ export class ContinuousReader {
 
   static of(topic: Topic<Uint8Array>, partitions: number): ContinuousReader {
     const reader = topic.read({ from: "earliest" });
+    return ContinuousReader.from(reader, partitions, () => reader.close());
+  }
+
+  /** @param reader a reader of all partitions from their start, or the only member of a new consumer group */
+  static from(reader: AsyncIterable<ReceivedRecord<Uint8Array>>, partitions: number, close: () => Promise<void>): ContinuousReader {
     async function* records(): AsyncGenerator<ReceivedOffset> {
       for await (const record of reader) yield { ...readRecord(record), partition: record.partition };
     }
-    return new ContinuousReader(records(), partitions, () => reader.close());
+    return new ContinuousReader(records(), partitions, close);
   }
 
   async stop(): Promise<void> {

@@ -12,7 +12,10 @@ const CLOCK_SHIFT = fileURLToPath(new URL("clock-shift.js", import.meta.url));
 
 export interface FaultClusterOptions {
   readonly folder: string;
+  /** The number of founders. */
   readonly brokers: number;
+  /** The number of further brokers, which join when a test starts them. Default: none. */
+  readonly spares?: number;
   /** The program that can cut the power of a disk, if there is one. */
   readonly powerCutter: string | undefined;
 }
@@ -42,16 +45,16 @@ export class FaultCluster {
     }
   }
 
-  /** Creates the networks and disks, and starts the brokers. @throws Error if the machine does not allow that */
+  /** Creates the networks and disks, and starts the founders. @throws Error if the machine does not allow that */
   static async create(options: FaultClusterOptions): Promise<FaultCluster> {
-    const nodeIds = Array.from({ length: options.brokers }, (_, at) => at + 1);
+    const nodeIds = Array.from({ length: options.brokers + (options.spares ?? 0) }, (_, at) => at + 1);
     const cluster = new FaultCluster(options, await NamespaceNetwork.create(nodeIds), nodeIds);
     for (const nodeId of nodeIds) {
       await writeFile(cluster.#clockFile(nodeId), "0");
       await cluster.disk(nodeId).format();
       await cluster.disk(nodeId).mount();
     }
-    await cluster.start(nodeIds);
+    await cluster.start(nodeIds.slice(0, options.brokers));
     return cluster;
   }
 
@@ -125,7 +128,11 @@ export class FaultCluster {
 
   #newBroker(nodeId: Host): BrokerProcess {
     const at = (port: number): string => `${this.network.address(nodeId)}:${port}`;
-    const peers = this.nodeIds.map((peer) => `${peer}@${this.network.address(peer)}:${PEER_PORT}`).join(",");
+    const peerAddress = (peer: Host): string => `${this.network.address(peer)}:${PEER_PORT}`;
+    const founders = this.nodeIds.slice(0, this.#options.brokers);
+    const clusterFlags = founders.includes(nodeId)
+      ? ["--peers", founders.map((peer) => `${peer}@${peerAddress(peer)}`).join(",")]
+      : ["--join", this.others(nodeId).map(peerAddress).join(",")];
     return new BrokerProcess({
       nodeId,
       address: at(PORT),
@@ -133,7 +140,7 @@ export class FaultCluster {
       launcher: [...this.network.launcher(nodeId), "env", `FAULTS_CLOCK_FILE=${this.#clockFile(nodeId)}`],
       nodeArguments: ["--import", CLOCK_SHIFT],
       flags: [
-        ...["--node-id", String(nodeId), "--data-folder", join(this.#options.folder, `disk-${nodeId}`, "data"), "--peers", peers],
+        ...["--node-id", String(nodeId), "--data-folder", join(this.#options.folder, `disk-${nodeId}`, "data"), ...clusterFlags],
         ...[
           "--listen",
           at(PORT),

@@ -88,3 +88,20 @@ export class LoopDisk {
     await rm(join(this.folder, `${BALLAST}-rest`), { force: true });
   }
 }
+
+/**
+ * Creates, mounts and unmounts a disk. Returns the program that can cut its power, if any, or why disks are not
+ * possible here.
+ */
+export async function tryDisks(folder: string): Promise<{ readonly powerCutter: string | undefined } | string> {
+  const disk = new LoopDisk(folder, "disk-probe");
+  try {
+    await disk.format();
+    await disk.mount();
+    const powerCutter = await findPowerCutter(disk);
+    await disk.unmount();
+    return { powerCutter };
+  } catch (error) {
+    return error instanceof Error ? error.message : String(error);
+  }
+}

@@ -9,28 +9,11 @@ import { FaultCluster } from "./fault-cluster.js";
 import { connectClients } from "./fault-load.js";
 import { tableOf } from "./fault-report.js";
 import { FaultRun } from "./fault-run.js";
-import { findPowerCutter, LoopDisk } from "./loop-disk.js";
+import { tryDisks } from "./loop-disk.js";
 import { possibleFaults } from "./possible-faults.js";
 import type { RunOptions } from "./run-options.js";
 
 const FORM_TIMEOUT_MS = 60_000;
-
-/**
- * Creates, mounts and unmounts a disk. Returns the program that can cut its power, if any, or why disks are not
- * possible here.
- */
-async function tryDisks(folder: string): Promise<{ readonly powerCutter: string | undefined } | string> {
-  const disk = new LoopDisk(folder, "disk-probe");
-  try {
-    await disk.format();
-    await disk.mount();
-    const powerCutter = await findPowerCutter(disk);
-    await disk.unmount();
-    return { powerCutter };
-  } catch (error) {
-    return error instanceof Error ? error.message : String(error);
-  }
-}
 
 /** Returns whether no fault had a problem. */
 async function main(options: RunOptions): Promise<boolean> {

@@ -6,7 +6,7 @@ import { processFaults } from "./process-faults.js";
 import type { RunOptions } from "./run-options.js";
 import { runTool } from "./run-tool.js";
 
-const ALL_FAULTS: readonly Fault[] = [...processFaults, ...networkFaults, ...powerFaults, ...diskFaults];
+export const ALL_FAULTS: readonly Fault[] = [...processFaults, ...networkFaults, ...powerFaults, ...diskFaults];
 
 /**
  * Returns the selected faults that this machine can inject, and prints the others. `powerCutter` is undefined if it

@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
-import type { RunOptions } from "./run-options.js";
+import { ALL_FAULTS } from "./possible-faults.js";
+import { REPLACEMENT, type RunOptions } from "./run-options.js";
 
 const PREFIX = "quire-faults-";
-const RUN_PROGRAM = fileURLToPath(new URL("namespaced-run.js", import.meta.url));
 const NAMESPACES = ["--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
 const TOOLS = ["unshare", "nsenter", "ip", "mount", "umount", "mkfs.ext4", "fsck.ext4", "fallocate", "dd", "env"];
 
@@ -34,7 +34,7 @@ const args = await yargs(hideBin(process.argv))
   .parseAsync();
 
 const obstacle = findObstacle();
-if (obstacle === undefined) process.exitCode = await run();
+if (obstacle === undefined) process.exitCode = await runAll();
 else console.log(`skipped: all faults (${obstacle})`);
 
 /** Returns why faults are not possible on this machine; undefined if they are. */
@@ -52,15 +52,23 @@ function findObstacle(): string | undefined {
   return undefined;
 }
 
-/** Runs the tests and returns the exit code. */
-async function run(): Promise<number> {
+/** Runs the selected tests and returns the exit code. */
+async function runAll(): Promise<number> {
   removeLeftovers();
+  const replaces = args.minutes === undefined && REPLACEMENT.includes(args.only);
+  const injects = !replaces || ALL_FAULTS.some(({ name }) => name.includes(args.only));
+  const code = injects ? await run("namespaced-run.js") : 0;
+  return code === 0 && replaces ? await run("replacement-run.js") : code;
+}
+
+/** Runs a program of this folder in new namespaces, and returns its exit code. */
+async function run(program: string): Promise<number> {
   const folder = mkdtempSync(join(tmpdir(), `${PREFIX}${process.pid}-`));
   const { brokers, seed, minutes, only, stopAtFailure, patience } = args;
   const options: RunOptions = { folder, brokers, seed, minutes, only, stopAtFailure, patience };
   // Detached, because Ctrl-C in a terminal would end the brokers one by one. A message stops the run, and so does the
   // closed channel after the death of this process.
-  const child = spawn("unshare", [...NAMESPACES, process.execPath, RUN_PROGRAM, JSON.stringify(options)], {
+  const child = spawn("unshare", [...NAMESPACES, process.execPath, fileURLToPath(new URL(program, import.meta.url)), JSON.stringify(options)], {
     stdio: ["ignore", "inherit", "inherit", "ipc"],
     detached: true,
   });

@@ -11,3 +11,6 @@ export interface RunOptions {
   /** Multiplies all time limits. */
   readonly patience: number;
 }
+
+/** The name by which `only` selects the run of `replacement-run.ts`. */
+export const REPLACEMENT = "replacement of all brokers";

@@ -2,6 +2,7 @@ import { QuireError } from "../../base/errors.js";
 import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import type { NodeId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
+import { operationsNotEnabled } from "../../base/refusals.js";
 import type { BrokerState, BrokersAdmin } from "../broker-info.js";
 import { unfitSuccessor } from "../metadata/check-leaving.js";
 import type { BrokerInfo, BrokerRegistration, ClusterAdmin, ClusterView } from "../view.js";
@@ -29,13 +30,7 @@ interface StateRequest {
 }
 
 async function setState(leader: MetadataLeader, { view, logger }: Options, { nodeId, state, successor }: StateRequest): Promise<void> {
-  if (view.featureLevel < OPERATIONS_LEVEL) {
-    throw new QuireError(
-      "FEATURE_LEVEL_UNSUPPORTED",
-      `draining and removing brokers need feature level ${OPERATIONS_LEVEL}, and the cluster has level ${view.featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
-      { details: { featureLevel: OPERATIONS_LEVEL } },
-    );
-  }
+  if (view.featureLevel < OPERATIONS_LEVEL) throw operationsNotEnabled(view.featureLevel);
   if (successor !== undefined && successor !== view.broker(nodeId)?.successor) {
     if (state !== "leaving") throw unfitSuccessor(nodeId, successor, "only a leaving broker has a successor");
     if (successor !== nodeId && view.broker(successor) !== undefined && !view.isAlive(successor))

@@ -26,6 +26,8 @@ export interface SimBrokerOptions {
   readonly founders: number;
   /** The number of all brokers in a run in which brokers join. Default: `founders`. */
   readonly brokers?: number;
+  /** The only broker in the setting `join`. Default: all others. */
+  readonly joinsThrough?: number;
   readonly racks: number;
   readonly pace: number;
   readonly journalBytesMax: number;
@@ -145,6 +147,7 @@ function configOf(options: SimBrokerOptions, { isFounder }: { readonly isFounder
       "peer-listen": `b${nodeId}:${PEER_PORT}`,
       ...(isFounder && { peers }),
       ...(brokers > founders && { join: others.map((other) => `b${other}:${PEER_PORT}`).join(",") }),
+      ...(options.joinsThrough !== undefined && { join: `b${options.joinsThrough}:${PEER_PORT}` }),
       rack: racks > 1 ? `rack-${nodeId % racks}` : "",
       "timing-heartbeat-ms": `${100 * pace}`,
       "timing-election-timeout-ms": `${1_000 * pace}`,

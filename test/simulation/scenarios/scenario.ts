@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { QuireError } from "../../../src/base/errors.js";
 import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
 import { MIB } from "../../../src/base/limits.js";
 import { connectWith } from "../../../src/client/connect.js";
@@ -8,7 +9,7 @@ import { EPOCH_MS, Machine } from "../kernel/machine.js";
 import type { SimProcess } from "../kernel/sim-process.js";
 import { World } from "../kernel/world.js";
 import { SimNetwork } from "../network/sim-network.js";
-import { SimBroker } from "../run/sim-broker.js";
+import { SimBroker, type SimBrokerOptions } from "../run/sim-broker.js";
 
 export const SECOND_MS = 1_000;
 export const MINUTE_MS = 60_000;
@@ -31,19 +32,14 @@ export interface ScenarioClient {
 export class Scenario {
   readonly world = new World({ seed: 1 });
   readonly network = new SimNetwork(this.world, this.world.random("network"));
+  /** The founders. */
   readonly brokers: readonly SimBroker[];
+  /** The node ids of the brokers that have ended because they were removed. */
+  readonly removed: number[] = [];
   #clients = 0;
 
   private constructor() {
-    this.brokers = [1, 2, 3].map(
-      (nodeId) =>
-        new SimBroker({
-          ...{ world: this.world, network: this.network, nodeId, founders: 3, racks: 1, pace: 1, journalBytesMax: 0, inflightBytesMax: 4 * MIB },
-          observer: { observe: (_process, _disk, created) => ({ decorate: (options) => options, created }) },
-          onDeath: () => {},
-          onEnd: (_broker, reason) => this.world.fail(reason),
-        }),
-    );
+    this.brokers = [1, 2, 3].map((nodeId) => this.#newBroker({ nodeId }));
   }
 
   /** Runs `script` in simulated time. It gets a client that has created a topic, by default with one partition. */
@@ -90,6 +86,13 @@ export class Scenario {
     return { quire, topic, queue: topic.queue(GROUP), process };
   }
 
+  /** Starts a further broker. */
+  join(nodeId: number, { through }: { readonly through: number }): SimBroker {
+    const broker = this.#newBroker({ nodeId, joinsThrough: through });
+    broker.join();
+    return broker;
+  }
+
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => void this.world.after(ms, "script", resolve));
   }
@@ -104,6 +107,19 @@ export class Scenario {
     former?.process?.die();
     await this.until(() => this.leader);
     former?.start();
+  }
+
+  #newBroker(identity: Pick<SimBrokerOptions, "nodeId" | "joinsThrough">): SimBroker {
+    return new SimBroker({
+      ...identity,
+      ...{ world: this.world, network: this.network, founders: 3, racks: 1, pace: 1, journalBytesMax: 0, inflightBytesMax: 4 * MIB },
+      observer: { observe: (_process, _disk, created) => ({ decorate: (options) => options, created }) },
+      onDeath: () => {},
+      onEnd: ({ nodeId }, reason) => {
+        if (reason instanceof QuireError && reason.reason === "BROKER_REMOVED") this.removed.push(nodeId);
+        else this.world.fail(reason);
+      },
+    });
   }
 }
 
