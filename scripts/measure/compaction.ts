@@ -56,7 +56,7 @@ const describe = (filled: Filled): string => `${(bytesOf(filled) / 1e9).toFixed(
 
 /** Writes each key once, and then as many records with random keys. The remaining records are thus scattered over the batches. */
 async function fill(quire: Quire, gigabytes: number, replicas: number): Promise<Filled> {
-  const filled = { topic: quire.topic("compacted", { serializer: text }), keys: Math.ceil(gigabytes * KEYS_PER_GB) };
+  const filled = { topic: quire.topic("compacted", { serializer: text }), keys: Math.max(1, Math.round(gigabytes * KEYS_PER_GB)) };
   const { topic, keys } = filled;
   await topic.create({ replicas });
   let sent = 0;

@@ -53,3 +53,10 @@ test("records are trimmed before an offset in one partition, or before a time in
   assert.match((await trim("--before", "2", "--partition", "1")).stdout, /^1 +0 +2 +2$/m);
   assert.equal(cluster.partition("trims", 1).logStart, 2);
 });
+
+test("a compacted topic is not created in a cluster whose brokers would ignore the setting", async () => {
+  const { code, stderr } = await quire(["topic", "create", "state", "--cleanup", "compact"]);
+  assert.notEqual(code, 0);
+  assert.match(stderr, /compaction needs feature level 6/);
+  assert.equal(cluster.topics.has("state"), false);
+});
