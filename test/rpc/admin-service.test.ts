@@ -242,7 +242,7 @@ const bad: readonly (readonly [string, Message, string, string])[] = [
   ["UpdateTopic", {}, "INVALID_FIELD", "topic"],
   ["UpdateTopic", { topic: { name: "orders" } }, "INVALID_FIELD", "update_mask"],
   ["UpdateTopic", updating({}), "INVALID_FIELD", "update_mask.paths"],
-  ["UpdateTopic", updating({}, "replicas"), "INVALID_FIELD", "update_mask.paths"],
+  ["UpdateTopic", updating({}, "name"), "INVALID_FIELD", "update_mask.paths"],
   ["UpdateTopic", updating({}, "settings"), "INVALID_FIELD", "update_mask.paths"],
   ["UpdateTopic", updating({}, "partitions"), "INVALID_FIELD", "topic.partitions"],
   ["UpdateTopic", updating({}, "settings.retention_ms"), "INVALID_FIELD", "topic.settings.retention_ms"],
