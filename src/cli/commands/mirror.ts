@@ -30,7 +30,7 @@ export const mirrorCommand = command({
     exclude: { ...text, describe: "Leave out these topics or patterns: a,b,…" },
     prefix: { ...text, default: "", describe: "Put this text before the names of the copies" },
     groups: { ...text, default: "*", describe: "Copy the positions of these consumer groups and queue groups: a,b,… or '' for none" },
-    "keep-settings": { type: "boolean", default: false, describe: "Do not change the settings of existing copies, such as their retention" },
+    "keep-settings": { type: "boolean", default: false, describe: "Leave the settings of existing copies as they are" },
     once: { type: "boolean", default: false, describe: "Stop when everything that the source has at the start is copied" },
     interval: { ...text, default: "5s", describe: "Time between two looks at topics and groups, and between two reports. Records are copied at once" },
     json: { type: "boolean", default: false, describe: "Print each report as one line of JSON" },

@@ -86,17 +86,19 @@ export class Mirror {
    */
   async untilCaughtUp(signal: AbortSignal): Promise<void> {
     const { source, clock, findings } = this.context;
-    const waits: (() => boolean)[] = [];
+    const goals: Goal[] = [];
     const addGoals = async (mirror: TopicMirror): Promise<void> => {
-      const { name } = mirror.source;
-      for (const [partition, end] of await at("source", source.topic(name).offsets("latest"))) {
-        const writer = mirror.partitions[partition]?.writer;
-        waits.push(() => writer !== undefined && writer.endOffset < end && mirror.isRunning && !findings.has(`${name}/${partition}`));
-      }
+      for (const [partition, end] of await at("source", source.topic(mirror.source.name).offsets("latest"))) goals.push({ mirror, partition, end });
     };
     const running = [...this.topics.values()].filter(({ isRunning }) => isRunning);
     await Promise.all(running.map((mirror) => attempt(this.context, `end of ${mirror.source.name}`, () => addGoals(mirror))));
-    while (!signal.aborted && waits.some((isWaiting) => isWaiting())) await pause(clock, CAUGHT_UP_CHECK_MS, signal);
+    const isMissed = ({ mirror, partition, end }: Goal): boolean => mirror.isRunning && (mirror.partitions[partition]?.writer.endOffset ?? 0) < end;
+    const isWorking = ({ mirror, partition }: Goal): boolean => partition < mirror.partitions.length && !findings.has(`${mirror.source.name}/${partition}`);
+    while (!signal.aborted && goals.some((goal) => isMissed(goal) && isWorking(goal))) await pause(clock, CAUGHT_UP_CHECK_MS, signal);
+    // The problem of a partition may pass before the command ends, and the copy would then seem complete.
+    for (const { mirror, partition, end } of goals.filter(isMissed)) {
+      findings.problem(`end of ${mirror.source.name}`, new QuireError("NOT_READY", `partition ${partition} was not copied up to offset ${end}`));
+    }
   }
 
   /** Ends the copying. Requests in progress end when the clients are closed. */
@@ -143,6 +145,13 @@ export class Mirror {
     mirror.stop();
     this.topics.delete(mirror.source.name);
   }
+}
+
+/** The offset up to which a partition must be copied. */
+interface Goal {
+  readonly mirror: TopicMirror;
+  readonly partition: number;
+  readonly end: number;
 }
 
 interface Round {
