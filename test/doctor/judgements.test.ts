@@ -40,7 +40,7 @@ test("a clock that differs from another broker's is a warning, and a problem if 
 });
 
 test("a certificate is a warning in its last 30 days", () => {
-  const expiries = [31, 29].map((days) => ({ kind: "broker" as const, file: "broker.crt", subject: "", expiresMs: days * 86_400_000 }));
+  const expiries = [31, 29].map((days) => ({ kind: "broker" as const, file: `${days}.crt`, subject: "", expiresMs: days * 86_400_000 }));
   assert.deepEqual(
     checkExpiries(expiries, 0).map(({ command }) => command),
     [undefined, "quire certs renew"],

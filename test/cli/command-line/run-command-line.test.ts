@@ -80,6 +80,9 @@ test("the help of every command contains an example and the exit codes", async (
     ["produce"],
     ["consume"],
     ["config"],
+    ["doctor"],
+    ["doctor", "survey"],
+    ["doctor", "recover"],
     ["health"],
     ["cluster", "status"],
     ["cluster", "upgrade"],
@@ -133,6 +136,7 @@ test("the help of the program and of each group of commands lists all their comm
     "rule",
     "quota",
     "config",
+    "doctor",
     "health",
     "bench",
   ]);
