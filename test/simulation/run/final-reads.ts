@@ -31,6 +31,9 @@ export class FinalReads {
 
   /** Adds the reads to the history. A partition that could not be read has halted and counts as deleted. */
   record(): void {
+    const { plan, compaction, recorder } = this.#simulation;
+    // Retention also trims the added partitions of the compacted topic, which brings them into the history.
+    for (const partition of compaction?.observer.ends.keys() ?? []) recorder.deleted(`${plan.compaction?.topic.name}/${partition}`);
     for (const [topic, partitions] of this.#topics) {
       for (let partition = 0; partition < partitions; partition++) {
         const name = `${topic}/${partition}`;
