@@ -49,11 +49,11 @@ class Backups extends Destination {
   }
 
   /** Restores the topics with a prefix before their names. */
-  async restore(prefix: string, given?: RestorePoint, options: Partial<RestoreOptions & RestoreChoices> = {}) {
+  async restore(prefix: string, given?: RestorePoint, options: Partial<RestoreOptions & RestoreChoices> = {}, into = target) {
     const point = given ?? (await pointAt(this, Number.POSITIVE_INFINITY));
     const renames = new Map(point.topics.map(({ name }) => [name, prefix + name]));
-    const plan = await planRestore(target, this, point, { topics: [], renames, replicasMax: 1, groups: true, access: true, ...options });
-    await runRestore(target, this, plan, { signal, ...options });
+    const plan = await planRestore(into, this, point, { topics: [], renames, replicasMax: 1, groups: true, access: true, ...options });
+    await runRestore(into, this, plan, { signal, ...options });
     return plan;
   }
 }
@@ -76,7 +76,11 @@ async function offsetsOf(group: string, topic: string): Promise<number[]> {
 }
 
 async function begin() {
-  const { producerId } = await stubs.ask("TransactionService.RegisterProducer", { timeoutMs: 600_000 });
+  let producerId = 0;
+  await until("the coordinators have leaders", async () => {
+    ({ producerId } = await stubs.ask("TransactionService.RegisterProducer", { timeoutMs: 600_000 }).catch(() => ({ producerId: 0 })));
+    return producerId > 0;
+  });
   const participants: number[] = [];
   return {
     async write(topic: string, value: string): Promise<void> {
@@ -298,6 +302,9 @@ test("a queue group comes back with its settings, dead letters, schedules, and t
   };
   const facts = await factsOf(target);
   assert.deepEqual([facts.delayed.length, facts.dead.length, facts], [2, 1, await factsOf(source)]);
+  await backups.restore("beside.", undefined, { replicasMax: 3 }, source);
+  const beside = await source.topic("beside.jobs").queue("run").describe();
+  assert.deepEqual([beside.waiting, beside.delayed, beside.dead], [1, 2, 1]);
   const ran: string[] = [];
   await target.topic<string>("jobs").work("run", (value) => void ran.push(value));
   await target.topic("jobs").queue("run").retryDead("all");
