@@ -1,6 +1,5 @@
 # Starts the broker of this pod. All pods have the same template, so that scaling restarts none of them.
 set -eu
-export QUIRE_ADVERTISE="$POD_HOST:9701" QUIRE_PEER_ADVERTISE="$POD_HOST:9801"
 if [ "$QUIRE_NODE_ID" -le "$FOUNDERS" ]; then
   export QUIRE_PEERS="$FOUNDER_PEERS"
 else

@@ -70,6 +70,8 @@ spec:
           env:
             - { name: QUIRE_NODE_ID, valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } } }
             - { name: POD_HOST, value: "{{ $name }}-$(QUIRE_NODE_ID).{{ include "quire.domain" . }}" }
+            - { name: QUIRE_ADVERTISE, value: "$(POD_HOST):9701" }
+            - { name: QUIRE_PEER_ADVERTISE, value: "$(POD_HOST):9801" }
             - { name: FOUNDERS, value: {{ .Values.founders | quote }} }
             - { name: FOUNDER_PEERS, value: {{ include "quire.founders" (dict "root" . "port" 9801 "hasIds" true) | quote }} }
             - { name: FOUNDER_ADDRESSES, value: {{ include "quire.founders" (dict "root" . "port" 9801) | quote }} }
