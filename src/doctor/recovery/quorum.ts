@@ -7,6 +7,9 @@ const setsOf = (configuration: Configuration): readonly QuorumSet[] => (configur
 export const hasQuorum = (configuration: Configuration, remains: (voter: Member) => boolean): boolean =>
   setsOf(configuration).every(({ voters, w, r }) => voters.filter(remains).length >= Math.max(w, r));
 
-/** Whether one of the remaining voters has every committed entry. A commit needs W voters of each set, so it is enough that one set has lost fewer. */
+/**
+ * Whether one of the remaining voters has every committed entry. Both sets of a joint configuration must have lost fewer than W voters, because the lost voters
+ * may have completed or abandoned the change, and then committed under one set alone.
+ */
 export const hasEveryCommit = (configuration: Configuration, remains: (voter: Member) => boolean): boolean =>
-  setsOf(configuration).some(({ voters, w }) => voters.length > 0 && voters.filter((voter) => !remains(voter)).length < w);
+  setsOf(configuration).every(({ voters, w }) => voters.length > 0 && voters.filter((voter) => !remains(voter)).length < w);
