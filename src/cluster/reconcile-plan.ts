@@ -56,9 +56,10 @@ export function planConfiguration(
   isLost: (broker: NodeId) => boolean = () => false,
 ): ConfigurationPlan {
   if (current.incoming !== undefined) return { kind: "wait" };
-  const isReady = (member: Member): boolean => includes(current.voters, member) || isCaughtUp(member.replicaId);
-  const isEnoughReady = (): boolean => goal.voters.filter(isReady).length >= Math.max(goal.w, goal.r);
-  const voters = nextVoters(current, goal, (member) => isReady(member) || (isLost(member.nodeId) && isEnoughReady()));
+  // Each replica is checked only once, because a check that ends a round of `LearnerCatchUp` begins the next one.
+  const ready = goal.voters.filter((member) => includes(current.voters, member) || isCaughtUp(member.replicaId));
+  const isEnoughReady = ready.length >= Math.max(goal.w, goal.r);
+  const voters = nextVoters(current, goal, (member) => includes(ready, member) || (isLost(member.nodeId) && isEnoughReady));
   const late = goal.voters.filter((member) => !includes(voters, member));
   const learners = [...late, ...goal.learners.filter((member) => !includes(voters, member))];
   // W and R are chosen for a certain number of voters. With another number, they could be unsafe or invalid.

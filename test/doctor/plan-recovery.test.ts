@@ -176,3 +176,23 @@ test("a lost broker takes the vote of another lost one, which could otherwise ne
     { kind: "reconfigure", target: goal },
   );
 });
+
+test("a replica that has moved away does not prove that nothing is lost", () => {
+  const [first, second] = metadata.targetOf(ORDERS)?.voters ?? [];
+  assert.ok(first && second);
+  // A joint configuration is the last entry that a leaving replica gets. The incoming voters commit without it afterwards.
+  const configuration = { voters: [first], w: 1, r: 1, incoming: { voters: [second], w: 1, r: 1 } };
+  assert.equal(outcomeOf({ terms: [1], configuration }), "forced from 1 to 1, loss possible");
+});
+
+test("a sole voter returns to its quorums under load, when a learner counts as caught up only at the end of a round", () => {
+  const voters = metadata.targetOf(ORDERS)?.voters.slice(0, 3) ?? [];
+  const goal = { voters, w: 2, r: 2, learners: [] };
+  const alone = { voters: voters.slice(0, 1), w: 1, r: 1, learners: voters.slice(1) };
+  const endsRound = new Set([voters[1]?.replicaId]);
+  const isLost = (broker: number): boolean => broker === 3;
+  assert.deepEqual(
+    planConfiguration(alone, goal, (id) => endsRound.delete(id), isLost),
+    { kind: "reconfigure", target: goal },
+  );
+});
