@@ -168,6 +168,18 @@ test("only some replicas are filled on a broker at the same time", async () => {
   assert.deepEqual([brokerOf(cluster, 3).disk.replicas.size, brokerOf(cluster, 4).disk.replicas.size], [1, partitions + 1]);
 });
 
+test("partitions without a leader do not hold up the other moves to a broker", async () => {
+  const { cluster, one } = await sixBrokers();
+  const { assignments } = await one.controller.createTopic({ name: "stranded", partitions: 2 * JOINING_PER_BROKER_MAX, replicas: 1 });
+  await one.controller.startMoves(
+    assignments.map(({ partition, replicas }) => ({ topic: "stranded", partition, target: [node(replicas[0]?.nodeId === 4 ? 5 : 4)] })),
+  );
+  await cluster.clock.advance(2_000);
+  await one.controller.startMoves(to(1, 2, 4));
+  await cluster.clock.advance(10_000);
+  assert.deepEqual(voters(cluster), [1, 2, 4]);
+});
+
 test("another preferred leader needs no move, and a wrong target is refused with its remedy", async () => {
   const { one } = await sixBrokers();
   await one.controller.startMoves(to(3, 2, 1));

@@ -1,6 +1,7 @@
 import { COORDINATOR_TOPIC } from "../../base/coordinator-topic.js";
 import { toQuireError } from "../../base/errors.js";
 import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
+import type { ReplicaSetId } from "../../base/ids.js";
 import type { Timer } from "../../base/ports.js";
 import type { Controller, ControllerOptions } from "../controller/controller.js";
 import { MetadataLeader } from "../controller/metadata-leader.js";
@@ -91,7 +92,8 @@ export class MoveJob {
     const moving = this.#moving();
     const asked = moving.filter(needsReport).map(({ partition }) => partition.replicaSetId);
     const reports = await collectReports({ view, reportMoves }, asked);
-    const steps = planSteps(moving, { reports, isAlive: (nodeId) => view.isAlive(nodeId), hasRoom }).slice(0, MOVES_PER_COMMAND);
+    const hasLeader = (id: ReplicaSetId): boolean => view.leader(id) !== undefined;
+    const steps = planSteps(moving, { reports, hasLeader, isAlive: (nodeId) => view.isAlive(nodeId), hasRoom }).slice(0, MOVES_PER_COMMAND);
     if (steps.length === 0 || this.#isStopped) return;
     await this.#leader.propose({ kind: "advance-moves", steps });
     if (machine.state.sections.topics.moving.size === 0) logger.info({}, "all moves are complete");

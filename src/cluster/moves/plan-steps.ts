@@ -20,6 +20,7 @@ export interface MovingPartition {
 
 export interface MoveEvidence {
   readonly reports: ReadonlyMap<ReplicaSetId, MoveReport>;
+  readonly hasLeader: (id: ReplicaSetId) => boolean;
   readonly isAlive: (broker: NodeId) => boolean;
   readonly hasRoom: (broker: NodeId) => boolean;
 }
@@ -30,9 +31,12 @@ export const needsReport = ({ partition, move }: MovingPartition): boolean => mo
 export function planSteps(moving: readonly MovingPartition[], evidence: MoveEvidence): MoveStep[] {
   const joining = new Map<NodeId, number>();
   const count = (nodeId: NodeId): void => void joining.set(nodeId, (joining.get(nodeId) ?? 0) + 1);
-  // Replicas that wait for a broker that is down copy nothing, and must not hold up the moves between other brokers.
-  for (const { move } of moving) if (move.joining.every(({ nodeId }) => evidence.isAlive(nodeId))) for (const { nodeId } of move.joining) count(nodeId);
-  const takesReplica = (nodeId: NodeId): boolean => evidence.isAlive(nodeId) && evidence.hasRoom(nodeId) && (joining.get(nodeId) ?? 0) < JOINING_PER_BROKER_MAX;
+  const canFill = (nodeId: NodeId): boolean => evidence.isAlive(nodeId) && evidence.hasRoom(nodeId);
+  // A move that waits for a leader, or for a broker that is down or full, may wait forever. It must not hold up the other moves.
+  for (const { partition, move } of moving) {
+    if (evidence.hasLeader(partition.replicaSetId) && move.joining.every(({ nodeId }) => canFill(nodeId))) for (const { nodeId } of move.joining) count(nodeId);
+  }
+  const takesReplica = (nodeId: NodeId): boolean => canFill(nodeId) && (joining.get(nodeId) ?? 0) < JOINING_PER_BROKER_MAX;
   const steps: MoveStep[] = [];
   for (const one of moving) {
     const { partition, move } = one;
@@ -44,7 +48,7 @@ export function planSteps(moving: readonly MovingPartition[], evidence: MoveEvid
       steps.push({ replicaSetId, step: "finish", changedAt: move.changedAt });
     } else if (phase === "copying" && report !== undefined && maySwitch(one, report, evidence)) {
       steps.push({ replicaSetId, step: "switch", changedAt: move.changedAt });
-    } else if (phase === "waiting" && empty.every(takesReplica)) {
+    } else if (phase === "waiting" && evidence.hasLeader(replicaSetId) && empty.every(takesReplica)) {
       for (const nodeId of empty) count(nodeId);
       steps.push({ replicaSetId, step: "copy", changedAt: move.changedAt });
     }
