@@ -1,8 +1,8 @@
 import { QuireError, toQuireError } from "../base/errors.js";
+import type { FormationPeers } from "../cluster/formation/formation-types.js";
 import { isLost } from "../cluster/lost-broker.js";
 import type { BrokerInfo, ClusterView } from "../cluster/view.js";
 import type { Config } from "../config/settings.js";
-import type { GrpcFormationPeers } from "../links/grpc-formation-peers.js";
 import type { Peer } from "../links/peer-network.js";
 
 /**
@@ -12,7 +12,7 @@ import type { Peer } from "../links/peer-network.js";
  *
  * Brokers that a recovery has declared lost are left out. Cluster time would otherwise wait for a majority of clocks that does not exist.
  */
-export function peersOf(all: readonly BrokerInfo[], { peers }: Config): Peer[] {
+export function peersOf(all: readonly BrokerInfo[], { peers }: Pick<Config, "peers">): Peer[] {
   const brokers = all.filter((broker) => !isLost(broker));
   return [...new Set(brokers.map(({ nodeId }) => nodeId))].map((nodeId) => {
     const registered = brokers.filter((broker) => broker.nodeId === nodeId).map((broker) => broker.peerAddress);
@@ -21,20 +21,26 @@ export function peersOf(all: readonly BrokerInfo[], { peers }: Config): Peer[] {
   });
 }
 
+interface Surroundings {
+  readonly view: Pick<ClusterView, "clusterId" | "brokers">;
+  readonly config: Pick<Config, "join" | "peers">;
+  readonly formationPeers: Pick<FormationPeers, "probe" | "register">;
+}
+
 /**
  * Registers this broker through another broker. Tries the known addresses one after the other until the registration succeeds.
  *
- * @throws QuireError BROKER_REMOVED, the error of the last attempt, or BROKER_UNREACHABLE if no address is known
+ * @throws QuireError BROKER_REMOVED, the error of the last attempt, or BROKER_UNREACHABLE if no broker of this cluster is known
  */
-export async function registerElsewhere(
-  broker: BrokerInfo,
-  { view, config, formationPeers }: { view: ClusterView; config: Config; formationPeers: GrpcFormationPeers },
-): Promise<void> {
+export async function registerElsewhere(broker: BrokerInfo, { view, config, formationPeers }: Surroundings): Promise<void> {
   const known = [...config.join, ...peersOf(view.brokers(), config).flatMap(({ addresses }) => addresses)];
   const others = [...new Set(known)].filter((address) => address !== broker.peerAddress);
   let failure: unknown;
   for (const address of others) {
     try {
+      // A registration names no cluster. Another cluster at a former address would take this broker for a new member, or for a new disk of its own broker.
+      const { clusterId } = await formationPeers.probe(address);
+      if (clusterId !== view.clusterId) continue;
       await formationPeers.register(address, broker);
       return;
     } catch (error) {
