@@ -1,4 +1,4 @@
-import { type LogIndex, logIndex, type Offset, offset, type ReplicaSetId, type Term } from "../base/ids.js";
+import { type LogIndex, logIndex, type Offset, offset, type ReplicaId, type ReplicaSetId, type Term } from "../base/ids.js";
 import { EntryKind, type LogPosition, type SnapshotMeta } from "../consensus/types.js";
 import type { Frame, Log } from "../storage/log.js";
 import type { ReplicaStore, Snapshot } from "../storage/replica-store.js";
@@ -36,11 +36,13 @@ export class AppliedState {
   readonly #options: AppliedStateOptions;
   readonly #applier: Applier;
   readonly #snapshots: Snapshots;
+  #soleVoter: ReplicaId | undefined;
 
   constructor(options: AppliedStateOptions, listener: AppliedStateListener) {
     const { replicaSetId, log, store, machine, cutPolicy, restoredFrom, snapshotsKept, budget } = options;
     const failed = (error: Error): void => listener.fail(error);
     this.#options = options;
+    this.#soleVoter = soleVoterOf(restoredFrom.configuration);
     this.#snapshots = new Snapshots({
       replicaSetId,
       log,
@@ -112,6 +114,7 @@ export class AppliedState {
   /** Restores the state from the installed snapshot, and continues to apply entries. */
   restore({ index, configuration }: SnapshotMeta, { nextOffset, state }: SnapshotPayload): void {
     this.#options.machine.restore(state);
+    this.#soleVoter = soleVoterOf(configuration);
     this.#applier.restored(index, nextOffset, configuration);
   }
 
@@ -132,7 +135,16 @@ export class AppliedState {
 
   #checkpointAfter(frame: Frame): void {
     if (frame.kind === EntryKind.trim || frame.kind === EntryKind.compactionStep) this.#cutBefore(this.#firstBatchOffset);
-    if (this.#snapshots.isDue(frame.index, frame.omittedBytes ?? frame.body.length)) this.#checkpoint();
+    const isDue = this.#snapshots.isDue(frame.index, frame.omittedBytes ?? frame.body.length);
+    if (this.#changesSoleVoter(frame) || isDue) this.#checkpoint();
+  }
+
+  /** Such a change needs a snapshot. If the log is too damaged to be opened, the newest snapshot decides whether other voters can replace it. */
+  #changesSoleVoter({ kind, index }: Frame): boolean {
+    if (kind !== EntryKind.configuration) return false;
+    const before = this.#soleVoter;
+    this.#soleVoter = soleVoterOf(this.#applier.configuration);
+    return before !== this.#soleVoter && this.#snapshots.isNews(index);
   }
 
   #checkpoint(): void {
@@ -152,3 +164,5 @@ export class AppliedState {
     if (term !== undefined) this.#snapshots.save({ index, term, configuration, nextOffset, state: machine.snapshot() });
   }
 }
+
+const soleVoterOf = ({ voters }: Snapshot["configuration"]): ReplicaId | undefined => (voters.length === 1 ? voters[0]?.replicaId : undefined);

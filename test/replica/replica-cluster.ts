@@ -26,7 +26,7 @@ export class ReplicaCluster {
   /** Shared by all brokers. */
   readonly metrics = new MemoryMetrics();
   readonly managers = new Map<NodeId, LocalReplicaManager>();
-  readonly #stores = new Map<NodeId, MemoryStore>();
+  readonly stores = new Map<NodeId, MemoryStore>();
   readonly #cut = new Set<NodeId>();
   /** Whether a message is lost without a notice to its sender. */
   isLost: (from: NodeId, to: NodeId, envelope: ReplicaEnvelope) => boolean = () => false;
@@ -45,8 +45,8 @@ export class ReplicaCluster {
 
   async start(id: number): Promise<LocalReplica> {
     const self = nodeId(id);
-    const store = this.#stores.get(self) ?? new MemoryStore();
-    this.#stores.set(self, store);
+    const store = this.stores.get(self) ?? new MemoryStore();
+    this.stores.set(self, store);
     let seed = id;
     const below = (bound: number): number => {
       seed = (seed * 48_271) % 2_147_483_647;

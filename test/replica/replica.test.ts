@@ -132,3 +132,18 @@ test("after a change of W, entries need the new W", async () => {
   assert.equal((await proposeTo(leader, batchOf("a"))).replicasOnDisk, 3);
   await assert.rejects(leader.reconfigure({ voters, learners: [], w: 1, r: 2 }), { reason: "INVALID_QUORUM" });
 });
+
+test("the newest snapshot shows whether a replica is the sole voter, because it decides whether a damaged log is replaced", async () => {
+  const cluster = await clusterOf(3, { w: 2, r: 2 });
+  const leader = await cluster.leader();
+  const { voters } = leader.configuration;
+  const self = voters.filter((voter) => voter.replicaId === leader.replicaId);
+  const sole = { voters: self, learners: voters.filter((voter) => !self.includes(voter)), w: 1, r: 1 };
+  for (const target of [sole, { voters, learners: [], w: 2, r: 2 }]) {
+    await leader.reconfigure(target);
+    await cluster.until("the change is applied", () => leader.configuration.incoming === undefined && leader.appliedIndex === leader.log.lastIndex);
+    await proposeTo(leader, batchOf("a"));
+    const [newest] = (await cluster.stores.get(nodeId(leader.replicaId))?.snapshots(SET)) ?? [];
+    assert.equal(newest?.configuration.voters.length, target.voters.length);
+  }
+});
