@@ -143,6 +143,17 @@ test("a topic gets more replicas and then fewer, and keeps its former quorums un
   await assert.rejects(one.controller.updateTopic("orders", { replicas: 7 }), { reason: "NOT_ENOUGH_BROKERS" });
 });
 
+test("changing the number of replicas back ends the move, and keeps the present replicas", async () => {
+  const { cluster, one } = await sixBrokers({ partitions: 4 });
+  const { assignments } = await one.controller.updateTopic("orders", { replicas: 4 });
+  await cluster.clock.settle();
+  const back = await one.controller.updateTopic("orders", { replicas: 3 });
+  assert.deepEqual(
+    back.assignments.map(({ replicas, move }) => ({ replicas, move })),
+    assignments.map(({ replicas }) => ({ replicas, move: undefined })),
+  );
+});
+
 test("a move does not switch to brokers that cannot form a quorum, and says what it waits for", async () => {
   const { cluster, one } = await sixBrokers();
   await cluster.stop(node(5));

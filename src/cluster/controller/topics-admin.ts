@@ -77,7 +77,8 @@ function resizedPlacements({ view, hasRoom }: Options, topic: TopicInfo, replica
   if (view.featureLevel < OPERATIONS_LEVEL) throw operationsNotEnabled(view.featureLevel);
   const chooser = new BrokerChooser(view, hasRoom);
   return topic.assignments.map((partition) => {
-    const target = chooser.choose(topic, finalBrokers(partition), replicas);
+    const present = partition.replicas.map(({ nodeId }) => nodeId);
+    const target = chooser.choose(topic, finalBrokers(partition), replicas, present);
     if (target !== undefined) return target;
     const brokers = view.brokers().filter(({ nodeId, state }) => state !== "leaving" && view.isAlive(nodeId) && hasRoom(nodeId)).length;
     throw new QuireError(

@@ -47,14 +47,20 @@ export class BrokerChooser {
   /**
    * Returns `count` brokers for a partition that would otherwise end on `before`, and keeps as many of these as possible. None of them is leaving. Returns
    * undefined if too few brokers are connected and have room.
+   *
+   * @param present the brokers that have a replica now. Others are dropped first, so that a return to the former number of replicas copies nothing
    */
-  choose(topic: TopicInfo, before: readonly NodeId[], count: number): readonly NodeId[] | undefined {
+  choose(topic: TopicInfo, before: readonly NodeId[], count: number, present = before): readonly NodeId[] | undefined {
     if (this.#topic?.info !== topic) this.#topic = { info: topic, load: new Load([topic]) };
     const { load } = this.#topic;
     const chosen = before.flatMap((nodeId) => this.#stayOrSuccessor(nodeId, before) ?? []).filter((nodeId, at, all) => all.indexOf(nodeId) === at);
     const crowding = (nodeId: NodeId): readonly number[] => [this.#inRackOf(nodeId, chosen), load.replicas(nodeId), this.#cluster.replicas(nodeId)];
     while (chosen.length > count) {
-      const dropped = least(chosen, (nodeId) => [this.#view.isAlive(nodeId) ? 1 : 0, ...crowding(nodeId).map((figure) => -figure)]);
+      const dropped = least(chosen, (nodeId) => [
+        Number(this.#view.isAlive(nodeId)),
+        Number(present.includes(nodeId)),
+        ...crowding(nodeId).map((figure) => -figure),
+      ]);
       chosen.splice(chosen.indexOf(dropped as NodeId), 1);
     }
     while (chosen.length < count) {
