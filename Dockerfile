@@ -14,7 +14,7 @@ LABEL org.opencontainers.image.title="Quire" \
       org.opencontainers.image.description="A replicated message broker" \
       org.opencontainers.image.licenses="Apache-2.0"
 # The group root may write too, because OpenShift runs containers with this group and any user.
-RUN useradd --no-log-init --uid 9701 --user-group --home-dir /var/lib/quire --shell /usr/sbin/nologin quire && \
+RUN echo "quire:x:9701:9701::/var/lib/quire:/usr/sbin/nologin" >> /etc/passwd && echo "quire:x:9701:" >> /etc/group && \
     install -d -o quire -g root -m 770 /var/lib/quire /var/log/quire
 COPY --from=build /opt/quire /opt/quire
 COPY deploy/image/quire /usr/local/bin/quire

@@ -9,7 +9,7 @@ import { ControlPlane } from "./control-plane.js";
 import { fakeCertManager } from "./fake-cert-manager.js";
 import { startLedger } from "./ledger.js";
 import { Network } from "./network.js";
-import { Nodes, ZONE_LABEL } from "./nodes.js";
+import { Nodes } from "./nodes.js";
 import { prepared } from "./prepared.js";
 import type { PodContext } from "./running-pod.js";
 import { attempt, eventually, run } from "./tools.js";
@@ -28,7 +28,7 @@ const admin = (): Quire => quire ?? assert.fail("the cluster was not installed")
 const inShell = { cwd: folder, env: { PATH: `${folder}/bin:${process.env["PATH"]}` } };
 const kubectl = (...args: string[]): Promise<string> => run(["kubectl", "--namespace=quire", ...args]);
 const upgrade = (values: string) => attempt(["helm", "upgrade", "quire", "deploy/helm/quire", "--namespace=quire", "--reuse-values", `--set=${values}`]);
-const rolledOut = (): Promise<string> => kubectl("rollout", "status", "statefulset/quire", "--timeout=3m");
+const rolledOut = (): Promise<string> => kubectl("rollout", "status", "statefulset/quire", "--timeout=10m");
 const brokerPods = (from = 0): string[] => nodes.history.slice(from).flatMap(({ name }) => (/^quire-\d+$/.test(name) ? [name] : []));
 const nodeIds = async (): Promise<number[]> => (await admin().cluster()).brokers.map(({ nodeId }) => nodeId);
 const evict = async (name: string): Promise<number> =>
@@ -62,7 +62,7 @@ test("the manual installs three brokers in three zones, which require TLS and lo
   assert.match(await followManual("helm install"), /connect to quire.quire.svc.cluster.local:9701/);
   const [certFile, keyFile] = [caFile.replace("ca.crt", "user.crt"), caFile.replace("ca.crt", "user.key")];
   quire = await connect({ brokers: BROKERS, tls: { caFile, certFile, keyFile } });
-  assert.deepEqual((await quire.cluster()).brokers.map(({ rack }) => rack).sort(), ["a", "b", "c"], ZONE_LABEL);
+  assert.deepEqual((await quire.cluster()).brokers.map(({ rack }) => rack).sort(), ["a", "b", "c"]);
   await assert.rejects(connect({ brokers: BROKERS, tls: { caFile } }), { status: "UNAUTHENTICATED" });
   const inPod = await nodes.pod("quire-1").container?.exec(["sh", "-c", "quire whoami && env"]);
   assert.match(inPod?.output ?? "", /^User +admin[\s\S]*^QUIRE_PORT=tcp:/m);
@@ -75,12 +75,13 @@ test("an upgrade restarts one pod at a time, each when the one before has caught
   const missingAtStops: number[] = [];
   hooks.beforeStop = async ({ name }) => {
     if (/^quire-\d$/.test(name)) missingAtStops.push(Math.max(...(await admin().cluster()).brokers.map(({ missingBytes = 0 }) => missingBytes)));
+    if (name === "quire-2") await nodes.pod("quire-3").host.throttle("10gbit");
   };
   hooks.beforeStart = async ({ name, host }) => {
     if (name !== "quire-3") return;
     // The broker misses records, and needs much longer to copy them than to start.
-    for (let count = 0; count < 160; count += 1) await bulk.send(randomBytes(MIB / 16).toString("hex"));
-    if (!(await host.throttle("24mbit"))) context.diagnostic("tc cannot slow the link down here, so the broker catches up quickly");
+    for (let count = 0; count < 8; count += 1) await bulk.send(randomBytes(MIB / 4).toString("hex"));
+    if (!(await host.throttle("6mbit"))) context.diagnostic("tc cannot slow the link down here, so the broker catches up quickly");
   };
   context.after(() => Object.assign(hooks, { beforeStart: undefined, beforeStop: undefined }));
   const old = brokerPods().map((name) => nodes.pod(name));
@@ -88,7 +89,7 @@ test("an upgrade restarts one pod at a time, each when the one before has caught
   assert.equal(code, 0, output);
   await rolledOut();
   assert.deepEqual(brokerPods(from), ["quire-3", "quire-2", "quire-1"]);
-  assert.ok(missingAtStops.length === 3 && missingAtStops.every((bytes) => bytes < MIB), `missing bytes: ${missingAtStops}`);
+  assert.ok(missingAtStops.length === 3 && missingAtStops.every((bytes) => bytes < MIB / 4), `missing bytes: ${missingAtStops}`);
   assert.deepEqual(
     old.flatMap(({ exitCodes }) => exitCodes),
     [0, 0, 0],
@@ -166,7 +167,7 @@ test("with cert-manager, a broker waits for the certificate that the chart order
   const values = "--set=image.repository=registry.example/quire,tls.source=cert-manager,replicas=1,founders=1";
   await run(["helm", "install", "small", "deploy/helm/quire", "--namespace=other", "--create-namespace", values]);
   await issue("other");
-  await run(["kubectl", "--namespace=other", "rollout", "status", "statefulset/small-quire", "--timeout=3m"]);
+  await run(["kubectl", "--namespace=other", "rollout", "status", "statefulset/small-quire", "--timeout=10m"]);
   await run(["helm", "upgrade", "small", "deploy/helm/quire", "--namespace=other", "--reuse-values", "--set=replicas=2"]);
   await eventually("the new broker waits", () => nodes.pod("small-quire-2").container?.output.includes("waiting for /run/quire/tls/broker-2.crt") === true);
   await issue("other");

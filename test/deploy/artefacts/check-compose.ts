@@ -41,6 +41,8 @@ async function upBroker(name: string): Promise<void> {
   const volume = volumes.get(source) ?? (await createVolume(join(folder, source), image, target));
   volumes.set(source, volume);
   const container = await up(name, { mounts: [volume] });
+  // The health check starts a program, which would slow down the start of the broker.
+  await eventually(`${name} serves`, () => container.output.includes('"serving"'));
   await eventually(`${name} is healthy`, async () => (await container.exec(image.healthCheck)).code === 0);
 }
 

@@ -52,11 +52,11 @@ interface Inspected {
 }
 
 /** Builds the Dockerfile without a container engine. Its base is a minimal Debian with this machine's Node, so that no image is pulled. */
-export async function buildImage(folder: string): Promise<Image> {
+export async function buildImage(folder: string, debianTar: string | undefined): Promise<Image> {
   const buildah = (...args: string[]): Promise<string> =>
     run(["nice", "buildah", "--root", join(folder, "storage"), "--runroot", join(folder, "state"), "--storage-driver", "vfs", ...args]);
   const base = (await buildah("from", "scratch")).trim();
-  await fillBase((await buildah("mount", base)).trim());
+  await fillBase((await buildah("mount", base)).trim(), debianTar);
   await buildah("config", "--env", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", base);
   await buildah("commit", "--quiet", "--rm", base, "localhost/quire-base");
   // Only the format of Docker has health checks.
@@ -75,8 +75,10 @@ export async function buildImage(folder: string): Promise<Image> {
 }
 
 /** Puts Node and npm where the images of Node have them. npm uses the registry and the authorities that it uses on this machine. */
-async function fillBase(root: string): Promise<void> {
-  await run(["nice", "mmdebstrap", "--quiet", "--variant=essential", "--include=libstdc++6,libatomic1,passwd", "bookworm", root]);
+async function fillBase(root: string, debianTar: string | undefined): Promise<void> {
+  // If mmdebstrap is killed, its mounts must not remain in a folder that is deleted.
+  const bootstrap = ["unshare", "--mount", "mmdebstrap", "--quiet", "--variant=essential", "--include=libstdc++6,libatomic1", "bookworm", root];
+  await run(["nice", ...(debianTar === undefined ? bootstrap : ["tar", "--extract", "--file", debianTar, "--directory", root])]);
   cpSync(process.execPath, join(root, "usr/local/bin/node"));
   cpSync(dirname(dirname(realpathSync(pathOf("npm") ?? ""))), join(root, "usr/local/lib/node_modules/npm"), { recursive: true, verbatimSymlinks: true });
   symlinkSync("../lib/node_modules/npm/bin/npm-cli.js", join(root, "usr/local/bin/npm"));

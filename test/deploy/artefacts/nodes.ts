@@ -6,7 +6,7 @@ import { createDisk } from "./container.js";
 import type { Claim, EndpointSlice, Pod } from "./kubernetes-objects.js";
 import { type PodContext, RunningPod } from "./running-pod.js";
 
-export const ZONE_LABEL = "topology.kubernetes.io/zone";
+const ZONE_LABEL = "topology.kubernetes.io/zone";
 
 /** Stands in for what Kubernetes has besides its control plane: the kubelets of some nodes, their disks, and DNS. */
 export class Nodes {
@@ -46,7 +46,7 @@ export class Nodes {
 
   async #watch(): Promise<void> {
     const { api, network } = this.#context;
-    for (; !this.#isStopped; await sleep(300)) {
+    for (; !this.#isStopped; await sleep(500)) {
       for (const claim of await api.list<Claim>("/api/v1/persistentvolumeclaims")) await this.#provide(claim);
       for (const pod of await api.list<Pod>("/api/v1/pods")) if (pod.spec.nodeName !== undefined) await this.#follow(pod);
       network.setNames((await api.list<EndpointSlice>("/apis/discovery.k8s.io/v1/endpointslices")).flatMap(namesOf));

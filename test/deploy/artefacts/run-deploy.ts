@@ -28,6 +28,7 @@ const args = await yargs(hideBin(process.argv))
   .options({
     only: { type: "array", requiresArg: true, choices: ALL, default: ALL, describe: "Run only these parts" },
     buildah: { type: "boolean", default: false, describe: "Build the Dockerfile, and run all containers from its image; takes some minutes more" },
+    debian: { type: "string", requiresArg: true, describe: "With --buildah: a tar file of mmdebstrap to use as the base, instead of making one" },
     keep: { type: "boolean", default: false, describe: "Keep the logs, the image and the package" },
   })
   .strict()
@@ -88,6 +89,6 @@ async function makeDeb(): Promise<string> {
 function makeImage(): Promise<Image> {
   const obstacle = args.buildah ? lacks("buildah", "mmdebstrap") : "needs --buildah";
   if (image === undefined && obstacle !== false) console.log(`skipped: building the Dockerfile (${obstacle}); the containers get an imitation of its image`);
-  image ??= obstacle === false ? buildImage(folder) : pack().then((file) => imitateImage(folder, file));
+  image ??= obstacle === false ? buildImage(folder, args.debian) : pack().then((file) => imitateImage(folder, file));
   return image;
 }

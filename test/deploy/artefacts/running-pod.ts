@@ -69,10 +69,10 @@ export class RunningPod {
     await this.container?.stop(1_000 * this.pod.spec.terminationGracePeriodSeconds);
   }
 
-  async #syncVolumes(): Promise<boolean> {
+  async #syncVolumes(volumes = this.pod.spec.volumes ?? []): Promise<boolean> {
     const { api, folder } = this.#context;
     const folders = { pod: join(folder, "pods", this.pod.metadata.uid), disks: join(folder, "disks") };
-    for (const volume of this.pod.spec.volumes ?? []) this.#volumes.set(volume.name, await syncVolume(api, this.pod, volume, folders));
+    for (const volume of volumes) this.#volumes.set(volume.name, await syncVolume(api, this.pod, volume, folders));
     return ![...this.#volumes.values()].includes(undefined);
   }
 
@@ -88,8 +88,9 @@ export class RunningPod {
     const logFile = join(folder, `${this.name}.log`);
     const container = new Container({ image, network, host: this.host, command, env, mounts, user: `${runAsUser}:${runAsGroup}`, logFile });
     this.container = container;
+    const changing = this.pod.spec.volumes?.filter(({ name, projected }) => projected && spec.volumeMounts?.some((mount) => mount.name === name));
     const refresh = async (): Promise<void> => {
-      while (await isStillRunning(container, VOLUME_PERIOD_MS)) await this.#syncVolumes();
+      while (await isStillRunning(container, VOLUME_PERIOD_MS)) await this.#syncVolumes(changing);
     };
     const [code] = await Promise.all([container.exited, this.#report(), refresh(), this.#probe(container, spec)]);
     this.isReady = false;
