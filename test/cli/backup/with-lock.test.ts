@@ -1,12 +1,19 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import os from "node:os";
 import { test } from "node:test";
 import { withLock } from "../../../src/cli/backup/with-lock.js";
 import { MemoryStore } from "./memory-store.js";
 
 const run = (store: MemoryStore): Promise<string> => withLock(store, "a test", async () => "ran");
-const lockOf = (host: string, pid: number): Buffer => Buffer.from(JSON.stringify({ what: "quire backup prune", host, pid }));
+const { pid: endedPid } = spawnSync(process.execPath, ["--version"]);
+
+/** Returns a store with the lock of a process that has ended here, with some of its fields changed. */
+async function lockedStore(changes: object): Promise<MemoryStore> {
+  const store = new MemoryStore();
+  const own = await withLock(store, "quire backup prune", async () => JSON.parse(String([...store.files.values()][0]?.content)));
+  await store.put("locks/other.json", Buffer.from(JSON.stringify({ ...own, pid: endedPid, ...changes })));
+  return store;
+}
 
 test("of commands that begin together, at most one runs, and none leaves its lock behind", async () => {
   const store = new MemoryStore();
@@ -17,8 +24,7 @@ test("of commands that begin together, at most one runs, and none leaves its loc
 });
 
 test("the lock of another machine counts for five minutes by the clock of the store", async () => {
-  const store = new MemoryStore();
-  await store.put("locks/other.json", lockOf("elsewhere", 1));
+  const store = await lockedStore({ host: "elsewhere" });
   store.nowMs = 299_000;
   await assert.rejects(run(store), { reason: "BACKUP_IN_PROGRESS" });
   store.nowMs = 301_000;
@@ -26,9 +32,11 @@ test("the lock of another machine counts for five minutes by the clock of the st
 });
 
 test("the lock of a process that has ended on this machine does not count", async () => {
-  const store = new MemoryStore();
-  await store.put("locks/dead.json", lockOf(os.hostname(), spawnSync(process.execPath, ["--version"]).pid));
-  assert.equal(await run(store), "ran");
+  assert.equal(await run(await lockedStore({})), "ran");
+});
+
+test("the lock of a container with the same host name counts, although its process cannot be seen", async () => {
+  await assert.rejects(run(await lockedStore({ pidSpace: "another" })), { reason: "BACKUP_IN_PROGRESS" });
 });
 
 test("a command that was suspended for minutes does not go on", async (context) => {
