@@ -29,7 +29,7 @@ export interface Chain {
   readonly sinceMs: number;
   /** The version of the topic at `sinceMs`. */
   readonly version: number;
-  /** `compacted_offset` when the first chunk was read. */
+  /** `compacted_offset` when the first chunk was read. 0 after another run has continued the chain. */
   readonly compactedOffset: number;
   /** The size of the chunks after the partition was last read from its start. 0 until that read has ended. */
   readonly fullBytes: number;

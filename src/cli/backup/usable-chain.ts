@@ -1,4 +1,5 @@
 /** Decides which chunks of an earlier backup a new one keeps. */
+import { compactionOf } from "../../base/cleanup.js";
 import { KIB, MIB } from "../../base/limits.js";
 import type { TopicDescription } from "../../client/index.js";
 import { type Chain, type Chunk, sumOf } from "./manifest.js";
@@ -17,8 +18,10 @@ export interface PartitionNow {
 }
 
 /** Returns the part of a chain that can be continued, or undefined if the partition must be read from its start. */
-export function usableChain(chain: Chain | undefined, { topic, startOffset, settledOffset, isStored }: PartitionNow): Chain | undefined {
-  if (chain === undefined || chain.to > settledOffset || chain.to <= startOffset) return undefined;
+export function usableChain(earlier: Chain | undefined, { topic, startOffset, settledOffset, isStored }: PartitionNow): Chain | undefined {
+  if (earlier === undefined || earlier.to > settledOffset || earlier.to <= startOffset) return undefined;
+  // Passes remove records before the compacted offset without moving it, so the same offset as in an earlier run proves nothing.
+  const chain = { ...earlier, compactedOffset: 0 };
   const chunks = chain.chunks.filter(({ to }) => to > startOffset);
   const missing = chunks.findIndex((chunk) => !isStored(chunk));
   if ((topic.settings.cleanup ?? "delete") !== "delete" || chain.version !== topic.version) {
@@ -36,8 +39,9 @@ export function usableChain(chain: Chain | undefined, { topic, startOffset, sett
 /**
  * Whether compaction may have removed a tombstone at or after `offset` whose key is in the chain. A tombstone stays for `tombstoneRetentionMs` after the
  * earlier records of its key were removed. A tenth of that time is a margin for the clocks. After a change of the topic, the setting may have had any value.
+ * A topic that is no longer compacted may have lost the tombstones that the chain has, which matters when a chunk is read again.
  */
 export function mayLackTombstone(chain: Chain, topic: PartitionNow["topic"], read: { offset: number; compactedOffset: number; nowMs: number }): boolean {
   if (read.compactedOffset <= read.offset || read.compactedOffset === chain.compactedOffset) return false;
-  return chain.version !== topic.version || read.nowMs - chain.sinceMs >= 0.9 * (topic.settings.tombstoneRetentionMs ?? 0);
+  return chain.version !== topic.version || read.nowMs - chain.sinceMs >= 0.9 * (compactionOf(topic.settings)?.tombstoneRetentionMs ?? 0);
 }

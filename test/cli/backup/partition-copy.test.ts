@@ -23,11 +23,11 @@ class Partition {
   beforeRead = (_offset: number): void => {};
   readonly store = new MemoryStore();
   readonly #chains: Chains = new Map();
-  readonly #settings: TopicSettings;
+  settings: TopicSettings;
 
   constructor(log: string[], settings: TopicSettings = {}) {
     this.log = log;
-    this.#settings = settings;
+    this.settings = settings;
   }
 
   compact(...offsets: number[]): void {
@@ -57,7 +57,7 @@ class Partition {
     const advance = (_: number, bytes: number): void => {
       written += Math.sign(bytes);
     };
-    const topic = { name: "t", topicId: "id", settings: this.#settings, version: this.version } as TopicDescription;
+    const topic = { name: "t", topicId: "id", settings: this.settings, version: this.version } as TopicDescription;
     const captured = {
       startOffset: this.startOffset,
       endOffset: this.log.length,
@@ -139,4 +139,26 @@ test("a copy is outdated if a record after its capture may have replaced one of 
   };
   assert.deepEqual(await partition.backUp(), { ...whole("k=1", 1), outdatedBy: "compaction" });
   assert.deepEqual(await partition.backUp(), whole("k=1 l=2", 1));
+});
+
+test("a key stays deleted if a backup is interrupted during a pass, and continued after the tombstone has gone", async (context) => {
+  const partition = new Partition(["k=1", "l=1", "k=deleted"], { cleanup: "compact", tombstoneRetentionMs: HOUR_MS });
+  partition.compact();
+  partition.beforeRead = (offset) => assert.equal(offset, 0);
+  await assert.rejects(partition.backUp());
+  partition.beforeRead = () => {};
+  partition.compact(0, 2);
+  const laterMs = Date.now() + HOUR_MS;
+  context.mock.method(Date, "now", () => laterMs);
+  assert.deepEqual(await partition.backUp(), whole("l=1", 1));
+});
+
+test("a key stays deleted if the chunk with its tombstone is read again from a topic that is no longer compacted", async () => {
+  const partition = new Partition(["k=1", "l=1", "k=deleted"], { cleanup: "compact", tombstoneRetentionMs: HOUR_MS });
+  await partition.backUp();
+  partition.compact(0, 2);
+  Object.assign(partition, { version: 2, settings: { cleanup: "delete", tombstoneRetentionMs: HOUR_MS } });
+  await partition.backUp();
+  await partition.store.delete((await partition.store.list("chunks"))[2]?.key ?? "");
+  assert.deepEqual(await partition.backUp(), whole("l=1", 1));
 });
