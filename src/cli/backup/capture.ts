@@ -5,7 +5,7 @@ import { systemClock } from "../../base/system-ports.js";
 import type { BackupCalls, BackupPartition, CapturedPartition, FinishedJobs, RawQueue } from "../../client/backup/backup-calls.js";
 import type { Quire, TopicDescription } from "../../client/index.js";
 import { forEachLimited } from "./for-each-limited.js";
-import type { QueueBackup } from "./manifest.js";
+import { chainName, type QueueBackup } from "./manifest.js";
 
 export interface CapturedTopic {
   readonly description: TopicDescription;
@@ -37,7 +37,7 @@ export async function capture(quire: Quire, calls: BackupCalls, isWanted: (topic
   for (const pauseMs of PAUSES_MS) {
     const beganMs = systemClock.wallMs();
     const token = needsPause ? await calls.pauseCommits(pauseMs) : undefined;
-    const [outcome] = await Promise.allSettled([list().then((topics) => captureOnce(calls, topics))]);
+    const [outcome] = await Promise.allSettled([captureOnce(calls, list)]);
     const isUndisturbed = token !== undefined && (await calls.resumeCommits(token));
     if (outcome.status === "rejected") throw outcome.reason;
     needsPause ||= hasTransactions(outcome.value.topics.flatMap(({ partitions }) => partitions));
@@ -49,22 +49,29 @@ export async function capture(quire: Quire, calls: BackupCalls, isWanted: (topic
 
 const hasTransactions = (partitions: readonly CapturedPartition[]): boolean => partitions.some((partition) => partition.hasTransactions);
 
-async function captureOnce(calls: BackupCalls, topics: readonly TopicDescription[]): Promise<Pick<Capture, "topics" | "timeMs">> {
+async function captureOnce(calls: BackupCalls, list: () => Promise<TopicDescription[]>): Promise<Pick<Capture, "topics" | "timeMs">> {
+  const known = await list();
+  const knownPlaces = known.flatMap(placesOf);
+  const [progress, queues] = await Promise.all([calls.capture(knownPlaces), captureQueues(calls, known)]);
+  const groups = new Map(knownPlaces.map(({ topicId, partition }, at) => [chainName(topicId, partition), progress.partitions[at]?.groups]));
+  // A handler may have written to a topic or partition that is newer than the first list, such as the topic for the first dead letter.
+  const topics = await list();
   const places = topics.flatMap(placesOf);
-  const [progress, queues] = await Promise.all([calls.capture(places), captureQueues(calls, topics)]);
   const ends = await calls.capture(places);
-  const partitions = ends.partitions.map((partition, at) => ({ ...partition, groups: progress.partitions[at]?.groups ?? [] }));
+  const partitions = [...ends.partitions];
   return {
     topics: topics.map((description) => ({
       description,
-      partitions: partitions.splice(0, description.partitions),
-      queues: queues.get(description.name) ?? [],
+      partitions: partitions
+        .splice(0, description.partitions)
+        .map((partition, at) => ({ ...partition, groups: groups.get(chainName(description.topicId, at)) ?? [] })),
+      queues: queues.get(description.topicId) ?? [],
     })),
     timeMs: ends.timeMs || systemClock.wallMs(),
   };
 }
 
-/** Returns the queue groups by the name of their topic. */
+/** Returns the queue groups by the id of their topic. */
 async function captureQueues(calls: BackupCalls, topics: readonly TopicDescription[]): Promise<Map<string, QueueBackup[]>> {
   const byTopic = new Map(topics.map(({ name }): [string, QueueBackup[]] => [name, []]));
   const sizes = new Map(topics.map(({ name, partitions }) => [name, partitions]));
@@ -77,5 +84,5 @@ async function captureQueues(calls: BackupCalls, topics: readonly TopicDescripti
   await forEachLimited(wanted, CALLS_AT_ONCE, async ({ queue, partition, jobs }) => {
     jobs[partition] = await calls.captureJobs(queue, partition);
   });
-  return byTopic;
+  return new Map(topics.map(({ name, topicId }) => [topicId, byTopic.get(name) ?? []]));
 }
