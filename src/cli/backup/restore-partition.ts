@@ -1,4 +1,5 @@
 import { batchEnd } from "../../base/copied-batch.js";
+import type { StoredBatch } from "../../client/backup/chunk-codec.js";
 import type { CopyWriter } from "../../client/copy/copy-writer.js";
 import type { Destination } from "./destination.js";
 import { chunkKey } from "./manifest.js";
@@ -18,15 +19,17 @@ export async function restorePartition(run: RestoreRun, chain: string, partition
   const { destination, point, signal } = run;
   const { startOffset: logStartOffset, endOffset, carried, chunks } = partition;
   const wanted = chunksFrom(partition, writer.endOffset);
+  // A chunk from an earlier backup can have records that were deleted since.
+  const isInLog = ({ batch }: StoredBatch): boolean => batchEnd(batch) > logStartOffset;
   // The log may start inside a batch, which then also contains the last carried records.
   const first = wanted.some((chunk) => carried.includes(chunk)) ? chunks[0] : undefined;
-  const carriedEnd = first === undefined ? logStartOffset : ((await destination.batches(chunkKey(chain, first), first))[0]?.batch.baseOffset ?? logStartOffset);
+  const carriedEnd = (first && (await destination.batches(chunkKey(chain, first), first)).find(isInLog)?.batch.baseOffset) ?? logStartOffset;
   for (const chunk of wanted) {
     signal.throwIfAborted();
     const [from, to] = [writer.endOffset, carried.includes(chunk) ? carriedEnd : endOffset];
     const stored = await destination.batches(chunkKey(chain, chunk), chunk);
     const batches = stored
-      .filter((each) => belongsTo(point, partition, each))
+      .filter((each) => belongsTo(point, partition, each) && (carried.includes(chunk) || isInLog(each)))
       .map(({ batch }) => batch)
       .filter(({ baseOffset }) => baseOffset >= from && baseOffset < to);
     const last = batches.at(-1);
