@@ -69,7 +69,7 @@ export class PartitionMirror {
         if (signal.aborted) return;
         const error = explain(toQuireError(thrown));
         if (error.reason === "NOT_A_COPY") return halt(error);
-        // Another mirror has cut the records into other batches, so the copy continues from its end.
+        // Another mirror has cut the records into other batches, or the copy has lost some. It continues from its end.
         if (error.reason !== "END_OFFSET_MISMATCH") findings.problem(this.#subject, error);
         await pause(clock, RETRY_MS, signal);
       }

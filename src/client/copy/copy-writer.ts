@@ -38,9 +38,21 @@ export class CopyWriter {
     return this.#logStartOffset;
   }
 
-  /** Asks the leader for `endOffset`. @throws QuireError NOT_A_COPY */
-  findEnd(limits: CallLimits = {}): Promise<void> {
-    return this.#send({}, limits);
+  /**
+   * Asks the leader for `endOffset`.
+   *
+   * @throws QuireError NOT_A_COPY; END_OFFSET_MISMATCH if the partition has lost records, as a power failure can cause with `flush: interval`. `endOffset` is
+   * then lower than before, so the caller must drop the ranges that it has read.
+   */
+  async findEnd(limits: CallLimits = {}): Promise<void> {
+    const known = this.#endOffset;
+    const endOffset = await this.#send({}, limits);
+    if (endOffset >= known) return;
+    this.#endOffset = endOffset;
+    const { topic, partition } = this.#target;
+    throw new QuireError("END_OFFSET_MISMATCH", `${topic}/${partition} has lost the offsets ${endOffset} to ${known - 1}; copy them again`, {
+      details: { topic, partition, endOffset },
+    });
   }
 
   /**
@@ -69,8 +81,8 @@ export class CopyWriter {
   }
 
   /** Lets queue groups count their jobs before these offsets as done. A group that does not exist, or whose workers hold jobs here, is left as it is. */
-  setQueuePositions(queuePositions: readonly QueuePosition[], limits: CallLimits = {}): Promise<void> {
-    return this.#send({ queuePositions }, limits);
+  async setQueuePositions(queuePositions: readonly QueuePosition[], limits: CallLimits = {}): Promise<void> {
+    await this.#send({ queuePositions }, limits);
   }
 
   #nextRequest({ batches: all, nextOffset, logStartOffset = 0 }: CopiedRange): Init<WriteCopyRequest> {
@@ -88,10 +100,12 @@ export class CopyWriter {
     return { expectedEndOffset, batches, endOffset, logStartOffset: Math.min(logStartOffset, firstOffset) };
   }
 
-  async #send(request: Init<WriteCopyRequest>, limits: CallLimits): Promise<void> {
+  /** Returns the end in the answer, which may be older than that of a concurrent request. */
+  async #send(request: Init<WriteCopyRequest>, limits: CallLimits): Promise<number> {
     const answer = await this.#metadata.callLeader(this.#target, copyService.WriteCopy, { ...this.#target, ...request }, { timeoutMs: WRITE_MS, ...limits });
     this.#endOffset = Math.max(this.#endOffset, answer.endOffset);
     this.#logStartOffset = Math.max(this.#logStartOffset, answer.logStartOffset);
+    return answer.endOffset;
   }
 }
 
