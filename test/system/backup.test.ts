@@ -305,6 +305,9 @@ test("a queue group comes back with its settings, dead letters, schedules, and t
   await backups.restore("beside.", undefined, { replicasMax: 3 }, source);
   const beside = await source.topic("beside.jobs").queue("run").describe();
   assert.deepEqual([beside.waiting, beside.delayed, beside.dead], [1, 2, 1]);
+  await backups.restore("bare.", undefined, { groups: false });
+  await assert.rejects(backups.restore("bare."), { reason: "TOPIC_ALREADY_EXISTS", message: /not the queue group run/ });
+  await backups.restore("");
   const ran: string[] = [];
   await target.topic<string>("jobs").work("run", (value) => void ran.push(value));
   await target.topic("jobs").queue("run").retryDead("all");

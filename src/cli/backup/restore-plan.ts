@@ -60,6 +60,7 @@ export async function planRestore(quire: Quire, destination: Destination, point:
     const found = existing.get(name);
     if (found === undefined) await checkCreation(quire, name, options);
     const { action, ends } = found === undefined ? ({ action: "create", ends: [] } as const) : await inspect(quire, found, source, origin);
+    if (ends.some((end) => end > 0)) await checkQueues(quire, name, source);
     const bytes = sumOf(
       source.partitions.flatMap((partition, n) => chunksFrom(partition, ends[n] ?? 0)),
       (chunk) => chunk.bytes,
@@ -131,6 +132,17 @@ async function inspect(quire: Quire, found: TopicDescription, source: TopicPoint
   }
   if (found.partitions !== source.partitions.length) refuse(`has ${found.partitions} partitions instead of ${source.partitions.length}`);
   return { action: isBegun ? "continue" : "fill", ends };
+}
+
+/** Finished jobs can be restored only before their records. A queue group that is added afterwards would run them all again. */
+async function checkQueues(quire: Quire, name: string, { queues }: TopicPoint): Promise<void> {
+  const existing = queues.length === 0 ? [] : await quire.queues({ topic: name });
+  const missing = queues.find(({ group }) => !existing.some((queue) => queue.group === group));
+  if (missing === undefined) return;
+  const problem = `has restored records but not the queue group ${missing.group}, which would run its finished jobs again`;
+  throw new QuireError("TOPIC_ALREADY_EXISTS", `topic ${name} ${problem}; delete the topic and restore it anew, or use --no-groups`, {
+    details: { topic: name },
+  });
 }
 
 /** Offsets can be set only for a group without members. It is better to say so before the records are copied. */
