@@ -44,7 +44,7 @@ test("a run with transactions repeats too, and has committed and aborted records
 });
 
 test("a run with operations repeats too, and has moved replicas", async () => {
-  const run = { ...RUN, seed: 1, minutes: 0.2, pace: 1, operations: true };
+  const run = { ...RUN, seed: 2, minutes: 0.2, pace: 1, operations: true };
   const [first, again] = [await new ClusterSimulation(run).run(), await new ClusterSimulation({ ...run, linesMax: 100 }).run()];
 
   assert.equal(first.violation, undefined);
