@@ -110,6 +110,7 @@ const targetOf = (move: PartitionTargetMessage | null): PartitionTarget => ({
 const loadOf = (load: BrokerLoad | null): BrokerLoad => ({ replicas: load?.replicas ?? 0, leaders: load?.leaders ?? 0, bytes: load?.bytes ?? 0 });
 
 /** @internal */
+/** @internal */
 export const moveTotals = (totals: MoveTotals | null): MoveTotals => ({
   moves: totals?.moves ?? 0,
   missingBytes: totals?.missingBytes ?? 0,
@@ -117,12 +118,14 @@ export const moveTotals = (totals: MoveTotals | null): MoveTotals => ({
 });
 
 /** @internal */
+/** @internal */
 export const movePlan = ({ moves, brokers, ...rest }: PlanMovesResponse): MovePlan => ({
   ...rest,
   brokers: brokers.map(({ nodeId, before, after }) => ({ nodeId, before: loadOf(before), after: loadOf(after) })),
   moves: moves.map(({ move, presentNodeIds, bytes }) => ({ ...targetOf(move), present: presentNodeIds, bytes })),
 });
 
+/** @internal */
 /** @internal */
 export const moveDescription = ({ move, presentNodeIds, phase, totalBytes, missingBytes, obstacle }: ListMovesResponse["moves"][number]): MoveDescription => ({
   ...targetOf(move),
@@ -133,6 +136,7 @@ export const moveDescription = ({ move, presentNodeIds, phase, totalBytes, missi
   ...(obstacle !== "" && { obstacle }),
 });
 
+/** @internal */
 /** @internal */
 export const brokerProgress = (nodeId: number, { state, successorNodeId, moves, ...rest }: GetBrokerStateResponse): BrokerProgress => ({
   nodeId,
