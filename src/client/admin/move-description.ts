@@ -110,7 +110,6 @@ const targetOf = (move: PartitionTargetMessage | null): PartitionTarget => ({
 const loadOf = (load: BrokerLoad | null): BrokerLoad => ({ replicas: load?.replicas ?? 0, leaders: load?.leaders ?? 0, bytes: load?.bytes ?? 0 });
 
 /** @internal */
-/** @internal */
 export const moveTotals = (totals: MoveTotals | null): MoveTotals => ({
   moves: totals?.moves ?? 0,
   missingBytes: totals?.missingBytes ?? 0,
@@ -118,14 +117,12 @@ export const moveTotals = (totals: MoveTotals | null): MoveTotals => ({
 });
 
 /** @internal */
-/** @internal */
 export const movePlan = ({ moves, brokers, ...rest }: PlanMovesResponse): MovePlan => ({
   ...rest,
   brokers: brokers.map(({ nodeId, before, after }) => ({ nodeId, before: loadOf(before), after: loadOf(after) })),
   moves: moves.map(({ move, presentNodeIds, bytes }) => ({ ...targetOf(move), present: presentNodeIds, bytes })),
 });
 
-/** @internal */
 /** @internal */
 export const moveDescription = ({ move, presentNodeIds, phase, totalBytes, missingBytes, obstacle }: ListMovesResponse["moves"][number]): MoveDescription => ({
   ...targetOf(move),
@@ -136,7 +133,6 @@ export const moveDescription = ({ move, presentNodeIds, phase, totalBytes, missi
   ...(obstacle !== "" && { obstacle }),
 });
 
-/** @internal */
 /** @internal */
 export const brokerProgress = (nodeId: number, { state, successorNodeId, moves, ...rest }: GetBrokerStateResponse): BrokerProgress => ({
   nodeId,
