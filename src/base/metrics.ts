@@ -192,11 +192,6 @@ export const metrics = {
     labels: ["severity"],
     help: "Problems of the whole cluster, as the console lists them. Only the controller exports them; without a controller, every broker does. Use the maximum.",
   },
-  quire_topic_received_records_total: {
-    type: "counter",
-    labels: ["topic"],
-    help: "Records that producers have written to the partitions that this broker leads.",
-  },
   quire_compaction_passes_total: {
     type: "counter",
     labels: ["outcome"],
@@ -218,6 +213,11 @@ export const metrics = {
     unit: "bytes",
     labels: [],
     help: "Size of the entries that compaction has written, counted once for all replicas.",
+  },
+  quire_topic_received_records_total: {
+    type: "counter",
+    labels: ["topic"],
+    help: "Records that producers have written to the partitions that this broker leads.",
   },
   quire_topic_received_bytes_total: {
     type: "counter",

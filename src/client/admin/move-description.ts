@@ -52,7 +52,7 @@ export interface MoveDescription extends PartitionTarget {
   /** The node ids of the brokers that have the replicas now. */
   readonly present: readonly number[];
   /** `waiting` for its turn, `copying` records to the new replicas, or `switching` to them. A move that is switching cannot be cancelled. */
-  readonly phase: (typeof MOVE_PHASES)[number];
+  readonly phase: "waiting" | "copying" | "switching";
   /** The number of bytes that the new replicas need together. Missing if it is unknown. */
   readonly totalBytes?: number;
   /** The part of `totalBytes` that is not copied yet. Missing if it is unknown. */

@@ -54,7 +54,7 @@ function SendRecord({ topic }: { readonly topic: string }) {
             isTombstone.value = currentTarget.checked;
           }}
         />
-        Send a tombstone, which deletes the key from a compacted topic
+        Send a tombstone: a deletion in a compacted topic
       </label>
       <Field
         label="Headers"
