@@ -5,9 +5,12 @@ import { promisify } from "node:util";
 import { status } from "@grpc/grpc-js";
 import {
   adminService,
+  backupService,
   clusterService,
+  copyService,
   fetchService,
   groupService,
+  operationsService,
   produceService,
   queueService,
   securityService,
@@ -27,6 +30,9 @@ const services = [
   statisticsService,
   transactionService,
   securityService,
+  operationsService,
+  copyService,
+  backupService,
 ];
 
 for (const version of ["grpc-v1", "grpc-v1alpha"])
