@@ -15,7 +15,16 @@ const TOPIC = "target";
 const CONCURRENCY = 8;
 const body = encode("quire.v1.Records", { records: [{ value: Buffer.from("x") }] });
 const batch = { base_timestamp_ms: 1_700_000_000_000, max_timestamp_ms: 1_700_000_000_000, record_count: 1, uncompressed_bytes: body.length, records: body };
-const settings = { retention_ms: 0, retention_bytes: 0, segment_bytes: 1 << 20, segment_age_ms: 0, flush_interval_ms: 5, batch_bytes_max: 2 << 20 };
+const compaction = { cleanup: 1, compaction_lag_ms: 0, tombstone_retention_ms: 60_000 };
+const settings = {
+  retention_ms: 0,
+  retention_bytes: 0,
+  segment_bytes: 1 << 20,
+  segment_age_ms: 0,
+  flush_interval_ms: 5,
+  batch_bytes_max: 2 << 20,
+  ...compaction,
+};
 const at = { topic: TOPIC, partition: 0 };
 const queue = { topic: "jobs", group: "workers" };
 
