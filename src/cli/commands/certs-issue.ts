@@ -27,5 +27,5 @@ export const certsIssueCommand = command({
 function nextStep(holder: Holder, folder: string): string {
   if (holder.kind === "user")
     return `Give ${folder} to the user. The certificate logs in while ${holder.name} is a user of the cluster, or is in auth.administrators.`;
-  return `Copy the files in ${folder} to the broker's machine. Set tls.certFile to broker.crt, tls.keyFile to broker.key, and tls.caFile and tls.clientCaFile to ca.crt.`;
+  return `Copy the files in ${folder} to the broker's machine. Set tls.certFile to broker.crt, tls.keyFile to broker.key, and tls.caFile and tls.clientCaFile to ca.crt. For a new broker, copy the quire.yaml of another one, change nodeId and the addresses, and replace peers with join.`;
 }

@@ -71,8 +71,10 @@ function decide(situation: FormationSituation): FormationStep {
   const missing = probed
     .filter(({ answer }) => answer === undefined)
     .map(({ nodeId, peerAddress }) => (nodeId === undefined ? peerAddress : `broker ${nodeId} (${peerAddress})`));
-  if (peers.length === 0)
-    return { kind: "wait", why: missing.length > 0 ? `no answer from ${missing.join(", ")}` : "none of the join addresses belongs to a cluster yet" };
+  if (peers.length === 0) {
+    const silence = `no answer from ${missing.join(", ")}; join must name the peer address of a running broker, and a cluster that requires TLS answers only with TLS`;
+    return { kind: "wait", why: missing.length > 0 ? silence : "none of the join addresses belongs to a cluster yet" };
+  }
   const joining = probed.find(({ answer }) => answer?.state === "joining");
   if (joining !== undefined) return { kind: "wait", why: `broker ${joining.nodeId} is about to become a member` };
   if (missing.length > 0) return { kind: "wait", why: `no answer from ${missing.join(", ")}` };
