@@ -98,9 +98,15 @@ export class TopicMirror {
     const why =
       origin === this.source.topicId
         ? `a producer has written to ${where} at offset ${copiedEndOffset}, so the copying has stopped. After a failover, stop this mirror; otherwise ${remedy}`
-        : origin === undefined || origin === ""
-          ? `${where} has records of its own; ${remedy}`
-          : `${where} is a copy of another topic (id ${origin}): the source was deleted and created again, or it is in another cluster; ${remedy}`;
+        : `${where} ${foreignOrigin(origin)}; ${remedy}`;
     return new QuireError("NOT_A_COPY", why, { details: error.details, cause: error });
   }
+}
+
+/** Says where the records of a partition come from, if not from the mirror's source. */
+function foreignOrigin(origin: unknown): string {
+  if (typeof origin !== "string" || origin === "") return "has records of its own";
+  // restore-plan.ts gives a restore this prefix.
+  if (origin.startsWith("restore-")) return "was restored from a backup, which a mirror cannot continue";
+  return `is a copy of another topic (id ${origin}): the source was deleted and created again, or it is in another cluster`;
 }
