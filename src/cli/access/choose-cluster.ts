@@ -100,7 +100,7 @@ function settingsFor(profile: Profile, brokers: readonly string[] | undefined): 
   if (!hasCredential(settings)) return settings;
   const others = brokers?.filter((address) => !settings.brokers?.includes(address)).join(", ");
   return refuse(
-    `profile ${name} is for ${settings.brokers?.join(", ")}, so its credential is not sent to ${others}; to allow this, add the address to ${path}`,
+    `profile ${name} is for ${settings.brokers?.join(", ")}, so its credential is not sent to ${others}; for another cluster, choose another --profile or unset QUIRE_PROFILE; for the same cluster, add the address to ${path}`,
   );
 }
 

@@ -82,6 +82,7 @@ const nextSteps = (lost: readonly number[]): string =>
     ...(lost.length > 0 ? [`Start ${brokersText(lost)} with an empty data folder, on any machine, or add brokers and use quire broker replace.`] : []),
     "Wait until all replicas are filled: quire cluster status --wait",
     "Restart all programs that use the cluster.",
+    "Make backups to a new destination from now on, because the cluster has a new id.",
   ]
     .map((step, at) => paragraph(`${at + 1}. ${step}`))
     .join("\n");
