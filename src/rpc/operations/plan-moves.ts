@@ -49,7 +49,7 @@ async function goalOf(edge: Edge, request: PlanMovesRequest, context: CallContex
       const move = moveField(request.move, "move");
       const { partitions, replicas } = await findTopic(edge, move.topic, context);
       if (move.partition >= partitions) throw partitionNotFound(move.topic, move.partition, partitions);
-      checkTarget(edge, move.target, replicas);
+      checkTarget(edge, move, replicas);
       return { kind: "move", move };
     }
     case "replicaCount": {
@@ -64,12 +64,16 @@ async function goalOf(edge: Edge, request: PlanMovesRequest, context: CallContex
 }
 
 /** Refuses a target that StartMoves would refuse, so that no plan is shown for it. */
-function checkTarget({ view }: Edge, target: readonly NodeId[], replicas: number): void {
-  const refuse = (problem: string, remedy: string): never => refuseField("move.target_node_ids", problem, remedy);
-  if (target.length !== replicas || new Set(target).size !== replicas)
-    refuse(`is ${target.join(",")}`, `name ${plural(replicas, "different broker")}, one for each replica`);
+function checkTarget({ view }: Edge, { topic, partition, target }: ReturnType<typeof moveField>, replicas: number): void {
+  const field = "move.target_node_ids";
+  const refuse = (why: string): never => {
+    const description = `${topic}/${partition} cannot move to brokers ${target.join(", ")}: ${why}`;
+    throw new QuireError("INVALID_FIELD", description, { details: { field }, fields: [{ field, description }] });
+  };
+  if (target.length !== replicas || new Set(target).size !== replicas) refuse(`name ${plural(replicas, "different broker")}, one for each replica`);
   for (const nodeId of target) {
-    if (view.broker(nodeId) === undefined) refuse(`names broker ${nodeId}, which does not belong to the cluster`, "quire cluster status lists the brokers");
+    if (view.broker(nodeId) === undefined)
+      refuse(`the list names broker ${nodeId}, which does not belong to the cluster; quire cluster status lists the brokers`);
   }
 }
 
