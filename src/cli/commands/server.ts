@@ -1,11 +1,15 @@
 import { QuireError } from "../../base/errors.js";
 import type { Logger } from "../../base/ports.js";
+import { systemClock } from "../../base/system-ports.js";
 import type { RunningBroker } from "../../node/broker.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { optimizeEarly } from "../command-line/optimize-early.js";
 import { onStopSignal, surviveClosedOutput } from "../command-line/signals.js";
 import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.js";
+
+/** The time that a closed broker has to write its last output. */
+const EXIT_DELAY_MS = 1_000;
 
 export const serverCommand = command({
   usage: "server",
@@ -24,6 +28,8 @@ export const serverCommand = command({
     } finally {
       // An open channel to the parent would keep this process running, even if the broker did not start.
       if (process.connected === true) process.disconnect();
+      // So would an attempt to connect to an address that has vanished, such as that of a replaced container: gRPC does not cancel it, and it lasts minutes.
+      systemClock.after(EXIT_DELAY_MS, () => process.exit());
     }
   },
 });

@@ -83,6 +83,10 @@ test("Prometheus watches the three brokers and has the alerts, at the address wh
   assert.match(await ask("rules"), /QuireBrokerDown/);
 });
 
+test("the brokers end by themselves, although they have tried to connect to an address that has vanished", async () => {
+  assert.deepEqual(await Promise.all(BROKERS.map((name) => running.get(name)?.container.stop())), [0, 0, 0]);
+});
+
 test("Grafana's provisioning leads to the dashboard", () => {
   const { path } = grafanaFile("/etc/grafana/provisioning/dashboards").providers[0].options;
   assert.match(grafanaFile(path).title, /Quire/);
