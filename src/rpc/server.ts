@@ -136,6 +136,7 @@ const SERVICE_NAMES = [
   "quire.v1.AdminService",
   "quire.v1.OperationsService",
   "quire.v1.CopyService",
+  "quire.v1.BackupService",
   "quire.v1.StatisticsService",
   "quire.v1.SecurityService",
 ] as const;
