@@ -13,7 +13,7 @@ const KB = 1_000;
 const STORED_RECORDS_MAX = 20;
 const RECORDS_PER_SECOND = 1_000;
 const TICK_MS = 20;
-const WAIT_MS_MAX = 900_000;
+const WAIT_MS_MAX = 600_000;
 const FLAGS = ["--balance-delay-ms", "5s", "--balance-disk-percent-max", "100"];
 
 export async function measureGrow(partitions: number): Promise<void> {
