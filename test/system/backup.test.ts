@@ -360,7 +360,7 @@ test("an interrupted backup and an interrupted restore continue, and a restore m
   await assert.rejects(backups.make({}, target), { reason: "CLUSTER_MISMATCH" });
 });
 
-test("a topic that is created again starts anew, pruning keeps what is needed, and a missing chunk stops a restore before it begins", async () => {
+test("a topic that is created again is copied whole, pruning keeps what is needed, and a missing chunk stops a restore before it begins", async () => {
   const topic = source.topic<string>("again");
   const backups = new Backups("again");
   const manifests = [];

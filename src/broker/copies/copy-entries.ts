@@ -72,7 +72,7 @@ function checkedHeader(batch: CopiedBatch, batchBytesMax: number): RecordBatchHe
   return Object.assign(header, { producerEpoch: COPIED_EPOCH });
 }
 
-/** Checks the options of jobs and encodes them anew, because a replica stops if it cannot apply them. The id of a schedule is left out like that of a producer. */
+/** Checks the options of jobs and encodes them again, because a replica stops if it cannot apply them. The id of a schedule is left out like that of a producer. */
 function recordIndexOf(request: CopyWrite, batch: CopiedBatch, replica: Replica): RecordIndex | undefined {
   if (batch.jobs.length === 0) return undefined;
   const given = checkedJobs(batch);
