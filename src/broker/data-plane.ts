@@ -1,5 +1,5 @@
 import { QuireError } from "../base/errors.js";
-import type { NodeId, Offset, ReplicaSetId, Term } from "../base/ids.js";
+import { type NodeId, type Offset, type ReplicaSetId, type Term, offset as toOffset } from "../base/ids.js";
 import type { Metrics } from "../base/ports.js";
 import type { TopicPartition } from "../cluster/view.js";
 import type { Replica } from "../replica/replica-ports.js";
@@ -30,7 +30,7 @@ import { ReadPace } from "./read-pace.js";
 import { ServedPartitions } from "./served-partitions.js";
 import { LocalTransactions } from "./transactions/local-transactions.js";
 import type { TransactionOptions } from "./transactions/transaction-services.js";
-import { trim } from "./trim.js";
+import { proposeTrim, trim } from "./trim.js";
 
 export interface DataPlaneOptions extends ModuleServices, QueueOptions, TransactionOptions {
   readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
@@ -135,6 +135,11 @@ export class LocalDataPlane implements DataPlane {
   async expire(at: TopicPartition, segments: readonly SegmentInfo[]): Promise<Offset> {
     const before = await this.queues.beforeRetention(this.#partitions.serving(at).replica, segments);
     return await trim({ ...this.#confirm, timeoutMs: CONFIRM_MS_MAX }, at, before);
+  }
+
+  /** Appends an entry without an effect, which every release can apply. It completes the newest segment if that is old enough. */
+  async completeSegment(at: TopicPartition): Promise<void> {
+    await proposeTrim({ ...this.#confirm, timeoutMs: CONFIRM_MS_MAX }, at, toOffset(0));
   }
 
   commitOffset(commit: OffsetCommit): Promise<{ readonly offset: Offset; readonly term: Term }> {

@@ -7,24 +7,21 @@ import type { Replica } from "../replica/replica-ports.js";
 import type { SegmentInfo } from "../storage/log.js";
 import { retainedParts } from "./compaction/retained-parts.js";
 import { readableOffset } from "./readable-range.js";
-import { expiredThrough } from "./retention.js";
+import { expiredThrough, type Retention } from "./retention.js";
 
 export interface RetentionJobOptions {
   readonly replicas: () => Iterable<Replica>;
   readonly view: Pick<ClusterView, "partitionOf">;
   /** Deletes the records of these segments, and returns the new log start offset. */
   readonly expire: (at: TopicPartition, segments: readonly SegmentInfo[]) => Promise<Offset>;
+  /** Appends an entry, which completes the newest segment if it has reached its age. */
+  readonly completeSegment: (at: TopicPartition) => Promise<void>;
   /** Called in each period, so that compaction needs no timer of its own. */
   readonly compact?: () => Promise<void>;
   readonly clock: Clock;
   readonly time: ClusterTime;
   readonly logger: Logger;
   readonly periodMs: number;
-}
-
-interface Trim {
-  readonly at: TopicPartition;
-  readonly segments: readonly SegmentInfo[];
 }
 
 /**
@@ -46,21 +43,22 @@ export class RetentionJob {
   }
 
   async run(): Promise<void> {
-    const { replicas, time, logger } = this.#options;
+    const { replicas, view, completeSegment, time, logger } = this.#options;
     const now = time.now();
     this.#isRunning = true;
     try {
       for (const replica of [...replicas()]) {
         // Followers correct the dates of their segments too, because each of them may become the leader.
         replica.log.date(now);
-        const due = replica.serving ? this.#trimFor(replica, now) : undefined;
-        if (due === undefined) continue;
+        const found = replica.serving ? view.partitionOf(replica.replicaSetId) : undefined;
+        if (found === undefined || !hasRetention(found.topic.settings)) continue;
+        const at = { topic: found.topic.name, partition: found.partition.partition };
+        const segments = expiredSegments(replica, found.topic.settings, now);
         try {
-          const before = replica.logStartOffset;
-          const start = await this.#options.expire(due.at, due.segments);
-          if (start > before) logger.info({ ...due.at, logStartOffset: start }, "deleted expired records");
+          if (segments.length > 0) await this.#expire(replica, at, segments);
+          if (isHeadOverdue(replica, found.topic.settings, now)) await completeSegment(at);
         } catch (error) {
-          logger.debug({ ...due.at, why: toQuireError(error).message }, "could not delete expired records; trying again later");
+          logger.debug({ ...at, why: toQuireError(error).message }, "could not delete expired records; trying again later");
         }
       }
     } finally {
@@ -72,12 +70,21 @@ export class RetentionJob {
     this.#timer.cancel();
   }
 
-  #trimFor(replica: Replica, { earliestMs }: Moment): Trim | undefined {
-    const found = this.#options.view.partitionOf(replica.replicaSetId);
-    if (found === undefined || !hasRetention(found.topic.settings)) return undefined;
-    const { parts: segments, bytes: logBytes } = retainedParts(replica);
-    const last = expiredThrough(segments, found.topic.settings, { logBytes, earliestMs });
-    if (last === undefined || last.endOffset <= replica.logStartOffset || last.endOffset > readableOffset(replica)) return undefined;
-    return { at: { topic: found.topic.name, partition: found.partition.partition }, segments: segments.slice(0, segments.indexOf(last) + 1) };
+  async #expire(replica: Replica, at: TopicPartition, segments: readonly SegmentInfo[]): Promise<void> {
+    const before = replica.logStartOffset;
+    const start = await this.#options.expire(at, segments);
+    if (start > before) this.#options.logger.info({ ...at, logStartOffset: start }, "deleted expired records");
   }
+}
+
+function expiredSegments(replica: Replica, retention: Retention, { earliestMs }: Moment): readonly SegmentInfo[] {
+  const { parts: segments, bytes: logBytes } = retainedParts(replica);
+  const last = expiredThrough(segments, retention, { logBytes, earliestMs });
+  if (last === undefined || last.endOffset <= replica.logStartOffset || last.endOffset > readableOffset(replica)) return [];
+  return segments.slice(0, segments.indexOf(last) + 1);
+}
+
+/** Only complete segments expire, and only an entry completes one. Without this check, a partition that gets no more entries would keep its last records. */
+function isHeadOverdue({ log, logStartOffset }: Replica, { retentionMs }: Retention, now: Moment): boolean {
+  return retentionMs > 0 && log.isHeadOld(now) && log.endOffset > Math.max(logStartOffset, log.segments().at(-1)?.endOffset ?? 0);
 }

@@ -19,7 +19,8 @@ export interface TrimOptions {
 }
 
 /** Moves the log start offset forward to `before`, unless it is already at or after `before`. Returns the resulting log start offset. */
-export async function trim({ partitions, deadlines, timeoutMs, queues }: TrimOptions, at: TopicPartition, before: Offset): Promise<Offset> {
+export async function trim(options: TrimOptions, at: TopicPartition, before: Offset): Promise<Offset> {
+  const { partitions, deadlines, timeoutMs, queues } = options;
   const { replica } = partitions.serving(at);
   const details = { topic: at.topic, partition: at.partition };
   const latest = replica.highWatermark;
@@ -29,21 +30,36 @@ export async function trim({ partitions, deadlines, timeoutMs, queues }: TrimOpt
       details: { ...details, offset: before, earliest, latest },
     });
   }
-  const late = (): QuireError =>
-    new QuireError("WRITE_OUTCOME_UNKNOWN", `the trim of ${at.topic}/${at.partition} was not confirmed within ${timeoutMs} ms; repeating it does no harm`, {
-      details,
-    });
   // The trim stops at an open transaction, so the jobs from there on must stay too.
   const firstOpen = findState(replica, OpenTransactions)?.firstNeededOffset() ?? before;
   const end = toOffset(Math.min(before, firstOpen));
   const purged = queues?.beforeTrim(replica, end);
-  if (purged !== undefined) await deadlines.within<unknown>(timeoutMs, late, (resolve, reject) => void purged.then(resolve, reject));
-  if (end <= earliestOffset(replica)) return earliestOffset(replica);
-  await deadlines.within<void>(timeoutMs, late, (resolve, reject) => {
-    replica.propose({ kind: EntryKind.trim, body: encodeTrimEntry(end) }, (outcome) => {
-      if (outcome instanceof Error) reject(partitions.explain(at, outcome));
-      else resolve();
-    });
-  });
+  if (purged !== undefined)
+    await deadlines.within<unknown>(
+      timeoutMs,
+      () => late(at, timeoutMs),
+      (resolve, reject) => void purged.then(resolve, reject),
+    );
+  if (end > earliestOffset(replica)) await proposeTrim(options, at, end);
   return earliestOffset(replica);
 }
+
+/** Appends a `trim` entry, even if it deletes nothing. */
+export function proposeTrim({ partitions, deadlines, timeoutMs }: TrimOptions, at: TopicPartition, before: Offset): Promise<void> {
+  const { replica } = partitions.serving(at);
+  return deadlines.within<void>(
+    timeoutMs,
+    () => late(at, timeoutMs),
+    (resolve, reject) => {
+      replica.propose({ kind: EntryKind.trim, body: encodeTrimEntry(before) }, (outcome) => {
+        if (outcome instanceof Error) reject(partitions.explain(at, outcome));
+        else resolve();
+      });
+    },
+  );
+}
+
+const late = ({ topic, partition }: TopicPartition, timeoutMs: number): QuireError =>
+  new QuireError("WRITE_OUTCOME_UNKNOWN", `the trim of ${topic}/${partition} was not confirmed within ${timeoutMs} ms; repeating it does no harm`, {
+    details: { topic, partition },
+  });

@@ -129,6 +129,7 @@ function createExpiryJobs(context: BrokerContext, parts: BackgroundJobsParts): r
       replicas: all,
       view,
       expire: (at, segments) => dataPlane.expire(at, segments),
+      completeSegment: (at) => dataPlane.completeSegment(at),
       compact: () => compactor.check(),
       clock,
       time,

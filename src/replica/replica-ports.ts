@@ -94,6 +94,7 @@ export interface Replica {
     | "lastIndex"
     | "syncedIndex"
     | "segments"
+    | "isHeadOld"
     | "date"
     | "doubt"
     | "readCached"

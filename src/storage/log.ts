@@ -89,6 +89,9 @@ export interface Log {
    */
   segments(): readonly SegmentInfo[];
 
+  /** Whether the newest segment has reached `segmentAgeMs`, so that the next entry completes it. */
+  isHeadOld(now: Moment): boolean;
+
   /**
    * Corrects the dates of segments, which are the cluster times at which the segments began. A segment without a date gets `latestMs`. A segment with a later
    * date also gets `latestMs`, but only if `isCertain` is true. Otherwise, the date may be correct, and the clock of this broker slow. Does nothing while the

@@ -126,6 +126,10 @@ export class MemoryLog implements Log {
     return this.#state.infos();
   }
 
+  isHeadOld(now: Moment): boolean {
+    return this.#state.isHeadOld(this.#settings, now);
+  }
+
   date(now: Moment): void {
     this.#state.date(now);
   }

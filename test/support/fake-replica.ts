@@ -207,6 +207,7 @@ export class FakeReplica implements Replica {
         return replica.log.lastIndex;
       },
       segments: () => [],
+      isHeadOld: () => false,
       date: () => undefined,
       readCached: (from, through, bytesMax) => (replica.isCached ? slice(from, through, bytesMax) : undefined),
       read: async (from, through, bytesMax) => {

@@ -284,11 +284,8 @@ test("a queue group comes back with its settings, dead letters, schedules, and t
   const worker = await topic.work("run", (value, job) => (value === "bad" ? job.deadLetter("no good") : undefined), { retries: { attempts: 7 } });
   await topic.send("carried", { delayMs: 3_600_000, jobId: "one", priority: 3 });
   for (const value of ["good", "bad"]) await topic.send(value);
-  await until("retention has passed the jobs", async () => {
-    // A segment ends only when an entry is appended, and setting a schedule appends one without a record.
-    await topic.schedule("yearly", "tick", { cron: "0 0 29 2 *", key: "k" });
-    return (await topic.offsets("earliest")).get(0) === 3;
-  });
+  await topic.schedule("yearly", "tick", { cron: "0 0 29 2 *", key: "k" });
+  await until("retention has passed the jobs", async () => (await topic.offsets("earliest")).get(0) === 3);
   await topic.update({ settings: { retentionMs: 0 } });
   await topic.send("good");
   await until("the job is done", async () => (await topic.queue("run").describe()).totals.done === 2);

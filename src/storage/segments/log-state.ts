@@ -125,14 +125,19 @@ export class LogState {
     return isChanged;
   }
 
+  /** See `Log.isHeadOld`. */
+  isHeadOld({ segmentAgeMs }: LogSettings, now: Moment): boolean {
+    const { head } = this;
+    return head !== undefined && segmentAgeMs > 0 && now.earliestMs - head.createdMs >= segmentAgeMs;
+  }
+
   /** Adds the next entry. `bytes` is the size of its frame. Begins a new segment if there is none, if the last is full or old, or for compaction. */
   append(entry: EntryExtent & Pick<Frame, "kind">, bytes: number, settings: LogSettings, now: Moment): void {
     const { head } = this;
     const isFull = head !== undefined && head.last >= head.first && head.bytes + bytes > settings.segmentBytes;
-    const isOld = head !== undefined && settings.segmentAgeMs > 0 && now.earliestMs - head.createdMs >= settings.segmentAgeMs;
     // Only whole segments are dropped, so the records that a pass replaces must not share one with its chunks.
     const isReplaced = head !== undefined && head.last >= head.first && entry.kind === EntryKind.compactionBegin;
-    if (head === undefined || isFull || isOld || isReplaced) this.begin(now.earliestMs === 0 ? UNDATED_MS : now.latestMs);
+    if (head === undefined || isFull || this.isHeadOld(settings, now) || isReplaced) this.begin(now.earliestMs === 0 ? UNDATED_MS : now.latestMs);
     this.extend(entry, bytes, Math.max(INDEX_EVERY_BYTES_MIN, Math.floor(settings.segmentBytes / INDEX_ENTRIES)));
   }
 

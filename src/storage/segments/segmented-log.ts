@@ -210,6 +210,10 @@ export class SegmentedLog implements Log {
     return this.#state.infos();
   }
 
+  isHeadOld(now: Moment): boolean {
+    return this.#state.isHeadOld(this.#settings, now);
+  }
+
   date(now: Moment): void {
     this.#isChanged = this.#state.date(now) || this.#isChanged;
   }

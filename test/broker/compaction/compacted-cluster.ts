@@ -137,7 +137,12 @@ export class CompactedCluster {
 
   async expire(): Promise<void> {
     const options = { view: this.#view, clock: this.clock, time: this.#time, logger: silentLogger, periodMs: CHECK_MS };
-    const job = new RetentionJob({ ...options, replicas: () => [this.leader], expire: (at, parts) => this.dataPlane.expire(at, parts) });
+    const job = new RetentionJob({
+      ...options,
+      replicas: () => [this.leader],
+      expire: (at, parts) => this.dataPlane.expire(at, parts),
+      completeSegment: (at) => this.dataPlane.completeSegment(at),
+    });
     job.stop();
     await job.run();
   }
