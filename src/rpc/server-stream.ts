@@ -32,7 +32,7 @@ export interface BidiHandler<Request> extends StreamHandler {
 
 /**
  * The server's side of a stream of messages to one client, with a limit on the bytes that wait for the client. gRPC limits the number of messages instead:
- * `write` returns false after 16 of them, which is far too late for messages of a megabyte. The bytes of a message count until HTTP/2 has accepted the message.
+ * `write` returns false after 256 of them, which is far too late for messages of a megabyte. The bytes of a message count until HTTP/2 has accepted the message.
  * This takes longer with a slow client.
  */
 export class ServerStream<Response> {

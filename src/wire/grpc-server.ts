@@ -1,4 +1,5 @@
 import type * as http2 from "node:http2";
+import type { Writable } from "node:stream";
 import { type ChannelOptions, Server, type ServerCredentials, type ServiceDefinition, type UntypedServiceImplementation } from "@grpc/grpc-js";
 import { QuireError } from "../base/errors.js";
 import { limits } from "../base/limits.js";
@@ -8,6 +9,7 @@ import { OpenSessions } from "./open-sessions.js";
 import { refuseMalformed } from "./refuse-malformed.js";
 import { ServerGuard } from "./server-guard.js";
 import type { CreateServer, RpcServer, ServerSecurity } from "./transport.js";
+import { writeTogether } from "./write-together.js";
 
 /** The private method of grpc-js that this module replaces. `test/wire/grpc-server.test.ts` fails if a release of grpc-js no longer has it. */
 interface Internals {
@@ -22,9 +24,10 @@ export interface GrpcServerOptions extends ChannelOptions {
 const SILENCE_MS_MAX = 5_000;
 
 /**
- * A gRPC server on a real network, with four additions to the server of grpc-js:
+ * A gRPC server on a real network, with five additions to the server of grpc-js:
  * - A larger HTTP/2 receive window. grpc-js 1.14 fixes a server's window at 64 KiB, so a stream of large messages would spend most of its time waiting for
  *   window updates (grpc-node PR 3058).
+ * - Many messages of a stream in one turn of the event loop (`writeTogether`).
  * - For a request that cannot be decoded, an answer that contains the reason.
  * - Limits on the number of connections and on the silence of new ones. Without them, idle connections could use up the file descriptors that the logs need.
  * - TLS and the limits before a login, from `ServerGuard`. grpc-js itself can neither accept TLS and plaintext on one port nor pace handshakes.
@@ -72,7 +75,16 @@ export class GrpcServer extends Server implements RpcServer {
   }
 
   override addService(service: ServiceDefinition, handlers: UntypedServiceImplementation): void {
-    super.addService(service, handlers);
+    const adapted = { ...handlers };
+    for (const [name, { responseStream }] of Object.entries(service)) {
+      const handler = handlers[name] as ((call: Writable) => void) | undefined;
+      if (!responseStream || handler === undefined) continue;
+      adapted[name] = (call: Writable) => {
+        writeTogether(call);
+        handler.call(handlers, call);
+      };
+    }
+    super.addService(service, adapted);
     this.#guard.addService(service);
   }
 

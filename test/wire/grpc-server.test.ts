@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import http2 from "node:http2";
 import net from "node:net";
 import { test } from "node:test";
+import { Client, credentials, type ServerWritableStream } from "@grpc/grpc-js";
 import { limits } from "../../src/base/limits.js";
 import { peerServerOptions } from "../../src/wire/channel-options.js";
 import { GrpcServer } from "../../src/wire/grpc-server.js";
@@ -43,6 +44,36 @@ test("a silent connection is closed, unless it has sent its HTTP/2 settings", as
     assert.equal(session.closed || session.destroyed, false);
   } finally {
     session.close();
+    server.forceShutdown();
+  }
+});
+
+test("a stream sends its messages in order, and needs no turn of the event loop for each", async () => {
+  const same = (bytes: Buffer) => bytes;
+  const codecs = { requestSerialize: same, requestDeserialize: same, responseSerialize: same, responseDeserialize: same };
+  const method = { path: "/test.Numbers/Count", requestStream: false, responseStream: true, ...codecs };
+  const numbers = Array.from({ length: 200 }, (_, number) => String(number));
+  const turnsWithWrites = new Set<number>();
+  let turn = 0;
+  const count = () => {
+    turn += 1;
+    counting = setImmediate(count);
+  };
+  let counting = setImmediate(count);
+  const server = new GrpcServer(peerServerOptions);
+  const Count = (call: ServerWritableStream<Buffer, Buffer>) => {
+    for (const number of numbers) call.write(Buffer.from(number), () => turnsWithWrites.add(turn));
+    call.end();
+  };
+  server.addService({ Count: method }, { Count });
+  const client = new Client(`127.0.0.1:${await listen(server, 0)}`, credentials.createInsecure(), { "grpc.enable_http_proxy": 0 });
+  try {
+    const received = await client.makeServerStreamRequest(method.path, same, same, Buffer.alloc(0)).toArray();
+    assert.deepEqual(received.map(String), numbers);
+    assert.ok(turnsWithWrites.size <= 2, `the writes ended in ${turnsWithWrites.size} turns`);
+  } finally {
+    clearImmediate(counting);
+    client.close();
     server.forceShutdown();
   }
 });
