@@ -100,6 +100,8 @@ export const REASONS = {
   WRITE_OUTCOME_UNKNOWN: row("DEADLINE_EXCEEDED", "idempotent", "topic partition timeoutMs baseOffset term"),
   DEADLINE: row("DEADLINE_EXCEEDED", "wait"),
   CANCELLED: row("CANCELLED", "never"),
+  /** The handler of a responder has thrown. Only the client reports this error. */
+  REQUEST_FAILED: row("UNKNOWN", "never", "topic message name code"),
   // Writes or changes are out of order.
   OUT_OF_ORDER_SEQUENCE: row("ABORTED", "never", "producerId producerEpoch baseSequence recordCount nextSequence"),
   /** The batch was written before, and its offset is no longer known. */

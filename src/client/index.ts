@@ -69,6 +69,7 @@ export type { Quire, TopicOptions } from "./quire.js";
 export type { Offsets, OffsetsOptions, ReadFrom, ReadOptions, ReadTo } from "./read/read-options.js";
 export type { Reader } from "./read/reader.js";
 export type { ReceivedBatch, ReceivedRecord, RecordHeader } from "./read/received-record.js";
+export type { RequestContext, RequestHandler, RequestOptions, RespondOptions } from "./request/request-options.js";
 export { bytes, json, type Serializer, text } from "./serializers.js";
 export type { Table, TableWriteOptions } from "./table/table.js";
 export type { TableOptions } from "./table/table-options.js";

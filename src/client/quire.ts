@@ -30,6 +30,8 @@ import type { QueueDescription } from "./queue/queue-description.js";
 import { type ScheduleDescription, Schedules } from "./queue/schedules.js";
 import { Workers } from "./queue/workers.js";
 import { OffsetLookup } from "./read/offset-lookup.js";
+import { type ReplyTopic, replyTopicName, unconverted } from "./request/reply-topic.js";
+import { Requester } from "./request/requester.js";
 import { json, type Serializer } from "./serializers.js";
 import { Topic } from "./topic.js";
 import { Tracing } from "./tracing/tracing.js";
@@ -60,6 +62,8 @@ export class Quire implements AsyncDisposable {
   readonly #consumers: Consumers;
   readonly #workers: Workers;
   readonly #schedules: Schedules;
+  readonly #requester: Requester;
+  readonly #replyTopicOf = (topic: string): ReplyTopic => this.topic(replyTopicName(topic), { serializer: unconverted });
   readonly #groups: Groups;
   readonly #statistics: Statistics;
   readonly #security: Security;
@@ -105,6 +109,7 @@ export class Quire implements AsyncDisposable {
       transactions: this.#transactionRunner,
       topicOfBytes: (topic) => this.topic(topic, { serializer: unchanged }),
     });
+    this.#requester = new Requester({ ...shared, logger: options.logger, replyTopicOf: this.#replyTopicOf });
     this.#releaseProcess = ports.hold();
   }
 
@@ -161,6 +166,8 @@ export class Quire implements AsyncDisposable {
       consumers: this.#consumers,
       workers: this.#workers,
       schedules: this.#schedules,
+      requester: this.#requester,
+      replyTopicOf: this.#replyTopicOf,
       tracing: this.#tracing,
     });
   }

@@ -30,6 +30,10 @@ import { checkPartitions, type OffsetsOptions, partitionsToRead, type ReadOption
 import { Reader, type ReaderParts } from "./read/reader.js";
 import type { ReceivedRecord } from "./read/received-record.js";
 import { toPositionMessage } from "./read/topic-position.js";
+import { ensureReplyTopic, type ReplyTopic } from "./request/reply-topic.js";
+import type { RequestHandler, RequestOptions, RespondOptions } from "./request/request-options.js";
+import type { Requester } from "./request/requester.js";
+import { respond, workOptionsOf } from "./request/responder.js";
 import { Table } from "./table/table.js";
 import type { TableOptions } from "./table/table-options.js";
 import type { AddHeaders, Tracing } from "./tracing/tracing.js";
@@ -43,6 +47,8 @@ export interface TopicParts<Value> extends ReaderParts<Value> {
   readonly workers: Workers;
   readonly schedules: Schedules;
   readonly tracing: Tracing;
+  readonly requester: Requester;
+  readonly replyTopicOf: (topic: string) => ReplyTopic;
 }
 
 /** Sends and reads the records of one topic, and administers the topic. `Quire.topic` returns this object. */
@@ -188,6 +194,32 @@ export class Topic<Value> {
   async work(group: string, handler: JobHandler<Value>, options: WorkOptions = {}): Promise<Worker> {
     const { workers, serializer } = this.#parts;
     return await workers.start(resolveWorkOptions(this.name, group, options), serializer, handler);
+  }
+
+  /**
+   * Sends a request, and resolves with the reply of a responder (`respond`). The request waits for a responder until `timeoutMs` has passed.
+   *
+   * @throws QuireError REQUEST_FAILED if the responder's handler has thrown, DEADLINE, BUFFER_FULL if 10,000 requests of this client are pending, or the
+   * errors of `send`
+   */
+  request<Reply = unknown>(value: Value, options: RequestOptions<Reply> = {}): Promise<Reply> {
+    return this.#parts.requester.request(this, value, options);
+  }
+
+  /**
+   * Answers the requests of this topic, as a worker of a queue group. The requests of a responder that dies run again elsewhere, so a handler must tolerate
+   * a second call. Creates the topic `TOPIC.replies` if it does not exist.
+   *
+   * Handle the rejection of `Worker.done`, which reports an error that has ended the responder.
+   *
+   * @throws QuireError the errors of `work`
+   */
+  async respond<Reply>(group: string, handler: RequestHandler<Value, Reply>, options: RespondOptions<Reply> = {}): Promise<Worker> {
+    const { workers, serializer, replyTopicOf, ports } = this.#parts;
+    const resolved = resolveWorkOptions(this.name, group, workOptionsOf(handler, options));
+    const parts = { replies: replyTopicOf(this.name), clock: ports.clock, handler, replySerializer: options.replySerializer };
+    await ensureReplyTopic(this, parts.replies);
+    return await workers.start({ ...resolved, defersValue: true }, serializer, (_, job) => respond(parts, job));
   }
 
   /** Returns an object that shows and administers a queue group of this topic. Sends no request. @throws QuireError INVALID_NAME */

@@ -101,7 +101,8 @@ function keyBytes(key: unknown): Uint8Array {
   });
 }
 
-function headerList(headers: Headers): readonly HeaderContent[] {
+/** @throws QuireError INVALID_FIELD @internal */
+export function headerList(headers: Headers): readonly HeaderContent[] {
   if (typeof headers !== "object" || headers === null) refuseHeaders(`headers must be an object or a list, not ${headers === null ? "null" : typeof headers}`);
   const list = Array.isArray(headers)
     ? (headers as readonly HeaderContent[])

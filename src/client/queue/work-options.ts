@@ -79,6 +79,8 @@ export interface ResolvedWorkOptions {
   readonly blockedMsMax: number;
   readonly fromLatest: boolean;
   readonly isTransactional: boolean;
+  /** Whether the handler gets no value and reads `job.value` itself, so that it can catch the error of the serializer. */
+  readonly defersValue?: true;
   /** Undefined for the default, which is `ClientPorts.processName`. */
   readonly clientId: string | undefined;
   readonly signal: AbortSignal | undefined;

@@ -60,7 +60,7 @@ export class Workers {
       throw thrown;
     }
     const guarded = options.isTransactional ? this.#parts.transactions.guard(handler) : handler;
-    const call = (job: Job<unknown>): unknown => guarded(job.value as Value, job as Job<Value>);
+    const call = (job: Job<unknown>): unknown => guarded((options.defersValue ? undefined : job.value) as Value, job as Job<Value>);
     const worker: Worker = new Worker(options, {
       ...this.#parts,
       id,

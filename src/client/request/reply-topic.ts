@@ -1,0 +1,34 @@
+import { QuireError } from "../../base/errors.js";
+import { limits } from "../../base/limits.js";
+import type { Serializer } from "../serializers.js";
+import type { Topic } from "../topic.js";
+
+/** The value of a reply, as its serializer has written it. */
+export type ReplyContent = Uint8Array | string | undefined;
+export type ReplyTopic = Topic<ReplyContent>;
+
+/** Each request has its own serializer for the reply, so the topic has none. */
+export const unconverted: Serializer<ReplyContent> = { serialize: (value) => value, deserialize: (bytes) => bytes };
+
+const SUFFIX = ".replies";
+/** Requesters read replies as they arrive, so these must only outlast a lost connection. */
+const RETENTION_MS = 3_600_000;
+
+/** @throws QuireError INVALID_NAME */
+export function replyTopicName(topic: string): string {
+  const lengthMax = limits.topicNameLength - SUFFIX.length;
+  if (topic.length <= lengthMax) return topic + SUFFIX;
+  throw new QuireError("INVALID_NAME", `topic name ${topic} is ${topic.length} characters long; a topic for requests can have at most ${lengthMax}`);
+}
+
+/** Returns the number of partitions of the reply topic. Creates it only if it is missing, because even `ifNotExists` needs the permission to create. */
+export async function ensureReplyTopic(requests: Pick<Topic<unknown>, "describe">, replies: ReplyTopic): Promise<number> {
+  try {
+    return (await replies.describe()).partitions;
+  } catch (thrown) {
+    if (!(thrown instanceof QuireError && thrown.reason === "TOPIC_NOT_FOUND")) throw thrown;
+  }
+  const { partitions, replicas, writeQuorum, readQuorum } = await requests.describe();
+  const settings = { retentionMs: RETENTION_MS, segmentAgeMs: RETENTION_MS, cleanup: "delete" } as const;
+  return (await replies.create({ partitions, replicas, writeQuorum, readQuorum, settings, ifNotExists: true })).partitions;
+}

@@ -1,0 +1,130 @@
+import { QuireError } from "../../base/errors.js";
+import { onAbort } from "../../base/on-abort.js";
+import type { Logger } from "../../base/ports.js";
+import type { ClientPorts } from "../client-ports.js";
+import { closedError } from "../connection/connections.js";
+import type { Metadata } from "../connection/metadata.js";
+import { checkNames, checkNumber, refuse } from "../option-checks.js";
+import { headerList, type SendResult } from "../produce/send-options.js";
+import { type ReceivedRecord, unreadableValue } from "../read/received-record.js";
+import { json, type Serializer } from "../serializers.js";
+import type { Topic } from "../topic.js";
+import { Canceller } from "./canceller.js";
+import { Inbox } from "./inbox.js";
+import type { ReplyTopic } from "./reply-topic.js";
+import { errorOf, isRequestHeader, requestHeaders } from "./request-headers.js";
+import type { RequestOptions } from "./request-options.js";
+
+export interface RequesterParts {
+  readonly ports: ClientPorts;
+  readonly metadata: Metadata;
+  readonly logger: Logger;
+  readonly closing: AbortSignal;
+  readonly replyTopicOf: (topic: string) => ReplyTopic;
+}
+
+/** The number of requests of one client that wait for a reply or for their cancellation. */
+export const PENDING_MAX = 10_000;
+const TIMEOUT = { value: 30_000, min: 1, max: 86_400_000 };
+const NAMES = ["timeoutMs", "signal", "key", "headers", "priority", "replySerializer"];
+
+/** Sends the requests of one client, and waits for their replies. */
+export class Requester {
+  readonly #parts: RequesterParts;
+  readonly #canceller: Canceller;
+  /** By the name of the request topic. */
+  readonly #inboxes = new Map<string, Inbox>();
+  #pending = 0;
+
+  constructor(parts: RequesterParts) {
+    this.#parts = parts;
+    this.#canceller = new Canceller(parts.metadata, parts.ports.clock, parts.logger);
+    onAbort(parts.closing, () => [...this.#inboxes.values()].forEach((inbox) => inbox.end(closedError())));
+  }
+
+  async request<Value, Reply>(topic: Topic<Value>, value: Value, options: RequestOptions<Reply>): Promise<Reply> {
+    checkNames("request", options, NAMES);
+    const { signal, key, priority, replySerializer = json<Reply>() } = options;
+    const timeoutMs = checkNumber("timeoutMs", options.timeoutMs ?? TIMEOUT.value, TIMEOUT);
+    // A responder may pass on the headers of its own request.
+    const headers = headerList(options.headers ?? []).filter((header) => !isRequestHeader(header.key));
+    if (typeof replySerializer?.deserialize !== "function") refuse("replySerializer", "replySerializer must be an object with serialize and deserialize");
+    signal?.throwIfAborted();
+    const { ports, closing } = this.#parts;
+    if (closing.aborted) throw closedError();
+    if (this.#pending >= PENDING_MAX) throw tooMany();
+    const inbox = this.#inboxOf(topic);
+    const id = ports.random.uuid();
+    const deadlineMs = Math.ceil(ports.clock.wallMs()) + timeoutMs;
+    // The inbox may call from the context of another request, so the record is sent here, where the span of the caller is active.
+    const [ready, replied] = [deferred<number | undefined>(), deferred<ReceivedRecord<unknown>>()];
+    const sent = ready.promise.then(async (partition) => {
+      if (partition === undefined) return undefined;
+      return await topic.send(value, {
+        key,
+        priority,
+        headers: [...headers, ...requestHeaders({ id, partition, deadlineMs })],
+        expiresAt: new Date(deadlineMs),
+      });
+    });
+    sent.catch(replied.reject);
+    const timer = ports.clock.after(timeoutMs, () => replied.reject(unanswered(topic.name, timeoutMs)));
+    const stopListening = signal && onAbort(signal, () => replied.reject(signal.reason));
+    this.#pending += 1;
+    inbox.expect(id, { onReady: ready.resolve, onReply: replied.resolve, onError: replied.reject });
+    try {
+      return replyValue(topic.name, await replied.promise, replySerializer);
+    } finally {
+      ready.resolve(undefined);
+      timer.cancel();
+      stopListening?.();
+      inbox.forget(id);
+      if (signal?.aborted === true) void this.#cancel(topic, sent);
+      else this.#pending -= 1;
+    }
+  }
+
+  async #cancel<Value>(topic: Topic<Value>, sent: Promise<SendResult | undefined>): Promise<void> {
+    const place = await sent.catch(() => undefined);
+    // With `acks: "none"`, the offset is unknown.
+    if (place !== undefined && place.offset >= 0) await this.#canceller.cancel(topic, place);
+    this.#pending -= 1;
+  }
+
+  #inboxOf<Value>(requests: Topic<Value>): Inbox {
+    const { name } = requests;
+    let inbox = this.#inboxes.get(name);
+    if (inbox === undefined) {
+      inbox = new Inbox({ requests, replies: this.#parts.replyTopicOf(name), ports: this.#parts.ports, onEnd: () => this.#inboxes.delete(name) });
+      this.#inboxes.set(name, inbox);
+    }
+    return inbox;
+  }
+}
+
+function replyValue<Reply>(topic: string, reply: ReceivedRecord<unknown>, serializer: Serializer<Reply>): Reply {
+  const error = errorOf(topic, reply.headers);
+  if (error !== undefined) throw error;
+  try {
+    return serializer.deserialize(reply.valueBytes);
+  } catch (cause) {
+    throw unreadableValue(reply, cause);
+  }
+}
+
+/** Node 20 lacks `Promise.withResolvers`. */
+function deferred<Result>(): { readonly promise: Promise<Result>; readonly resolve: (result: Result) => void; readonly reject: (error: unknown) => void } {
+  let resolve: (result: Result) => void = () => {};
+  let reject: (error: unknown) => void = () => {};
+  const promise = new Promise<Result>((fulfil, fail) => {
+    resolve = fulfil;
+    reject = fail;
+  });
+  return { promise, resolve, reject };
+}
+
+const unanswered = (topic: string, timeoutMs: number): QuireError =>
+  new QuireError("DEADLINE", `the request to ${topic} got no reply within ${timeoutMs} ms (timeoutMs), and may have run; check that a responder is running`);
+
+const tooMany = (): QuireError =>
+  new QuireError("BUFFER_FULL", `the request was not sent, because ${PENDING_MAX} requests of this client are pending; await some of them first`);

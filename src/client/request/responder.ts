@@ -1,0 +1,92 @@
+import { QuireError, toQuireError } from "../../base/errors.js";
+import type { Clock } from "../../base/ports.js";
+import { checkNames, refuse } from "../option-checks.js";
+import type { Job } from "../queue/job.js";
+import type { WorkOptions } from "../queue/work-options.js";
+import { json, type Serializer } from "../serializers.js";
+import type { ReplyContent, ReplyTopic } from "./reply-topic.js";
+import { errorHeaders, type ReplyAddress, replyAddressOf, replyHeaders, type TextHeader } from "./request-headers.js";
+import type { RequestContext, RequestHandler, RespondOptions } from "./request-options.js";
+
+export interface ResponderParts<Value, Reply> {
+  readonly replies: ReplyTopic;
+  readonly clock: Clock;
+  readonly handler: RequestHandler<Value, Reply>;
+  readonly replySerializer: Serializer<Reply> | undefined;
+}
+
+const NAMES = ["concurrency", "replySerializer", "order", "limits", "leaseMs", "blockedMsMax", "clientId", "signal"];
+const CONCURRENCY = 100;
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
+/** Returns the options of a responder's worker. @throws QuireError INVALID_SETTING */
+export function workOptionsOf<Reply>(handler: unknown, options: RespondOptions<Reply>): WorkOptions {
+  if (typeof handler !== "function") refuse("handler", `the handler must be a function, not ${typeof handler}`);
+  checkNames("respond", options, NAMES);
+  const { replySerializer = json(), concurrency = CONCURRENCY, ...others } = options;
+  if (typeof replySerializer?.serialize !== "function") refuse("replySerializer", "replySerializer must be an object with serialize and deserialize");
+  return { ...others, concurrency, onExpiry: "discard" };
+}
+
+/** Runs the job of one request. The job is done only when its reply is acknowledged, so another responder takes over if this one dies before. */
+export async function respond<Value, Reply>(parts: ResponderParts<Value, Reply>, job: Job<Value>): Promise<void> {
+  let address: ReplyAddress | undefined;
+  try {
+    address = replyAddressOf(job.headers);
+  } catch (thrown) {
+    return job.deadLetter(toQuireError(thrown).message);
+  }
+  if (address === undefined) return void (await parts.handler(job.value, contextOf(job, undefined, job.signal)));
+  const leftMs = (address.deadlineMs ?? Number.POSITIVE_INFINITY) - parts.clock.wallMs();
+  // A request can expire after the worker has fetched it.
+  if (leftMs <= 0) return;
+  const controller = new AbortController();
+  const timer = leftMs > TIMER_MS_MAX ? undefined : parts.clock.after(leftMs, () => controller.abort(expired()));
+  const { signal } = job;
+  signal.addEventListener("abort", () => controller.abort(signal.reason), { once: true });
+  if (signal.aborted) controller.abort(signal.reason);
+  const reply = await callHandler(parts, job, contextOf(job, address, controller.signal));
+  timer?.cancel();
+  // Either nobody waits, or the job runs again. An error caused by the signal must not overtake the reply of that run.
+  if (!controller.signal.aborted) await sendReply(parts.replies, job, address, reply);
+}
+
+interface Outcome {
+  readonly value: ReplyContent;
+  readonly headers: readonly TextHeader[];
+}
+
+const failure = (thrown: unknown): Outcome => ({ value: undefined, headers: errorHeaders(thrown) });
+
+async function callHandler<Value, Reply>(parts: ResponderParts<Value, Reply>, job: Job<Value>, context: RequestContext): Promise<Outcome> {
+  const { handler, replySerializer = json<Reply>() } = parts;
+  try {
+    const reply = await handler(job.value, context);
+    return { value: reply === undefined ? undefined : replySerializer.serialize(reply), headers: [] };
+  } catch (thrown) {
+    return failure(thrown);
+  }
+}
+
+async function sendReply<Value>(replies: ReplyTopic, job: Job<Value>, { id, partition }: ReplyAddress, reply: Outcome): Promise<void> {
+  const send = ({ value, headers }: Outcome): Promise<unknown> => replies.send(value, { partition, headers: [...replyHeaders(id), ...headers] });
+  try {
+    await send(reply);
+  } catch (thrown) {
+    const { reason, message } = toQuireError(thrown);
+    if (reason === "RECORD_TOO_LARGE" || reason === "INVALID_FIELD") await send(failure(thrown));
+    else if (reason === "PARTITION_NOT_FOUND") job.deadLetter(message);
+    else throw thrown;
+  }
+}
+
+const contextOf = <Value>(job: Job<Value>, address: ReplyAddress | undefined, signal: AbortSignal): RequestContext => ({
+  signal,
+  key: job.key,
+  headers: job.headers,
+  attempt: job.attempt,
+  deadlineMs: address?.deadlineMs,
+  expectsReply: address !== undefined,
+});
+
+const expired = (): QuireError => new QuireError("DEADLINE", "the requester waits no longer for the reply");

@@ -1,0 +1,167 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { after, before, test } from "node:test";
+import { type Quire, type QuireError, type Topic, text } from "../../../src/client/index.js";
+import { PENDING_MAX } from "../../../src/client/request/requester.js";
+import { until } from "../../support/until.js";
+import { TestCluster } from "../../system/test-cluster.js";
+
+let cluster: TestCluster;
+let caller: Quire;
+let service: Quire;
+before(async () => {
+  cluster = await TestCluster.start();
+  await cluster.untilComplete();
+  [caller, service] = await Promise.all([cluster.connect(), cluster.connect()]);
+});
+after(() => cluster[Symbol.asyncDispose]());
+
+const PATIENT = { timeoutMs: 120_000 };
+
+/** Creates a topic, and returns it as the requester and the responder see it. */
+async function create<Value>(name: string, partitions = 1): Promise<[Topic<Value>, Topic<Value>]> {
+  await caller.topic(name).create({ partitions });
+  return [caller.topic<Value>(name), service.topic<Value>(name)];
+}
+
+test("concurrent requests of two clients get their own replies, through one reply topic", async () => {
+  const [requests, served] = await create<number>("double", 2);
+  await using _ = await served.respond("doubler", (value, { key, headers }) => `${key} ${headers[0]?.value} ${value * 2}`);
+  const numbers = Array.from({ length: 200 }, (_, at) => at);
+
+  const replies = await Promise.all(numbers.map((at) => (at % 2 ? requests : served).request(at, { ...PATIENT, key: `k${at}`, headers: { h: `h${at}` } })));
+
+  assert.deepEqual(
+    replies,
+    numbers.map((at) => `k${at} h${at} ${at * 2}`),
+  );
+  assert.deepEqual(
+    (await caller.topics({ prefix: "double" })).map(({ name }) => name),
+    ["double", "double.replies"],
+  );
+});
+
+test("a handler's error, an unreadable request and a reply that is too large reach the caller, and run once", async () => {
+  const [requests] = await create<string>("failing");
+  const calls: string[] = [];
+  const deserialize = (bytes: Buffer | undefined): string => (String(bytes) === "unreadable" ? assert.fail("no such format") : String(bytes));
+  await using _ = await service.topic("failing", { serializer: { ...text, deserialize } }).respond("failer", (value) => {
+    calls.push(value);
+    if (value === "large") return Buffer.alloc(3_000_000);
+    if (value === "nothing") return undefined;
+    throw Object.assign(new RangeError("sold out", { cause: new Error("secret") }), { code: "E_STOCK" });
+  });
+
+  const details = { topic: "failing", message: "sold out", name: "RangeError", code: "E_STOCK" };
+  await assert.rejects(requests.request("throw", PATIENT), { reason: "REQUEST_FAILED", details });
+  await assert.rejects(requests.request("unreadable", PATIENT), { reason: "REQUEST_FAILED", message: /no such format/ });
+  await assert.rejects(requests.request("large", PATIENT), (error: QuireError) => error.details["code"] === "RECORD_TOO_LARGE");
+  assert.equal(await requests.request("nothing", PATIENT), null);
+  assert.deepEqual(calls, ["throw", "large", "nothing"]);
+});
+
+test("a request that is cancelled or times out while it waits never runs", async () => {
+  const [requests, served] = await create<string>("waiting");
+  const queue = served.queue("late");
+  await queue.create({ onExpiry: "discard" });
+  const controller = new AbortController();
+  const cancelled = requests.request("cancelled", { ...PATIENT, signal: controller.signal });
+  await until(async () => (await queue.describe()).waiting === 1);
+
+  controller.abort(new Error("never mind"));
+  await assert.rejects(cancelled, /never mind/);
+  await until(async () => (await queue.describe()).totals.cancelled === 1);
+  await assert.rejects(requests.request("expired", { timeoutMs: 20 }), { reason: "DEADLINE" });
+
+  const calls: string[] = [];
+  await using _ = await served.respond("late", (value) => calls.push(value));
+  await requests.request("wanted", PATIENT);
+  assert.deepEqual(calls, ["wanted"]);
+});
+
+test("cancellation and the deadline reach the signal of a running handler", async () => {
+  const [requests, served] = await create<string>("running");
+  const controller = new AbortController();
+  const reasons = new Map<string, string>();
+  await using _ = await served.respond("slow", async (value, { signal }) => {
+    if (value === "cancel") controller.abort();
+    await once(signal, "abort");
+    reasons.set(value, (signal.reason as QuireError).reason);
+  });
+
+  await assert.rejects(requests.request("cancel", { ...PATIENT, signal: controller.signal }), { name: "AbortError" });
+  await until(() => reasons.get("cancel") === "JOB_CANCELLED");
+  const expiring = assert.rejects(requests.request("expire", { timeoutMs: 2_000 }), { reason: "DEADLINE" });
+  await expiring;
+  await until(() => reasons.get("expire") === "DEADLINE");
+});
+
+test("the request of a responder that closes is answered by the next one, not with the error of its signal", async () => {
+  const [requests, served] = await create<string>("handover");
+  const first = await served.respond("both", async (_, { signal }) => {
+    await once(signal, "abort");
+    throw signal.reason;
+  });
+  const reply = requests.request("x", PATIENT);
+  await until(() => first.running === 1);
+
+  await first.close({ timeoutMs: 0 });
+  await using _ = await served.respond("both", () => "second");
+
+  assert.equal(await reply, "second");
+});
+
+test("plain records with the documented headers get replies, and invalid headers make dead letters", async () => {
+  const [requests, served] = await create<string>("plain");
+  const calls: string[] = [];
+  await using _ = await served.respond("echo", (value, { expectsReply }) => calls.push(`${value} ${expectsReply}`) && value, { concurrency: 1 });
+
+  await requests.send("event");
+  await requests.send("topic", { headers: { "quire-request-id": "a", "quire-reply-partition": "double" } });
+  await requests.send("missing", { headers: { "quire-request-id": "b", "quire-reply-partition": "7" } });
+  await requests.send("hello", { headers: { "quire-request-id": "c" } });
+
+  for await (const { value, headers } of caller.topic("plain.replies").read()) {
+    assert.deepEqual([value, headers], ["hello", [{ key: "quire-request-id", value: Buffer.from("c") }]]);
+    break;
+  }
+  await until(async () => (await served.queue("echo").describe()).dead === 2);
+  assert.deepEqual(calls, ["event false", "missing true", "hello true"]);
+});
+
+test("a missing topic gets no reply topic, and invalid options are refused", async () => {
+  const missing = caller.topic("missing");
+  await assert.rejects(missing.request(1), { reason: "TOPIC_NOT_FOUND", message: /missing(?!\.replies)/ });
+  await assert.rejects(missing.respond("g", String), { reason: "TOPIC_NOT_FOUND" });
+  assert.deepEqual(await caller.topics({ prefix: "missing" }), []);
+  await assert.rejects(missing.request(1, { timeoutMs: 0 }), { reason: "INVALID_SETTING" });
+  await assert.rejects(missing.respond("g", String, { transactional: true } as object), { reason: "INVALID_SETTING" });
+  await assert.rejects(caller.topic("x".repeat(245)).request(1), { reason: "INVALID_NAME" });
+});
+
+test("pending requests are bounded, and end with their client", async () => {
+  await create("bounded");
+  const client = await cluster.connect();
+  const topic = client.topic("bounded");
+  const reasons = Array.from({ length: PENDING_MAX }, () => topic.request(1, PATIENT).catch((error: QuireError) => error.reason));
+
+  await assert.rejects(topic.request(1), { reason: "BUFFER_FULL" });
+  await client.close();
+
+  assert.deepEqual(new Set(await Promise.all(reasons)), new Set(["CANCELLED"]));
+  await assert.rejects(topic.request(1), { reason: "CANCELLED" });
+});
+
+test("a request is answered although the leader of the reply topic dies while its handler runs", async () => {
+  const [requests, served] = await create<string>("failover");
+  let killed: unknown;
+  await using _ = await served.respond("survivor", async (value) => {
+    const [partition] = await service.topic("failover.replies").partitions();
+    killed ??= cluster.kill(partition?.leader as number);
+    await killed;
+    return value;
+  });
+
+  assert.equal(await requests.request("during", PATIENT), "during");
+  assert.equal(await requests.request("after", PATIENT), "after");
+});
