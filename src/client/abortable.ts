@@ -15,6 +15,9 @@ export function pause(clock: Clock, delayMs: number, signal: AbortSignal): Promi
   });
 }
 
+/** Resolves when `signal` is aborted. */
+export const aborted = (signal: AbortSignal): Promise<void> => new Promise((resolve) => (signal.aborted ? resolve() : onAbort(signal, () => resolve())));
+
 /** Returns a promise that settles like `work`, or rejects with the signal's reason if the signal is aborted first. `work` itself continues. */
 export function abortable<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {

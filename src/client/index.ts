@@ -39,6 +39,7 @@ export type {
   UpdateTopicOptions,
 } from "./admin/topic-description.js";
 export type { OpenTransaction, TransactionList, Transactions } from "./admin/transactions.js";
+export type { CloseOnSignalOptions } from "./close-on-signal.js";
 export { connect } from "./connect.js";
 export type { ConnectOptions } from "./connect-options.js";
 export type { CallLimits } from "./connection/calls.js";
@@ -65,7 +66,7 @@ export type { ScheduleDescription, ScheduleOptions } from "./queue/schedules.js"
 export type { JobVerdict } from "./queue/verdicts.js";
 export type { QueueLimits, QueueOptions, QueueRetries, WorkOptions } from "./queue/work-options.js";
 export type { Worker } from "./queue/worker.js";
-export type { Quire, TopicOptions } from "./quire.js";
+export type { ClientState, Quire, TopicOptions } from "./quire.js";
 export type { Offsets, OffsetsOptions, ReadFrom, ReadOptions, ReadTo } from "./read/read-options.js";
 export type { Reader } from "./read/reader.js";
 export type { ReceivedBatch, ReceivedRecord, RecordHeader } from "./read/received-record.js";

@@ -1,5 +1,5 @@
 import { checkTopicName } from "../base/names.js";
-import { pause } from "./abortable.js";
+import { aborted, pause } from "./abortable.js";
 import { Security } from "./access/security.js";
 import { Admin } from "./admin/admin.js";
 import type { ClusterDescription } from "./admin/cluster-description.js";
@@ -10,6 +10,7 @@ import type { TopicDescription } from "./admin/topic-description.js";
 import { Transactions } from "./admin/transactions.js";
 import type { BackupCalls } from "./backup/backup-calls.js";
 import type { ClientPorts } from "./client-ports.js";
+import { type CloseOnSignalOptions, closeOnSignal } from "./close-on-signal.js";
 import type { BatchCompressor } from "./compression/batch-compressor.js";
 import type { ClientOptions } from "./connect-options.js";
 import type { CallLimits } from "./connection/calls.js";
@@ -45,6 +46,13 @@ export interface TopicOptions<Value> {
   readonly serializer?: Serializer<Value>;
 }
 
+/**
+ * - `ready`: a broker accepts the client and sends it the cluster metadata. Single partitions can still be without a leader.
+ * - `disconnected`: no broker answers, or the cluster refuses the client. The client continues to try.
+ * - `closing`: `close` was called, or `closeOnSignal` has received a signal.
+ */
+export type ClientState = "ready" | "disconnected" | "closing" | "closed";
+
 /** A client that is connected to a cluster. `connect` creates it. */
 export class Quire implements AsyncDisposable {
   readonly #options: ClientOptions;
@@ -69,6 +77,8 @@ export class Quire implements AsyncDisposable {
   readonly #security: Security;
   readonly #tracing: Tracing;
   readonly #closing = new AbortController();
+  /** Aborted to end all waits of `close`. */
+  readonly #givingUp = new AbortController();
   readonly #releaseProcess: () => void;
   #closed: Promise<void> | undefined;
 
@@ -132,6 +142,18 @@ export class Quire implements AsyncDisposable {
 
   get clusterId(): string {
     return this.#metadata.cache.clusterId;
+  }
+
+  /** The state of the client. Reading it sends no request. */
+  get state(): ClientState {
+    if (this.#closing.signal.aborted) return "closed";
+    if (this.#closed !== undefined) return "closing";
+    return this.#metadata.isConnected ? "ready" : "disconnected";
+  }
+
+  /** Whether `state` is `ready`: the answer to a readiness probe. */
+  get isReady(): boolean {
+    return this.state === "ready";
   }
 
   /** The object that administers users, API tokens, access rules and quotas, and tells as which user this client is logged in. */
@@ -282,23 +304,39 @@ export class Quire implements AsyncDisposable {
    * default of `Consumer.close` for the first wait, and `deliveryTimeoutMs` for the second.
    */
   close({ timeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
-    this.#closed ??= this.#close(timeoutMs);
+    this.#closed ??= this.#close({ handlersMs: timeoutMs, recordsMs: timeoutMs });
     return this.#closed;
+  }
+
+  /**
+   * Closes the client when the process receives SIGTERM or SIGINT. Resolves when the client is closed, by a signal or by `close`. The program can then close
+   * what its handlers have used, such as a database.
+   *
+   * If the process still runs after `graceMs`, or receives a second signal, it is ended with the exit code 143 for SIGTERM or 130 for SIGINT.
+   *
+   * @throws QuireError INVALID_SETTING
+   */
+  closeOnSignal(options: CloseOnSignalOptions = {}): Promise<void> {
+    const close = (handlersMs: number): void => {
+      this.#closed ??= this.#close({ handlersMs, recordsMs: undefined });
+    };
+    return closeOnSignal({ close, giveUp: () => this.#givingUp.abort(), closed: aborted(this.#closing.signal) }, options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  async #close(timeoutMs: number | undefined): Promise<void> {
-    const handlersEnded = Promise.all([this.#consumers.close(timeoutMs), this.#workers.close(timeoutMs)]);
+  async #close({ handlersMs, recordsMs }: Readonly<Record<"handlersMs" | "recordsMs", number | undefined>>): Promise<void> {
+    const givenUp = aborted(this.#givingUp.signal);
+    const handlersEnded = Promise.all([this.#consumers.close(handlersMs), this.#workers.close(handlersMs)]);
     // The handlers of running consumers and workers may still send records. Without them, new records are refused immediately.
-    if (this.#consumers.hasAny || this.#workers.hasAny) await handlersEnded;
+    if (this.#consumers.hasAny || this.#workers.hasAny) await Promise.race([handlersEnded, givenUp]);
     this.#members.close();
     this.#producer.stop();
     const flushed = Promise.all([this.flush(), this.#transactionRunner.stop()]);
-    if (timeoutMs === undefined) await flushed;
-    else await Promise.race([flushed, pause(this.#ports.clock, timeoutMs, this.#closing.signal)]);
+    const timeout = recordsMs === undefined ? givenUp : pause(this.#ports.clock, recordsMs, this.#closing.signal);
+    await Promise.race([flushed, timeout, givenUp]);
     this.#producer.close();
     this.#closing.abort(closedError());
     this.#committer.close();

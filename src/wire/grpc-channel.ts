@@ -1,5 +1,8 @@
 import * as grpc from "@grpc/grpc-js";
 import { QuireError } from "../base/errors.js";
+import { systemClock } from "../base/system-ports.js";
+import { abortableSockets } from "./abortable-sockets.js";
+import { DESTROY_SOCKETS_MS } from "./channel-options.js";
 import { ClientTlsCredentials } from "./client-tls-credentials.js";
 import { channelCredentials } from "./credentials.js";
 import type { Channel, Dial } from "./transport.js";
@@ -9,19 +12,30 @@ const { READY, SHUTDOWN, TRANSIENT_FAILURE } = grpc.connectivityState;
 class GrpcChannel extends grpc.Client implements Channel {
   readonly tls: ClientTlsCredentials | undefined;
   readonly #address: string;
+  readonly #destroySockets: () => void;
 
   constructor(address: string, options: grpc.ChannelOptions, credentials: grpc.ChannelCredentials) {
-    super(address, credentials, options);
+    const delayMs: number | undefined = options[DESTROY_SOCKETS_MS];
+    const sockets = new AbortController();
+    const channel = delayMs === undefined ? { target: address, options } : abortableSockets(address, options, sockets.signal);
+    super(channel.target, credentials, channel.options);
+    this.#destroySockets = () => delayMs !== undefined && systemClock.after(delayMs, () => sockets.abort());
     this.tls = credentials instanceof ClientTlsCredentials ? credentials : undefined;
     this.#address = address;
+  }
+
+  override close(): void {
+    super.close();
+    this.#destroySockets();
   }
 
   async ready(deadline: number): Promise<void> {
     const channel = this.getChannel();
     for (;;) {
+      // With `true`, grpc-js would begin to connect even a closed channel, and never stop trying.
+      if (channel.getConnectivityState(false) === SHUTDOWN) throw new QuireError("CANCELLED", "the channel was closed");
       const state = channel.getConnectivityState(true);
       if (state === READY) return;
-      if (state === SHUTDOWN) throw new QuireError("CANCELLED", "the channel was closed");
       if (state === TRANSIENT_FAILURE) throw this.tls?.failure ?? unreachable(this.#address, "the connection was refused or lost");
       await new Promise<void>((resolve, reject) => {
         channel.watchConnectivityState(state, deadline, (error) => {

@@ -3,7 +3,7 @@ import { assert } from "../../base/assert.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { silentLogger } from "../../base/ports.js";
 import { callUnary } from "../../wire/call.js";
-import { clientChannelOptions } from "../../wire/channel-options.js";
+import { clientChannelOptions, DESTROY_SOCKETS_MS } from "../../wire/channel-options.js";
 import { securityService } from "../../wire/services.js";
 import type { Channel, RpcClient } from "../../wire/transport.js";
 import { Credentials } from "../access/credentials.js";
@@ -16,6 +16,9 @@ export type Purpose = "control" | "write" | "read";
 
 /** The maximum time that `ready` waits for a connection. It is shorter for control requests, because any other broker can answer them. */
 const CONNECT_MS_MAX: Readonly<Record<Purpose, number>> = { control: 2_000, write: 5_000, read: 5_000 };
+
+/** The time in which a closed channel can send its last bytes. */
+const LAST_BYTES_MS = 1_000;
 
 export type ConnectionOptions = Pick<ClientOptions, "keepaliveTimeMs" | "keepaliveTimeoutMs"> &
   Partial<Pick<ClientOptions, "brokers" | "tls" | "login" | "clientId" | "logger">>;
@@ -159,6 +162,7 @@ export class Connections {
       // Gives each channel its own connection. By default, channels to the same address with equal options share one, also those of clients with different
       // credentials.
       "grpc.use_local_subchannel_pool": 1,
+      [DESTROY_SOCKETS_MS]: LAST_BYTES_MS,
     };
   }
 }

@@ -45,6 +45,8 @@ export class MetadataWatcher {
   #requestTimer: Timer | undefined;
   #isForAllTopics = false;
   #isRefused = false;
+  /** The monotonic time at which the last stream with a snapshot has ended. Infinite while such a stream is open. */
+  #answeredUntilMs = Number.NEGATIVE_INFINITY;
   #nextBroker: number;
   /** The number of switches to another broker in the current search for a leader, and the monotonic time of the last switch. */
   #leaderSearch = { steps: 0, atMs: Number.NEGATIVE_INFINITY };
@@ -60,6 +62,12 @@ export class MetadataWatcher {
     return this.#isRefused;
   }
 
+  /** Whether a broker sends the metadata. A change to another broker does not count as an interruption if it takes less than `stallMs`. */
+  get isConnected(): boolean {
+    const { ports, options } = this.#parts;
+    return !this.#isRefused && ports.clock.monotonicMs() < this.#answeredUntilMs + options.stallMs;
+  }
+
   /** Watches one broker after another until the client is closed. @param onFailure called when the stream from a broker has ended or could not be opened */
   async run(onSnapshot: () => void, onFailure: (error: QuireError) => void): Promise<void> {
     const { options, ports, closing, addresses } = this.#parts;
@@ -70,10 +78,12 @@ export class MetadataWatcher {
         await this.#watch(address, () => {
           failures = 0;
           this.#isRefused = false;
+          this.#answeredUntilMs = Number.POSITIVE_INFINITY;
           onSnapshot();
         });
       } catch (thrown) {
         if (closing.aborted) return;
+        this.#answeredUntilMs = Math.min(this.#answeredUntilMs, ports.clock.monotonicMs());
         const error = toQuireError(thrown);
         onFailure(error);
         options.logger.debug({ address, error }, "the metadata stream ended");

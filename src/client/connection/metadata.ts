@@ -75,6 +75,11 @@ export class Metadata {
     }
   }
 
+  /** Whether a broker accepts this client and sends it the metadata. */
+  get isConnected(): boolean {
+    return this.#watcher.isConnected;
+  }
+
   /** Calls `listener` whenever new metadata has arrived, until the returned function is called. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
