@@ -20,6 +20,14 @@ export interface Clock {
   every(periodMs: number, run: () => void): Timer;
   /** Calls `run` after the event loop has handled the IO that is ready, like Node's `setImmediate`. */
   soon(run: () => void): void;
+  /** Only in a test cluster, whose timers run faster than `wallMs` while it works. See `src/testing/README.md`. */
+  readonly calendar?: Calendar;
+}
+
+/** Timers that follow `Clock.wallMs`, which a test moves. They are for the times that a user's program chooses, such as the delay of a job. */
+export interface Calendar extends Pick<Clock, "after"> {
+  /** Calls `wake` when `wallMs` reaches a time, if that time is in the future. Replaces the earlier call with the same function. */
+  wakeAt(timeMs: number, wake: () => void): void;
 }
 
 /** Bounds of the current time, in milliseconds since 1970. */

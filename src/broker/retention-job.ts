@@ -33,18 +33,22 @@ export class RetentionJob {
   readonly #options: RetentionJobOptions;
   readonly #timer: Timer;
   #isRunning = false;
+  readonly #runIfIdle = (): void => {
+    if (!this.#isRunning) void this.run();
+  };
 
   constructor(options: RetentionJobOptions) {
     this.#options = options;
     this.#timer = options.clock.every(options.periodMs, () => {
-      if (!this.#isRunning) void this.run();
+      this.#runIfIdle();
       void options.compact?.();
     });
   }
 
   async run(): Promise<void> {
-    const { replicas, view, completeSegment, time, logger } = this.#options;
+    const { replicas, view, completeSegment, clock, time, logger } = this.#options;
     const now = time.now();
+    let segmentAgeMs = Number.POSITIVE_INFINITY;
     this.#isRunning = true;
     try {
       for (const replica of [...replicas()]) {
@@ -53,6 +57,7 @@ export class RetentionJob {
         const found = replica.serving ? view.partitionOf(replica.replicaSetId) : undefined;
         if (found === undefined || !hasRetention(found.topic.settings)) continue;
         const at = { topic: found.topic.name, partition: found.partition.partition };
+        if (hasRecordsInHead(replica)) segmentAgeMs = Math.min(segmentAgeMs, found.topic.settings.segmentAgeMs || Number.POSITIVE_INFINITY);
         const segments = expiredSegments(replica, found.topic.settings, now);
         try {
           if (segments.length > 0) await this.#expire(replica, at, segments);
@@ -61,6 +66,8 @@ export class RetentionJob {
           logger.debug({ ...at, why: toQuireError(error).message }, "could not delete expired records; trying again later");
         }
       }
+      // The age of a segment counts from its completion, so the clock of a test cluster must not leap far beyond that.
+      clock.calendar?.wakeAt(now.earliestMs + segmentAgeMs, this.#runIfIdle);
     } finally {
       this.#isRunning = false;
     }
@@ -85,6 +92,8 @@ function expiredSegments(replica: Replica, retention: Retention, { earliestMs }:
 }
 
 /** Only complete segments expire, and only an entry completes one. Without this check, a partition that gets no more entries would keep its last records. */
-function isHeadOverdue({ log, logStartOffset }: Replica, { retentionMs }: Retention, now: Moment): boolean {
-  return retentionMs > 0 && log.isHeadOld(now) && log.endOffset > Math.max(logStartOffset, log.segments().at(-1)?.endOffset ?? 0);
+function isHeadOverdue(replica: Replica, { retentionMs }: Retention, now: Moment): boolean {
+  return retentionMs > 0 && replica.log.isHeadOld(now) && hasRecordsInHead(replica);
 }
+
+const hasRecordsInHead = ({ log, logStartOffset }: Replica): boolean => log.endOffset > Math.max(logStartOffset, log.segments().at(-1)?.endOffset ?? 0);

@@ -2,7 +2,7 @@ import { onAbort } from "../base/on-abort.js";
 import type { Clock } from "../base/ports.js";
 
 /** Resolves after `delayMs`, or as soon as `signal` is aborted. Never rejects. */
-export function pause(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
+export function pause(clock: Pick<Clock, "after">, delayMs: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal.aborted) return resolve();
     const done = (): void => {

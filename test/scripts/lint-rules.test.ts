@@ -42,6 +42,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   doctor: ["base", "tls", "config", "consensus", "storage", "replica", "cluster", "broker", "wire", "links", "node"],
   client: ["base", "wire"],
   cli: ["base", "tls", "config", "node", "doctor", "client", "observe", "console"],
+  testing: ["base", "config", "storage", "wire", "links", "node", "client"],
   console: ["base", "tls", "observe", "client"],
 };
 const FOLDERS = Object.keys(MAY_IMPORT);

@@ -1,9 +1,9 @@
-import { DiskImage, type Fault } from "./disk/disk-image.js";
-import { type Call, type Done, ImageFiles, type Operation, perform } from "./disk/image-files.js";
-import type { Below } from "./disk/inode.js";
+import { DiskImage, type Fault } from "../../src/testing/disk/disk-image.js";
+import { type Call, type Done, ImageFiles, type Operation, perform } from "../../src/testing/disk/image-files.js";
+import type { Below } from "../../src/testing/disk/inode.js";
 
-export type { Fault } from "./disk/disk-image.js";
-export type { Operation } from "./disk/image-files.js";
+export type { Fault } from "../../src/testing/disk/disk-image.js";
+export type { Operation } from "../../src/testing/disk/image-files.js";
 
 /**
  * A disk in memory for one process. A call takes effect at once and is answered in the next turn of the event loop.

@@ -8,7 +8,7 @@ import type { Log } from "../../src/storage/log.js";
 import { NOTE_DELAY_MS } from "../../src/storage/note-file.js";
 import type { ReplicaRecord } from "../../src/storage/replica-store.js";
 import { type EndNote, LogEnds } from "../../src/storage/segments/log-ends.js";
-import type { Below } from "./disk/inode.js";
+import type { Below } from "../../src/testing/disk/inode.js";
 import { FakeClock } from "./fake-clock.js";
 import { FaultyFiles } from "./faulty-files.js";
 import { MemoryStore } from "./memory-store.js";

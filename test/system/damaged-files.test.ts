@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type Quire } from "../../src/client/index.js";
 import { resolve } from "../../src/config/resolve.js";
 import { type RunningBroker, startBroker } from "../../src/node/broker.js";
-import { RandomStream } from "../simulation/kernel/random-stream.js";
+import { RandomStream } from "../../src/testing/kernel/random-stream.js";
 import { TestCluster, until } from "./test-cluster.js";
 
 /** For other and more rounds: `ROUNDS=300 SEED=7 npm test -- damaged-files`. */

@@ -1,4 +1,5 @@
 import { unreachable } from "../../base/assert.js";
+import { calendarOf } from "../../base/calendar-of.js";
 import { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Timer } from "../../base/ports.js";
@@ -220,7 +221,7 @@ export class Consumer implements AsyncDisposable {
     // After the member has left the group, brokers refuse its commits, so waiting for them is useless.
     if (!memberEnded.aborted) {
       const stopTimer = new AbortController();
-      await Promise.race([this.#partitions.drain(), pause(clock, timeoutMs, stopTimer.signal)]);
+      await Promise.race([this.#partitions.drain(), pause(calendarOf(clock), timeoutMs, stopTimer.signal)]);
       stopTimer.abort();
     }
     this.#partitions.close();

@@ -1,3 +1,4 @@
+import { calendarOf } from "../../base/calendar-of.js";
 import type { Logger } from "../../base/ports.js";
 import { pause } from "../abortable.js";
 import type { ClientPorts } from "../client-ports.js";
@@ -89,7 +90,7 @@ export class HandlerRunner<Value> {
       if (partition.isStopping) return false;
       const { topic, offset } = record;
       logger.info({ group: options.group, topic, partition: record.partition, offset, attempt, error: messageOf(failure) }, "the handler failed; trying again");
-      await pause(ports.clock, retryDelayMs(attempt, delays, ports.random), partition.signal);
+      await pause(calendarOf(ports.clock), retryDelayMs(attempt, delays, ports.random), partition.signal);
       if (partition.signal.aborted || partition.isStopping) return false;
       activity.started();
       try {

@@ -1,3 +1,4 @@
+import { calendarOf } from "../../base/calendar-of.js";
 import { QuireError } from "../../base/errors.js";
 import type { Logger, Timer } from "../../base/ports.js";
 import type { Slots } from "../../base/slots.js";
@@ -118,7 +119,7 @@ export class PartitionProcessor<Value> implements HandledPartition {
   async stop(): Promise<void> {
     const { ports, options } = this.#parts;
     this.#isStopping = true;
-    this.#drainTimer ??= ports.clock.after(options.drainTimeoutMs, () => {
+    this.#drainTimer ??= calendarOf(ports.clock).after(options.drainTimeoutMs, () => {
       this.#abort.abort(new QuireError("CANCELLED", "the partition is being released"));
       this.#wake();
     });

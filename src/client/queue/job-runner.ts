@@ -1,3 +1,4 @@
+import { calendarOf } from "../../base/calendar-of.js";
 import { QuireError } from "../../base/errors.js";
 import { Fifo } from "../../base/fifo.js";
 import type { Clock } from "../../base/ports.js";
@@ -134,7 +135,7 @@ export class JobRunner {
     }
     if (!isThenable(returned)) return this.#end(lease, job, success(job));
     const { clock, timeoutMs } = this.#parts;
-    const timer = timeoutMs === 0 ? undefined : clock.after(timeoutMs, () => this.#timeOut(lease, job));
+    const timer = timeoutMs === 0 ? undefined : calendarOf(clock).after(timeoutMs, () => this.#timeOut(lease, job));
     const end = (result: JobResult): void => {
       timer?.cancel();
       this.#end(lease, job, result);

@@ -1,3 +1,4 @@
+import { calendarOf } from "../../base/calendar-of.js";
 import { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Timer } from "../../base/ports.js";
@@ -246,7 +247,8 @@ export class Worker implements AsyncDisposable {
   #enter(phase: "draining" | "answering" | "leaving", timeoutMs: number, onTimeout: () => void): void {
     this.#phase = phase;
     this.#phaseTimer?.cancel();
-    this.#phaseTimer = this.#parts.ports.clock.after(timeoutMs, onTimeout);
+    const { clock } = this.#parts.ports;
+    this.#phaseTimer = (phase === "draining" ? calendarOf(clock) : clock).after(timeoutMs, onTimeout);
   }
 
   #interruptAll(reason: QuireError): void {

@@ -1,3 +1,4 @@
+import { calendarOf } from "../../base/calendar-of.js";
 import { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Logger } from "../../base/ports.js";
@@ -68,7 +69,7 @@ export class Requester {
       });
     });
     sent.catch(replied.reject);
-    const timer = ports.clock.after(timeoutMs, () => replied.reject(unanswered(topic.name, timeoutMs)));
+    const timer = calendarOf(ports.clock).after(timeoutMs, () => replied.reject(unanswered(topic.name, timeoutMs)));
     const stopListening = signal && onAbort(signal, () => replied.reject(signal.reason));
     this.#pending += 1;
     inbox.expect(id, { onReady: ready.resolve, onReply: replied.resolve, onError: replied.reject });

@@ -1,3 +1,4 @@
+import { calendarOf } from "../../base/calendar-of.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
 import { checkNames, refuse } from "../option-checks.js";
@@ -41,7 +42,7 @@ export async function respond<Value, Reply>(parts: ResponderParts<Value, Reply>,
   // A request can expire after the worker has fetched it.
   if (leftMs <= 0) return;
   const controller = new AbortController();
-  const timer = leftMs > TIMER_MS_MAX ? undefined : parts.clock.after(leftMs, () => controller.abort(expired()));
+  const timer = leftMs > TIMER_MS_MAX ? undefined : calendarOf(parts.clock).after(leftMs, () => controller.abort(expired()));
   const { signal } = job;
   signal.addEventListener("abort", () => controller.abort(signal.reason), { once: true });
   if (signal.aborted) controller.abort(signal.reason);

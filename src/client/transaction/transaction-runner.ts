@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
+import { calendarOf } from "../../base/calendar-of.js";
 import { QuireError } from "../../base/errors.js";
 import { transactionLimits } from "../../base/limits.js";
 import { onAbort } from "../../base/on-abort.js";
@@ -101,7 +102,7 @@ export class TransactionRunner {
     let stopListening = (): void => {};
     let cancel = (): void => {};
     const ended = new Promise<Returned>((resolve, reject) => {
-      const timer = this.#clock.after(timeoutMs, () => reject(abandoned(timeoutMs)));
+      const timer = calendarOf(this.#clock).after(timeoutMs, () => reject(abandoned(timeoutMs)));
       cancel = () => timer.cancel();
       if (signal !== undefined) stopListening = onAbort(signal, () => reject(signal.reason));
       returned.then(resolve, reject);

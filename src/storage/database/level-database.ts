@@ -1,5 +1,5 @@
 import { readdir, rm } from "node:fs/promises";
-import { Level } from "level";
+import type { Level } from "level";
 import { QuireError } from "../../base/errors.js";
 import { MIB } from "../../base/limits.js";
 import type { Change, Database, Databases } from "./database.js";
@@ -26,7 +26,9 @@ export const levelDatabases: Databases = {
     if (!names.includes("CURRENT") && names.some((name) => TABLE_OR_LOG.test(name))) {
       throw damaged(folder, "its file CURRENT is missing");
     }
-    const level = new Level<string, Buffer>(folder, { keyEncoding: "utf8", valueEncoding: "buffer", writeBufferSize: BUFFER_BYTES, cacheSize: BUFFER_BYTES });
+    // It is a native module, which a test cluster must not load.
+    const { Level: Opened } = await import("level");
+    const level = new Opened<string, Buffer>(folder, { keyEncoding: "utf8", valueEncoding: "buffer", writeBufferSize: BUFFER_BYTES, cacheSize: BUFFER_BYTES });
     try {
       await level.open();
     } catch (error) {

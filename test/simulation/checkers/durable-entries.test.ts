@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { logIndex } from "../../../src/base/ids.js";
-import { DiskImage } from "../../support/disk/disk-image.js";
+import { DiskImage } from "../../../src/testing/disk/disk-image.js";
 import { FaultyFiles } from "../../support/faulty-files.js";
 import { frames } from "../../support/frames.js";
 import { openTestLog, type TestLog } from "../../support/storage-log.js";

@@ -1,6 +1,6 @@
 import { indexPlus, type LogIndex, logIndex } from "../../../src/base/ids.js";
 import type { LogPosition } from "../../../src/consensus/types.js";
-import { mixBits } from "../kernel/hash.js";
+import { mixBits } from "../../../src/testing/kernel/hash.js";
 import type { EntryFacts } from "./observations.js";
 
 /** An entry that some replica has had in its log. */

@@ -1,6 +1,6 @@
 import type { Offset, ReplicaId, Term } from "../../../src/base/ids.js";
 import type { Configuration, LogPosition } from "../../../src/consensus/types.js";
-import { RingBuffer } from "../kernel/ring-buffer.js";
+import { RingBuffer } from "../../../src/testing/kernel/ring-buffer.js";
 import { CommittedLog } from "./committed-log.js";
 import { KnownEntries } from "./known-entries.js";
 import type { Acknowledgement } from "./observations.js";

@@ -1,5 +1,5 @@
-import type { Call, Done } from "../../support/disk/image-files.js";
-import type { SimProcess } from "../kernel/sim-process.js";
+import type { Call, Done } from "../../../src/testing/disk/image-files.js";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
 import type { SimDisk } from "./sim-disk.js";
 
 /**

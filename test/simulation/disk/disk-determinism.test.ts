@@ -9,10 +9,10 @@ import { fileURLToPath } from "node:url";
 import { replicaId, replicaSetId, term } from "../../../src/base/ids.js";
 import { noOpMetrics } from "../../../src/base/ports.js";
 import { SegmentedLogs } from "../../../src/storage/segmented-logs.js";
+import { Machine } from "../../../src/testing/kernel/machine.js";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
 import { frame } from "../../support/frames.js";
 import { wallTime } from "../../support/wall-time.js";
-import { Machine } from "../kernel/machine.js";
-import type { SimProcess } from "../kernel/sim-process.js";
 import { World } from "../kernel/world.js";
 import { SimDisk } from "./sim-disk.js";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DiskImage } from "../../support/disk/disk-image.js";
-import { RandomStream } from "../kernel/random-stream.js";
+import { DiskImage } from "../../../src/testing/disk/disk-image.js";
+import { RandomStream } from "../../../src/testing/kernel/random-stream.js";
 import { MediaFaults } from "./media-faults.js";
 
 const SECTOR = 512;

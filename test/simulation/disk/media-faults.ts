@@ -1,6 +1,6 @@
-import type { DiskImage } from "../../support/disk/disk-image.js";
-import type { Inode, Layer } from "../../support/disk/inode.js";
-import type { RandomStream } from "../kernel/random-stream.js";
+import type { DiskImage } from "../../../src/testing/disk/disk-image.js";
+import type { Inode, Layer } from "../../../src/testing/disk/inode.js";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
 
 /** Selects the files that a fault may affect. */
 export type Where = (path: string) => boolean;

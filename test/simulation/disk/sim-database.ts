@@ -1,9 +1,9 @@
 import { QuireError } from "../../../src/base/errors.js";
 import type { Change, Database } from "../../../src/storage/database/database.js";
-import { failure } from "../../support/disk/disk-image.js";
-import type { Call } from "../../support/disk/image-files.js";
-import type { RandomStream } from "../kernel/random-stream.js";
-import type { SimProcess } from "../kernel/sim-process.js";
+import { failure } from "../../../src/testing/disk/disk-image.js";
+import type { Call } from "../../../src/testing/disk/image-files.js";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
 import type { DiskCalls } from "./disk-calls.js";
 
 const UNDO_MAX = 64;

@@ -4,8 +4,8 @@ import { logIndex, nodeId, offset, replicaId, replicaSetId, term } from "../../.
 import type { OpenFile } from "../../../src/storage/files.js";
 import { readFully, syncFile, writeFully } from "../../../src/storage/files.js";
 import type { Snapshot } from "../../../src/storage/replica-store.js";
-import { Machine } from "../kernel/machine.js";
-import type { SimProcess } from "../kernel/sim-process.js";
+import { Machine } from "../../../src/testing/kernel/machine.js";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
 import { World } from "../kernel/world.js";
 import { SimDisk } from "./sim-disk.js";
 

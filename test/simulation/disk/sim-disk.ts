@@ -4,11 +4,11 @@ import type { Database, Databases } from "../../../src/storage/database/database
 import { openStoreIn } from "../../../src/storage/database/level-store.js";
 import type { Files } from "../../../src/storage/files.js";
 import type { OpenStore } from "../../../src/storage/replica-store.js";
-import { DiskImage, type Fault } from "../../support/disk/disk-image.js";
-import { type Call, type Done, type Operation, perform } from "../../support/disk/image-files.js";
-import type { Machine } from "../kernel/machine.js";
-import type { RandomStream } from "../kernel/random-stream.js";
-import type { SimProcess } from "../kernel/sim-process.js";
+import { DiskImage, type Fault } from "../../../src/testing/disk/disk-image.js";
+import { type Call, type Done, type Operation, perform } from "../../../src/testing/disk/image-files.js";
+import type { Machine } from "../../../src/testing/kernel/machine.js";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
 import type { World } from "../kernel/world.js";
 import { DiskCalls } from "./disk-calls.js";
 import { DiskSpeed } from "./disk-speed.js";

@@ -1,6 +1,6 @@
-import type { DiskImage } from "../../support/disk/disk-image.js";
-import { type Call, type Done, ImageFiles } from "../../support/disk/image-files.js";
-import type { SimProcess } from "../kernel/sim-process.js";
+import type { DiskImage } from "../../../src/testing/disk/disk-image.js";
+import { type Call, type Done, ImageFiles } from "../../../src/testing/disk/image-files.js";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
 import type { DiskCalls } from "./disk-calls.js";
 
 const BOOT_ID = "/proc/sys/kernel/random/boot_id";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Machine } from "./machine.js";
-import type { SimProcess } from "./sim-process.js";
+import { Machine } from "../../../src/testing/kernel/machine.js";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
 import { World } from "./world.js";
 
 function begin(): { world: World; machine: Machine; process: SimProcess } {

@@ -1,15 +1,7 @@
 import { assert } from "../../../src/base/assert.js";
-import type { Timer } from "../../../src/base/ports.js";
-import { type Actor, EventQueue, type SimEvent } from "./event-queue.js";
-import { EventTrace, type EventTraceOptions } from "./event-trace.js";
+import type { Actor, SimEvent } from "../../../src/testing/kernel/event-queue.js";
+import { Timeline } from "../../../src/testing/kernel/timeline.js";
 import { forbidNondeterminism, real } from "./nondeterminism-guard.js";
-import { RandomStream } from "./random-stream.js";
-
-export interface WorldOptions {
-  /** An integer of at least 0 that determines the whole run. */
-  readonly seed: number;
-  readonly trace?: EventTraceOptions;
-}
 
 /** Events per turn of the real event loop. Between turns, Node handles signals. */
 const TURN_EVENTS = 256;
@@ -26,63 +18,16 @@ interface Running {
  * Simulated time and the events in it. Events run one at a time: all promise jobs and `nextTick` callbacks that an
  * event causes end before the next event starts. Only events move the time.
  */
-export class World {
-  readonly seed: number;
-  readonly trace: EventTrace;
-  /** Milliseconds since the start of the run; may have a fraction. */
-  nowMs = 0;
+export class World extends Timeline {
   /** The number of events so far. */
   events = 0;
   /** Called after each event and all promise jobs that it caused. An error that it throws ends the run. */
   afterEvent: (actor: Actor, kind: string) => void = () => undefined;
-  readonly #queue = new EventQueue();
-  readonly #randomStreams = new Map<string, RandomStream>();
-  readonly #worldActor: Actor = { name: "world", deliver: (run) => run() };
   #running: Running | undefined;
   #failure: { readonly error: unknown } | undefined;
 
-  constructor({ seed, trace }: WorldOptions) {
-    assert(Number.isSafeInteger(seed) && seed >= 0, () => `a seed is an integer of at least 0, not ${seed}`);
-    this.seed = seed;
-    this.trace = new EventTrace(trace);
-  }
-
-  /**
-   * The random numbers for a purpose: always the same stream for the same name. Draws for one purpose do not change
-   * those for others.
-   */
-  random(purpose: string): RandomStream {
-    let random = this.#randomStreams.get(purpose);
-    if (random === undefined) {
-      random = new RandomStream(this.seed, purpose);
-      this.#randomStreams.set(purpose, random);
-    }
-    return random;
-  }
-
-  /**
-   * Schedules an event of `actor` in `delayMs`. With 0 it runs at the current time, after all events that are already
-   * due.
-   */
-  after(delayMs: number, kind: string, run: () => void, actor: Actor = this.#worldActor): Timer {
-    assert(delayMs >= 0 && delayMs < Number.POSITIVE_INFINITY, () => `an event cannot be ${delayMs} ms from now`);
-    return this.#queue.add({ atMs: this.nowMs + delayMs, actor, kind, run });
-  }
-
-  /** The number of scheduled events. */
-  get pendingEvents(): number {
-    return this.#queue.size;
-  }
-
-  /** Writes a line to the trace and adds it to the hash: for decisions of the simulation, such as faults. */
-  note(actor: string, text: string): void {
-    this.trace.event(this.nowMs, actor, text);
-    this.log(actor, text);
-  }
-
-  /** Writes a line to the trace, which does not change the hash. */
-  log(actor: string, text: string | (() => string)): void {
-    this.trace.log(this.nowMs, actor, text);
+  nextTick(run: () => void): void {
+    process.nextTick(run);
   }
 
   /** Ends the run. `run` rejects with the first error of these calls. */
@@ -139,7 +84,7 @@ export class World {
     } catch (error) {
       this.fail(error);
     }
-    const event = this.#failure === undefined && running.eventsLeft > 0 ? this.#queue.take(running.untilMs) : undefined;
+    const event = this.#failure === undefined && running.eventsLeft > 0 ? this.queue.take(running.untilMs) : undefined;
     if (event === undefined) {
       this.#running = undefined;
       running.finish(this.#failure === undefined ? undefined : (this.#failure.error ?? new Error("the run failed")));

@@ -3,9 +3,9 @@ import { test } from "node:test";
 import { Metadata, ServerCredentials, type UntypedServiceImplementation } from "@grpc/grpc-js";
 import { decodePeerMessage, encodePeerMessage, PROTOCOL_VERSION, parcelsOf } from "../../../src/links/peer-message-codec.js";
 import { peerService } from "../../../src/links/peer-service.js";
+import { type MessageRates, noMessageFaults } from "../../../src/testing/network/message-faults.js";
 import { heartbeatEnvelope } from "../../links/peer-arbitraries.js";
 import type { ClientStream, ServerStream } from "./echo-service.js";
-import { type MessageRates, noMessageFaults } from "./message-faults.js";
 import { TestNetwork } from "./test-network.js";
 
 const hello = { protocolVersion: PROTOCOL_VERSION, clusterId: "c", nodeId: 1, incarnation: "i", toNodeId: 2, peerAddress: "", featureLevel: 1 };

@@ -1,9 +1,9 @@
-import { Machine } from "../kernel/machine.js";
-import type { SimProcess } from "../kernel/sim-process.js";
+import { Machine } from "../../../src/testing/kernel/machine.js";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
+import type { NetworkOptions } from "../../../src/testing/network/link.js";
+import { type NetworkPorts, SimNetwork } from "../../../src/testing/network/sim-network.js";
 import { World } from "../kernel/world.js";
 import { Echo, type EchoHandlers } from "./echo-service.js";
-import type { NetworkOptions } from "./link.js";
-import { type NetworkPorts, SimNetwork } from "./sim-network.js";
 import { type RunOn, settledIn, type Transport } from "./test-transport.js";
 
 export interface Node {

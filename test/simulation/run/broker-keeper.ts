@@ -1,6 +1,6 @@
 import { QuireError } from "../../../src/base/errors.js";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
 import { Violation } from "../checkers/violation.js";
-import type { RandomStream } from "../kernel/random-stream.js";
 import type { ClusterSimulation } from "./cluster-simulation.js";
 import type { SimBroker } from "./sim-broker.js";
 

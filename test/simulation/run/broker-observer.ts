@@ -9,11 +9,11 @@ import type { LocalReplicaManager, ReplicaManagerOptions } from "../../../src/re
 import type { Committed, Proposal, StateMachine } from "../../../src/replica/replica-ports.js";
 import type { Log } from "../../../src/storage/log.js";
 import type { ReplicaRecord, ReplicaStore } from "../../../src/storage/replica-store.js";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
 import { DurableEntries } from "../checkers/durable-entries.js";
 import { type DurableDisk, DurableJournal } from "../checkers/durable-journal.js";
 import type { ReplicaSetChecker } from "../checkers/replica-set-checker.js";
 import { watchLog } from "../checkers/watch-log.js";
-import type { SimProcess } from "../kernel/sim-process.js";
 import type { ClusterObserver } from "./cluster-observer.js";
 
 export interface BrokerObserverOptions {

@@ -1,5 +1,5 @@
 import { bytes as bytesSerializer, QuireError, type ReceivedBatch } from "../../../src/client/index.js";
-import type { RandomStream } from "../kernel/random-stream.js";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
 import { digestOf, type HistoryRecorder, outcomeOf } from "./history-recorder.js";
 import type { ProducerPlan, ReaderPlan, TopicPlan } from "./plan.js";
 import { SCHEDULE } from "./queues/queue-plan.js";

@@ -1,10 +1,10 @@
 import { KIB } from "../../../src/base/limits.js";
 import type { LocalReplicaManager } from "../../../src/replica/replica-manager.js";
+import { SimNetwork } from "../../../src/testing/network/sim-network.js";
 import { checkHistory } from "../checkers/check-history.js";
 import type { AnomalyName } from "../checkers/client-history.js";
 import { Violation } from "../checkers/violation.js";
 import { World } from "../kernel/world.js";
-import { SimNetwork } from "../network/sim-network.js";
 import { ClusterObserver } from "./cluster-observer.js";
 import { describeReplicas, mayHaveHalted, whyClusterUnsettled } from "./cluster-state.js";
 import { CompactionClients } from "./compaction/compaction-clients.js";

@@ -1,6 +1,6 @@
 import { KIB } from "../../../src/base/limits.js";
+import type { SimNetwork } from "../../../src/testing/network/sim-network.js";
 import type { World } from "../kernel/world.js";
-import type { SimNetwork } from "../network/sim-network.js";
 import { produce, read } from "./client-workload.js";
 import type { HistoryRecorder } from "./history-recorder.js";
 import type { Plan } from "./plan.js";

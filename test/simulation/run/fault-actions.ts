@@ -1,6 +1,6 @@
 import { MIB } from "../../../src/base/limits.js";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
 import type { DiskCopy } from "../disk/sim-disk.js";
-import type { RandomStream } from "../kernel/random-stream.js";
 import type { BrokerKeeper } from "./broker-keeper.js";
 import type { ClusterSimulation } from "./cluster-simulation.js";
 import type { FaultKind } from "./fault-kinds.js";

@@ -1,6 +1,6 @@
-import type { RandomStream } from "../kernel/random-stream.js";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
+import type { SimNetwork } from "../../../src/testing/network/sim-network.js";
 import type { World } from "../kernel/world.js";
-import type { SimNetwork } from "../network/sim-network.js";
 import type { GroupObserver } from "./group-observer.js";
 import { operateGroup } from "./group-operator.js";
 import type { GroupPlan } from "./group-plan.js";

@@ -7,11 +7,11 @@ import type { PartitionState } from "../../../src/broker/partition-state.js";
 import type { GroupChange, GroupInfo } from "../../../src/cluster/group-info.js";
 import { decodeCommand } from "../../../src/cluster/metadata/metadata-command.js";
 import type { MetadataMachine } from "../../../src/cluster/metadata/metadata-machine.js";
+import { RingBuffer } from "../../../src/testing/kernel/ring-buffer.js";
 import { type AppliedChange, AppliedGroupOffsets } from "../checkers/applied-group-offsets.js";
 import { GroupAssignments } from "../checkers/group-assignments.js";
 import { type ConsumeRules, HandledRecords } from "../checkers/handled-records.js";
 import { type Problem, Violation } from "../checkers/violation.js";
-import { RingBuffer } from "../kernel/ring-buffer.js";
 import { OwnedPartitions } from "./owned-partitions.js";
 import { ProcessedPartitions } from "./processed-partitions.js";
 

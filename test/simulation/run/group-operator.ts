@@ -1,5 +1,5 @@
 import { type Quire, QuireError } from "../../../src/client/index.js";
-import type { RandomStream } from "../kernel/random-stream.js";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
 import type { World } from "../kernel/world.js";
 import type { GroupObserver } from "./group-observer.js";
 import type { GroupPlan } from "./group-plan.js";

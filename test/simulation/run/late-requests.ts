@@ -1,9 +1,9 @@
 import { QuireError } from "../../../src/client/index.js";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
+import type { SimNetwork } from "../../../src/testing/network/sim-network.js";
 import { callUnary } from "../../../src/wire/call.js";
 import { groupService } from "../../../src/wire/services.js";
 import { fromStatus } from "../../../src/wire/status.js";
-import type { RandomStream } from "../kernel/random-stream.js";
-import type { SimNetwork } from "../network/sim-network.js";
 import type { GroupObserver } from "./group-observer.js";
 import type { GroupPlan } from "./group-plan.js";
 import type { ClientLife } from "./sim-client.js";

@@ -1,7 +1,7 @@
 import { bytes, type Quire, QuireError } from "../../../src/client/index.js";
-import type { RandomStream } from "../kernel/random-stream.js";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
+import type { SimNetwork } from "../../../src/testing/network/sim-network.js";
 import type { World } from "../kernel/world.js";
-import type { SimNetwork } from "../network/sim-network.js";
 import { digestOf, type HistoryRecorder, outcomeOf } from "./history-recorder.js";
 import { losableDisks, type Plan, quorumsOf, type TopicPlan } from "./plan.js";
 import { SimClient } from "./sim-client.js";

@@ -1,6 +1,6 @@
 import { type MemberHostPorts, startLocalMemberHost } from "../../../src/client/consume/local-member-host.js";
 import type { MemberEvent, MemberHostMessage, StartMemberHost } from "../../../src/client/consume/member-messages.js";
-import type { SimProcess } from "../kernel/sim-process.js";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
 
 interface LiveMember {
   readonly group: string;

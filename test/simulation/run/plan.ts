@@ -1,7 +1,7 @@
 import { KIB, MIB } from "../../../src/base/limits.js";
 import { quorumProblem } from "../../../src/base/quorum-settings.js";
 import type { TopicSettings } from "../../../src/client/index.js";
-import type { RandomStream } from "../kernel/random-stream.js";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
 import type { CompactionPlan } from "./compaction/compaction-plan.js";
 import { FAULT_KINDS, type FaultKind, isDeceptive, isDestructive } from "./fault-kinds.js";
 import { drawGroups, type GroupPlan } from "./group-plan.js";

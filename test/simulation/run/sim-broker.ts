@@ -4,11 +4,11 @@ import type { Config } from "../../../src/config/settings.js";
 import { type RunningBroker, startBroker } from "../../../src/node/broker.js";
 import type { ReplicaManagerObserver } from "../../../src/node/create-replica-manager.js";
 import type { LocalReplicaManager } from "../../../src/replica/replica-manager.js";
+import { Machine } from "../../../src/testing/kernel/machine.js";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
+import type { SimNetwork } from "../../../src/testing/network/sim-network.js";
 import { SimDisk } from "../disk/sim-disk.js";
-import { Machine } from "../kernel/machine.js";
-import type { SimProcess } from "../kernel/sim-process.js";
 import type { World } from "../kernel/world.js";
-import type { SimNetwork } from "../network/sim-network.js";
 import type { ClusterObserver } from "./cluster-observer.js";
 import { traceLogger } from "./trace-logger.js";
 

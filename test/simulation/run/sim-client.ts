@@ -4,10 +4,10 @@ import type { ConnectOptions } from "../../../src/client/connect-options.js";
 import type { MemberHostPorts } from "../../../src/client/consume/local-member-host.js";
 import type { StartMemberHost } from "../../../src/client/consume/member-messages.js";
 import type { Quire } from "../../../src/client/quire.js";
-import { Machine } from "../kernel/machine.js";
-import type { SimProcess } from "../kernel/sim-process.js";
+import { Machine } from "../../../src/testing/kernel/machine.js";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
+import type { SimNetwork } from "../../../src/testing/network/sim-network.js";
 import type { World } from "../kernel/world.js";
-import type { SimNetwork } from "../network/sim-network.js";
 
 export interface SimClientOptions {
   readonly world: World;

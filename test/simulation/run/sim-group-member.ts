@@ -7,8 +7,8 @@ import {
   QuireError,
   type ReceivedRecord,
 } from "../../../src/client/index.js";
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
 import type { HandledRecords, Tenure } from "../checkers/handled-records.js";
-import type { RandomStream } from "../kernel/random-stream.js";
 import type { GroupObserver } from "./group-observer.js";
 import type { GroupPlan, MemberPlan } from "./group-plan.js";
 import { digestOf, type HistoryRecorder } from "./history-recorder.js";

@@ -1,8 +1,8 @@
 import { type Logger, silentLogger } from "../../../src/base/ports.js";
-import type { World } from "../kernel/world.js";
+import type { Timeline } from "../../../src/testing/kernel/timeline.js";
 
 /** A logger that writes the log lines of a broker to the trace, if the trace keeps lines. */
-export function traceLogger(world: World, name: string): Logger {
+export function traceLogger(world: Timeline, name: string): Logger {
   if (!world.trace.isReadable) return silentLogger;
   const write =
     (level: string) =>

@@ -5,10 +5,10 @@ import { MIB } from "../../../src/base/limits.js";
 import { connectWith } from "../../../src/client/connect.js";
 import { startLocalMemberHost } from "../../../src/client/consume/local-member-host.js";
 import type { ConnectOptions, CreateTopicOptions, Queue, Quire, Topic } from "../../../src/client/index.js";
-import { EPOCH_MS, Machine } from "../kernel/machine.js";
-import type { SimProcess } from "../kernel/sim-process.js";
+import { EPOCH_MS, Machine } from "../../../src/testing/kernel/machine.js";
+import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
+import { SimNetwork } from "../../../src/testing/network/sim-network.js";
 import { World } from "../kernel/world.js";
-import { SimNetwork } from "../network/sim-network.js";
 import { SimBroker, type SimBrokerOptions } from "../run/sim-broker.js";
 
 export const SECOND_MS = 1_000;

@@ -10,7 +10,7 @@ import { levelDatabases } from "../../../src/storage/database/level-database.js"
 import { openLevelStore, openStoreIn } from "../../../src/storage/database/level-store.js";
 import type { Note } from "../../../src/storage/database/mirrored-database.js";
 import { type Finding, rightCopy } from "../../../src/storage/database/open-mirrored.js";
-import { RandomStream } from "../../simulation/kernel/random-stream.js";
+import { RandomStream } from "../../../src/testing/kernel/random-stream.js";
 
 const folder = await mkdtemp(join(tmpdir(), "quire-mirror-"));
 after(() => rm(folder, { recursive: true }));

@@ -57,6 +57,7 @@ export class Dispatcher implements GroupObserver {
   #lookUntilMs: number;
   #timer: { readonly dueMs: number; readonly timer: Timer } | undefined;
   readonly #loading = { ahead: false, next: false };
+  readonly #wakeWhenDue = (): void => this.wake();
   #isWoken = false;
   #isClosed = false;
 
@@ -121,7 +122,8 @@ export class Dispatcher implements GroupObserver {
     if (next === "again") this.wake();
     else if (next !== "done") this.#load(next, "ahead");
     if (next === "done" || services.clock.monotonicMs() >= this.#lookUntilMs) this.#lookUntilMs = 0;
-    this.#setTimer(lanes.nextDueMs, nowMs);
+    if (services.clock.calendar === undefined) this.#setTimer(lanes.nextDueMs, nowMs);
+    else services.clock.calendar.wakeAt(Math.min(lanes.nextDueMs, finder.farFirstMs), this.#wakeWhenDue);
   }
 
   /** Adds up to `countMax` jobs of a priority to a draft. Returns how many. */

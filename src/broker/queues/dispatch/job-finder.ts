@@ -55,6 +55,11 @@ export class JobFinder {
   /** Whether the last call to `advance` has stopped because the look-ahead was full. */
   isWaitingForRoom = false;
 
+  /** The time at which the first delayed job that is not in the lanes yet is due; Infinity if there is none. */
+  get farFirstMs(): number {
+    return this.#farFirstMs;
+  }
+
   /** Examines further records, as far as the look-ahead allows. Jobs that have become due come first, because later records of their keys must follow them. */
   advance(nowMs: number): Advance {
     this.#budget = JOBS_PER_SLICE;

@@ -53,6 +53,12 @@ export class ScheduleRunner {
     if (!this.#isStopped) this.#timer = this.#partition.services.clock.after(delayMs, () => this.#check());
   }
 
+  #waitUntilDue(delayMs: number): void {
+    const { calendar } = this.#partition.services.clock;
+    if (calendar === undefined) this.#wait(Math.min(delayMs, PAUSE_MS_MAX));
+    else this.#timer = calendar.after(delayMs, () => this.#check());
+  }
+
   #check(): void {
     const { state, services, isLed } = this.#partition;
     if (!isLed) return;
@@ -66,7 +72,7 @@ export class ScheduleRunner {
     }
     const { timeMs } = this.#next;
     if (timeMs === undefined) return;
-    if (timeMs > nowMs) this.#wait(Math.min(timeMs - nowMs, PAUSE_MS_MAX));
+    if (timeMs > nowMs) this.#waitUntilDue(timeMs - nowMs);
     else this.#append(timeMs);
   }
 

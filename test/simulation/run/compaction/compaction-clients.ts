@@ -1,6 +1,6 @@
 import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.js";
+import type { SimNetwork } from "../../../../src/testing/network/sim-network.js";
 import type { World } from "../../kernel/world.js";
-import type { SimNetwork } from "../../network/sim-network.js";
 import { ignoreRefusal } from "../queues/sim-worker.js";
 import { type ClientLife, SimClient, type SimClientOptions } from "../sim-client.js";
 import type { CompactionObserver } from "./compaction-observer.js";

@@ -1,4 +1,4 @@
-import type { RandomStream } from "../../kernel/random-stream.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import type { Plan, TopicPlan } from "../plan.js";
 
 export const KEYED = "keyed";

@@ -1,6 +1,6 @@
 import { QuireError, text } from "../../../../src/client/index.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import { entryOf } from "../../checkers/compaction/keyed-history.js";
-import type { RandomStream } from "../../kernel/random-stream.js";
 import { ignoreRefusal } from "../queues/sim-worker.js";
 import type { ClientLife } from "../sim-client.js";
 import type { CompactionObserver } from "./compaction-observer.js";

@@ -1,6 +1,6 @@
 import { KIB } from "../../../../src/base/limits.js";
 import { type Quire, QuireError } from "../../../../src/client/index.js";
-import type { RandomStream } from "../../kernel/random-stream.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import type { BrokerKeeper } from "../broker-keeper.js";
 import type { ClusterSimulation } from "../cluster-simulation.js";
 import type { OperationsPlan } from "../plan.js";

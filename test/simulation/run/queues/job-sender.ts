@@ -1,5 +1,5 @@
 import { bytes, type SendJobOptions } from "../../../../src/client/index.js";
-import type { RandomStream } from "../../kernel/random-stream.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import { digestOf, type HistoryRecorder, outcomeOf } from "../history-recorder.js";
 import type { ClientLife } from "../sim-client.js";
 import type { QueueObserver } from "./queue-observer.js";

@@ -1,8 +1,8 @@
+import type { SimNetwork } from "../../../../src/testing/network/sim-network.js";
 import { callUnary } from "../../../../src/wire/call.js";
 import { type JobMessage, OUTCOMES } from "../../../../src/wire/queue-messages.js";
 import { queueService } from "../../../../src/wire/services.js";
 import type { HandlerCall } from "../../checkers/queues/handler-calls.js";
-import type { SimNetwork } from "../../network/sim-network.js";
 import type { ClientLife } from "../sim-client.js";
 import { valueIn } from "./queue-facts.js";
 import { drawBehaviour, ignoreRefusal, type SimWorkerOptions } from "./sim-worker.js";

@@ -1,7 +1,7 @@
 import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.js";
-import type { RandomStream } from "../../kernel/random-stream.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
+import type { SimNetwork } from "../../../../src/testing/network/sim-network.js";
 import type { World } from "../../kernel/world.js";
-import type { SimNetwork } from "../../network/sim-network.js";
 import type { HistoryRecorder } from "../history-recorder.js";
 import { type ClientLife, SimClient, type SimClientOptions } from "../sim-client.js";
 import { sendJobs } from "./job-sender.js";

@@ -1,6 +1,6 @@
 import { unreachable } from "../../../../src/base/assert.js";
 import { bytes, type Queue } from "../../../../src/client/index.js";
-import type { RandomStream } from "../../kernel/random-stream.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import type { ClientLife } from "../sim-client.js";
 import { requestOf } from "./queue-facts.js";
 import type { QueueObserver } from "./queue-observer.js";

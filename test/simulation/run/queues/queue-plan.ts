@@ -1,5 +1,5 @@
 import type { QueueOptions } from "../../../../src/client/index.js";
-import type { RandomStream } from "../../kernel/random-stream.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import type { Plan, TopicPlan } from "../plan.js";
 
 export interface QueuesPlan {

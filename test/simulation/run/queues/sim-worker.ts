@@ -1,6 +1,6 @@
 import { bytes, type Job, QuireError } from "../../../../src/client/index.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import type { CallResult, HandlerCall } from "../../checkers/queues/handler-calls.js";
-import type { RandomStream } from "../../kernel/random-stream.js";
 import type { ClientLife } from "../sim-client.js";
 import { valueIn } from "./queue-facts.js";
 import type { QueueObserver } from "./queue-observer.js";

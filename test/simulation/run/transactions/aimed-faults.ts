@@ -1,5 +1,5 @@
-import type { RandomStream } from "../../kernel/random-stream.js";
-import type { SimProcess } from "../../kernel/sim-process.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
+import type { SimProcess } from "../../../../src/testing/kernel/sim-process.js";
 import type { ClusterSimulation } from "../cluster-simulation.js";
 import type { ProtocolStep } from "./observed-partition.js";
 

@@ -1,11 +1,11 @@
 import { QuireError } from "../../../../src/base/errors.js";
+import type { SimProcess } from "../../../../src/testing/kernel/sim-process.js";
+import type { SimNetwork } from "../../../../src/testing/network/sim-network.js";
 import { callUnary } from "../../../../src/wire/call.js";
 import type { Init } from "../../../../src/wire/messages.js";
 import type { UnaryMethod } from "../../../../src/wire/method.js";
 import { RecordsCursor } from "../../../../src/wire/records-codec.js";
 import { fetchService } from "../../../../src/wire/services.js";
-import type { SimProcess } from "../../kernel/sim-process.js";
-import type { SimNetwork } from "../../network/sim-network.js";
 import type { ClientContext } from "./client-context.js";
 import { wholeValue } from "./observed-partition.js";
 

@@ -1,6 +1,6 @@
 import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.js";
+import type { SimNetwork } from "../../../../src/testing/network/sim-network.js";
 import type { World } from "../../kernel/world.js";
-import type { SimNetwork } from "../../network/sim-network.js";
 import { type ClientLife, SimClient, type SimClientOptions } from "../sim-client.js";
 import type { ClientContext } from "./client-context.js";
 import { fetchAll, subscribe } from "./committed-readers.js";

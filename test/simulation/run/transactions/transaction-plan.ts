@@ -1,4 +1,4 @@
-import type { RandomStream } from "../../kernel/random-stream.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import type { Plan, TopicPlan } from "../plan.js";
 
 /** Transactions and plain producers write to this topic, and all groups read it. */

@@ -1,5 +1,5 @@
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import type { CommittedRead, Instance, ProgramTransaction } from "../../checkers/transactions/transaction-history.js";
-import type { RandomStream } from "../../kernel/random-stream.js";
 import type { World } from "../../kernel/world.js";
 import { digestOf, type HistoryRecorder } from "../history-recorder.js";
 import type { TopicPlan } from "../plan.js";

@@ -5,7 +5,7 @@ import type { SimProcess } from "../kernel/sim-process.js";
  * died.
  */
 export function nextTick(owner: SimProcess, run: () => void): void {
-  process.nextTick(() => {
+  owner.world.nextTick(() => {
     if (owner.isAlive) run();
   });
 }

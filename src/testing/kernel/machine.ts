@@ -1,17 +1,17 @@
 import { SimProcess } from "./sim-process.js";
-import type { World } from "./world.js";
+import type { Timeline } from "./timeline.js";
 
 /** The time of day at the start of every run, by an exact clock: 14 November 2023. */
 export const EPOCH_MS = 1_700_000_000_000;
 
 export interface MachineOptions {
-  readonly world: World;
+  readonly world: Timeline;
   readonly name: string;
 }
 
 /** A computer with its clocks and processes. Its disk registers for power losses. */
 export class Machine {
-  readonly world: World;
+  readonly world: Timeline;
   readonly name: string;
   /** Changes with each start of the operating system. */
   bootId: string;

@@ -1,5 +1,5 @@
-import { assert } from "../../../src/base/assert.js";
-import type { Random } from "../../../src/base/ports.js";
+import { assert } from "../../base/assert.js";
+import type { Random } from "../../base/ports.js";
 import { hashText, mixBits } from "./hash.js";
 
 const RANGE = 2 ** 32;

@@ -1,8 +1,8 @@
 import { EventEmitter } from "node:events";
 import { type Metadata, type MethodDefinition, status as StatusCode, type StatusObject } from "@grpc/grpc-js";
-import type { Timer } from "../../../src/base/ports.js";
-import { MalformedRequest } from "../../../src/wire/method.js";
-import { toStatusObject } from "../../../src/wire/status.js";
+import type { Timer } from "../../base/ports.js";
+import { MalformedRequest } from "../../wire/method.js";
+import { toStatusObject } from "../../wire/status.js";
 import type { Endpoint, EndReason, HeadersFrame, StreamEnd } from "./endpoint.js";
 import { copyOf, okStatus, statusOf, statusOfError } from "./grpc-status.js";
 import { HEADERS_BYTES, type StreamFrame } from "./http2-frames.js";

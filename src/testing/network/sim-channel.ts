@@ -1,6 +1,6 @@
 import { type ChannelOptions, type Metadata, status as StatusCode } from "@grpc/grpc-js";
-import { QuireError } from "../../../src/base/errors.js";
-import type { Timer } from "../../../src/base/ports.js";
+import { QuireError } from "../../base/errors.js";
+import type { Timer } from "../../base/ports.js";
 import type { RandomStream } from "../kernel/random-stream.js";
 import type { SimProcess } from "../kernel/sim-process.js";
 import { type CallChannel, type ClientCall, noMetadata, StreamClientCall, UnaryClientCall } from "./client-call.js";

@@ -1,11 +1,11 @@
 import type { ChannelOptions } from "@grpc/grpc-js";
-import { QuireError } from "../../../src/base/errors.js";
-import { limits } from "../../../src/base/limits.js";
-import type { BrokerPorts } from "../../../src/node/broker-ports.js";
-import type { Channel } from "../../../src/wire/transport.js";
+import { QuireError } from "../../base/errors.js";
+import { limits } from "../../base/limits.js";
+import type { BrokerPorts } from "../../node/broker-ports.js";
+import type { Channel } from "../../wire/transport.js";
 import type { RandomStream } from "../kernel/random-stream.js";
 import type { SimProcess } from "../kernel/sim-process.js";
-import type { World } from "../kernel/world.js";
+import type { Timeline } from "../kernel/timeline.js";
 import type { ClientCall } from "./client-call.js";
 import { Endpoint, type EndpointOwner } from "./endpoint.js";
 import { Link, NetworkContext, type NetworkOptions } from "./link.js";
@@ -64,7 +64,7 @@ export class SimNetwork implements ChannelNetwork, ServerNetwork {
   readonly #processes = new Map<SimProcess, ProcessConnections>();
 
   /** `random` must have no other user. */
-  constructor(world: World, random: RandomStream, options: Partial<NetworkOptions> = {}) {
+  constructor(world: Timeline, random: RandomStream, options: Partial<NetworkOptions> = {}) {
     this.random = random;
     this.#context = new NetworkContext(world, random, { ...defaultNetwork, ...options });
     this.windowBytes = this.#context.options.windowBytes;

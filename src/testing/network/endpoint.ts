@@ -1,4 +1,4 @@
-import { assert } from "../../../src/base/assert.js";
+import { assert } from "../../base/assert.js";
 import type { SimProcess } from "../kernel/sim-process.js";
 import { FRAME_BYTES, type Frame, type StreamFrame } from "./http2-frames.js";
 import type { Link, NetworkContext } from "./link.js";

@@ -1,4 +1,4 @@
-import type { Timer } from "../../../src/base/ports.js";
+import type { Timer } from "../../base/ports.js";
 
 /**
  * The receiver of events. It decides what becomes of them: a dead process ignores its events, a paused one handles them
@@ -59,6 +59,15 @@ export class EventQueue {
     return this.#heap.length - this.#cancelled;
   }
 
+  /** The time of the next event; Infinity if there is none. */
+  get nextMs(): number {
+    while (this.#heap[0]?.isCancelled === true) {
+      this.#removeFirst();
+      this.#cancelled -= 1;
+    }
+    return this.#heap[0]?.atMs ?? Number.POSITIVE_INFINITY;
+  }
+
   add(options: EventOptions): SimEvent {
     const event = new SimEvent(this, this.#created++, options);
     this.#heap.push(event);
@@ -69,11 +78,7 @@ export class EventQueue {
   /** Removes and returns the next event, if its time is `untilMs` or earlier. */
   take(untilMs: number): SimEvent | undefined {
     for (let first = this.#heap[0]; first !== undefined && first.atMs <= untilMs; first = this.#heap[0]) {
-      const last = this.#heap.pop();
-      if (last !== undefined && last !== first) {
-        this.#heap[0] = last;
-        this.#sink(0);
-      }
+      this.#removeFirst();
       if (!first.isCancelled) {
         first.hasRun = true;
         return first;
@@ -84,7 +89,7 @@ export class EventQueue {
   }
 
   /**
-   * Drops countCancelled events once they are the majority. Every request sets a deadline and nearly always cancels it,
+   * Drops cancelled events once they are the majority. Every request sets a deadline and nearly always cancels it,
    * so they would fill the heap.
    */
   countCancelled(): void {
@@ -93,6 +98,13 @@ export class EventQueue {
     this.#heap = this.#heap.filter((event) => !event.isCancelled);
     this.#cancelled = 0;
     for (let at = (this.#heap.length >> 1) - 1; at >= 0; at--) this.#sink(at);
+  }
+
+  #removeFirst(): void {
+    const last = this.#heap.pop();
+    if (last === undefined || this.#heap.length === 0) return;
+    this.#heap[0] = last;
+    this.#sink(0);
   }
 
   #rise(from: number): void {

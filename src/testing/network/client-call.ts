@@ -1,6 +1,6 @@
 import { EventEmitter } from "node:events";
 import { Metadata, status as StatusCode, type StatusObject } from "@grpc/grpc-js";
-import type { Timer } from "../../../src/base/ports.js";
+import type { Timer } from "../../base/ports.js";
 import type { SimProcess } from "../kernel/sim-process.js";
 import type { Endpoint, EndReason, StreamEnd } from "./endpoint.js";
 import { copyOf, describe, errorOf, statusOf } from "./grpc-status.js";

@@ -1,6 +1,6 @@
 import type { Actor } from "../kernel/event-queue.js";
 import type { RandomStream } from "../kernel/random-stream.js";
-import type { World } from "../kernel/world.js";
+import type { Timeline } from "../kernel/timeline.js";
 
 export interface Range {
   readonly min: number;
@@ -24,13 +24,13 @@ const RETRANSMIT_MS_MAX = 3_000;
 
 /** What all parts of a simulated network share. */
 export class NetworkContext {
-  readonly world: World;
+  readonly world: Timeline;
   readonly random: RandomStream;
   readonly options: NetworkOptions;
   /** The number of faults by kind, and of connections, packets and messages that they affected. */
   readonly counts: Record<string, number> = {};
 
-  constructor(world: World, random: RandomStream, options: NetworkOptions) {
+  constructor(world: Timeline, random: RandomStream, options: NetworkOptions) {
     this.world = world;
     this.random = random;
     this.options = options;

@@ -1,9 +1,9 @@
-import type { Clock, Random } from "../../../src/base/ports.js";
+import type { Clock, Random } from "../../base/ports.js";
 import type { Actor } from "./event-queue.js";
 import type { Machine } from "./machine.js";
 import { ProcessClock } from "./process-clock.js";
 import type { RandomStream } from "./random-stream.js";
-import type { World } from "./world.js";
+import type { Timeline } from "./timeline.js";
 
 /** `power`: its whole machine lost power. */
 export type DeathCause = "kill" | "power";
@@ -13,7 +13,7 @@ export type DeathCause = "kill" | "power";
  * on until it next waits, but no event reaches it any more, and nothing that it does has an effect.
  */
 export class SimProcess implements Actor {
-  readonly world: World;
+  readonly world: Timeline;
   readonly machine: Machine;
   readonly pid: number;
   readonly name: string;
@@ -37,7 +37,7 @@ export class SimProcess implements Actor {
   #isCatchingUp = false;
   #effectsLeft = Number.POSITIVE_INFINITY;
 
-  constructor({ world, machine, pid }: { world: World; machine: Machine; pid: number }) {
+  constructor({ world, machine, pid }: { world: Timeline; machine: Machine; pid: number }) {
     this.world = world;
     this.machine = machine;
     this.pid = pid;

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../../../src/base/ports.js";
+import type { Clock, Timer } from "../../base/ports.js";
 import type { RandomStream } from "./random-stream.js";
 import type { SimProcess } from "./sim-process.js";
 

@@ -1,6 +1,6 @@
 import type { ChannelOptions, ServerCredentials, ServiceDefinition, UntypedServiceImplementation } from "@grpc/grpc-js";
 import { status as StatusCode } from "@grpc/grpc-js";
-import type { RpcServer } from "../../../src/wire/transport.js";
+import type { RpcServer } from "../../wire/transport.js";
 import type { SimProcess } from "../kernel/sim-process.js";
 import type { Endpoint, EndpointOwner, HeadersFrame } from "./endpoint.js";
 import { describe, statusOf } from "./grpc-status.js";

@@ -1,0 +1,45 @@
+import { refuse } from "../client/option-checks.js";
+import type { TestTimeline } from "./test-timeline.js";
+
+/** The dates at which one call stops. Each takes about a millisecond. */
+const STOPS_MAX = 10_000;
+/** A cluster that has been inactive for this protocol time has done what was due. The longest wait of a result before it is written is shorter. */
+const STOP_QUIET_MS = 200;
+/** The same for the start and the end of the call. Brokers look for expired jobs and records at least once in this time. */
+const END_QUIET_MS = 1_100;
+/** The longest wait for inactivity, because a program may send without end. */
+const BUSY_MS_MAX = 10_000;
+
+export interface AdvanceParts {
+  readonly timeline: TestTimeline;
+  /** Resolves after this much protocol time. Rejects if the cluster ends before. */
+  readonly run: (durationMs: number) => Promise<void>;
+  /** Returns the protocol time of the last write or call. */
+  readonly activeMs: () => number;
+  /** Returns the protocol time that brokers and clients still need to react to faults. */
+  readonly recoveryMs: () => number;
+}
+
+/** Moves the calendar from one due date to the next, and lets the cluster work at each, so that a retry or occurrence can cause the next one. */
+export async function advanceCalendar(parts: AdvanceParts, durationMs: number): Promise<void> {
+  const { timeline } = parts;
+  const endMs = timeline.dateMs + durationMs;
+  await parts.run(Math.min(durationMs, parts.recoveryMs()));
+  await settle(parts, END_QUIET_MS);
+  for (let stops = 0; timeline.dateMs < endMs || timeline.nextDateMs <= endMs; stops++) {
+    if (stops === STOPS_MAX) {
+      const reached = new Date(timeline.dateMs).toISOString();
+      refuse(
+        "duration",
+        `the clock has stopped at ${reached}, after ${STOPS_MAX} times at which something was due; advance it by less, or remove the schedule`,
+      );
+    }
+    timeline.leapTo(Math.min(endMs, timeline.nextDateMs));
+    await settle(parts, timeline.dateMs < endMs ? STOP_QUIET_MS : END_QUIET_MS);
+  }
+}
+
+async function settle({ timeline, run, activeMs }: AdvanceParts, quietMs: number): Promise<void> {
+  const limitMs = timeline.nowMs + BUSY_MS_MAX;
+  for (let leftMs = quietMs; leftMs >= 1 && timeline.nowMs < limitMs; leftMs = activeMs() + quietMs - timeline.nowMs) await run(leftMs);
+}

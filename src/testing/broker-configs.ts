@@ -1,0 +1,45 @@
+import { refuse } from "../client/option-checks.js";
+import { resolve } from "../config/resolve.js";
+import { type Config, flagOf, type SettingName, settingNames } from "../config/settings.js";
+
+const CLIENT_PORT = 9701;
+const PEER_PORT = 9801;
+const ORIGIN = "settings of startTestCluster";
+
+/** Defaults that differ from those of a real broker. */
+const DEFAULTS: Partial<Record<SettingName, string>> = {
+  // Retention must act before `clock.advance` resolves.
+  "retention.checkMs": "500ms",
+  "disk.reserveBytes": "1MiB",
+  "compaction.memoryBytes": "1MiB",
+  // The network has no TLS, and nothing leaves the process.
+  "auth.allowPlaintext": "true",
+};
+
+/** Settings that name a broker, or need real files or ports. */
+const FIXED = /^(nodeId|dataFolder|listen|advertise|peerListen|peerAdvertise|peers|join|(tls|http|audit)\..*)$/;
+
+/** The top-level domain `invalid` never resolves, so these names cannot reach a real host (RFC 2606). */
+export const hostOf = (nodeId: number): string => `broker-${nodeId}.invalid`;
+
+/** Returns the configuration of each broker. @throws QuireError INVALID_SETTING */
+export function brokerConfigs(brokers: number, settings: object): Config[] {
+  const file = { name: ORIGIN, content: settings };
+  const ids = Array.from({ length: brokers }, (_, at) => at + 1);
+  const given = namesIn(settings);
+  const fixed = given.find((name) => FIXED.test(name));
+  if (fixed !== undefined)
+    refuse("settings", `settings has ${fixed}, which a test cluster cannot use: it names its brokers itself, and has no files and ports`);
+  const defaults = settingNames.filter((name) => name in DEFAULTS && !given.includes(name)).map((name) => [flagOf(name), DEFAULTS[name]]);
+  const peers = ids.map((id) => `${id}@${hostOf(id)}:${PEER_PORT}`).join(",");
+  return ids.map((id) => {
+    const own = { "node-id": id, "data-folder": "/data", listen: `${hostOf(id)}:${CLIENT_PORT}`, "peer-listen": `${hostOf(id)}:${PEER_PORT}`, peers };
+    return resolve({ file, flags: { ...Object.fromEntries(defaults), ...own } }).config;
+  });
+}
+
+/** Returns the full names of settings, which may be nested or written with dots. */
+const namesIn = (settings: object): string[] =>
+  Object.entries(settings).flatMap(([name, value]) =>
+    typeof value === "object" && value !== null && !Array.isArray(value) ? Object.keys(value).map((inner) => `${name}.${inner}`) : [name],
+  );

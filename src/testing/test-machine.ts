@@ -1,0 +1,43 @@
+import type { Calendar, Clock, Timer } from "../base/ports.js";
+import { Machine } from "./kernel/machine.js";
+import type { SimProcess } from "./kernel/sim-process.js";
+import type { TestTimeline } from "./test-timeline.js";
+
+/** The machine of a broker or client in a test cluster. Its wall clock shows the date of the cluster's calendar. */
+export class TestMachine extends Machine {
+  readonly #timeline: TestTimeline;
+
+  constructor(timeline: TestTimeline, name: string) {
+    super({ world: timeline, name });
+    this.#timeline = timeline;
+  }
+
+  override wallMs(): number {
+    return this.#timeline.dateMs;
+  }
+
+  /** Returns the clock port for a process of this machine. */
+  clockOf(process: SimProcess): Clock {
+    const { clock } = process;
+    return {
+      wallMs: () => clock.wallMs(),
+      monotonicMs: () => clock.monotonicMs(),
+      after: (delayMs, run) => clock.after(delayMs, run),
+      every: (periodMs, run) => clock.every(periodMs, run),
+      soon: (run) => clock.soon(run),
+      calendar: this.#calendarOf(process),
+    };
+  }
+
+  #calendarOf(process: SimProcess): Calendar {
+    const timeline = this.#timeline;
+    const alarms = new WeakMap<() => void, Timer>();
+    return {
+      after: (delayMs, run) => timeline.atDate(timeline.dateMs + Math.ceil(delayMs), run, process),
+      wakeAt(dateMs, wake) {
+        alarms.get(wake)?.cancel();
+        if (dateMs > timeline.dateMs && Number.isFinite(dateMs)) alarms.set(wake, timeline.atDate(dateMs, wake, process));
+      },
+    };
+  }
+}

@@ -1,0 +1,107 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { clusterWithTopic, Inbox, leaderOf } from "./support.js";
+
+const MINUTE_MS = 60_000;
+const DAY_MS = 86_400_000;
+
+for (const brokers of [1, 3]) {
+  test(`with ${brokers} brokers, delayed jobs run exactly when the clock reaches them`, async (t) => {
+    const { cluster, topic } = await clusterWithTopic(t, { brokers });
+    const startMs = cluster.clock.now();
+    const delays = [2, 10 * MINUTE_MS, 365 * DAY_MS];
+    const ranAfter: number[] = [];
+    await topic.work("workers", () => void ranAfter.push(cluster.clock.now() - startMs));
+    for (const delayMs of delays) await topic.send(0, { delayMs });
+    cluster.restart(await leaderOf(topic));
+    await topic.send(0);
+
+    await cluster.clock.advance(1);
+    assert.deepEqual(ranAfter, [0]);
+    await cluster.clock.advance(10 * MINUTE_MS - 2);
+    assert.deepEqual(ranAfter, [0, 2]);
+    await cluster.clock.advance("1 year");
+    assert.deepEqual(ranAfter, [0, ...delays]);
+  });
+}
+
+test("one advance runs a chain of retries, of a worker and of a consumer", async (t) => {
+  const { cluster, topic } = await clusterWithTopic(t);
+  const attempts = { worker: 0, consumer: 0 };
+  const failing = (who: keyof typeof attempts) => (): void => {
+    attempts[who] += 1;
+    throw new Error("not now");
+  };
+  const retries = { attempts: 4, delayMsMin: MINUTE_MS / 2, delayMsMax: MINUTE_MS };
+  await topic.work("workers", failing("worker"), { retries });
+  await topic.consume("consumers", failing("consumer"), { retries, onFailure: "skip", from: "earliest" });
+  await topic.send(1);
+  await cluster.clock.advance("1 second");
+  assert.deepEqual(attempts, { worker: 1, consumer: 1 });
+  await cluster.clock.advance("10 minutes");
+  assert.deepEqual(attempts, { worker: 4, consumer: 4 });
+  assert.equal((await topic.queue("workers").jobs("dead")).length, 1);
+});
+
+test("a daily schedule runs once on each day of a week", async (t) => {
+  const { cluster, topic } = await clusterWithTopic(t, { now: new Date("2030-01-01T00:00:00Z") });
+  const times: string[] = [];
+  await topic.work("workers", () => void times.push(new Date(cluster.clock.now()).toISOString()));
+  await topic.schedule("daily", 1, { cron: "30 8 * * *", timeZone: "UTC" });
+  await cluster.clock.advance("1 week");
+  assert.deepEqual(
+    times,
+    [1, 2, 3, 4, 5, 6, 7].map((day) => `2030-01-0${day}T08:30:00.000Z`),
+  );
+});
+
+test("retention deletes records when the clock has passed it", async (t) => {
+  const { cluster, topic } = await clusterWithTopic(t);
+  await topic.update({ settings: { retentionMs: 30 * DAY_MS, segmentAgeMs: DAY_MS } });
+  await topic.send(1);
+  await cluster.clock.advance("30 days");
+  assert.equal((await topic.offsets("earliest")).get(0), 0);
+  await cluster.clock.advance("2 days");
+  assert.equal((await topic.offsets("earliest")).get(0), 1);
+});
+
+test("a handler that waits for real time keeps its lease and its time limit, also while the clock advances", async (t) => {
+  const { cluster, topic } = await clusterWithTopic(t);
+  const results = new Inbox<string>();
+  const options = { leaseMs: 1_000, timeoutMs: 1_000 };
+  await topic.work(
+    "workers",
+    (_, job) => sleep(50).then(() => void job.settled.then((verdict) => results.add(`${job.attempt} ${job.signal.aborted} ${verdict}`))),
+    options,
+  );
+  await topic.send(1);
+  await cluster.clock.advance(500);
+  assert.deepEqual(await results.first(1), ["1 false accepted"]);
+});
+
+test("the time limit of a handler passes with the clock", async (t) => {
+  const { cluster, topic } = await clusterWithTopic(t);
+  const signals: AbortSignal[] = [];
+  await topic.work("workers", (_, { signal }) => new Promise(() => signals.push(signal)), { timeoutMs: 10 * MINUTE_MS, retries: { attempts: 1 } });
+  await topic.send(1);
+  await cluster.clock.advance("9 minutes");
+  assert.equal(signals[0]?.aborted, false);
+  await cluster.clock.advance("1 minute");
+  assert.equal(signals[0]?.aborted, true);
+});
+
+test("the clock of an idle cluster follows real time", async (t) => {
+  const { topic } = await clusterWithTopic(t);
+  const ran = new Inbox<number>();
+  await topic.work("workers", (value) => ran.add(value));
+  await topic.send(1, { delayMs: 30 });
+  assert.deepEqual(await ran.first(1), [1]);
+});
+
+test("a cluster works while the timers of node:test are fake", async (t) => {
+  t.mock.timers.enable();
+  const { cluster, topic } = await clusterWithTopic(t);
+  cluster.pause(await leaderOf(topic));
+  assert.equal((await topic.send(1)).offset, 0);
+});
