@@ -140,6 +140,11 @@ export class Quire implements AsyncDisposable {
     });
   }
 
+  /** Aborted when the client has closed. @internal */
+  get closedSignal(): AbortSignal {
+    return this.#closing.signal;
+  }
+
   get clusterId(): string {
     return this.#metadata.cache.clusterId;
   }

@@ -41,6 +41,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   doctor: ["base", "tls", "config", "consensus", "storage", "replica", "cluster", "broker", "wire", "links", "node"],
   client: ["base", "wire"],
+  outbox: ["base", "client"],
   cli: ["base", "tls", "config", "node", "doctor", "client", "observe", "console"],
   testing: ["base", "config", "storage", "wire", "links", "node", "client"],
   console: ["base", "tls", "observe", "client"],

@@ -94,7 +94,7 @@ export class TransactionRunner {
         this.#whenIdle?.();
       }
     }
-    if (tx.records.length > 0) await this.#commit(tx, signal);
+    if (tx.records.length > 0 || tx.offset !== undefined) await this.#commit(tx, signal);
     return { value, records: tx.records.map(({ partition, offset, request }) => ({ partition, offset, timestampMs: request.timestampMs })) };
   }
 
@@ -113,13 +113,14 @@ export class TransactionRunner {
     });
   }
 
-  #commit({ records, bytes }: Transaction, signal: AbortSignal | undefined): Promise<void> {
+  #commit({ records, bytes, offset }: Transaction, signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
       const done = (error: QuireError | undefined): void => {
         if (error === undefined) resolve();
         else reject(error.reason === "CANCELLED" && signal?.aborted === true ? signal.reason : error);
       };
-      this.#committer.add({ records, bytes, deadlineMs: this.#clock.monotonicMs() + this.#options.deliveryTimeoutMs, signal, done });
+      const deadlineMs = this.#clock.monotonicMs() + this.#options.deliveryTimeoutMs;
+      this.#committer.add({ records, bytes, ...(offset && { offset }), deadlineMs, signal, done });
     });
   }
 }

@@ -6,6 +6,7 @@ import { JOB_NAMES } from "../produce/send-job-options.js";
 import { type Key, type SendOptions, withTombstoneKey } from "../produce/send-options.js";
 import { recordTooLarge, type WriteRequest } from "../produce/topic-writer.js";
 import type { Topic } from "../topic.js";
+import type { OffsetProgress } from "./commit-request.js";
 
 /** The options of `Topic.send`, except those that a transaction cannot keep. */
 export type TransactionSendOptions = Omit<SendOptions, "signal" | "jobId" | "deduplicateMs">;
@@ -34,6 +35,8 @@ export class Transaction {
   readonly records: StagedRecord[] = [];
   /** @internal */
   bytes = 0;
+  /** An offset that is committed with the records, and on which they depend. The outbox sets it. @internal */
+  offset: OffsetProgress | undefined;
   #hasEnded = false;
 
   /**

@@ -1,0 +1,126 @@
+import { checkNames, checkNumber, refuse } from "../client/option-checks.js";
+import type { Key } from "../client/produce/send-options.js";
+import type { Quire } from "../client/quire.js";
+import type { Topic } from "../client/topic.js";
+import { Transaction, type TransactionSendOptions } from "../client/transaction/transaction.js";
+import { rowValues, WRITTEN_COLUMNS } from "./record-row.js";
+import { Relay } from "./relay.js";
+import { type RelayOptions, resolveRelayOptions } from "./relay-options.js";
+import { rowsOf, type SqlClient, type SqlPool } from "./sql-client.js";
+import { tableDefinition } from "./table-definition.js";
+import { type TableNames, tableNames } from "./table-names.js";
+
+export interface OutboxOptions {
+  /** The table, as `NAME` or `SCHEMA.NAME`. Upper and lower case differ. Default: `quire_outbox`. */
+  readonly table?: string;
+  /** Whether each commit wakes the relay with NOTIFY. Without it, records wait up to `pollMs`. Default: true. */
+  readonly notify?: boolean;
+}
+
+/** A record that Quire has refused. It stays in the table, and the later records of its topic wait behind it. */
+export interface UndeliverableRecord {
+  /** The column `id` of its row. */
+  readonly id: string;
+  readonly topic: string;
+  /** The reason and the message of the refusal. */
+  readonly error: string;
+}
+
+export interface OutboxStatus {
+  /** The number of committed records that are not delivered yet, including undeliverable ones. */
+  readonly pending: number;
+  /** The age in milliseconds of the oldest of them, or 0. */
+  readonly oldestPendingMs: number;
+  /** At most 1,000. */
+  readonly undeliverable: readonly UndeliverableRecord[];
+}
+
+/** Keeps the compiler from widening `Value` to fit a wrong value. */
+type Exactly<Value> = [Value][Value extends unknown ? 0 : never];
+
+const PARTITION = { value: 0, min: 0, max: 2 ** 31 - 1 };
+
+/** A table in PostgreSQL whose records reach Quire if and only if the SQL transaction that has written them commits. It holds no connection. */
+export class Outbox {
+  readonly #names: TableNames;
+  readonly #insert: string;
+
+  /** @throws QuireError INVALID_SETTING */
+  constructor(options: OutboxOptions = {}) {
+    checkNames("Outbox", options, ["table", "notify"]);
+    const { table = "quire_outbox", notify = true } = options;
+    if (typeof notify !== "boolean") refuse("notify", `notify is ${JSON.stringify(notify)}; use true or false`);
+    this.#names = tableNames(table);
+    const insert = `INSERT INTO ${this.#names.records} (${WRITTEN_COLUMNS}) VALUES ($1, $2, $3, $4, $5, $6, $7)`;
+    this.#insert = notify ? `WITH inserted AS (${insert}) SELECT pg_notify('${this.#names.channel}', '')` : insert;
+  }
+
+  /** The SQL that `install` runs, for a migration tool. */
+  get definition(): string {
+    return tableDefinition(this.#names);
+  }
+
+  /** Creates the tables unless they exist. Several processes may call it at the same time. */
+  async install(database: SqlClient): Promise<void> {
+    await database.query({ text: this.definition });
+  }
+
+  /**
+   * Writes a record in the SQL transaction that is open on `client`. The topic's serializer and schema apply now. No broker is asked.
+   *
+   * @throws QuireError the errors of `Transaction.send`, which leave the SQL transaction usable; otherwise the error of `pg`
+   */
+  async send<Value>(client: SqlClient, topic: Topic<Value>, value: Exactly<Value>, options: TransactionSendOptions = {}): Promise<void> {
+    await this.#write(client, (tx) => tx.send<Value>(topic, value, options));
+  }
+
+  /** Writes a tombstone, like `Topic.sendTombstone`. @throws QuireError the errors of `send` */
+  async sendTombstone<Value>(client: SqlClient, topic: Topic<Value>, key: Key, options: Omit<TransactionSendOptions, "key"> = {}): Promise<void> {
+    await this.#write(client, (tx) => tx.sendTombstone(topic, key, options));
+  }
+
+  /**
+   * Starts to deliver the records. Any number of processes may do so: one of them delivers, and another takes over when it fails. The relay keeps one
+   * connection of the pool, and closes with `quire`. It survives all failures after its start, and reports them to `onError`.
+   *
+   * @throws QuireError INVALID_SETTING, FEATURE_LEVEL_UNSUPPORTED, PERMISSION_DENIED; or the error of `pg`, for example if the tables do not exist
+   */
+  async relay(quire: Quire, pool: SqlPool, options: RelayOptions = {}): Promise<Relay> {
+    if (typeof quire?.transaction !== "function") refuse("quire", "the first argument of relay must be the result of connect");
+    if (typeof pool?.connect !== "function" || "escapeLiteral" in pool) refuse("pool", "the second argument of relay must be a Pool of pg, not a client");
+    return await Relay.start(quire, pool, this.#names, resolveRelayOptions(options));
+  }
+
+  /** Returns what waits in the outbox, for health checks and alerts. */
+  async status(database: SqlClient): Promise<OutboxStatus> {
+    const { records } = this.#names;
+    const [totals] = await rowsOf<{ pending: string; age: string | null }>(
+      database,
+      `SELECT count(*)::text AS pending, round(extract(epoch FROM clock_timestamp() - min(created_at)) * 1000)::text AS age
+       FROM ${records} WHERE delivered_at IS NULL`,
+    );
+    const undeliverable = await rowsOf<UndeliverableRecord>(
+      database,
+      `SELECT id::text, topic, error FROM ${records} WHERE retry_at IS NOT NULL ORDER BY position LIMIT 1000`,
+    );
+    return { pending: Number(totals?.pending), oldestPendingMs: Number(totals?.age ?? 0), undeliverable };
+  }
+
+  /** Deletes an undeliverable record, so that the later ones of its topic go on. Returns false if no undeliverable record has this id. */
+  async discard(database: SqlClient, id: string): Promise<boolean> {
+    if (typeof id !== "string" || !/^\d{1,18}$/.test(id)) refuse("id", `id is ${JSON.stringify(id)}; use the id of an undeliverable record from status`);
+    return (await rowsOf(database, `DELETE FROM ${this.#names.records} WHERE id = $1 AND retry_at IS NOT NULL RETURNING 1`, [id])).length > 0;
+  }
+
+  /** The relay sends the record in a transaction, so the same checks apply here, while the application can still roll back. */
+  async #write(client: SqlClient, stage: (tx: Transaction) => void): Promise<void> {
+    if (typeof client?.query !== "function" || "idleCount" in client)
+      refuse("client", "the first argument must be the pg client on which the transaction has begun; a pool would commit the record on its own");
+    const tx = new Transaction();
+    stage(tx);
+    for (const { topic, request } of tx.records) {
+      if (request.partition !== undefined) checkNumber("partition", request.partition, PARTITION);
+      await client.query({ text: this.#insert, values: rowValues(topic, request) });
+    }
+  }
+}
