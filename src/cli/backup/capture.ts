@@ -3,7 +3,7 @@ import { QuireError } from "../../base/errors.js";
 import { backupLimits } from "../../base/limits.js";
 import { systemClock } from "../../base/system-ports.js";
 import type { BackupCalls, BackupPartition, CapturedPartition, FinishedJobs, RawQueue } from "../../client/backup/backup-calls.js";
-import type { Quire, TopicDescription } from "../../client/index.js";
+import type { TopicDescription } from "../../client/index.js";
 import { forEachLimited } from "./for-each-limited.js";
 import { chainName, type QueueBackup } from "./manifest.js";
 
@@ -30,8 +30,8 @@ const placesOf = ({ name, topicId, partitions }: Pick<TopicDescription, "name" |
   Array.from({ length: partitions }, (_, partition) => ({ topic: name, topicId, partition }));
 
 /** @throws QuireError NOT_READY if commits have disturbed every attempt; TOPIC_NOT_FOUND and GROUP_NOT_FOUND after a deletion during the capture */
-export async function capture(quire: Quire, calls: BackupCalls, isWanted: (topic: string) => boolean): Promise<Capture> {
-  const list = async (): Promise<TopicDescription[]> => (await quire.topics()).filter(({ name }) => isWanted(name));
+export async function capture(calls: BackupCalls, isWanted: (topic: string) => boolean): Promise<Capture> {
+  const list = async (): Promise<TopicDescription[]> => (await calls.topics()).filter(({ name }) => isWanted(name));
   // The rehearsal finds the leaders and wakes idle partitions. No commit must wait for that, or for a partition that is unavailable.
   let needsPause = hasTransactions((await calls.capture((await list()).flatMap(placesOf))).partitions);
   for (const pauseMs of PAUSES_MS) {

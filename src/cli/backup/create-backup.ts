@@ -56,7 +56,7 @@ export async function createBackup(quire: Quire, destination: Destination, optio
   return await withLock(destination.store, "quire backup create", async (checkLock) => {
     await destination.claim(quire.clusterId);
     const newest = (await destination.ids()).at(-1);
-    const run = new BackupRun(quire, await quire.backupCalls(), destination, options);
+    const run = new BackupRun(await quire.backupCalls(), destination, options);
     await run.begin(newest);
     const access = options.topics.length === 0 ? await readAccess(quire) : undefined;
     const { topics, captured } = await run.copyAll(patterns.matches);
@@ -78,17 +78,15 @@ class BackupRun implements CopyRun {
   chains: Chains = new Map();
   sizes = new Map<string, number>();
   writtenBytes = 0;
-  readonly #quire: Quire;
   readonly #destination: Destination;
   readonly #options: BackupOptions;
   #offsets = { done: 0, total: 0 };
 
-  constructor(quire: Quire, calls: BackupCalls, destination: Destination, options: BackupOptions) {
+  constructor(calls: BackupCalls, destination: Destination, options: BackupOptions) {
     this.calls = calls;
     this.store = destination.store;
     this.chunkBytes = options.chunkBytes ?? CHUNK_BYTES;
     this.signal = options.signal;
-    this.#quire = quire;
     this.#destination = destination;
     this.#options = options;
   }
@@ -137,7 +135,7 @@ class BackupRun implements CopyRun {
   /** Returns undefined if the cluster has deleted something that belongs to the capture. The next attempt copies only what is new, so it is much shorter. */
   async #attempt(isWanted: (topic: string) => boolean, isLast: boolean): Promise<{ topics: TopicBackup[]; captured: Capture } | undefined> {
     try {
-      const captured = await capture(this.#quire, this.calls, isWanted);
+      const captured = await capture(this.calls, isWanted);
       const { topics, outdated } = await this.#copy(captured);
       const compacted = outdated.find(({ outdatedBy }) => outdatedBy === "compaction");
       if (!isLast || compacted === undefined) return isLast || outdated.length === 0 ? { topics, captured } : undefined;

@@ -1,8 +1,9 @@
-import { backupLimits } from "../../base/limits.js";
+import { backupLimits, limits } from "../../base/limits.js";
 import type { QueueSettings } from "../../base/queue-settings.js";
 import type { BackupPartition, CapturedPartition, CaptureJobsResponse } from "../../wire/backup-messages.js";
 import type { ScheduleMessage } from "../../wire/queue-messages.js";
-import { backupService, queueService } from "../../wire/services.js";
+import { adminService, backupService, queueService } from "../../wire/services.js";
+import { type TopicDescription, topicDescription } from "../admin/topic-description.js";
 import { type StoredBatch, storedBatches } from "./chunk-codec.js";
 import { type BackupClient, LeaderCalls } from "./leader-calls.js";
 
@@ -37,6 +38,18 @@ export class BackupCalls {
   constructor(client: BackupClient) {
     this.#client = client;
     this.#leaders = new LeaderCalls(client);
+  }
+
+  /** Asks the controller first, because another broker may not know the newest topics and partitions yet. */
+  async topics(): Promise<TopicDescription[]> {
+    const { calls, cache } = this.#client.metadata;
+    const topics: TopicDescription[] = [];
+    for (let pageToken = ""; ; ) {
+      const page = await calls.callAt(cache.address(cache.controllerNodeId), adminService.ListTopics, { pageToken, pageSize: limits.pageSize }, {});
+      topics.push(...page.topics.map(topicDescription));
+      if (page.nextPageToken === "") return topics;
+      pageToken = page.nextPageToken;
+    }
   }
 
   async pauseCommits(pauseMs: number): Promise<string> {

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { capture } from "../../../src/cli/backup/capture.js";
 import type { BackupCalls, BackupPartition } from "../../../src/client/backup/backup-calls.js";
-import type { Quire } from "../../../src/client/index.js";
 
 test("a capture has the topics and partitions that were created before it has read the progress of the groups", async () => {
   let topics = [{ name: "orders", topicId: "o", partitions: 1 }];
@@ -17,7 +16,7 @@ test("a capture has the topics and partitions that were created before it has re
       return [];
     },
   };
-  const captured = await capture({ topics: async () => topics } as unknown as Quire, calls as unknown as BackupCalls, () => true);
+  const captured = await capture({ ...calls, topics: async () => topics } as unknown as BackupCalls, () => true);
   assert.deepEqual(
     captured.topics.map(({ description, partitions, queues }) => [description.name, partitions.map(({ groups }) => groups.length), queues.length]),
     [
