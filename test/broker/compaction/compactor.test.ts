@@ -10,6 +10,7 @@ import { encodeSteps, type QueueStep } from "../../../src/broker/queues/state/qu
 import { countAbsent } from "../../../src/broker/readable-range.js";
 import { encodeSteps as encodeMarkers } from "../../../src/broker/transactions/steps-codec.js";
 import type { Proposal } from "../../../src/replica/replica-ports.js";
+import { SET } from "../../replica/replica-cluster.js";
 import { MemoryMetrics } from "../../support/memory-metrics.js";
 import { AT, CompactedCluster, keyedBatch, REST_MS } from "./compacted-cluster.js";
 
@@ -185,6 +186,25 @@ test("retention deletes compacted records by their own age, but only if the topi
   await cluster.wait(6 * HOUR_MS);
   await cluster.expire();
   assert.deepEqual(await cluster.read(), ["2:b=2"]);
+});
+
+test("retention completes the newest segment of an idle partition, once, and later deletes its records", async () => {
+  const cluster = await CompactedCluster.start({ cleanup: "delete", retentionMs: 10 * HOUR_MS });
+  for (const manager of cluster.replicas.managers.values()) {
+    manager.update(SET, { segmentBytes: 4 * KIB, segmentAgeMs: HOUR_MS, flush: "batch", flushIntervalMs: 1_000 });
+  }
+  await cluster.write("a=1");
+  const { lastIndex } = cluster.leader.log;
+  const expireAfter = async (hours: number) => {
+    await cluster.wait(hours * HOUR_MS);
+    await cluster.expire();
+    return { entries: cluster.leader.log.lastIndex - lastIndex, records: await cluster.read() };
+  };
+  assert.deepEqual(await expireAfter(0.5), { entries: 0, records: ["0:a=1"] });
+  assert.deepEqual(await expireAfter(1), { entries: 1, records: ["0:a=1"] });
+  assert.deepEqual(await expireAfter(9), { entries: 1, records: ["0:a=1"] });
+  assert.deepEqual(await expireAfter(2), { entries: 2, records: [] });
+  assert.deepEqual(await expireAfter(100), { entries: 2, records: [] });
 });
 
 test("retention by size counts a record once, although the log has old copies of it", async () => {
