@@ -2,7 +2,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatBytes } from "../../src/base/format.js";
 import { LocalCluster } from "../../src/cli/local/local-cluster.js";
-import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
 import { type Quire, type Topic, text } from "../../src/client/index.js";
 import { inMs, printFigure } from "./figures.js";
 import { withCluster } from "./with-cluster.js";
@@ -11,10 +10,11 @@ const BROKERS_AFTER = 6;
 const KB = 1_000;
 /** The partitions hold from one to this many records of 100 kB, so that even counts are not even bytes by themselves. */
 const STORED_RECORDS_MAX = 20;
-const RECORDS_PER_SECOND = 1_000;
+/** Each record is a batch of its own. A thousand a second would keep two slow cores busy without any move. */
+const RECORDS_PER_SECOND = 250;
 const TICK_MS = 20;
 const WAIT_MS_MAX = 600_000;
-const FLAGS = ["--balance-delay-ms", "5s", "--balance-disk-percent-max", "100"];
+const FLAGS = ["--balance-delay-ms", "15s", "--balance-disk-percent-max", "100"];
 
 export async function measureGrow(partitions: number): Promise<void> {
   const start: typeof LocalCluster.start = (options) => LocalCluster.start({ ...options, flags: FLAGS });
@@ -29,9 +29,8 @@ export async function measureGrow(partitions: number): Promise<void> {
       const what = `grow from 3 to ${BROKERS_AFTER} brokers, ${partitions} partitions`;
       printFigure(`${what}: before`, load.takeDelays());
       while (cluster.brokers.length < BROKERS_AFTER) await cluster.join();
-      await untilClusterComplete(cluster.addresses, { brokers: BROKERS_AFTER, timeoutMs: WAIT_MS_MAX });
-      await until(async () => (await quire.admin.broker(BROKERS_AFTER)).replicas > 0);
       printFigure(`${what}: joins`, load.takeDelays());
+      await until(async () => (await quire.admin.moves()).moves.length > 0);
       const startMs = performance.now();
       await quire.admin.waitForMoves();
       printFigure(`${what}: time of the moves`, inMs(performance.now() - startMs));
