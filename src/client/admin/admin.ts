@@ -2,6 +2,7 @@ import { CLEANUPS, usesCompaction } from "../../base/cleanup.js";
 import { QuireError } from "../../base/errors.js";
 import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import { checkTopicName } from "../../base/names.js";
+import { NUMBER_SETTINGS } from "../../base/number-settings.js";
 import { compactionNotEnabled } from "../../base/refusals.js";
 import type { TopicMessage } from "../../wire/admin-messages.js";
 import { adminService, clusterService } from "../../wire/services.js";
@@ -12,7 +13,6 @@ import { type ClusterDescription, clusterDescription } from "./cluster-descripti
 import {
   type CreateTopicOptions,
   type DescribeTopicOptions,
-  NUMBER_SETTINGS,
   settingsMessage,
   type TopicDescription,
   topicDescription,

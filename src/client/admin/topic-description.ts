@@ -1,3 +1,4 @@
+import { NUMBER_SETTINGS } from "../../base/number-settings.js";
 import { cleanupFrom, cleanupNumber, FlushMode, type TopicMessage } from "../../wire/admin-messages.js";
 import type { CallLimits } from "../connection/calls.js";
 import { type ReplicaDescription, replicaDescription } from "./cluster-description.js";
@@ -122,17 +123,6 @@ export interface DescribeTopicOptions extends CallLimits {
    */
   readonly replicaStates?: boolean;
 }
-
-export const NUMBER_SETTINGS = [
-  "retentionMs",
-  "retentionBytes",
-  "segmentBytes",
-  "segmentAgeMs",
-  "flushIntervalMs",
-  "batchBytesMax",
-  "compactionLagMs",
-  "tombstoneRetentionMs",
-] as const;
 
 /** @internal */
 export function settingsMessage({ flush, cleanup, ...numbers }: TopicSettings): Partial<NonNullable<TopicMessage["settings"]>> {

@@ -1,19 +1,10 @@
 import { CLEANUPS } from "../../base/cleanup.js";
+import { NUMBER_SETTINGS } from "../../base/number-settings.js";
 import type { CreateTopicOptions, Quire, ResetGroupOptions, ResetPartition, TopicSettings, UpdateTopicOptions } from "../../client/index.js";
 import { Fields, given } from "./fields.js";
 import type { ResetAnswer } from "./messages.js";
 import type { ApiRequest, Route } from "./routes.js";
 
-const NUMBER_SETTINGS = [
-  "retentionMs",
-  "retentionBytes",
-  "segmentBytes",
-  "segmentAgeMs",
-  "flushIntervalMs",
-  "batchBytesMax",
-  "compactionLagMs",
-  "tombstoneRetentionMs",
-] as const;
 const UPDATE_FIELDS = ["partitions", "writeQuorum", "readQuorum", "settings"] as const;
 const CREATE_FIELDS = [...UPDATE_FIELDS, "name", "replicas", "validateOnly", "ifNotExists"] as const;
 const TOPICS_PER_RESET = 1_000;
