@@ -1,28 +1,29 @@
 // Functions for all scripts. They are in JavaScript and use no packages, because they run before dependencies are
 // installed and code is compiled.
 import { spawnSync } from "node:child_process";
-import { existsSync, statSync } from "node:fs";
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 export const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 
-/** On Windows, npm and the programs of packages are command files, which need a shell. */
 const IS_WINDOWS = process.platform === "win32";
 
 /**
- *  * Runs a command in the project's folder, and ends this process if it fails. With `quiet`, output is shown only in that case.
+ * Runs a command in the project's folder, and ends this process if it fails. With `quiet`, output is shown only in that case.
  * @param {string} command
  * @param {readonly string[]} args
  * @param {{ quiet?: boolean, doing?: string }} [options]
  */
 export function run(command, args, { quiet = false, doing = [command, ...args].join(" ") } = {}) {
-  const result = spawnSync(IS_WINDOWS ? `"${command}"` : command, args, {
+  // On Windows, npm is a command file, which needs a shell.
+  const shell = IS_WINDOWS && command === "npm";
+  const result = spawnSync(shell ? [command, ...args.map((arg) => `"${arg}"`)].join(" ") : command, shell ? [] : args, {
     cwd: root,
     encoding: "utf8",
     stdio: quiet ? ["ignore", "pipe", "pipe"] : "inherit",
     maxBuffer: 64 * 1024 * 1024,
-    shell: IS_WINDOWS,
+    shell,
   });
   if (result.status === 0) return;
   if (quiet) process.stderr.write(`${result.stdout ?? ""}${result.stderr ?? ""}`);
@@ -36,7 +37,24 @@ export function run(command, args, { quiet = false, doing = [command, ...args].j
  * @param {readonly string[]} args
  * @param {{ quiet?: boolean, doing?: string }} [options]
  */
-export const runTool = (name, args, options) => run(join(root, "node_modules", ".bin", name), args, { doing: [name, ...args].join(" "), ...options });
+export function runTool(name, args, options) {
+  const described = { doing: [name, ...args].join(" "), ...options };
+  // On Windows, `.bin` contains command files. Their shell would split arguments at spaces, and expand `%`.
+  if (IS_WINDOWS) run(process.execPath, [scriptOf(name), ...args], described);
+  else run(join(root, "node_modules", ".bin", name), args, described);
+}
+
+/**
+ * Returns the JavaScript file of a program of an installed package.
+ * @param {string} name
+ */
+function scriptOf(name) {
+  const { packages } = JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8"));
+  for (const [folder, { bin }] of Object.entries(packages)) {
+    if (bin?.[name] !== undefined && folder.lastIndexOf("node_modules") === 0) return join(root, folder, bin[name]);
+  }
+  throw new Error(`no package in package-lock.json has the program ${name}`);
+}
 
 /** Installs the dependencies in the lockfile, unless that was done after its last change. */
 export function ensureInstalled() {

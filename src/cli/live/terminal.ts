@@ -57,6 +57,7 @@ export function openTerminal(): Terminal {
   if (hasKeys) emitKeypressEvents(stdin);
   show();
   const suspend = (): void => {
+    if (process.platform === "win32") return;
     hide();
     // Like a terminal, this suspends the whole job, for example also npx, for which the shell waits.
     process.kill(0, "SIGTSTP");

@@ -140,9 +140,9 @@ export class BrokerProcess {
     });
     // The broker stops when the channel to this process closes. A stop signal could end the broker immediately: the
     // Ctrl-C of a terminal also reaches the broker, and the stop signal would then be the second one. SIGCONT only
-    // resumes a suspended broker, which could not stop otherwise.
+    // resumes a suspended broker, which could not stop otherwise. Windows does not have this signal.
     if (child.connected) child.disconnect();
-    child.kill("SIGCONT");
+    if (process.platform !== "win32") child.kill("SIGCONT");
     await this.#ended;
     timer.cancel();
     return isClean;

@@ -20,7 +20,7 @@ export class LocalPlayground implements Playground {
     return this.#brokers.map((broker) => ({ nodeId: broker.nodeId, address: broker.address, state: this.#stateOf(broker) }));
   }
 
-  /** @throws QuireError INVALID_FIELD, or NOT_READY if the broker does not start */
+  /** @throws QuireError INVALID_FIELD; NOT_READY if the broker does not start; UNSUPPORTED for a pause on Windows */
   async change(nodeId: number, action: PlaygroundAction): Promise<void> {
     const broker = this.#brokers.find((each) => each.nodeId === nodeId);
     if (broker === undefined) throw new QuireError("INVALID_FIELD", `there is no broker ${nodeId}`);
@@ -44,6 +44,7 @@ export class LocalPlayground implements Playground {
       case "start":
         return await broker.start();
       case "pause":
+        if (process.platform === "win32") throw new QuireError("UNSUPPORTED", "Windows has no signal that pauses a process; kill the broker instead");
         broker.signal("SIGSTOP");
         this.#paused.set(broker, resumeOnExit(broker.pid));
         void broker.gone().then(() => this.#forgetPause(broker));

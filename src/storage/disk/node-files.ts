@@ -1,12 +1,17 @@
 import fs from "node:fs";
 import fsp from "node:fs/promises";
 import { freeBytesOf, sizeBytesOf } from "../../base/disk-room.js";
+import { holdProcess, systemClock } from "../../base/system-ports.js";
 import { type Files, firstBytesOf, type OpenFile, type OpenMode, totalBytes } from "../files.js";
 import { BLOCK_BYTES } from "./direct-file.js";
 import { DirectReader } from "./direct-read.js";
 import { DirectWriter } from "./direct-write.js";
 
 const FLAGS: Record<OpenMode, string> = { read: "r", write: "r+", create: "wx+", replace: "w+" };
+
+/** On Windows, a file cannot be replaced while another program, such as a virus scanner, has it open. These are the errors, and the pauses between attempts. */
+const IN_USE_CODES: ReadonlySet<unknown> = new Set(["EPERM", "EACCES", "EBUSY"]);
+const IN_USE_PAUSES_MS = [10, 50, 250, 1_000] as const;
 
 const isMissing = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === "ENOENT";
 
@@ -98,15 +103,17 @@ export const nodeFiles: Files = {
     await fsp.mkdir(path, { recursive: true });
   },
 
-  removeFolder: (path) => fsp.rm(path, { recursive: true, force: true }),
+  removeFolder: (path) => whenUnused(() => fsp.rm(path, { recursive: true, force: true })),
 
-  rename: (from, to) => fsp.rename(from, to),
+  rename: (from, to) => whenUnused(() => fsp.rename(from, to)),
 
   async remove(path) {
-    await orUndefined(fsp.unlink(path));
+    await orUndefined(whenUnused(() => fsp.unlink(path)));
   },
 
   async syncFolder(path) {
+    // Windows refuses to sync a folder that is open for reading, with EPERM.
+    if (process.platform === "win32") return;
     const handle = await fsp.open(path, "r");
     try {
       await handle.sync();
@@ -120,6 +127,20 @@ export const nodeFiles: Files = {
     return { sizeBytes: sizeBytesOf(path, stats), freeBytes: freeBytesOf(path, stats) };
   },
 };
+
+async function whenUnused(change: () => Promise<void>): Promise<void> {
+  for (const pauseMs of process.platform === "win32" ? IN_USE_PAUSES_MS : []) {
+    try {
+      return await change();
+    } catch (error) {
+      if (!IN_USE_CODES.has((error as NodeJS.ErrnoException).code)) throw error;
+    }
+    const release = holdProcess();
+    await new Promise<void>((resolve) => systemClock.after(pauseMs, resolve));
+    release();
+  }
+  await change();
+}
 
 async function orUndefined<T>(attempt: Promise<T>): Promise<T | undefined> {
   try {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,6 +9,7 @@ import { BrokerProcess } from "../../../src/cli/local/broker-process.js";
 import { freePorts } from "../../../src/cli/local/free-ports.js";
 import { LocalPlayground } from "../../../src/cli/local/local-playground.js";
 import { connect } from "../../../src/client/index.js";
+import { pretendPlatform } from "../../support/pretend-platform.js";
 import { until } from "../../support/until.js";
 
 test("a broker can be paused, resumed, killed and started again, and a paused one can be stopped", async (t) => {
@@ -53,6 +54,15 @@ test("a broker can be paused, resumed, killed and started again, and a paused on
   await playground.change(1, "pause");
   assert.equal(await broker.stop(), true);
   assert.equal(state(), "stopped");
+
+  await playground.change(1, "start");
+  await t.test("on Windows, a broker is not paused, and stops without a signal", async (windows) => {
+    pretendPlatform(windows, "win32");
+    const kill = windows.mock.method(ChildProcess.prototype, "kill");
+    await assert.rejects(playground.change(1, "pause"), { reason: "UNSUPPORTED" });
+    assert.equal(await broker.stop(), true);
+    assert.equal(kill.mock.callCount(), 0);
+  });
 });
 
 test("a suspended process continues when the process that has suspended it is killed", async (t) => {
