@@ -1,7 +1,7 @@
 // The modules of dist that are made of other files than TypeScript. A `.d.ts` in src declares each.
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { bundleBroker } from "./broker-bundle.mjs";
+import { bundleBroker, bundleClient } from "./bundles.mjs";
 import { root, runTool } from "./project.mjs";
 
 const PUBLIC_FILES = ["admin", "backup", "cluster", "copy", "fetch", "group", "operations", "produce", "queue", "security", "statistics", "transaction"].map(
@@ -40,8 +40,9 @@ export async function writeDescriptors() {
   write(dist("wire/descriptors.js"), `export const services = ${JSON.stringify(services)};\nexport const types = ${JSON.stringify(types)};\n`);
 }
 
-export async function writeBrokerBundle() {
+export async function writeBundles() {
   write(dist("node/broker-bundle.js"), await bundleBroker());
+  write(dist("client/client-bundle.js"), await bundleClient());
 }
 
 /**

@@ -13,6 +13,7 @@ import { measureFailover, measureFirstRecord, measureRestart } from "./failover.
 import { printFigure } from "./figures.js";
 import { measureGroup } from "./groups.js";
 import { measureGrow } from "./grow.js";
+import { measureLoading } from "./loading.js";
 import { measureManyUsers } from "./many-users.js";
 import { measureMemory, measureMemoryOfPartitions } from "./memory.js";
 import { measureMonitoringCost } from "./monitoring-cost.js";
@@ -29,6 +30,7 @@ const MIB = 1024 * 1024;
 /** By the name on the command line. Without names, all of them run. */
 const MEASUREMENTS: Readonly<Record<string, () => Promise<void>>> = {
   "first-record": measureFirstRecord,
+  loading: measureLoading,
   failover: () => measureFailover({ kills: 10, pauses: 4 }),
   restart: () => measureRestart(2_000 * MIB),
   rolling: () => measureRolling(partitions ?? 48),

@@ -6,13 +6,7 @@ import { type ConnectOptions, resolveOptions } from "./connect-options.js";
 import { startMemberThread } from "./consume/start-member-thread.js";
 import { Quire } from "./quire.js";
 
-/**
- * Connects to a cluster. Resolves when a broker has sent the cluster metadata. An open client keeps the process alive until it is closed.
- *
- * @throws QuireError INVALID_SETTING if an option is invalid; INVALID_NAME if `producer` is not a valid name; UNSUPPORTED if the compression cannot be loaded;
- * BROKER_UNREACHABLE, or the last error of a broker, if no broker sends the metadata within `connectTimeoutMs`. Without waiting for this limit: TLS_FAILED if TLS
- * fails with every broker; ENCRYPTION_REQUIRED, CREDENTIALS_REQUIRED, CREDENTIALS_REFUSED, CREDENTIALS_EXPIRED
- */
+/** Connects through the real network. `load-and-connect.ts` has the public function. */
 export const connect = (options: ConnectOptions): Promise<Quire> => connectWith(options, systemClientPorts);
 
 /** @internal */

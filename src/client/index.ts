@@ -40,7 +40,6 @@ export type {
 } from "./admin/topic-description.js";
 export type { OpenTransaction, TransactionList, Transactions } from "./admin/transactions.js";
 export type { CloseOnSignalOptions } from "./close-on-signal.js";
-export { connect } from "./connect.js";
 export type { ConnectOptions } from "./connect-options.js";
 export type { CallLimits } from "./connection/calls.js";
 export type { ThrottleEvent } from "./connection/throttle-dial.js";
@@ -55,6 +54,7 @@ export type {
 } from "./consume/consume-options.js";
 export type { AssignedPartition, Consumer, PausedPartition } from "./consume/consumer.js";
 export { type Handler, type HandlerContext, HandlerFailure, type TransactionalContext, type TransactionalHandler } from "./consume/handler.js";
+export { connect } from "./load-and-connect.js";
 export type { SendAllOptions, SendAllResult } from "./produce/send-all.js";
 export type { SendJobOptions } from "./produce/send-job-options.js";
 export type { Headers, Key, SendOptions, SendResult, TombstoneOptions } from "./produce/send-options.js";

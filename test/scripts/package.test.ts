@@ -1,10 +1,19 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
-import { posix } from "node:path";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join, posix } from "node:path";
 import { before, test } from "node:test";
 
+/** The oldest release for the client, and for the other entry points. */
 const TYPESCRIPT = "5.0.4";
+const TYPESCRIPT_OF_ALL = "5.4.5";
+
+const manifest = JSON.parse(readFileSync("package.json", "utf8")) as {
+  bin: { quire: string };
+  exports: Record<string, string | { types: string; default: string }>;
+  typesVersions?: { "*": Record<string, readonly string[]> };
+};
+const entryPoints = Object.entries(manifest.exports).flatMap(([path, files]) => (typeof files === "string" ? [] : [{ path, ...files }]));
 
 function run(command: string, args: readonly string[]): { readonly code: number | null; readonly output: string } {
   const { status, stdout } = spawnSync(command, args, { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"], maxBuffer: 16 * 1024 * 1024 });
@@ -30,8 +39,7 @@ test("the links and source maps in the package lead to files of the package", ()
 });
 
 test("the package contains the files that its package.json names, and no tests", () => {
-  const { bin, exports } = JSON.parse(readFileSync("package.json", "utf8")) as { bin: { quire: string }; exports: { ".": Record<string, string> } };
-  for (const file of [bin.quire, ...Object.values(exports["."])]) assert.ok(packed.has(posix.normalize(file)), file);
+  for (const file of [manifest.bin.quire, ...entryPoints.flatMap((entry) => [entry.types, entry.default])]) assert.ok(packed.has(posix.normalize(file)), file);
   assert.deepEqual(
     [...packed].filter((file) => /(^|\/)test\//.test(file)),
     [],
@@ -54,4 +62,24 @@ test(`the client's declarations compile with TypeScript ${TYPESCRIPT}`, (context
     "dist/src/client/index.d.ts",
   ]);
   assert.equal(output, "");
+});
+
+test("the resolution node10, which ignores exports, finds the types of every entry point", () => {
+  for (const { path, types } of entryPoints.filter((entry) => entry.path !== ".")) {
+    assert.equal(posix.normalize(manifest.typesVersions?.["*"][path.slice(2)]?.[0] ?? ""), posix.normalize(types), path);
+  }
+});
+
+test(`the packed declarations of all entry points compile with TypeScript ${TYPESCRIPT_OF_ALL}, without skipLibCheck`, (context) => {
+  // The folder is in the project, so that the declarations find the types of Node and of the peer dependencies.
+  const folder = mkdtempSync(join("dist", "packed-"));
+  context.after(() => rmSync(folder, { recursive: true, force: true }));
+  for (const file of packed) if (file === "package.json" || file.endsWith(".d.ts")) cpSync(file, join(folder, "node_modules", "quiremq", file));
+  writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
+  const program = join(folder, "program.ts");
+  writeFileSync(program, entryPoints.map(({ path }, at) => `export * as entry${at} from "${posix.join("quiremq", path)}";\n`).join(""));
+  const tsc = ["--yes", `--package=typescript@${TYPESCRIPT_OF_ALL}`, "--", "tsc"];
+  if (!run("npx", [...tsc, "--version"]).output.includes(TYPESCRIPT_OF_ALL)) return context.skip(`npm cannot download TypeScript ${TYPESCRIPT_OF_ALL} here`);
+  const options = ["--noEmit", "--strict", "--module", "nodenext", "--target", "es2022", "--lib", "es2022", "--types", "node"];
+  assert.deepEqual(run("npx", [...tsc, ...options, program]), { code: 0, output: "" });
 });

@@ -1,0 +1,62 @@
+// Creates the modules that `src/node/broker-bundle.d.ts` and `src/client/client-bundle.d.ts` declare. Packages are not part of them.
+import { readFileSync } from "node:fs";
+import { dirname, join, relative, sep } from "node:path";
+import { root } from "./project.mjs";
+
+const SOURCE = join(root, "dist", "src");
+/** The command line loads these folders too. A second copy of their classes would break `instanceof`. */
+const SHARED_FOLDERS = ["base", "config", "observe"];
+
+/** Returns the text of the broker's bundle. */
+export const bundleBroker = () =>
+  bundle(join(SOURCE, "node", "broker.js"), (file) => SHARED_FOLDERS.some((folder) => file.startsWith(join(SOURCE, folder, sep))));
+
+/** Returns the text of the client's bundle. It shares the modules of the public index, whose classes programs test with `instanceof`. */
+export function bundleClient() {
+  const shared = importedBy(join(SOURCE, "client", "index.js"));
+  // Only clients with consumers or workers load this large module.
+  shared.add(join(SOURCE, "client", "consume", "member-thread-program.js"));
+  return bundle(join(SOURCE, "client", "connect.js"), (file) => shared.has(file));
+}
+
+/**
+ * Returns a compiled module and all modules of the project that it loads with static imports.
+ *
+ * @param {string} entry
+ */
+function importedBy(entry) {
+  const files = new Set([entry]);
+  // Iterating a set includes the elements that are added meanwhile.
+  for (const file of files) {
+    for (const [, path = ""] of readFileSync(file, "utf8").matchAll(/^(?:import|export) (?:.* from )?"(\.[^"]+)";/gm)) files.add(join(dirname(file), path));
+  }
+  return files;
+}
+
+/**
+ * Returns the text of a module for the folder of `entry`. Leaves out the shared modules, and those that find files relative to their own place.
+ *
+ * @param {string} entry
+ * @param {(file: string) => boolean} isShared
+ */
+async function bundle(entry, isShared) {
+  /** @param {import("esbuild").OnResolveArgs} imported */
+  const separate = ({ path, resolveDir }) => {
+    const file = join(resolveDir, path);
+    if (!isShared(file) && !readFileSync(file, "utf8").includes("import.meta")) return undefined;
+    return { path: `./${relative(dirname(entry), file).replaceAll(sep, "/")}`, external: true };
+  };
+  const { build } = await import("esbuild");
+  const { outputFiles } = await build({
+    absWorkingDir: SOURCE,
+    entryPoints: [entry],
+    bundle: true,
+    platform: "node",
+    format: "esm",
+    target: "node20",
+    packages: "external",
+    write: false,
+    plugins: [{ name: "separate modules", setup: (bundler) => bundler.onResolve({ filter: /^\./ }, separate) }],
+  });
+  return outputFiles[0]?.text ?? "";
+}

@@ -1,0 +1,15 @@
+import type { ConnectOptions } from "./connect-options.js";
+import type { Quire } from "./quire.js";
+
+/**
+ * Connects to a cluster. Resolves when a broker has sent the cluster metadata. An open client keeps the process alive until it is closed. The first call also
+ * loads gRPC and most of the client, so that a program that imports the package and never connects does not pay for them.
+ *
+ * @throws QuireError INVALID_SETTING if an option is invalid; INVALID_NAME if `producer` is not a valid name; UNSUPPORTED if the compression cannot be loaded;
+ * BROKER_UNREACHABLE, or the last error of a broker, if no broker sends the metadata within `connectTimeoutMs`. Without waiting for this limit: TLS_FAILED if TLS
+ * fails with every broker; ENCRYPTION_REQUIRED, CREDENTIALS_REQUIRED, CREDENTIALS_REFUSED, CREDENTIALS_EXPIRED
+ */
+export async function connect(options: ConnectOptions): Promise<Quire> {
+  const client = await import("./client-bundle.js");
+  return await client.connect(options);
+}
