@@ -3,9 +3,9 @@ import { after, before, type TestContext, test } from "node:test";
 import type pg from "pg";
 import { type Quire, QuireError, text } from "../../src/client/index.js";
 import { Outbox } from "../../src/outbox/index.js";
+import { startTestCluster, type TestCluster } from "../../src/testing/index.js";
 import { PostgresServer, withoutPostgres as skip } from "../support/postgres-server.js";
 import { until } from "../support/until.js";
-import { TestCluster } from "../system/test-cluster.js";
 import { PausingPool, Scene, type Step } from "./harness.js";
 
 let cluster: TestCluster;
@@ -16,11 +16,10 @@ before(async () => {
   if (skip) return;
   server = await PostgresServer.start();
   pool = server.pool({ max: 20 });
-  cluster = await TestCluster.start();
-  await cluster.untilComplete();
+  cluster = await startTestCluster({ seed: 1 });
   quire = await cluster.connect();
 });
-after(() => Promise.all([cluster?.[Symbol.asyncDispose](), server?.[Symbol.asyncDispose]()]));
+after(() => Promise.all([cluster?.stop(), server?.[Symbol.asyncDispose]()]));
 
 const create = (context: TestContext, partitions = 1): Promise<Scene> => Scene.create(context, quire, pool, partitions);
 
@@ -284,7 +283,7 @@ test("concurrent writers, competing relays, broken connections and a dead broker
   // Leases that expire in the middle of deliveries make the relays compete.
   for (const client of [quire, await cluster.connect(), await cluster.connect()])
     await scene.relay({ quire: client, pool: relays, leaseMs: 100, recordsMax: 25 });
-  const faults = new Map<number, () => Promise<unknown>>([[30, () => cluster.kill(2)]]);
+  const faults = new Map<number, () => unknown>([[30, () => cluster.kill(2)]]);
   for (const at of [10, 20, 40]) faults.set(at, () => pool.query("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'relays'"));
   const write = async (writer: number): Promise<void> => {
     for (let at = 0; at < 50; at++) {

@@ -3,18 +3,17 @@ import { once } from "node:events";
 import { after, before, test } from "node:test";
 import { type Quire, type QuireError, type Topic, text } from "../../../src/client/index.js";
 import { PENDING_MAX } from "../../../src/client/request/requester.js";
+import { startTestCluster, type TestCluster } from "../../../src/testing/index.js";
 import { until } from "../../support/until.js";
-import { TestCluster } from "../../system/test-cluster.js";
 
 let cluster: TestCluster;
 let caller: Quire;
 let service: Quire;
 before(async () => {
-  cluster = await TestCluster.start();
-  await cluster.untilComplete();
+  cluster = await startTestCluster({ seed: 1 });
   [caller, service] = await Promise.all([cluster.connect(), cluster.connect()]);
 });
-after(() => cluster[Symbol.asyncDispose]());
+after(() => cluster.stop());
 
 const PATIENT = { timeoutMs: 120_000 };
 
@@ -83,7 +82,7 @@ test("cancellation and the deadline reach the signal of a running handler", asyn
   const [requests, served] = await create<string>("running");
   const controller = new AbortController();
   const reasons = new Map<string, string>();
-  await using _ = await served.respond("slow", async (value, { signal }) => {
+  await using responder = await served.respond("slow", async (value, { signal }) => {
     if (value === "cancel") controller.abort();
     await once(signal, "abort");
     reasons.set(value, (signal.reason as QuireError).reason);
@@ -91,7 +90,9 @@ test("cancellation and the deadline reach the signal of a running handler", asyn
 
   await assert.rejects(requests.request("cancel", { ...PATIENT, signal: controller.signal }), { name: "AbortError" });
   await until(() => reasons.get("cancel") === "JOB_CANCELLED");
-  const expiring = assert.rejects(requests.request("expire", { timeoutMs: 2_000 }), { reason: "DEADLINE" });
+  const expiring = assert.rejects(requests.request("expire", PATIENT), { reason: "DEADLINE" });
+  await until(() => responder.running === 1);
+  await cluster.clock.advance(PATIENT.timeoutMs + 1_000);
   await expiring;
   await until(() => reasons.get("expire") === "DEADLINE");
 });
@@ -139,6 +140,16 @@ test("a missing topic gets no reply topic, and invalid options are refused", asy
   await assert.rejects(caller.topic("x".repeat(245)).request(1), { reason: "INVALID_NAME" });
 });
 
+test("a request is answered after the client's inbox has closed for idleness", async () => {
+  const [requests, served] = await create<string>("idle");
+  await using _ = await served.respond("idler", (value) => value);
+  assert.equal(await requests.request("before", PATIENT), "before");
+
+  await cluster.clock.advance("61 seconds");
+
+  assert.equal(await requests.request("after", PATIENT), "after");
+});
+
 test("pending requests are bounded, and end with their client", async () => {
   await create("bounded");
   const client = await cluster.connect();
@@ -154,11 +165,10 @@ test("pending requests are bounded, and end with their client", async () => {
 
 test("a request is answered although the leader of the reply topic dies while its handler runs", async () => {
   const [requests, served] = await create<string>("failover");
-  let killed: unknown;
+  let killed: number | undefined;
   await using _ = await served.respond("survivor", async (value) => {
-    const [partition] = await service.topic("failover.replies").partitions();
-    killed ??= cluster.kill(partition?.leader as number);
-    await killed;
+    killed ??= (await service.topic("failover.replies").partitions())[0]?.leader as number;
+    cluster.kill(killed);
     return value;
   });
 
