@@ -197,6 +197,24 @@ test("a record for a missing topic holds up only its topic, and arrives once alt
   assert.deepEqual((await scene.outbox.status(pool)).undeliverable, []);
 });
 
+test("a delivery that is committed but not closed is not repeated, even if Quire would now refuse one of its records", { skip }, async (context) => {
+  const scene = await create(context);
+  const doomed = quire.topic(`${scene.name}-doomed`);
+  await doomed.create();
+  await scene.write([1]);
+  await scene.write(["a"], doomed);
+  const dead = new PausingPool(pool, { when: "before", statement: CLOSE });
+  await scene.relay({ pool: dead });
+  await until(() => dead.isPaused);
+  await doomed.delete();
+
+  await scene.relay({ quire: await cluster.connect() });
+  await until(async () => scene.errors.length > 0 || (await scene.outbox.status(pool)).pending === 0);
+
+  assert.deepEqual(await scene.values(), [1]);
+  assert.deepEqual(scene.errors, []);
+});
+
 test("a record that is too large for its topic stays until it is discarded, and then its successors follow", { skip }, async (context) => {
   const scene = await create(context);
   await scene.topic.update({ settings: { batchBytesMax: 2_048 } });
