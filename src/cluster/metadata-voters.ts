@@ -34,6 +34,7 @@ export function planVoters(brokers: readonly VoterCandidate[], founders: number)
       Number(!isUsable(broker)),
       voters.filter(({ rack }) => rack !== "" && rack === broker.rack).length,
       Number(!broker.isChosen),
+      Number(!broker.isAlive),
       Number(!successors.has(broker.nodeId)),
       Number(broker.state !== undefined),
       broker.nodeId,

@@ -45,6 +45,7 @@ test("the voters are in as many racks as possible", () => {
   const [a, b, c] = [{ rack: "a" }, { rack: "b" }, { rack: "c" }];
   assert.deepEqual(planVoters([voter(1, a), voter(2, b), voter(3, { ...c, ...LEAVING }), other(4, a), other(5, c)], 3), [1, 2, 5]);
   assert.deepEqual(planVoters([voter(1, a), voter(2, a), voter(3, b), other(4, c)], 3), [1, 3, 4]);
+  assert.deepEqual(planVoters([voter(1, { ...a, ...DOWN }), voter(2, a), voter(3, b), other(4, c)], 3), [2, 3, 4]);
 });
 
 test("a choice has no leaving broker, and is not changed again while the brokers stay the same", () => {
