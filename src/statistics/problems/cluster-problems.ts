@@ -31,17 +31,19 @@ export function* brokersDown({ now, seen }: Findings): Iterable<Problem> {
     yield {
       kind: "BROKER_DOWN",
       summary: `Broker ${info.nodeId} is down or unreachable${effect === "" ? "" : `: ${effect}`}`,
-      remedy: remedyFor(info),
+      remedy: remedyFor(info, isControlled),
       sinceMs: seen.since(isDown(info.nodeId)),
       nodeId: info.nodeId,
     };
   }
 }
 
-function remedyFor({ nodeId, address, state, incarnation }: BrokerState["info"]): string {
+function remedyFor({ nodeId, address, state, incarnation }: BrokerState["info"], isControlled: boolean): string {
   if (state === "leaving") return `Wait until its removal is complete; \`quire broker remove ${nodeId}\` shows the progress`;
   if (isLost({ incarnation })) return `Start it with an empty data folder, or add a broker and run \`quire broker replace ${nodeId} NEW\``;
   const start = `Start the broker at ${address} again; if it runs, check its network, and if it does not start, read the end of its log`;
+  // Only a controller can replace a broker.
+  if (!isControlled) return `${start}. If the missing brokers are lost for good, \`quire doctor\` on a remaining one explains the recovery`;
   return `${start}. If it is lost for good, add a broker and run \`quire broker replace ${nodeId} NEW\``;
 }
 

@@ -54,7 +54,7 @@ const cases: readonly Case[] = [
     },
     problems: [
       ["BROKER_DOWN", /Broker 2 .*: 6 partitions accept no records, and the cluster has no controller/],
-      ["BROKER_DOWN", /Broker 3/],
+      ["BROKER_DOWN", /Broker 3 .*`quire doctor` on a remaining one/],
     ],
   },
   {
