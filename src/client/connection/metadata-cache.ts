@@ -91,7 +91,7 @@ export class MetadataCache {
   leader(topic: string, partition: number): { readonly nodeId: number; readonly term: number; readonly address: string } | undefined {
     const route = this.#topics.get(topic)?.partitions[partition];
     const address = route === undefined ? undefined : this.#brokers.get(route.nodeId)?.address;
-    return route === undefined || address === undefined ? undefined : { ...route, address };
+    return route === undefined || address === undefined ? undefined : { nodeId: route.nodeId, term: route.term, address };
   }
 
   address(nodeId: number): string | undefined {

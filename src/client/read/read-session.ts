@@ -117,9 +117,10 @@ export class ReadSession {
 
   /** Returns the credit of a batch to its broker, which can then send more. */
   release({ batch, connection, callNumber }: FetchedBatch): void {
+    // A call to `#subscribe` visits every partition, so it is made only if a subscription may be waiting for room.
+    if (!this.#subscriptionParts.hasRoom()) this.#schedule();
     this.#bytes -= batch.body.length;
     connection.release(batch.body.length, callNumber);
-    this.#schedule();
   }
 
   /** Starts to read a partition at `position`. If the session already reads the partition, its batches are dropped first. */
