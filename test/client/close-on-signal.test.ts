@@ -1,13 +1,15 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { connect as connectSocket } from "node:net";
+import { type AddressInfo, connect as connectSocket, createServer } from "node:net";
 import { describe, type TestContext, test } from "node:test";
+import { connect } from "../../src/client/index.js";
 import { startFakeCluster } from "../support/fake-broker.js";
 import type { FakeCluster } from "../support/fake-cluster.js";
 import { connected, until } from "./harness.js";
 
 const CLIENT = new URL("../../src/client/index.js", import.meta.url).href;
+const TESTING = new URL("../../src/testing/index.js", import.meta.url).href;
 
 /** Runs a module in a process of its own. It can use `connect`, `brokers`, and `signalled()`, which resolves at the next SIGTERM. */
 function run(context: TestContext, brokers: readonly string[], body: string) {
@@ -70,6 +72,27 @@ describe("a process with a client", { concurrency: 3, skip: process.platform ===
     assert.deepEqual(cluster.values("out"), ["buffered"]);
     assert.equal(cluster.groups.committed("g", "in/0"), 1);
     assert.equal(cluster.groups.group("g").members.size, 0);
+  });
+
+  test("completes its running job at SIGTERM, and leaves the next one to other workers", async (context) => {
+    const { child, printed, ended } = run(
+      context,
+      [],
+      `const cluster = await (await import(${JSON.stringify(TESTING)})).startTestCluster({ brokers: 1 });
+      const [quire, other] = [await cluster.connect(), await cluster.connect()];
+      const closed = quire.closeOnSignal();
+      const signal = signalled();
+      await other.topic("jobs").create({ partitions: 1 });
+      await other.topic("jobs").sendAll(["first", "second"]);
+      const worker = await quire.topic("jobs").work("g", (value) => { console.log(value); return signal; }, { concurrency: 1 });
+      await Promise.all([closed, worker.done]);
+      console.log(worker.results.accepted);
+      console.log(await new Promise((resolve) => other.topic("jobs").work("g", resolve, { concurrency: 1 })));
+      await cluster.stop();`,
+    );
+    await printed("first");
+    child.kill("SIGTERM");
+    assert.deepEqual(await ended(), { code: 0, lines: ["first", "1", "second"] });
   });
 
   for (const fault of ["kill", "freeze"] as const) {
@@ -153,6 +176,27 @@ describe("a process with a client", { concurrency: 3, skip: process.platform ===
     assert.deepEqual(await ended(), { code: 0, lines: ["BROKER_UNREACHABLE"] });
   });
 });
+
+for (const tls of [false, true]) {
+  test(`a client closes its connection ${tls ? "with" : "without"} TLS to a listener that never answers`, async (context) => {
+    let open = 0;
+    let hasAccepted = false;
+    const server = createServer((socket) => {
+      open += 1;
+      hasAccepted = true;
+      socket.resume().on("close", () => (open -= 1));
+      socket.on("error", () => {});
+    }).listen(0, "127.0.0.1");
+    context.after(() => void server.close());
+    await once(server, "listening");
+    const controller = new AbortController();
+    const connecting = connect({ brokers: [`127.0.0.1:${(server.address() as AddressInfo).port}`], tls, signal: controller.signal });
+    await until(() => hasAccepted);
+    controller.abort();
+    await assert.rejects(connecting, { name: "AbortError" });
+    await until(() => open === 0);
+  });
+}
 
 test("clients share one listener for each signal, which is removed when the last one is closed", async (context) => {
   const listeners = (): number[] => [process.listenerCount("SIGTERM"), process.listenerCount("SIGINT")];
