@@ -66,6 +66,9 @@ export const REASONS = {
   ALREADY_PROCESSED: row("FAILED_PRECONDITION", "never", "topic partition group committed"),
   /** The program uses a transaction of the client after its end, or inside another one. */
   INVALID_TRANSACTION: row("FAILED_PRECONDITION", "never"),
+  /** A record has a later schema version than the program that reads it. */
+  SCHEMA_TOO_NEW: row("FAILED_PRECONDITION", "never", "topic partition offset version knownVersion"),
+  SCHEMA_INCOMPATIBLE: row("FAILED_PRECONDITION", "never", "subject compatibility"),
   /** The partition does not end at the offset that a copy expects. */
   END_OFFSET_MISMATCH: row("FAILED_PRECONDITION", "never", "topic partition endOffset"),
   /** The partition has records that do not come from the source of a copy. */
@@ -126,6 +129,7 @@ export const REASONS = {
   GROUP_NOT_FOUND: row("NOT_FOUND", "never", "topic partition group memberId generation"),
   PRODUCER_NOT_FOUND: row("NOT_FOUND", "never", "producerId"),
   SCHEDULE_NOT_FOUND: row("NOT_FOUND", "never", "topic schedule"),
+  SCHEMA_NOT_FOUND: row("NOT_FOUND", "never", "subject version"),
   BROKER_NOT_FOUND: row("NOT_FOUND", "never", "nodeId"),
   USER_NOT_FOUND: row("NOT_FOUND", "never", "user"),
   TOKEN_NOT_FOUND: row("NOT_FOUND", "never", "user id"),
@@ -147,6 +151,10 @@ export const REASONS = {
   ),
   INVALID_SETTING: row("INVALID_ARGUMENT", "never", "setting"),
   INVALID_SCHEDULE: row("INVALID_ARGUMENT", "never", "field"),
+  /** The text of a schema cannot be parsed. */
+  INVALID_SCHEMA: row("INVALID_ARGUMENT", "never"),
+  /** A value does not fit the schema of its topic. `fields` has the paths and the messages of the validator. */
+  SCHEMA_VIOLATION: row("INVALID_ARGUMENT", "never", "topic partition offset"),
   INVALID_PAGE_TOKEN: row("INVALID_ARGUMENT", "never", "field"),
   UNSUPPORTED: row("UNIMPLEMENTED", "never", "compression field"),
   // Backups. Only the command line reports these.

@@ -71,6 +71,8 @@ export type { Offsets, OffsetsOptions, ReadFrom, ReadOptions, ReadTo } from "./r
 export type { Reader } from "./read/reader.js";
 export type { ReceivedBatch, ReceivedRecord, RecordHeader } from "./read/received-record.js";
 export type { RequestContext, RequestHandler, RequestOptions, RespondOptions } from "./request/request-options.js";
+export type { OnInvalid, SchemaTopicOptions } from "./schema/schema-options.js";
+export type { StandardSchema } from "./schema/standard-schema.js";
 export { bytes, json, type Serializer, text } from "./serializers.js";
 export type { Table, TableWriteOptions } from "./table/table.js";
 export type { TableOptions } from "./table/table-options.js";

@@ -33,6 +33,8 @@ import { Workers } from "./queue/workers.js";
 import { OffsetLookup } from "./read/offset-lookup.js";
 import { type ReplyTopic, replyTopicName, unconverted } from "./request/reply-topic.js";
 import { Requester } from "./request/requester.js";
+import { SCHEMA_NAMES, type SchemaTopicOptions } from "./schema/schema-options.js";
+import { TopicSchema } from "./schema/topic-schema.js";
 import { json, type Serializer } from "./serializers.js";
 import { Topic } from "./topic.js";
 import { Tracing } from "./tracing/tracing.js";
@@ -52,6 +54,8 @@ export interface TopicOptions<Value> {
  * - `closing`: `close` was called, or `closeOnSignal` has received a signal.
  */
 export type ClientState = "ready" | "disconnected" | "closing" | "closed";
+
+const TOPIC_NAMES = ["serializer", ...SCHEMA_NAMES];
 
 /** A client that is connected to a cluster. `connect` creates it. */
 export class Quire implements AsyncDisposable {
@@ -79,6 +83,7 @@ export class Quire implements AsyncDisposable {
   readonly #closing = new AbortController();
   /** Aborted to end all waits of `close`. */
   readonly #givingUp = new AbortController();
+  readonly #topicOfBytes = (name: string): Topic<Uint8Array | undefined> => this.topic(name, { serializer: unchanged });
   readonly #releaseProcess: () => void;
   #closed: Promise<void> | undefined;
 
@@ -117,7 +122,7 @@ export class Quire implements AsyncDisposable {
     this.#consumers = new Consumers({
       ...shared,
       transactions: this.#transactionRunner,
-      topicOfBytes: (topic) => this.topic(topic, { serializer: unchanged }),
+      topicOfBytes: this.#topicOfBytes,
     });
     this.#requester = new Requester({ ...shared, logger: options.logger, replyTopicOf: this.#replyTopicOf });
     this.#releaseProcess = ports.hold();
@@ -172,16 +177,22 @@ export class Quire implements AsyncDisposable {
   }
 
   /**
-   * Returns an object that sends and reads the records of a topic, and administers the topic. Sends no request, so the topic need not exist yet.
+   * Returns an object that sends and reads the records of a topic, and administers the topic. Sends no request, so the topic need not exist yet. With
+   * `schema`, values are validated when they are sent and read, and their types are those of the schema.
    *
    * @throws QuireError INVALID_NAME, INVALID_SETTING
    */
-  topic<Value = unknown>(name: string, options: TopicOptions<Value> = {}): Topic<Value> {
+  topic<Input, Output>(name: string, options: SchemaTopicOptions<Input, Output>): Topic<Output, Input>;
+  topic<Value = unknown>(name: string, options?: TopicOptions<Value>): Topic<Value>;
+  topic(name: string, options: Partial<SchemaTopicOptions<unknown, unknown>> = {}): Topic<unknown> {
     checkTopicName(name);
-    checkNames("topic", options, ["serializer"]);
-    return new Topic<Value>({
+    checkNames("topic", options, TOPIC_NAMES);
+    const schema = SCHEMA_NAMES.some((option) => options[option] !== undefined)
+      ? new TopicSchema(options as SchemaTopicOptions<unknown, unknown>, { topic: name, logger: this.#options.logger, topicOfBytes: this.#topicOfBytes })
+      : undefined;
+    return new Topic({
       topic: name,
-      serializer: options.serializer ?? json<Value>(),
+      serializer: schema ?? options.serializer ?? json(),
       options: this.#options,
       ports: this.#ports,
       metadata: this.#metadata,
@@ -342,6 +353,7 @@ export class Quire implements AsyncDisposable {
     const flushed = Promise.all([this.flush(), this.#transactionRunner.stop()]);
     const timeout = recordsMs === undefined ? givenUp : pause(this.#ports.clock, recordsMs, this.#closing.signal);
     await Promise.race([flushed, timeout, givenUp]);
+    for (const writer of this.#writers.values()) writer.close();
     this.#producer.close();
     this.#closing.abort(closedError());
     this.#committer.close();

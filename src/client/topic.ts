@@ -34,6 +34,7 @@ import { ensureReplyTopic, type ReplyTopic } from "./request/reply-topic.js";
 import type { RequestHandler, RequestOptions, RespondOptions } from "./request/request-options.js";
 import type { Requester } from "./request/requester.js";
 import { respond, workOptionsOf } from "./request/responder.js";
+import type { Serializer } from "./serializers.js";
 import { Table } from "./table/table.js";
 import type { TableOptions } from "./table/table-options.js";
 import type { AddHeaders, Tracing } from "./tracing/tracing.js";
@@ -51,15 +52,21 @@ export interface TopicParts<Value> extends ReaderParts<Value> {
   readonly replyTopicOf: (topic: string) => ReplyTopic;
 }
 
-/** Sends and reads the records of one topic, and administers the topic. `Quire.topic` returns this object. */
-export class Topic<Value> {
+/**
+ * Sends and reads the records of one topic, and administers the topic. `Quire.topic` returns this object.
+ *
+ * `Value` is the type of the values that are read, and `Input` of those that are sent. They differ if a schema has defaults or transformations.
+ */
+export class Topic<Value, Input = Value> {
   readonly name: string;
   readonly #parts: TopicParts<Value>;
+  readonly #inputSerializer: Serializer<Input>;
 
   /** @internal */
   constructor(parts: TopicParts<Value>) {
     this.name = parts.topic;
     this.#parts = parts;
+    this.#inputSerializer = parts.serializer as Serializer<unknown> as Serializer<Input>;
   }
 
   /**
@@ -68,16 +75,16 @@ export class Topic<Value> {
    *
    * While the send buffer is full, records wait for room. Await the promise to limit the program to the speed of the brokers.
    *
-   * @throws QuireError INVALID_SETTING, INVALID_FIELD, RECORD_TOO_LARGE, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, BUFFER_FULL, LEADER_UNKNOWN,
+   * @throws QuireError INVALID_SETTING, INVALID_FIELD, SCHEMA_VIOLATION, RECORD_TOO_LARGE, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, BUFFER_FULL, LEADER_UNKNOWN,
    * WRITE_OUTCOME_UNKNOWN, PRODUCER_FENCED if another client uses the same producer name, CANCELLED if the client is closed, or the error of the last attempt
    */
-  send(value: Value, options: SendOptions = {}): Promise<SendResult> {
+  send(value: Input, options: SendOptions = {}): Promise<SendResult> {
     return new Promise((resolve, reject) => {
       checkSendOptions(options);
-      const { serializer, writer, ports, tracing } = this.#parts;
+      const { writer, ports, tracing } = this.#parts;
       const { signal } = options;
       signal?.throwIfAborted();
-      const request = writeRequest(value, serializer, ports.clock.wallMs(), options, options);
+      const request = writeRequest(value, this.#inputSerializer, ports.clock.wallMs(), options, options);
       const isTraced = tracing.isActive;
       if (signal === undefined && !isTraced) return writer.write(request, new SendCompletion(resolve, reject, request.timestampMs), ports.clock.monotonicMs());
       const write = (written: WriteRequest): Promise<SendResult> => {
@@ -103,10 +110,11 @@ export class Topic<Value> {
     return new Topic({ ...this.#parts, serializer: { serialize: () => undefined, deserialize: () => undefined } });
   }
 
-  /** Returns the record that a transaction sends for a value. @internal */
-  prepare(value: Value, options: SendOptions): WriteRequest {
-    const { serializer, ports, tracing } = this.#parts;
-    const request = writeRequest(value, serializer, ports.clock.wallMs(), options, options);
+  /** Returns the record that a transaction sends for a value. If its `validation` is set, the caller must await it. @internal */
+  prepare(value: Input, options: SendOptions): WriteRequest {
+    const { ports, tracing } = this.#parts;
+    const request = writeRequest(value, this.#inputSerializer, ports.clock.wallMs(), options, options);
+    if (request.validation instanceof Error) throw request.validation;
     return tracing.isActive ? tracing.stage(this.name, request) : request;
   }
 
@@ -117,10 +125,10 @@ export class Topic<Value> {
    * @throws QuireError the first failure. If a sent record was rejected, `sendAll` first waits for the outcomes of all sent records. `details.acknowledged` and
    * `details.notAcknowledged` then count the records.
    */
-  async sendAll(values: Iterable<Value> | AsyncIterable<Value>, options: SendAllOptions<Value> = {}): Promise<SendAllResult> {
-    const { serializer, writer, ports, tracing } = this.#parts;
-    const send = (sendOptions: SendAllOptions<Value>, addHeaders?: AddHeaders): Promise<SendAllResult> =>
-      sendAll(values, sendOptions, { serializer, writer, clock: ports.clock, addHeaders });
+  async sendAll(values: Iterable<Input> | AsyncIterable<Input>, options: SendAllOptions<Input> = {}): Promise<SendAllResult> {
+    const { writer, ports, tracing } = this.#parts;
+    const send = (sendOptions: SendAllOptions<Input>, addHeaders?: AddHeaders): Promise<SendAllResult> =>
+      sendAll(values, sendOptions, { serializer: this.#inputSerializer, writer, clock: ports.clock, addHeaders });
     return await (tracing.isActive ? tracing.sendAll(this.name, options, send) : send(options));
   }
 
@@ -142,7 +150,7 @@ export class Topic<Value> {
    *
    * @throws QuireError INVALID_SETTING, TOPIC_NOT_FOUND, TABLE_FULL, DEADLINE
    */
-  table(options: TableOptions = {}): Promise<Table<Value>> {
+  table(options: TableOptions = {}): Promise<Table<Value, Input>> {
     return Table.open({ ...this.#parts, send: this.send.bind(this), sendTombstone: this.sendTombstone.bind(this) }, options);
   }
 
@@ -202,7 +210,7 @@ export class Topic<Value> {
    * @throws QuireError REQUEST_FAILED if the responder's handler has thrown, DEADLINE, BUFFER_FULL if 10,000 requests of this client are pending, or the
    * errors of `send`
    */
-  request<Reply = unknown>(value: Value, options: RequestOptions<Reply> = {}): Promise<Reply> {
+  request<Reply = unknown>(value: Input, options: RequestOptions<Reply> = {}): Promise<Reply> {
     return this.#parts.requester.request(this, value, options);
   }
 
@@ -233,8 +241,8 @@ export class Topic<Value> {
    *
    * @throws QuireError INVALID_NAME, INVALID_SETTING, INVALID_SCHEDULE, RECORD_TOO_LARGE, TOPIC_NOT_FOUND, FEATURE_LEVEL_UNSUPPORTED
    */
-  schedule(name: string, value: Value, options: ScheduleOptions): Promise<ScheduleDescription> {
-    return this.#parts.schedules.set(this.name, name, value, this.#parts.serializer, options);
+  schedule(name: string, value: Input, options: ScheduleOptions): Promise<ScheduleDescription> {
+    return this.#parts.schedules.set(this.name, name, value, this.#inputSerializer, options);
   }
 
   /** Deletes a schedule. @throws QuireError SCHEDULE_NOT_FOUND */

@@ -70,12 +70,17 @@ export class Outbox {
    *
    * @throws QuireError the errors of `Transaction.send`, which leave the SQL transaction usable; otherwise the error of `pg`
    */
-  async send<Value>(client: SqlClient, topic: Topic<Value>, value: Exactly<Value>, options: TransactionSendOptions = {}): Promise<void> {
-    await this.#write(client, (tx) => tx.send<Value>(topic, value, options));
+  async send<Value, Input = Value>(client: SqlClient, topic: Topic<Value, Input>, value: Exactly<Input>, options: TransactionSendOptions = {}): Promise<void> {
+    await this.#write(client, (tx) => tx.send<Value, Input>(topic, value, options));
   }
 
   /** Writes a tombstone, like `Topic.sendTombstone`. @throws QuireError the errors of `send` */
-  async sendTombstone<Value>(client: SqlClient, topic: Topic<Value>, key: Key, options: Omit<TransactionSendOptions, "key"> = {}): Promise<void> {
+  async sendTombstone<Value, Input = Value>(
+    client: SqlClient,
+    topic: Topic<Value, Input>,
+    key: Key,
+    options: Omit<TransactionSendOptions, "key"> = {},
+  ): Promise<void> {
     await this.#write(client, (tx) => tx.sendTombstone(topic, key, options));
   }
 
@@ -118,6 +123,8 @@ export class Outbox {
       refuse("client", "the first argument must be the pg client on which the transaction has begun; a pool would commit the record on its own");
     const tx = new Transaction();
     stage(tx);
+    const validation = tx.validated();
+    if (validation !== undefined) await validation;
     for (const { topic, request } of tx.records) {
       if (request.partition !== undefined) checkNumber("partition", request.partition, PARTITION);
       await client.query({ text: this.#insert, values: rowValues(topic, request) });

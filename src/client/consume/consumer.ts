@@ -9,6 +9,7 @@ import type { ClientOptions } from "../connect-options.js";
 import { type Connections, closedError } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
 import { latest } from "../read/topic-position.js";
+import { schemaOf } from "../schema/topic-schema.js";
 import type { Serializer } from "../serializers.js";
 import type { Tracing } from "../tracing/tracing.js";
 import type { Committer } from "../transaction/committer.js";
@@ -73,6 +74,7 @@ export class Consumer implements AsyncDisposable {
   /**
    * Resolves after `close`. Rejects if an error ends the consumer:
    * - a `HandlerFailure` if a record failed in every attempt and `onFailure` is `stop`
+   * - a QuireError SCHEMA_VIOLATION if a record does not fit the schema, `onInvalid` is `refuse` and `onFailure` is `stop`
    * - a QuireError DEADLINE if a handler call takes longer than `progressTimeoutMs`
    * - a QuireError MEMBER_FENCED if another consumer uses the same `instance`
    * - a QuireError PERMISSION_DENIED, CREDENTIALS_REFUSED or CREDENTIALS_EXPIRED if the client loses its access
@@ -122,6 +124,7 @@ export class Consumer implements AsyncDisposable {
       activity,
       ports,
       logger,
+      schema: schemaOf(serializer),
       sendDeadLetter: parts.sendDeadLetter,
     });
     const shared = { group, memberId: this.memberId, options: clientOptions, ports, metadata, connections };

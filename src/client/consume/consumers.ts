@@ -1,5 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { closedError } from "../connection/connections.js";
+import { checkedHandler } from "../schema/checked-reading.js";
+import { schemaOf } from "../schema/topic-schema.js";
 import type { Serializer } from "../serializers.js";
 import type { Topic } from "../topic.js";
 import { checkTransactionsEnabled } from "../transaction/check-transactions-enabled.js";
@@ -7,7 +9,7 @@ import type { TransactionRunner } from "../transaction/transaction-runner.js";
 import type { ResolvedConsumeOptions } from "./consume-options.js";
 import { Consumer, type ConsumerParts } from "./consumer.js";
 import { sendDeadLetter } from "./dead-letters.js";
-import type { Handler } from "./handler.js";
+import type { Handler, TransactionalContext } from "./handler.js";
 
 export interface ConsumersParts extends Omit<ConsumerParts, "sendDeadLetter" | "onEnd"> {
   readonly closing: AbortSignal;
@@ -32,7 +34,8 @@ export class Consumers {
     options.signal?.throwIfAborted();
     const { group, topics, onFailure, signal } = options;
     const { tracing, topicOfBytes } = this.#parts;
-    const needed = typeof onFailure === "object" ? [...topics, onFailure.deadLetter] : topics;
+    const schema = schemaOf(serializer);
+    const needed = [...topics, ...(typeof onFailure === "object" ? [onFailure.deadLetter] : []), ...(schema?.deadLetterTopics ?? [])];
     // Rejects if a topic does not exist. Otherwise, a missing dead-letter topic would be noticed only after a record has failed in every attempt.
     await Promise.all(needed.map((topic) => this.#parts.metadata.topic(topic, signal === undefined ? {} : { signal })));
     if (options.isTransactional) checkTransactionsEnabled(this.#parts.metadata);
@@ -43,8 +46,9 @@ export class Consumers {
         tracing.sendFailed(record, (replaced) => sendDeadLetter(topicOfBytes(deadLetterTopic), record, failure, { group, replaced, tx })),
       onEnd: (consumer) => void this.#consumers.delete(consumer),
     };
-    const guarded = options.isTransactional ? this.#parts.transactions.guard(handler) : handler;
-    const consumer = new Consumer(options, parts, serializer as Serializer<unknown>, guarded as Handler<unknown>);
+    const guarded = options.isTransactional ? this.#parts.transactions.guard(handler, (context) => (context as TransactionalContext).tx) : handler;
+    const checked = schema === undefined ? guarded : checkedHandler(schema, guarded);
+    const consumer = new Consumer(options, parts, serializer as Serializer<unknown>, checked as Handler<unknown>);
     this.#consumers.add(consumer);
     await consumer.joined();
     return consumer;

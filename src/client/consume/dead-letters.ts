@@ -18,7 +18,7 @@ export interface DeadLetterParts {
 export async function sendDeadLetter(
   deadLetterTopic: Topic<Uint8Array | undefined>,
   record: ReceivedRecord<unknown>,
-  failure: HandlerFailure,
+  failure: Pick<HandlerFailure, "cause" | "attempts">,
   { group, replaced, tx }: DeadLetterParts,
 ): Promise<void> {
   const { keyBytes, valueBytes, headers, topic, partition, offset, timestampMs } = record;

@@ -4,6 +4,7 @@ import { pause } from "../abortable.js";
 import type { ClientPorts } from "../client-ports.js";
 import { retryDelayMs } from "../connection/retry.js";
 import type { ReceivedRecord } from "../read/received-record.js";
+import type { TopicSchema } from "../schema/topic-schema.js";
 import type { Transaction } from "../transaction/transaction.js";
 import type { ResolvedConsumeOptions } from "./consume-options.js";
 import { type Handler, type HandlerContext, HandlerFailure, isThenable, messageOf } from "./handler.js";
@@ -28,6 +29,7 @@ export interface HandlerRunnerParts<Value> {
   readonly activity: HandlerActivity;
   readonly ports: ClientPorts;
   readonly logger: Logger;
+  readonly schema?: TopicSchema | undefined;
   readonly sendDeadLetter: (deadLetterTopic: string, record: ReceivedRecord<unknown>, failure: HandlerFailure, tx: Transaction | undefined) => Promise<void>;
 }
 
@@ -79,13 +81,14 @@ export class HandlerRunner<Value> {
   }
 
   async #retry(record: ReceivedRecord<Value>, partition: HandledPartition, thrown: unknown): Promise<boolean> {
-    const { options, activity, ports, logger } = this.#parts;
+    const { options, activity, ports, logger, schema } = this.#parts;
     const { attempts, delayMsMin, delayMsMax } = options.retries;
     const delays = { retryDelayMsMin: delayMsMin, retryDelayMsMax: delayMsMax };
     let failure = thrown;
     for (let attempt = 1; ; attempt++) {
       // A handler may throw because its signal was aborted. This does not count as a failure of the record.
       if (partition.signal.aborted) return false;
+      if (schema?.refusalOf(record) !== undefined) return await this.#leaveOut(schema, record, new HandlerFailure(record, attempt, failure), partition);
       if (attempt >= attempts) return await this.#giveUp(record, new HandlerFailure(record, attempt, failure), partition.beginTransaction());
       if (partition.isStopping) return false;
       const { topic, offset } = record;
@@ -104,6 +107,17 @@ export class HandlerRunner<Value> {
 
   async #call(record: ReceivedRecord<Value>, partition: HandledPartition, attempt: number): Promise<unknown> {
     return await this.#parts.handler(record, partition.context(record, attempt));
+  }
+
+  /** Applies `onInvalid` to a record that does not fit the schema. A retry would find the same problem. */
+  async #leaveOut(schema: TopicSchema, record: ReceivedRecord<Value>, failure: HandlerFailure, partition: HandledPartition): Promise<boolean> {
+    const { options, logger, sendDeadLetter } = this.#parts;
+    const onInvalid = schema.onInvalid === "refuse" ? options.onFailure : schema.onInvalid;
+    if (onInvalid === "stop") throw failure.cause;
+    const tx = partition.beginTransaction();
+    if (onInvalid !== "skip") await sendDeadLetter(onInvalid.deadLetter, record, failure, tx);
+    logger.warn({ group: options.group, error: messageOf(failure.cause), onInvalid }, "a record does not fit the schema; skipping it");
+    return true;
   }
 
   async #giveUp(record: ReceivedRecord<Value>, failure: HandlerFailure, tx: Transaction | undefined): Promise<boolean> {

@@ -5,6 +5,8 @@ import type { Slots } from "../../base/slots.js";
 import type { ClientPorts } from "../client-ports.js";
 import { BodyDecompressor } from "../compression/body-decompressor.js";
 import { ReceivedBatch, type ReceivedRecord } from "../read/received-record.js";
+import { endOfKnownVersions } from "../schema/checked-reading.js";
+import { schemaOf } from "../schema/topic-schema.js";
 import type { Serializer } from "../serializers.js";
 import { Transaction } from "../transaction/transaction.js";
 import type { ResolvedConsumeOptions } from "./consume-options.js";
@@ -196,23 +198,38 @@ export class PartitionProcessor<Value> implements HandledPartition {
 
   /** Processes a batch. Returns whether all its records were handled. */
   async #processBatch(buffered: BufferedBatch): Promise<boolean> {
-    const { reader, serializer } = this.#parts;
+    const { reader, serializer, options, commits } = this.#parts;
     const { topic, partition } = this;
     this.#highWatermark = Math.max(this.#highWatermark, buffered.highWatermark);
     if (buffered.from === buffered.to) return this.#passGap(buffered.to);
     const body = this.#decompressor.body(buffered, reader.peek(partition));
     const batch = new ReceivedBatch({ ...buffered, topic, partition }, buffered.batch, body instanceof Promise ? await body : body, serializer);
     const records = batch[Symbol.iterator]();
+    const schema = schemaOf(serializer);
+    // A record that is left for a newer program must not be committed ahead.
+    const end = schema !== undefined && options.commit === "before" ? endOfKnownVersions(schema, batch) : batch.to;
     for (;;) {
       const record = this.#next(records, batch);
       if (record === undefined) return true;
-      if (!(await this.#mayBegin(record, batch.to)) || !(await this.#handle(record))) return false;
+      const newer = schema?.tooNew(record);
+      if (newer !== undefined) return await this.#leaveForNewer(record, newer);
+      if (!(await this.#mayBegin(record, end)) || !(await this.#handle(record))) return false;
+      // The program never sees an invalid record, so it cannot commit it.
+      if (options.commit === "manual" && schema?.refusalOf(record) !== undefined) commits.markGap(record.offset, record.offset + 1);
       this.#tx?.end();
       this.#handled(record.offset, record.offset + 1, this.#tx);
       const room = this.#transactions?.room();
       if (room !== undefined) await room;
       if (++this.#recordsInTurn % RECORDS_PER_TURN_CHECK === 0) await this.#yieldTurn();
     }
+  }
+
+  /** Waits until the partition is released. During a rolling deployment, a newer instance of the program then continues at this record. */
+  async #leaveForNewer({ offset }: ReceivedRecord<Value>, error: QuireError): Promise<false> {
+    this.#position = offset;
+    this.#parts.logger.warn({ group: this.#parts.options.group, error: error.message }, "a partition waits for a consumer with a newer schema version");
+    while (!this.#isStopping) await this.#change();
+    return false;
   }
 
   /**

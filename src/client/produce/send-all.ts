@@ -196,6 +196,7 @@ class BulkCompletion implements Completion {
     if (failure === undefined) return { records: this.#acknowledged, partitions: this.#partitions };
     throw new QuireError(failure.reason, `${this.#acknowledged} of ${this.#sent} records were acknowledged; the first failure: ${failure.message}`, {
       cause: failure,
+      fields: failure.fields,
       details: { ...failure.details, acknowledged: this.#acknowledged, notAcknowledged: this.#rejected },
     });
   }

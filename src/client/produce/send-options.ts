@@ -2,6 +2,7 @@ import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import type { HeaderContent } from "../../wire/records-codec.js";
 import { checkNames, refuse } from "../option-checks.js";
+import { schemaOf, type TopicSchema } from "../schema/topic-schema.js";
 import type { Serializer } from "../serializers.js";
 import type { Completion } from "./outgoing-batch.js";
 import { JOB_NAMES, jobOptionsOf, type SendJobOptions } from "./send-job-options.js";
@@ -60,7 +61,7 @@ export function writeRequest<Value>(
   { key, headers, timestampMs, partition }: RecordOptions,
   job: SendJobOptions | undefined,
 ): WriteRequest {
-  return {
+  const request = {
     key: key === undefined ? undefined : keyBytes(key),
     value: checkValue(serializer.serialize(value)),
     headers: headers === undefined ? NO_HEADERS : headerList(headers),
@@ -68,6 +69,14 @@ export function writeRequest<Value>(
     partition,
     job: job === undefined ? undefined : jobOptionsOf(job, nowMs),
   };
+  const schema = schemaOf(serializer);
+  return schema === undefined ? request : validated(request, schema);
+}
+
+/** A record that is passed on with the headers of another one must not keep that record's version. */
+function validated(request: WriteRequest, schema: TopicSchema): WriteRequest {
+  const headers = headerList([...request.headers.filter(({ key }) => key !== schema.header.key), schema.header]);
+  return { ...request, headers, validation: schema.checkSent(request.value) };
 }
 
 /** The options of `Topic.send`, except the key. */

@@ -7,6 +7,7 @@ import type { ClientOptions } from "../connect-options.js";
 import { closedError } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
 import type { MetadataCache, TopicRoute } from "../connection/metadata-cache.js";
+import type { Verdict } from "../schema/topic-schema.js";
 import { AdaptiveLinger } from "./adaptive-linger.js";
 import type { Completion, OutgoingRecord } from "./outgoing-batch.js";
 import type { PartitionProducer } from "./partition-producer.js";
@@ -14,12 +15,16 @@ import { Partitioner } from "./partitioner.js";
 import type { Producer } from "./producer.js";
 import { RECORD_ENVELOPE_BYTES, recordSize, recordSizeAtMost } from "./record-size.js";
 import { RouteLookups } from "./route-lookups.js";
+import type { WaitingSend } from "./send-buffer.js";
+import { ValidationQueue } from "./validation-queue.js";
 
 export interface WriteRequest extends OutgoingRecord {
   /** The partition that the program has chosen. Undefined if the client chooses one. */
   readonly partition: number | undefined;
   /** The same request without the headers that tracing has added, if any. */
   readonly untraced?: WriteRequest;
+  /** Set if the schema of the topic has refused the value, or has not answered yet. */
+  readonly validation?: Verdict;
 }
 
 /** Writes the records of one topic: waits for room in the send buffer, checks the size of each record, and chooses its partition. */
@@ -35,6 +40,7 @@ export class TopicWriter {
   /** The producers of the partitions, by partition number. Each is created when it is first needed. */
   readonly #partitions: PartitionProducer[] = [];
   readonly #lookups: RouteLookups;
+  readonly #validations: ValidationQueue;
 
   constructor(topic: string, options: ClientOptions, ports: ClientPorts, metadata: Metadata, producer: Producer) {
     this.#topic = topic;
@@ -45,17 +51,22 @@ export class TopicWriter {
     this.#adaptiveLinger = new AdaptiveLinger(options.batchBytes);
     this.#partitioner = new Partitioner(ports.random, options.batchBytes, (partition) => this.#partitions[partition]?.size ?? 0);
     this.#lookups = new RouteLookups(topic, options, metadata, producer.buffer);
+    this.#validations = new ValidationQueue(topic, options, ports.clock);
   }
 
   /**
    * Whether a record can be added now, without a wait for room or for a lookup of the topic. The record may still have to wait for a lookup of its partition.
    */
   get hasRoom(): boolean {
-    return this.#isOpen && this.#lookups.hasRoom;
+    return this.#isOpen && this.#lookups.hasRoom && this.#validations.isEmpty;
   }
 
   get #isOpen(): boolean {
-    return !this.#producer.isStopped && !this.#lookups.hasTopic && this.#metadata.cache.topic(this.#topic) !== undefined && this.#producer.buffer.hasRoom;
+    return !this.#producer.isStopped && this.#isRouted && this.#producer.buffer.hasRoom;
+  }
+
+  get #isRouted(): boolean {
+    return !this.#lookups.hasTopic && this.#metadata.cache.topic(this.#topic) !== undefined;
   }
 
   /**
@@ -64,7 +75,8 @@ export class TopicWriter {
    * @param sentMs the monotonic time at which the program sent the record
    */
   write(request: WriteRequest, completion: Completion, sentMs: number): void {
-    if (this.#isOpen) this.#append(request, completion, sentMs);
+    if (request.validation !== undefined || !this.#validations.isEmpty) this.#writeValidated(request, completion, sentMs);
+    else if (this.#isOpen) this.#append(request, completion, sentMs);
     else {
       const admit = (): void => this.#append(request, completion, sentMs);
       this.#wait({ sentMs, admit, refuse: (error: QuireError) => completion.rejected(error, 1) }, request);
@@ -78,6 +90,13 @@ export class TopicWriter {
    */
   room(): Promise<void> {
     if (this.hasRoom) return Promise.resolve();
+    // `sendAll` must learn that a value is invalid before it sends the next one.
+    if (!this.#validations.isEmpty) return this.#validations.settled().then(() => this.#roomInBuffer());
+    return this.#roomInBuffer();
+  }
+
+  #roomInBuffer(): Promise<void> {
+    if (this.#isOpen && this.#lookups.hasRoom) return Promise.resolve();
     // The memory is full of records whose partitions are being looked up.
     if (this.#isOpen) return this.#lookups.settled().then(() => this.room());
     return new Promise((resolve, reject) => this.#wait({ sentMs: this.#ports.clock.monotonicMs(), admit: resolve, refuse: reject }));
@@ -87,14 +106,34 @@ export class TopicWriter {
     return this.#lookups.hasPartitions;
   }
 
-  /** Resolves when the current lookups of the topic and its partitions have ended. */
+  /** Resolves when the current validations, and the lookups of the topic and its partitions, have ended. */
   lookupsDone(): Promise<void> {
-    return this.#lookups.settled();
+    return this.#validations.isEmpty ? this.#lookups.settled() : this.#validations.settled().then(() => this.#lookups.settled());
   }
 
-  #wait(send: Parameters<RouteLookups["waitForTopic"]>[0], request?: WriteRequest): void {
+  /** Rejects the records that still wait for a validator. */
+  close(): void {
+    if (!this.#validations.isEmpty) this.#validations.close(closedError());
+  }
+
+  /** A record that was sent before the client began to close is written even if its validation ends afterwards. */
+  #writeValidated(request: WriteRequest, completion: Completion, sentMs: number): void {
+    const { validation } = request;
+    const refuse = (error: QuireError): void => completion.rejected(error, 1);
+    if (validation instanceof QuireError) return refuse(validation);
+    if (this.#producer.isStopped) return refuse(closedError());
+    const append = (): void => this.#append(request, completion, sentMs);
+    const admit = (): void => (this.#isRouted && this.#producer.buffer.hasRoom ? append() : this.#enqueue({ sentMs, admit: append, refuse }, request));
+    this.#validations.add({ sentMs, admit, refuse }, recordSize(request), validation);
+  }
+
+  #wait(send: WaitingSend, request?: WriteRequest): void {
     if (this.#producer.isStopped) send.refuse(closedError());
-    else if (!this.#lookups.hasTopic && this.#metadata.cache.topic(this.#topic) !== undefined) this.#producer.buffer.wait(send);
+    else this.#enqueue(send, request);
+  }
+
+  #enqueue(send: WaitingSend, request: WriteRequest | undefined): void {
+    if (this.#isRouted) this.#producer.buffer.wait(send);
     else this.#lookups.waitForTopic(send, request === undefined ? RECORD_ENVELOPE_BYTES : recordSize(request));
   }
 

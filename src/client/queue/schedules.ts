@@ -2,6 +2,7 @@ import { queueLimits } from "../../base/limits.js";
 import { checkScheduleName } from "../../base/names.js";
 import type { ScheduleMessage } from "../../wire/queue-messages.js";
 import { queueService } from "../../wire/services.js";
+import { abortable } from "../abortable.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, checkNumber, refuse } from "../option-checks.js";
@@ -58,6 +59,9 @@ export class Schedules {
     if (typeof cron !== "string" || typeof timeZone !== "string") refuse("cron", "cron and timeZone must be strings");
     if (everyMs !== undefined) checkNumber("everyMs", everyMs, INTERVAL);
     const record = writeRequest(value, serializer, 0, options, options);
+    const { validation } = record;
+    const invalid = validation instanceof Promise ? await (options.signal === undefined ? validation : abortable(validation, options.signal)) : validation;
+    if (invalid !== undefined) throw invalid;
     const schedule = {
       topic,
       name,

@@ -4,6 +4,8 @@ import { queueService } from "../../wire/services.js";
 import { abortable } from "../abortable.js";
 import { closedError } from "../connection/connections.js";
 import type { MemberHandles } from "../consume/member-handles.js";
+import { checkedJobs } from "../schema/checked-reading.js";
+import { schemaOf } from "../schema/topic-schema.js";
 import type { Serializer } from "../serializers.js";
 import type { Tracing } from "../tracing/tracing.js";
 import { checkTransactionsEnabled } from "../transaction/check-transactions-enabled.js";
@@ -46,6 +48,8 @@ export class Workers {
     const limits = { timeoutMs: this.#parts.options.adminTimeoutMs, ...(signal && { signal }) };
     if (options.isTransactional) checkTransactionsEnabled(metadata);
     await metadata.topic(topic, limits);
+    const schema = schemaOf(serializer);
+    for (const needed of schema?.deadLetterTopics ?? []) await metadata.topic(needed, limits);
     const { queue } = await metadata.calls.call(queueService.ConfigureQueue, { topic, group, settings, fromLatest }, limits).catch(rethrowWithOptionName);
     if (this.#isClosed) throw closedError();
     const id = ports.random.uuid();
@@ -59,8 +63,9 @@ export class Workers {
       renewal.stop();
       throw thrown;
     }
-    const guarded = options.isTransactional ? this.#parts.transactions.guard(handler) : handler;
-    const call = (job: Job<unknown>): unknown => guarded((options.defersValue ? undefined : job.value) as Value, job as Job<Value>);
+    const guarded = options.isTransactional ? this.#parts.transactions.guard(handler, (job) => job.usedTx) : handler;
+    const unchecked = (job: Job<unknown>): unknown => guarded((options.defersValue ? undefined : job.value) as Value, job as Job<Value>);
+    const call = schema === undefined ? unchecked : checkedJobs(schema, group, this.#parts.options.logger, unchecked);
     const worker: Worker = new Worker(options, {
       ...this.#parts,
       id,

@@ -8,6 +8,8 @@ import type { CallLimits } from "../connection/calls.js";
 import type { Connections } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
 import type { TopicRoute } from "../connection/metadata-cache.js";
+import { checkedBatches } from "../schema/checked-reading.js";
+import { schemaOf } from "../schema/topic-schema.js";
 import type { Serializer } from "../serializers.js";
 import { OffsetLookup } from "./offset-lookup.js";
 import { checkReadOptions, isUncommitted, partitionsToRead, type ReadOptions, startTimeOf } from "./read-options.js";
@@ -31,7 +33,7 @@ export interface ReaderParts<Value> {
  * leader, it continues at the next record.
  *
  * The iteration ends when every partition has reached `to`, or when the reader or the client is closed. It throws the reason of an aborted signal, or a
- * QuireError if retries do not help, for example TOPIC_NOT_FOUND, OFFSET_OUT_OF_RANGE or CORRUPT_BATCH.
+ * QuireError if retries do not help, for example TOPIC_NOT_FOUND, OFFSET_OUT_OF_RANGE, CORRUPT_BATCH or SCHEMA_VIOLATION.
  */
 export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, AsyncDisposable {
   readonly #parts: ReaderParts<Value>;
@@ -69,6 +71,7 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
     this.#isIterated = true;
     const { topic, serializer } = this.#parts;
     const { signal, from } = this.#options;
+    const schema = schemaOf(serializer);
     const stopListening = signal === undefined ? () => {} : onAbort(signal, () => this.#wake());
     try {
       const session = await this.#startUnlessClosed();
@@ -84,7 +87,11 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
             const pending = decompressor.body(fetched, session.first);
             const body = pending instanceof Promise ? await pending : pending;
             const first = filter?.firstOffset(fetched, body) ?? fetched.from;
-            if (first < fetched.to) yield new ReceivedBatch({ topic, ...fetched, from: first }, fetched.batch, body, serializer);
+            if (first < fetched.to) {
+              const batch = new ReceivedBatch({ topic, ...fetched, from: first }, fetched.batch, body, serializer);
+              if (schema === undefined) yield batch;
+              else yield* checkedBatches(schema, batch);
+            }
           }
           session.release(fetched);
         } else {

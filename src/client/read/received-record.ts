@@ -127,6 +127,11 @@ export class ReceivedRecord<Value> implements RecordPlace {
     return this.#value.decoded;
   }
 
+  /** Sets the value to the output of the topic's schema. @internal */
+  setValue(decoded: Value): void {
+    this.#value = { decoded };
+  }
+
   /** Copies the key and the value out of the batch, so that the record no longer keeps the batch in memory. */
   detach(): void {
     const body = this.#body;
@@ -168,6 +173,8 @@ export class ReceivedBatch<Value> implements Iterable<ReceivedRecord<Value>> {
   readonly #batch: RecordBatch;
   readonly #body: BatchBody;
   readonly #serializer: Serializer<Value>;
+  /** Set if the records were decoded in advance. */
+  #records: readonly ReceivedRecord<Value>[] | undefined;
 
   /** @internal */
   constructor(
@@ -191,8 +198,22 @@ export class ReceivedBatch<Value> implements Iterable<ReceivedRecord<Value>> {
     return this.to - this.from;
   }
 
+  /** Returns a batch of some consecutive records of this one. @internal */
+  part(records: readonly ReceivedRecord<Value>[]): ReceivedBatch<Value> {
+    const from = records[0]?.offset ?? this.to;
+    const part = new ReceivedBatch({ ...this, from, to: from + records.length }, this.#batch, this.#body, this.#serializer);
+    part.#records = records;
+    return part;
+  }
+
+  /** Returns the rest of this batch, whose iteration throws `damage`. @internal */
+  damagedPart(from: number, damage: QuireError): ReceivedBatch<Value> {
+    return new ReceivedBatch({ ...this, from }, this.#batch, damage, this.#serializer);
+  }
+
   /** Iterates over the records. @throws QuireError CORRUPT_BATCH if the batch is damaged; UNSUPPORTED if this program cannot decompress the batch */
   *[Symbol.iterator](): Iterator<ReceivedRecord<Value>, undefined> {
+    if (this.#records !== undefined) return yield* this.#records.values() as Iterable<ReceivedRecord<Value>, undefined>;
     const { topic, partition } = this;
     const { baseOffset, baseTimestampMs, recordCount } = this.#batch;
     if (this.#body instanceof QuireError) throw this.#body;

@@ -43,7 +43,7 @@ export class Requester {
     onAbort(parts.closing, () => [...this.#inboxes.values()].forEach((inbox) => inbox.end(closedError())));
   }
 
-  async request<Value, Reply>(topic: Topic<Value>, value: Value, options: RequestOptions<Reply>): Promise<Reply> {
+  async request<Value, Input, Reply>(topic: Topic<Value, Input>, value: Input, options: RequestOptions<Reply>): Promise<Reply> {
     checkNames("request", options, NAMES);
     const { signal, key, priority, replySerializer = json<Reply>() } = options;
     const timeoutMs = checkNumber("timeoutMs", options.timeoutMs ?? TIMEOUT.value, TIMEOUT);
@@ -85,14 +85,14 @@ export class Requester {
     }
   }
 
-  async #cancel<Value>(topic: Topic<Value>, sent: Promise<SendResult | undefined>): Promise<void> {
+  async #cancel<Value, Input>(topic: Topic<Value, Input>, sent: Promise<SendResult | undefined>): Promise<void> {
     const place = await sent.catch(() => undefined);
     // With `acks: "none"`, the offset is unknown.
     if (place !== undefined && place.offset >= 0) await this.#canceller.cancel(topic, place);
     this.#pending -= 1;
   }
 
-  #inboxOf<Value>(requests: Topic<Value>): Inbox {
+  #inboxOf<Value, Input>(requests: Topic<Value, Input>): Inbox {
     const { name } = requests;
     let inbox = this.#inboxes.get(name);
     if (inbox === undefined) {

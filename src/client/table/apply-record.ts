@@ -1,6 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import { QuireError } from "../../base/errors.js";
 import { copyOf, type ReceivedRecord, unreadableValue } from "../read/received-record.js";
+import { schemaOf, type TopicSchema } from "../schema/topic-schema.js";
 import { json, type Serializer, text } from "../serializers.js";
 import type { PartitionProgress } from "./partition-progress.js";
 import type { Row, TableRows } from "./table-rows.js";
@@ -10,6 +11,31 @@ export interface RecordTarget<Value> {
   readonly rows: TableRows<Value>;
   readonly serializer: Serializer<Value>;
   readonly onInvalid: (error: QuireError, record: ReceivedRecord<unknown>) => void;
+  /** Whether `onInvalid` is the program's function. It then takes the place of the topic's `onInvalid`. */
+  readonly hasOwnOnInvalid: boolean;
+}
+
+/**
+ * Validates the records of a batch before any is applied, because a partition can begin a new pass while a validator runs.
+ *
+ * @throws QuireError SCHEMA_TOO_NEW, SCHEMA_VIOLATION, or the error of the validator or of sending a dead letter
+ * @internal
+ */
+export async function checkRecords<Value>(
+  schema: TopicSchema,
+  { hasOwnOnInvalid }: RecordTarget<Value>,
+  records: readonly ReceivedRecord<Value>[],
+  { repeatsBefore }: PartitionProgress,
+): Promise<void> {
+  for (const record of records) {
+    const { keyBytes, valueBytes, offset } = record;
+    if (keyBytes === undefined || valueBytes === undefined) continue;
+    const newer = schema.tooNew(record);
+    if (newer !== undefined) throw newer;
+    const verdict = schema.checkReceived(record, copyOf(valueBytes));
+    const error = verdict instanceof Promise ? await verdict : verdict;
+    if (error !== undefined && !hasOwnOnInvalid && offset >= repeatsBefore) await schema.dispose(record, error);
+  }
 }
 
 /** Applies a record to the rows of a table. Ignores a record without a key. @throws QuireError TABLE_FULL, or the error of `onInvalid` @internal */
@@ -37,12 +63,18 @@ export function applyRecord<Value>(target: RecordTarget<Value>, record: Received
  * Returns undefined for a tombstone and for an invalid value. Keeping the previous value instead would make tables differ, because compaction removes that
  * value for those that are opened later.
  */
-function rowOf<Value>({ serializer, onInvalid }: RecordTarget<Value>, record: ReceivedRecord<Value>, pass: number): Row<Value> | undefined {
+function rowOf<Value>({ serializer, onInvalid, hasOwnOnInvalid }: RecordTarget<Value>, record: ReceivedRecord<Value>, pass: number): Row<Value> | undefined {
   const { partition, offset, timestampMs, keyBytes, valueBytes } = record;
   if (valueBytes === undefined) return undefined;
+  const schema = schemaOf(serializer);
+  const refusal = schema?.refusalOf(record);
+  if (refusal !== undefined) {
+    if (hasOwnOnInvalid) onInvalid(refusal, record);
+    return undefined;
+  }
   let value: Value;
   try {
-    value = serializer.deserialize(mayKeepBytes(serializer, valueBytes) ? copyOf(valueBytes) : valueBytes);
+    value = schema !== undefined ? record.value : serializer.deserialize(mayKeepBytes(serializer, valueBytes) ? copyOf(valueBytes) : valueBytes);
   } catch (cause) {
     onInvalid(unreadableValue(record, cause), record);
     return undefined;

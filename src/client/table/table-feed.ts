@@ -3,9 +3,10 @@ import { BodyDecompressor } from "../compression/body-decompressor.js";
 import type { FetchedBatch } from "../read/partition-subscription.js";
 import { type ReadPlan, ReadSession } from "../read/read-session.js";
 import type { ReaderParts } from "../read/reader.js";
-import { ReceivedBatch } from "../read/received-record.js";
+import { ReceivedBatch, type ReceivedRecord } from "../read/received-record.js";
 import { earliest } from "../read/topic-position.js";
-import { applyRecord, type RecordTarget } from "./apply-record.js";
+import { schemaOf } from "../schema/topic-schema.js";
+import { applyRecord, checkRecords, type RecordTarget } from "./apply-record.js";
 import { type Moment, PartitionProgress } from "./partition-progress.js";
 
 /** Reads all partitions of a topic into the rows of a table, until `stop` is aborted. @internal */
@@ -100,8 +101,15 @@ export class TableFeed<Value> {
     const progress = this.partitions[fetched.partition] as PartitionProgress;
     const { pass } = progress;
     const body = await this.#decompressor.body(fetched, this.#session.first);
+    let records: Iterable<ReceivedRecord<Value>> = new ReceivedBatch({ topic, ...fetched }, fetched.batch, body, serializer);
+    const schema = schemaOf(serializer);
+    if (schema !== undefined && progress.pass === pass) {
+      const decoded = [...records];
+      await checkRecords(schema, this.#target, decoded, progress);
+      records = decoded;
+    }
     if (progress.pass !== pass) return;
-    for (const record of new ReceivedBatch({ topic, ...fetched }, fetched.batch, body, serializer)) {
+    for (const record of records) {
       // A listener may have closed the table.
       if (this.#stop.aborted) return;
       applyRecord(this.#target, record, progress);

@@ -11,7 +11,8 @@ export interface TableOptions {
   readonly bytesMax?: number;
   /**
    * Called for a record whose key is not UTF-8 or whose value the serializer refuses. Such a value removes its key from the table. If the function throws, the
-   * table ends with that error. Default: a warning in the log.
+   * table ends with that error. Default: a warning in the log. It is also called for a value that does not fit the schema, and then
+   * replaces `onInvalid` of the topic.
    */
   readonly onInvalid?: (error: QuireError, record: ReceivedRecord<unknown>) => void;
   /** The time limit in milliseconds for reading the present records. Default: 5 minutes. */

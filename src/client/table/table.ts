@@ -17,8 +17,8 @@ export interface TableWriteOptions {
 }
 
 /** @internal */
-export interface TableParts<Value> extends CatchUpParts<Value> {
-  send(value: Value, options: SendOptions): Promise<SendResult>;
+export interface TableParts<Value, Input> extends CatchUpParts<Value> {
+  send(value: Input, options: SendOptions): Promise<SendResult>;
   sendTombstone(key: string, options: TombstoneOptions): Promise<SendResult>;
 }
 
@@ -29,14 +29,14 @@ export interface TableParts<Value> extends CatchUpParts<Value> {
  * After it has ended, the table keeps its last content. After an error, `done` rejects. If this rejection is not handled, the process ends, so that no program
  * continues with outdated values without knowing it.
  */
-export class Table<Value> implements ReadonlyMap<string, Value>, AsyncDisposable {
+export class Table<Value, Input = Value> implements ReadonlyMap<string, Value>, AsyncDisposable {
   readonly topic: string;
   /**
    * Resolves when the table or its client was closed. Rejects with the error that has ended the table: a QuireError such as TABLE_FULL, TOPIC_NOT_FOUND,
    * PERMISSION_DENIED or CORRUPT_BATCH, or the error of `onInvalid`.
    */
   readonly done: Promise<void>;
-  readonly #parts: TableParts<Value>;
+  readonly #parts: TableParts<Value, Input>;
   readonly #rows: TableRows<Value>;
   readonly #catchUp: CatchUp<Value>;
   readonly #listeners = new Set<TableListener<Value>>();
@@ -45,7 +45,7 @@ export class Table<Value> implements ReadonlyMap<string, Value>, AsyncDisposable
   #hasFailed = false;
 
   /** @internal */
-  static async open<Value>(parts: TableParts<Value>, options: TableOptions): Promise<Table<Value>> {
+  static async open<Value, Input>(parts: TableParts<Value, Input>, options: TableOptions): Promise<Table<Value, Input>> {
     const { timeoutMs, signal, ...resolved } = resolveTableOptions(options);
     const limits = { timeoutMs, ...(signal !== undefined && { signal }) };
     await parts.metadata.topic(parts.topic, limits);
@@ -63,7 +63,7 @@ export class Table<Value> implements ReadonlyMap<string, Value>, AsyncDisposable
     return table;
   }
 
-  private constructor(parts: TableParts<Value>, { bytesMax, onInvalid }: TableOptions & { readonly bytesMax: number }) {
+  private constructor(parts: TableParts<Value, Input>, { bytesMax, onInvalid }: TableOptions & { readonly bytesMax: number }) {
     const { topic, serializer, options, closing } = parts;
     const stop = this.#stop.signal;
     this.topic = topic;
@@ -74,7 +74,7 @@ export class Table<Value> implements ReadonlyMap<string, Value>, AsyncDisposable
       },
     });
     const warn = (error: QuireError): void => options.logger.warn({ topic, error }, "the table leaves out an invalid record");
-    const feed = new TableFeed(parts, { rows: this.#rows, serializer, onInvalid: onInvalid ?? warn }, stop);
+    const feed = new TableFeed(parts, { rows: this.#rows, serializer, onInvalid: onInvalid ?? warn, hasOwnOnInvalid: onInvalid !== undefined }, stop);
     this.#catchUp = new CatchUp(parts, feed, this.#rows, stop);
     this.done = new Promise((resolve, reject) => onAbort(stop, () => (this.#hasFailed ? reject(stop.reason) : resolve())));
     onAbort(
@@ -118,7 +118,7 @@ export class Table<Value> implements ReadonlyMap<string, Value>, AsyncDisposable
     return this.entries();
   }
 
-  forEach(visit: (value: Value, key: string, table: Table<Value>) => void, thisArg?: unknown): void {
+  forEach(visit: (value: Value, key: string, table: Table<Value, Input>) => void, thisArg?: unknown): void {
     for (const [key, { value }] of this.#rows.visible) visit.call(thisArg, value, key, this);
   }
 
@@ -139,7 +139,7 @@ export class Table<Value> implements ReadonlyMap<string, Value>, AsyncDisposable
    *
    * @throws QuireError the errors of `Topic.send` and `sync`
    */
-  set(key: string, value: Value, options: TableWriteOptions = {}): Promise<void> {
+  set(key: string, value: Input, options: TableWriteOptions = {}): Promise<void> {
     return this.#write("set", key, options, (sendOptions) => this.#parts.send(value, { ...sendOptions, key }));
   }
 

@@ -10,7 +10,7 @@ import { isThenable } from "../consume/handler.js";
 import { checkNames, checkNumber, refuse } from "../option-checks.js";
 import type { SendResult } from "../produce/send-options.js";
 import type { Committer } from "./committer.js";
-import { Transaction } from "./transaction.js";
+import { Transaction, withValidations } from "./transaction.js";
 
 export interface TransactionOptions {
   /** The time in milliseconds that the function may take. It holds up no reader meanwhile. 1 to 900,000; default 15,000. */
@@ -48,13 +48,19 @@ export class TransactionRunner {
     this.#options = options;
   }
 
-  /** Returns a handler that refuses transactions of its own, because they would be repeated with each call. */
-  guard<First, Second>(handler: (first: First, second: Second) => unknown): (first: First, second: Second) => unknown {
+  /**
+   * Returns a handler that refuses transactions of its own, because they would be repeated with each call. It ends when the records of its transaction are
+   * validated.
+   */
+  guard<First, Second>(
+    handler: (first: First, second: Second) => unknown,
+    txOf: (second: Second) => Transaction | undefined,
+  ): (first: First, second: Second) => unknown {
     return (first, second) => {
       const wasInHandler = this.#isInHandler;
       this.#isInHandler = true;
       try {
-        return handler(first, second);
+        return withValidations(handler(first, second), () => txOf(second));
       } finally {
         this.#isInHandler = wasInHandler;
       }
@@ -84,7 +90,7 @@ export class TransactionRunner {
     let value: Returned;
     this.#running.add(tx);
     try {
-      const returned = this.#enclosing.run(tx, run, tx);
+      const returned = withValidations(this.#enclosing.run(tx, run, tx), () => tx);
       value = isThenable(returned) ? await this.#within(returned as PromiseLike<Returned>, timeoutMs, signal) : (returned as Returned);
     } finally {
       tx.end();

@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { limits, MIB } from "../../base/limits.js";
+import { isThenable } from "../consume/handler.js";
 import { checkNames, refuse } from "../option-checks.js";
 import { recordSize } from "../produce/record-size.js";
 import { JOB_NAMES } from "../produce/send-job-options.js";
@@ -38,13 +39,17 @@ export class Transaction {
   /** An offset that is committed with the records, and on which they depend. The outbox sets it. @internal */
   offset: OffsetProgress | undefined;
   #hasEnded = false;
+  /** The answers of asynchronous validators. Undefined if there are none. */
+  #validations: Promise<QuireError | undefined>[] | undefined;
 
   /**
-   * Adds a record. Nothing is sent before the function or handler has ended, so there is nothing to await.
+   * Adds a record. Nothing is sent before the function or handler has ended, so there is nothing to await. If an asynchronous validator refuses the value,
+   * the function or handler counts as having thrown that error at its end.
    *
-   * @throws QuireError INVALID_TRANSACTION after the end of the transaction, TRANSACTION_TOO_LARGE, RECORD_TOO_LARGE, INVALID_SETTING, INVALID_FIELD
+   * @throws QuireError INVALID_TRANSACTION after the end of the transaction, TRANSACTION_TOO_LARGE, RECORD_TOO_LARGE, INVALID_SETTING, INVALID_FIELD,
+   * SCHEMA_VIOLATION
    */
-  send<Value>(topic: Topic<Value>, value: Exactly<Value>, options: TransactionSendOptions = {}): void {
+  send<Value, Input = Value>(topic: Topic<Value, Input>, value: Exactly<Input>, options: TransactionSendOptions = {}): void {
     checkTopic(topic);
     if ((options as SendOptions | null)?.jobId !== undefined)
       refuse("jobId", "a record of a transaction cannot have a jobId; send it without the id, or outside of the transaction");
@@ -53,7 +58,7 @@ export class Transaction {
   }
 
   /** Adds a tombstone, like `Topic.sendTombstone`. @throws QuireError the errors of `send` */
-  sendTombstone<Value>(topic: Topic<Value>, key: Key, options: Omit<TransactionSendOptions, "key"> = {}): void {
+  sendTombstone<Value, Input = Value>(topic: Topic<Value, Input>, key: Key, options: Omit<TransactionSendOptions, "key"> = {}): void {
     checkTopic(topic);
     this.send(topic.withoutValues(), undefined, withTombstoneKey(key, options));
   }
@@ -68,6 +73,16 @@ export class Transaction {
     if (this.bytes + bytes > BYTES_MAX) throw tooLarge(`${this.bytes + bytes} bytes, and the limit is ${BYTES_MAX}`);
     this.records.push({ topic, request: withOwnBytes(request), bytes, partition: -1, offset: -1 });
     this.bytes += bytes;
+    if (given.validation instanceof Promise) {
+      this.#validations ??= [];
+      this.#validations.push(given.validation);
+    }
+  }
+
+  /** Ends the transaction. Returns a promise if validators are still running, which rejects if one refuses its value. @internal */
+  validated(): Promise<void> | undefined {
+    this.end();
+    return this.#validations && firstRefusal(this.#validations);
   }
 
   /** @internal */
@@ -76,7 +91,28 @@ export class Transaction {
   }
 }
 
-function checkTopic<Value>(topic: Topic<Value>): void {
+async function firstRefusal(validations: readonly Promise<QuireError | undefined>[]): Promise<void> {
+  for (const validation of validations) {
+    const error = await validation;
+    if (error !== undefined) throw error;
+  }
+}
+
+/**
+ * Returns the result of a function or handler, extended by the validations of the records that it has sent.
+ *
+ * @param txOf called after the function has ended, because a job creates its transaction at first use
+ * @internal
+ */
+export function withValidations(returned: unknown, txOf: () => Transaction | undefined): unknown {
+  const finish = (value: unknown): unknown =>
+    txOf()
+      ?.validated()
+      ?.then(() => value) ?? value;
+  return isThenable(returned) ? Promise.resolve(returned).then(finish) : finish(returned);
+}
+
+function checkTopic<Value, Input>(topic: Topic<Value, Input>): void {
   if (typeof topic?.prepare !== "function") refuse("topic", `the topic must be the result of quire.topic(name), not ${JSON.stringify(topic)}`);
 }
 
