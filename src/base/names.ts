@@ -19,6 +19,9 @@ export const checkGroupName = (name: string): void => checkName("group", name);
 /** Checks the name of a schedule by the rules for topic names. @throws QuireError INVALID_NAME */
 export const checkScheduleName = (name: string): void => checkName("schedule", name);
 
+/** Checks the name of a subject of schemas by the rules for topic names. @throws QuireError INVALID_NAME */
+export const checkSubjectName = (name: string): void => checkName("subject", name);
+
 function checkName(what: string, name: string): void {
   const refuse = (why: string): never => {
     throw new QuireError(

@@ -70,6 +70,15 @@ export type { ClientState, Quire, TopicOptions } from "./quire.js";
 export type { Offsets, OffsetsOptions, ReadFrom, ReadOptions, ReadTo } from "./read/read-options.js";
 export type { Reader } from "./read/reader.js";
 export type { ReceivedBatch, ReceivedRecord, RecordHeader } from "./read/received-record.js";
+export type {
+  Compatibility,
+  CompatibilityProblem,
+  CompatibilityReport,
+  SchemaSource,
+  SchemaVersion,
+  SubjectDescription,
+} from "./registry/schema-description.js";
+export { checkCompatibility, type RegisteredSchema, type SchemaChangeOptions, type Schemas, type SubjectReport } from "./registry/schemas.js";
 export type { RequestContext, RequestHandler, RequestOptions, RespondOptions } from "./request/request-options.js";
 export type { OnInvalid, SchemaTopicOptions } from "./schema/schema-options.js";
 export type { StandardSchema } from "./schema/standard-schema.js";

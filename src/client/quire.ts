@@ -31,6 +31,7 @@ import type { QueueDescription } from "./queue/queue-description.js";
 import { type ScheduleDescription, Schedules } from "./queue/schedules.js";
 import { Workers } from "./queue/workers.js";
 import { OffsetLookup } from "./read/offset-lookup.js";
+import { Schemas } from "./registry/schemas.js";
 import { type ReplyTopic, replyTopicName, unconverted } from "./request/reply-topic.js";
 import { Requester } from "./request/requester.js";
 import { SCHEMA_NAMES, type SchemaTopicOptions } from "./schema/schema-options.js";
@@ -270,6 +271,11 @@ export class Quire implements AsyncDisposable {
   /** Returns the schedules of one topic, or of all, sorted by topic and name. */
   schedules({ topic = "", ...limits }: CallLimits & { readonly topic?: string } = {}): Promise<readonly ScheduleDescription[]> {
     return this.#schedules.list(topic, limits);
+  }
+
+  /** Returns the object that keeps JSON Schemas and Protobuf files in the cluster, and checks their changes. */
+  schemas(): Schemas {
+    return new Schemas({ topicOf: (name) => this.topic(name), ports: this.#ports, timeoutMs: this.#options.adminTimeoutMs, closing: this.#closing.signal });
   }
 
   /** Returns the object that reports rates, sizes, lag, problems and their history. */

@@ -6,6 +6,7 @@ import { logTargets } from "./log-targets.js";
 import { growthDuring } from "./memory.js";
 import { drawFrom, mutate } from "./mutator.js";
 import { requestTargets } from "./request-targets.js";
+import { schemaTargets } from "./schema-targets.js";
 import { seeds } from "./seeds.js";
 import { attempt, type Target } from "./target.js";
 import { wireTargets } from "./wire-targets.js";
@@ -21,7 +22,7 @@ async function check(target: Target, input: Buffer): Promise<void> {
   assert.ok(bytes <= bytesMax(target, input), `${input.length} bytes take ${bytes} bytes of memory`);
 }
 
-for (const target of [...wireTargets, ...logTargets, ...backupTargets, ...requestTargets]) {
+for (const target of [...wireTargets, ...logTargets, ...backupTargets, ...requestTargets, ...schemaTargets]) {
   test(`${target.name}: damaged bytes are parsed or refused with a known error, in bounded memory`, async () => {
     const valid = await target.valid();
     for (const bytes of valid) assert.notEqual(await target.parse(bytes), undefined);

@@ -55,6 +55,15 @@ const scheduleCommands: Commands = {
   delete: async () => (await import("../commands/schedule-delete.js")).scheduleDeleteCommand,
 };
 
+const schemaCommands: Commands = {
+  list: async () => (await import("../commands/schema-list.js")).schemaListCommand,
+  show: async () => (await import("../commands/schema-show.js")).schemaShowCommand,
+  register: async () => (await import("../commands/schema-register.js")).schemaRegisterCommand,
+  check: async () => (await import("../commands/schema-check.js")).schemaCheckCommand,
+  compare: async () => (await import("../commands/schema-compare.js")).schemaCompareCommand,
+  update: async () => (await import("../commands/schema-update.js")).schemaUpdateCommand,
+};
+
 const transactionCommands: Commands = {
   list: async () => (await import("../commands/transaction-list.js")).transactionListCommand,
   abort: async () => (await import("../commands/transaction-abort.js")).transactionAbortCommand,
@@ -150,6 +159,7 @@ const commands: Commands = {
   group: async (args) => commandGroup("group", "Show, reset and delete consumer groups", await load("group", groupCommands, args)),
   queue: async (args) => commandGroup("queue", "Show and change queue groups, their jobs and dead letters", await load("queue", queueCommands, args)),
   schedule: async (args) => commandGroup("schedule", "Show, set and delete repeating jobs", await load("schedule", scheduleCommands, args)),
+  schema: async (args) => commandGroup("schema", "Keep schemas, and check their changes", await load("schema", schemaCommands, args)),
   transaction: async (args) => commandGroup("transaction", "Show and abort open transactions", await load("transaction", transactionCommands, args)),
   cluster: async (args) => commandGroup("cluster", "Show and rebalance the cluster, and finish an upgrade", await load("cluster", clusterCommands, args)),
   broker: async (args) => commandGroup("broker", "Drain, remove and replace brokers", await load("broker", brokerCommands, args)),

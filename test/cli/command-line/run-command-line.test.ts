@@ -118,6 +118,7 @@ test("the help of the program and of each group of commands lists all their comm
     "group",
     "queue",
     "schedule",
+    "schema",
     "transaction",
     "cluster",
     "broker",

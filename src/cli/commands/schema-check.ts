@@ -1,0 +1,21 @@
+import { command } from "../command-line/command.js";
+import { connectionOptions, withQuire } from "../options/connection.js";
+import { jsonOption } from "../options/shared-options.js";
+import { print } from "../output/print.js";
+import { printReport } from "../schemas/print-report.js";
+import { compatibilityOption, fileArgument, messageOption, readSchemaFile, subjectArgument } from "../schemas/schema-options.js";
+
+export const schemaCheckCommand = command({
+  usage: "schema check <subject> <file>",
+  summary: "Compare a file with the latest version of a subject. Exit code 1 unless it is proven compatible",
+  positionals: { ...subjectArgument, ...fileArgument },
+  options: { compatibility: compatibilityOption("Default: that of the subject"), ...messageOption, ...jsonOption, ...connectionOptions },
+  examples: [["$0 schema check orders order.json", "in continuous integration; it changes nothing"]],
+  async run(args) {
+    const { subject, file, compatibility, json } = args;
+    const schema = await readSchemaFile(file, args.message);
+    const report = await withQuire(args, (quire) => quire.schemas().check(subject, schema, { compatibility }));
+    if (report.version === undefined && !json) return print(`${file} is valid. Subject ${subject} has no version to compare it with.`);
+    printReport(report, { file, previous: `version ${report.version} of subject ${subject}`, json });
+  },
+});

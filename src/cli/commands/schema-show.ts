@@ -1,0 +1,20 @@
+import { command } from "../command-line/command.js";
+import { connectionOptions, withQuire } from "../options/connection.js";
+import { jsonOption } from "../options/shared-options.js";
+import { printable } from "../output/fit-text.js";
+import { print, printJson } from "../output/print.js";
+import { subjectArgument } from "../schemas/schema-options.js";
+
+export const schemaShowCommand = command({
+  usage: "schema show <subject>",
+  summary: "Print a schema as it was registered",
+  positionals: subjectArgument,
+  options: { at: { type: "number", requiresArg: true, describe: "Number of the version. Default: the latest" }, ...jsonOption, ...connectionOptions },
+  examples: [["$0 schema show orders --at 1 > order-1.json", "save the first version"]],
+  async run(args) {
+    const schema = await withQuire(args, (quire) => quire.schemas().get(args.subject, { version: args.at }));
+    if (args.json) return printJson(schema);
+    const text = schema.definition.trimEnd();
+    print(process.stdout.isTTY ? text.replace(/[^\t\r\n]+/g, (part) => printable(part)) : text);
+  },
+});

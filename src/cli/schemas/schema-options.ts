@@ -1,0 +1,30 @@
+/** The arguments that the commands for schemas share, and the files that they name. */
+import { readFile } from "node:fs/promises";
+import { QuireError } from "../../base/errors.js";
+import type { Compatibility, SchemaSource } from "../../client/index.js";
+
+export const subjectArgument = { subject: { type: "string", demandOption: true, describe: "Name of the subject, usually that of the topic" } } as const;
+export const fileArgument = { file: { type: "string", demandOption: true, describe: "File with a JSON Schema, or a .proto file" } } as const;
+
+export const messageOption = {
+  message: { type: "string", requiresArg: true, describe: "Message type of the records in a .proto file. Default: the first one" },
+} as const;
+
+export const compatibilityOption = (ending: string) =>
+  ({
+    choices: ["backward", "forward", "full", "none"] satisfies Compatibility[],
+    requiresArg: true,
+    describe: `backward: the new schema reads old records; forward: the old schema reads new records; full: both. ${ending}`,
+  }) as const;
+
+/** @throws QuireError INVALID_FIELD */
+export async function readSchemaFile(path: string, message: string | undefined): Promise<SchemaSource> {
+  const isProtobuf = path.endsWith(".proto");
+  if (!isProtobuf && message !== undefined) throw new QuireError("INVALID_FIELD", `--message is for .proto files, and ${path} is none; leave it out`);
+  const text = await readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => {
+    throw new QuireError("INVALID_FIELD", `cannot read ${path} (${error.code}); give the path of a JSON Schema or a .proto file`);
+  });
+  // Editors on Windows write a byte order mark.
+  const definition = text.replace(/^\uFEFF/, "");
+  return isProtobuf ? { format: "protobuf", definition, message } : { format: "json-schema", definition };
+}

@@ -1,0 +1,67 @@
+import { QuireError } from "../../base/errors.js";
+import { KIB } from "../../base/limits.js";
+import { checkNames, refuse } from "../option-checks.js";
+import {
+  COMPATIBILITIES,
+  type Compatibility,
+  type CompatibilityReport,
+  type Finding,
+  type Roles,
+  type SchemaSource,
+  type StoredSchema,
+} from "./schema-description.js";
+
+/** With every character escaped, a definition still fits into a record. */
+const DEFINITION_BYTES_MAX = 256 * KIB;
+const PROBLEMS_MAX = 100;
+const OLD = "the old schema";
+const NEW = "the new schema";
+
+/** Implements `checkCompatibility`. @internal */
+export async function compareSources(previous: SchemaSource, next: SchemaSource, compatibility: Compatibility): Promise<CompatibilityReport> {
+  checkCompatibilityName(compatibility);
+  return await compare(await toStored(previous), await toStored(next), compatibility);
+}
+
+/** @param previous undefined for the first version @internal */
+export async function compare(previous: StoredSchema | undefined, next: StoredSchema, compatibility: Compatibility): Promise<CompatibilityReport> {
+  if (previous === undefined || compatibility === "none") return { isCompatible: true, compatibility, problems: [] };
+  const backward = compatibility === "forward" ? [] : await findings(previous, next, { writer: OLD, reader: NEW });
+  const forward = compatibility === "backward" ? [] : await findings(next, previous, { writer: NEW, reader: OLD });
+  const problems = [
+    ...backward.map((finding) => ({ direction: "backward" as const, ...finding })),
+    ...forward.map((finding) => ({ direction: "forward" as const, ...finding })),
+  ];
+  const distinct = [...new Map(problems.map((problem) => [JSON.stringify(problem), problem])).values()];
+  return { isCompatible: distinct.length === 0, compatibility, problems: distinct.slice(0, PROBLEMS_MAX) };
+}
+
+async function findings(writer: StoredSchema, reader: StoredSchema, roles: Roles): Promise<readonly Finding[]> {
+  if (writer.format !== reader.format) return [{ path: "$", reason: `${roles.writer} is ${writer.format}, and ${roles.reader} is ${reader.format}` }];
+  if (writer.format === "protobuf") return (await import("./protobuf-check.js")).protobufFindings(writer, reader, roles, roles.writer === OLD);
+  return (await import("./json-schema-check.js")).jsonSchemaFindings(writer.definition, reader.definition, roles);
+}
+
+/** Checks a schema, and returns it in the form that the cluster keeps. @throws QuireError INVALID_SCHEMA, INVALID_SETTING @internal */
+export async function toStored(source: SchemaSource): Promise<StoredSchema> {
+  checkNames("schema", source, ["format", "definition", "message", "subject", "version", "registeredMs", "isNew"]);
+  const { format, definition: given } = source;
+  if (format !== "json-schema" && format !== "protobuf") refuse("format", `format is ${JSON.stringify(format)}; use "json-schema" or "protobuf"`);
+  const definition: unknown = format === "json-schema" && typeof given === "object" ? JSON.stringify(given) : given;
+  if (typeof definition !== "string") return refuse("definition", `definition is of type ${typeof given}; pass the text of the schema`);
+  const bytes = Buffer.byteLength(definition);
+  if (bytes > DEFINITION_BYTES_MAX)
+    throw new QuireError("INVALID_SCHEMA", `the schema has ${bytes} bytes; the limit is ${DEFINITION_BYTES_MAX}; remove the definitions that it does not use`);
+  if (source.format === "protobuf") {
+    const { fullName } = (await import("./protobuf-parser.js")).parseProtobuf(definition, source.message);
+    return { format, definition, message: fullName.slice(1) };
+  }
+  (await import("./json-schema-parser.js")).parseJsonSchema(definition);
+  return { format, definition };
+}
+
+/** @throws QuireError INVALID_SETTING @internal */
+export function checkCompatibilityName(compatibility: Compatibility): void {
+  if (!COMPATIBILITIES.includes(compatibility))
+    refuse("compatibility", `compatibility is ${JSON.stringify(compatibility)}; use one of ${COMPATIBILITIES.join(", ")}`);
+}
