@@ -1,5 +1,5 @@
-// `npm run build`: installs dependencies if necessary, compiles src, test and scripts to dist, and generates further
-// files there. Prints only errors.
+// `npm run build`: installs dependencies if necessary, compiles src, test, scripts and examples to dist, and generates
+// further files there. Prints only errors.
 import { existsSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { consoleAssets, writeConsolePage } from "./lib/console-page.mjs";
@@ -19,7 +19,7 @@ await writeConsolePage();
 
 /** Removes compiled files without a source. Otherwise a deleted test would still run. */
 function removeLeftovers() {
-  for (const folder of ["src", "test", "scripts"]) {
+  for (const folder of ["src", "test", "scripts", "examples"]) {
     const compiled = join(root, "dist", folder);
     if (!existsSync(compiled)) continue;
     for (const entry of readdirSync(compiled, { recursive: true, withFileTypes: true })) {

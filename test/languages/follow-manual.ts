@@ -44,9 +44,9 @@ before(async () => {
 after(() => cluster[Symbol.asyncDispose]());
 process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
 
-/** Returns the commands below a heading of the manual. */
-function commandsOf(heading: string): string[] {
-  const [, section = ""] = readFileSync(join(protoRoot, "README.md"), "utf8").split(`\n## ${heading}\n`);
+/** Returns the commands below a heading of the manual, or of another page. */
+function commandsOf(heading: string, page = join(protoRoot, "README.md")): string[] {
+  const [, section = ""] = readFileSync(page, "utf8").split(`\n## ${heading}\n`);
   const blocks = (section.split("\n## ")[0] ?? "").matchAll(/```sh\n(.*?)```/gs);
   return [...blocks].flatMap(([, block = ""]) => block.trim().split("\n"));
 }
@@ -127,6 +127,26 @@ function inProtobufJson(key: string, value: { readonly type?: string; readonly d
 
 test("the Go example works next to Google's packages and with a broker down", { skip: lacks("go") }, async (context) => {
   await followManual(context, "Go");
+});
+
+test("a Python and a Go service work beside a TypeScript one, twice", { skip: lacks("python3") || lacks("go") }, async (context) => {
+  const hasStubs = (language: string) => existsSync(join(folder, "proto", "examples", language, "quire"));
+  if (!hasStubs("python") || !hasStubs("go")) return context.skip("the stubs for Python and Go were not generated");
+  cpSync("examples", join(folder, "examples"), { recursive: true });
+  const [build = "", shop = ""] = commandsOf("Three languages", "examples/README.md");
+  if ((await run(context, build, folder)) === undefined) return;
+  // The shop stays in the clone, where it finds the package. It is killed before `run` would take a hang for a slow download.
+  const command = `QUIRE_BROKERS=${cluster.addresses.join(",")} ${shop.replace("node dist", `timeout 120 node ${resolve("dist")}`)}`;
+  const story = [
+    "TypeScript: ordered a teapot",
+    "Python:     40 euros look fine",
+    "Go:         packed the teapot",
+    "TypeScript: the teapot is on its way",
+    "TypeScript: ordered a piano",
+    "Python:     9000 euros look suspicious",
+    "TypeScript: the piano is refused",
+  ];
+  for (let runs = 0; runs < 2; runs++) assert.equal(await run(context, command, folder), `${story.join("\n")}\n`);
 });
 
 test("the Java example works next to Google's packages and with a broker down", { skip: lacks("mvn") }, async (context) => {

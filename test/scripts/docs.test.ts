@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { settingNames, settings } from "../../src/config/settings.js";
 
 const pages = ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "deploy/README.md", "proto/README.md"].concat(
-  ["docs", "src", "test"].flatMap((folder) => readdirSync(folder, { recursive: true, encoding: "utf8" }).map((file) => join(folder, file))),
+  ["docs", "examples", "src", "test"].flatMap((folder) => readdirSync(folder, { recursive: true, encoding: "utf8" }).map((file) => join(folder, file))),
 );
 
 test("docs/command-line.md lists every setting as the code declares it", () => {
