@@ -44,6 +44,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   outbox: ["base", "client"],
   cli: ["base", "tls", "config", "node", "doctor", "client", "observe", "console"],
   testing: ["base", "config", "storage", "wire", "links", "node", "client"],
+  frameworks: ["base", "client"],
   console: ["base", "tls", "observe", "client"],
 };
 const FOLDERS = Object.keys(MAY_IMPORT);
