@@ -3,6 +3,7 @@ import { EventEmitter, once } from "node:events";
 import { after, before, test } from "node:test";
 import Fastify from "fastify";
 import { fastifyQuire } from "quiremq/fastify";
+import { startTestCluster } from "quiremq/testing";
 import { until } from "../support/until.js";
 import { TestCluster } from "../system/test-cluster.js";
 
@@ -55,8 +56,10 @@ test("the client logs through Fastify's logger", async (context) => {
   assert.doesNotMatch(lines.join(""), /"level":30/);
 });
 
-test("an existing client stays open, unless closeClient is set", async () => {
-  const client = await cluster.connect();
+test("an existing client, here of a test cluster, stays open unless closeClient is set", async (context) => {
+  const memory = await startTestCluster({ brokers: 1 });
+  context.after(() => memory.stop());
+  const client = await memory.connect();
   for (const [options, state] of [[{}, "ready"] as const, [{ closeClient: true }, "closed"] as const]) {
     const app = Fastify();
     await app.register(fastifyQuire, { client, ...options });

@@ -8,6 +8,7 @@ import type { INestMicroservice } from "@nestjs/common";
 import { firstValueFrom, lastValueFrom, type Observable } from "rxjs";
 import type { Quire } from "../../src/client/index.js";
 import { QuireClientProxy, type QuireClientProxyOptions, QuireRecord, QuireServer } from "../../src/frameworks/nestjs/index.js";
+import { startTestCluster } from "../../src/testing/index.js";
 import { until } from "../support/until.js";
 import { TestCluster } from "../system/test-cluster.js";
 
@@ -148,4 +149,21 @@ test("closing the application waits for a running handler, delivers what it emit
   assert.deepEqual([app.unwrap<Quire>().state, proxy.unwrap().state], ["closed", "closed"]);
   const { waiting, running, totals } = await quire.topic("order.placed").queue("shop").describe();
   assert.deepEqual([waiting, running, totals.done], [0, 0, 2]);
+});
+
+test("an application on a test cluster gets a delayed event and answers a request after a broker has died", async () => {
+  const memory = await startTestCluster();
+  try {
+    const tested = await nest.start({ client: await memory.connect() });
+    const client = tested.get<QuireClientProxy>("QUIRE");
+    const placed = once(nest.probe, "placed");
+    await lastValueFrom(client.emit("order:Placed", new QuireRecord({ id: 2 }, { delayMs: 600_000 })));
+    memory.kill((await client.unwrap().topic("order.placed").partitions())[0]?.leader ?? 0);
+    await memory.clock.advance("10 minutes");
+    assert.deepEqual((await placed)[0][0], { id: 2 });
+    assert.equal(await firstValueFrom(client.send({ cmd: "answer" }, "yes")), "yes");
+    await tested.close();
+  } finally {
+    await memory.stop();
+  }
 });
