@@ -33,7 +33,7 @@ import { toPositionMessage } from "./read/topic-position.js";
 import { ensureReplyTopic, type ReplyTopic } from "./request/reply-topic.js";
 import type { RequestHandler, RequestOptions, RespondOptions } from "./request/request-options.js";
 import type { Requester } from "./request/requester.js";
-import { respond, workOptionsOf } from "./request/responder.js";
+import { refuseRequest, respond, workOptionsOf } from "./request/responder.js";
 import type { Serializer } from "./serializers.js";
 import { Table } from "./table/table.js";
 import type { TableOptions } from "./table/table-options.js";
@@ -227,7 +227,11 @@ export class Topic<Value, Input = Value> {
     const resolved = resolveWorkOptions(this.name, group, workOptionsOf(handler, options));
     const parts = { replies: replyTopicOf(this.name), clock: ports.clock, handler, replySerializer: options.replySerializer };
     await ensureReplyTopic(this, parts.replies);
-    return await workers.start({ ...resolved, defersValue: true }, serializer, (_, job) => respond(parts, job));
+    return await workers.start(
+      { ...resolved, defersValue: true, reportInvalid: (job, error) => refuseRequest(parts.replies, job, error) },
+      serializer,
+      (_, job) => respond(parts, job),
+    );
   }
 
   /** Returns an object that shows and administers a queue group of this topic. Sends no request. @throws QuireError INVALID_NAME */

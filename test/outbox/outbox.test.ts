@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, type TestContext, test } from "node:test";
 import type pg from "pg";
+import { z } from "zod";
 import { type Quire, QuireError, text } from "../../src/client/index.js";
 import { Outbox } from "../../src/outbox/index.js";
 import { startTestCluster, type TestCluster } from "../../src/testing/index.js";
@@ -66,6 +67,22 @@ test("committed records arrive with all their parts, and those of a rollback do 
   await using _ = await topic.work("priorities", (value, job) => priorities.set(value, job.priority));
   await until(() => priorities.get("TEA") === 7);
   assert.deepEqual(scene.errors, []);
+});
+
+test("the topic's schema refuses a value before it is written, and its version travels with the record", { skip }, async (context) => {
+  const scene = await create(context);
+  const topic = quire.topic(scene.name, { schema: z.number().refine(async (value) => value > 0), version: 2 });
+  await scene.commit(async (client) => {
+    await assert.rejects(scene.outbox.send(client, topic, -1), { reason: "SCHEMA_VIOLATION" });
+    await scene.outbox.send(client, topic, 1);
+  });
+
+  await scene.relay();
+  await scene.untilPending(0);
+
+  const read: unknown[] = [];
+  for await (const { value, headers } of scene.topic.read({ to: "latest" })) read.push([value, headers]);
+  assert.deepEqual(read, [[1, [{ key: "quire-schema-version", value: Buffer.from("2") }]]]);
 });
 
 test("several processes can install an outbox in a schema at once, and a relay needs it", { skip }, async () => {

@@ -3,6 +3,7 @@ import { limits, queueLimits } from "../../base/limits.js";
 import { checkGroupName } from "../../base/names.js";
 import { QUEUE_NUMBERS, type QueueSettings } from "../../base/queue-settings.js";
 import { checkNames, checkNumber, refuse } from "../option-checks.js";
+import type { Job } from "./job.js";
 
 /** The settings of a queue group. They are stored in the cluster, and apply to all of its workers. Settings that are left out keep their values. */
 export interface QueueOptions {
@@ -81,6 +82,8 @@ export interface ResolvedWorkOptions {
   readonly isTransactional: boolean;
   /** Whether the handler gets no value and reads `job.value` itself, so that it can catch the error of the serializer. */
   readonly defersValue?: true;
+  /** Called for a job that does not fit the schema, before `onInvalid` applies. */
+  readonly reportInvalid?: (job: Job<unknown>, error: QuireError) => Promise<void>;
   /** Undefined for the default, which is `ClientPorts.processName`. */
   readonly clientId: string | undefined;
   readonly signal: AbortSignal | undefined;

@@ -65,7 +65,7 @@ export class Workers {
     }
     const guarded = options.isTransactional ? this.#parts.transactions.guard(handler, (job) => job.usedTx) : handler;
     const unchecked = (job: Job<unknown>): unknown => guarded((options.defersValue ? undefined : job.value) as Value, job as Job<Value>);
-    const call = schema === undefined ? unchecked : checkedJobs(schema, group, this.#parts.options.logger, unchecked);
+    const call = schema === undefined ? unchecked : checkedJobs(schema, options, this.#parts.options.logger, unchecked);
     const worker: Worker = new Worker(options, {
       ...this.#parts,
       id,

@@ -31,12 +31,8 @@ export function workOptionsOf<Reply>(handler: unknown, options: RespondOptions<R
 
 /** Runs the job of one request. The job is done only when its reply is acknowledged, so another responder takes over if this one dies before. */
 export async function respond<Value, Reply>(parts: ResponderParts<Value, Reply>, job: Job<Value>): Promise<void> {
-  let address: ReplyAddress | undefined;
-  try {
-    address = replyAddressOf(job.headers);
-  } catch (thrown) {
-    return job.deadLetter(toQuireError(thrown).message);
-  }
+  const address = addressOf(job);
+  if (address instanceof QuireError) return job.deadLetter(address.message);
   if (address === undefined) return void (await parts.handler(job.value, contextOf(job, undefined, job.signal)));
   const leftMs = (address.deadlineMs ?? Number.POSITIVE_INFINITY) - parts.clock.wallMs();
   // A request can expire after the worker has fetched it.
@@ -50,6 +46,20 @@ export async function respond<Value, Reply>(parts: ResponderParts<Value, Reply>,
   timer?.cancel();
   // Either nobody waits, or the job runs again. An error caused by the signal must not overtake the reply of that run.
   if (!controller.signal.aborted) await sendReply(parts.replies, job, address, reply);
+}
+
+/** Tells the requester that its request does not fit the responder's schema. It would otherwise wait until its deadline. */
+export async function refuseRequest(replies: ReplyTopic, job: Job<unknown>, error: QuireError): Promise<void> {
+  const address = addressOf(job);
+  if (address !== undefined && !(address instanceof QuireError)) await sendReply(replies, job, address, failure(error));
+}
+
+function addressOf<Value>(job: Job<Value>): ReplyAddress | QuireError | undefined {
+  try {
+    return replyAddressOf(job.headers);
+  } catch (thrown) {
+    return toQuireError(thrown);
+  }
 }
 
 interface Outcome {

@@ -3,6 +3,7 @@ import { type QuireError, toQuireError } from "../../base/errors.js";
 import type { Logger } from "../../base/ports.js";
 import type { Handler } from "../consume/handler.js";
 import type { Job } from "../queue/job.js";
+import type { ResolvedWorkOptions } from "../queue/work-options.js";
 import type { ReceivedBatch, ReceivedRecord } from "../read/received-record.js";
 import type { TopicSchema, Verdict } from "./topic-schema.js";
 
@@ -24,7 +25,12 @@ export const checkedHandler =
     });
 
 /** Returns a function that calls `run` only for jobs that fit the schema, and chooses the result of the others. */
-export function checkedJobs(schema: TopicSchema, group: string, logger: Logger, run: (job: Job<unknown>) => unknown): (job: Job<unknown>) => unknown {
+export function checkedJobs(
+  schema: TopicSchema,
+  { group, reportInvalid }: Pick<ResolvedWorkOptions, "group" | "reportInvalid">,
+  logger: Logger,
+  run: (job: Job<unknown>) => unknown,
+): (job: Job<unknown>) => unknown {
   let hasWarned = false;
   return (job) => {
     const newer = schema.tooNew(job);
@@ -36,8 +42,9 @@ export function checkedJobs(schema: TopicSchema, group: string, logger: Logger, 
     return whenKnown(schema.checkReceived(job), (error) => {
       if (job.abortedBy !== undefined) job.signal.throwIfAborted();
       if (error === undefined) return run(job);
-      if (schema.onInvalid === "refuse") return job.deadLetter(error.message);
-      return schema.dispose(job, error, group, job.lease.isTransactional ? job.tx : undefined);
+      const dispose = (): unknown =>
+        schema.onInvalid === "refuse" ? job.deadLetter(error.message) : schema.dispose(job, error, group, job.lease.isTransactional ? job.tx : undefined);
+      return reportInvalid === undefined ? dispose() : reportInvalid(job, error).then(dispose);
     });
   };
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { after, before, test } from "node:test";
+import { z } from "zod";
 import { type Quire, type QuireError, type Topic, text } from "../../../src/client/index.js";
 import { PENDING_MAX } from "../../../src/client/request/requester.js";
 import { startTestCluster, type TestCluster } from "../../../src/testing/index.js";
@@ -57,6 +58,16 @@ test("a handler's error, an unreadable request and a reply that is too large rea
   await assert.rejects(requests.request("large", PATIENT), (error: QuireError) => error.details["code"] === "RECORD_TOO_LARGE");
   assert.equal(await requests.request("nothing", PATIENT), null);
   assert.deepEqual(calls, ["throw", "large", "nothing"]);
+});
+
+test("a request that does not fit the responder's schema fails with the validator's message", async () => {
+  const [requests] = await create<unknown>("checked");
+  const served = service.topic("checked", { schema: z.object({ count: z.number().default(3) }) });
+  await using _ = await served.respond("checker", ({ count }) => count);
+
+  const isViolation = ({ details, message }: QuireError): boolean => details["code"] === "SCHEMA_VIOLATION" && message.includes("count");
+  await assert.rejects(requests.request({ count: "many" }, PATIENT), isViolation);
+  assert.equal(await requests.request({}, PATIENT), 3);
 });
 
 test("a request that is cancelled or times out while it waits never runs", async () => {
