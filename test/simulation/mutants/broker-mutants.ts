@@ -17,7 +17,7 @@ export const brokerMutants: readonly Mutant[] = [
     "test/broker/produce.test.ts",
     mutant("a run continues in another term", ["broker/produce.js", "request.ifTerm !== undefined && request.ifTerm !== replica.term", "false"]),
   ),
-  mutant("a trim exceeds the high watermark", ["broker/trim.js", "encodeTrimEntry(end)", "encodeTrimEntry(replica.log.endOffset)"]),
+  mutant("a trim exceeds the high watermark", ["broker/trim.js", "proposeTrim(options, at, end)", "proposeTrim(options, at, replica.log.endOffset)"]),
   mutant("a retried batch is written again", ["broker/producers/sequence-check.js", "if (batch.baseSequence < next)", "if (false)"]),
   mutant(
     "a new leader forgets the sequences of producers",
