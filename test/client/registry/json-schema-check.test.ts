@@ -58,6 +58,11 @@ test("keywords about which validators disagree prove nothing", async () => {
   assert.match(await problems(sibling, { type: "string" }), /not proven: .*beside \$ref/);
 });
 
+test("overlapping branches of oneOf, and properties that only a pattern allows, are not overlooked", async () => {
+  assert.match(await problems({ type: "integer" }, { oneOf: [{ type: "number" }, { minimum: 0 }] }), /several branches of oneOf/);
+  assert.match(await problems({ patternProperties: { a: {} }, additionalProperties: false }, { additionalProperties: false }), /\$\.\*/);
+});
+
 test("the check gives up on cycles and on unions that multiply", async () => {
   assert.match(await problems({ type: "string" }, { allOf: [{ $ref: "#" }] }), /not proven: .*cycle/);
   const unions = { allOf: Array.from({ length: 40 }, (_, n) => ({ anyOf: [{ minimum: n }, { maximum: n }] })) };
@@ -120,12 +125,27 @@ function neighbours(schema: unknown): unknown[] {
   ]);
 }
 
+/** Returns every schema that has each keyword with one of its values, or lacks it. */
+const combinations = (choices: Record<string, unknown[]>): object[] =>
+  Object.entries(choices).reduce<object[]>((all, [name, values]) => all.flatMap((one) => [one, ...values.map((value) => ({ ...one, [name]: value }))]), [{}]);
+
+const PARTS = [false, { type: "integer" }];
+const BRANCHES = [{ type: "integer" }, { type: "number" }, { type: "object", required: ["a"] }, { type: "object", properties: { a: false } }];
+/** Keywords that change each other's meaning, which random schemas seldom combine. */
+const INTERACTIONS = [
+  combinations({ properties: PARTS.map((a) => ({ a })), patternProperties: PARTS.map((a) => ({ a })), additionalProperties: PARTS }),
+  combinations({ prefixItems: [[{ type: "integer" }], [true, { type: "string" }]], items: PARTS, maxItems: [1] }),
+  combinations({ type: ["integer"], minimum: [0.5, 1], exclusiveMinimum: [0, 1], exclusiveMaximum: [2] }),
+  [...BRANCHES, ...BRANCHES.flatMap((one, at) => BRANCHES.slice(at + 1).flatMap((other) => [{ anyOf: [one, other] }, { oneOf: [one, other] }]))],
+];
+
 test("whenever the check proves compatibility, Ajv finds no value that contradicts it", () => {
   const ajv = new Ajv2020({ strict: false, validateSchema: false, meta: false, code: { optimize: false } });
   const rounds = Number(process.env["QUIRE_FUZZ_SEEDS"] ?? 0) + 1;
   let proofs = 0;
   for (let seed = 1; seed <= rounds; seed++) {
     const groups = [
+      ...(seed === 1 ? INTERACTIONS : []),
       fc.sample(schemas(1), { seed, numRuns: 60 }),
       ...fc.sample(schemas(2), { seed, numRuns: 20 }).map((one) => [one, ...neighbours(one).slice(0, 12)]),
     ];

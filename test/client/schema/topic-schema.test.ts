@@ -90,6 +90,17 @@ test("the types of each library are inferred", async () => {
   for (const topic of [ark, valibot]) for await (const { value } of topic.read({ from: { offset }, to: "latest" })) assert.equal(value, 7);
 });
 
+test("an asynchronous refinement of Zod guards sends and a consumer's loop", async () => {
+  const { name } = await create(-1);
+  const topic = quire.topic(name, { schema: z.number().refine(async (n) => n > 0, "not positive"), onInvalid: "skip" });
+  await assert.rejects(topic.send(0), { reason: "SCHEMA_VIOLATION", message: /: not positive$/ });
+  await topic.send(1);
+  const loop = topic.consumeEach(name);
+  assert.equal((await loop.next()).value?.value, 1);
+  await loop.return(undefined);
+  assert.equal(await committedOf(name), 1);
+});
+
 test("a value that readers could not use after JSON is refused", async () => {
   const { name } = await create();
   await assert.rejects(quire.topic(name, { schema: z.object({ at: z.date() }) }).send({ at: new Date() }), { reason: "SCHEMA_VIOLATION" });
