@@ -10,21 +10,27 @@ const END_QUIET_MS = 1_100;
 /** The longest wait for inactivity, because a program may send without end. */
 const BUSY_MS_MAX = 10_000;
 
+/** The protocol time that passes at most because of a fault. It covers the default time limits of the client. */
+const OUTAGE_MS_MAX = 35_000;
+const OUTAGE_STEP_MS = 500;
+
 export interface AdvanceParts {
   readonly timeline: TestTimeline;
   /** Resolves after this much protocol time. Rejects if the cluster ends before. */
   readonly run: (durationMs: number) => Promise<void>;
   /** Returns the protocol time of the last write or call. */
   readonly activeMs: () => number;
-  /** Returns the protocol time that brokers and clients still need to react to faults. */
-  readonly recoveryMs: () => number;
+  /** Whether a time limit or a recovery may be running because of a fault. */
+  readonly isDisturbed: () => boolean;
 }
 
 /** Moves the calendar from one due date to the next, and lets the cluster work at each, so that a retry or occurrence can cause the next one. */
 export async function advanceCalendar(parts: AdvanceParts, durationMs: number): Promise<void> {
   const { timeline } = parts;
   const endMs = timeline.dateMs + durationMs;
-  await parts.run(Math.min(durationMs, parts.recoveryMs()));
+  for (let leftMs = Math.min(durationMs, OUTAGE_MS_MAX); leftMs > 0 && parts.isDisturbed(); leftMs -= OUTAGE_STEP_MS) {
+    await parts.run(Math.min(leftMs, OUTAGE_STEP_MS));
+  }
   await settle(parts, END_QUIET_MS);
   for (let stops = 0; timeline.dateMs < endMs || timeline.nextDateMs <= endMs; stops++) {
     if (stops === STOPS_MAX) {

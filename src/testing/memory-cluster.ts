@@ -18,8 +18,8 @@ import { TestTimeline } from "./test-timeline.js";
 const ACTIVITY_MS = 1_500;
 /** The hurry after a fault. It covers an election and the client's `silenceMs`, and is below its `deliveryTimeoutMs`, so that sends do not fail by themselves. */
 const FAULT_MS = 15_000;
-/** The protocol time that `clock.advance` runs at most while a fault lasts. It covers the default time limits of the client. */
-const OUTAGE_MS = 35_000;
+/** The time in which connections recover after a fault has ended. */
+const RECOVERY_MS = 4_000;
 /** The limit for the start of the brokers, and for the closing of the clients. */
 const WAIT_MS_MAX = 300_000;
 const POLL_MS = 20;
@@ -48,9 +48,9 @@ export class MemoryCluster implements TestCluster {
   readonly #network: WatchedNetwork;
   readonly #brokers: readonly TestBroker[];
   readonly #clients: Quire[] = [];
+  readonly #clientMachines: TestMachine[] = [];
   /** Aborts the calls of `connect` when the cluster ends. */
   readonly #ending = new AbortController();
-  #machines = 0;
   #isPartitioned = false;
   #activeMs = 0;
   #recoveredMs = 0;
@@ -82,7 +82,8 @@ export class MemoryCluster implements TestCluster {
   async connect(options: Partial<ConnectOptions> = {}): Promise<Quire> {
     this.#checkRunning();
     if (typeof options !== "object" || options === null) refuse("connect", "connect takes an object of options");
-    const machine = new TestMachine(this.#timeline, `${CLIENT_HOST}${++this.#machines}`);
+    const machine = new TestMachine(this.#timeline, `${CLIENT_HOST}${this.#clientMachines.length + 1}`);
+    this.#clientMachines.push(machine);
     const process = machine.start();
     const { random, hold, name } = process;
     const ports = { clock: machine.clockOf(process), random, hold, dial: this.#network.portsOf(process).dial, processName: () => name };
@@ -102,6 +103,7 @@ export class MemoryCluster implements TestCluster {
   restart(broker: number): void {
     this.kill(broker);
     this.#broker(broker).start();
+    this.#noteRepair();
   }
 
   pause(broker: number): void {
@@ -111,7 +113,7 @@ export class MemoryCluster implements TestCluster {
 
   resume(broker: number): void {
     this.#livingBroker(broker).resume();
-    this.#noteFault();
+    this.#noteRepair();
   }
 
   partition(...groups: readonly (readonly number[])[]): void {
@@ -129,7 +131,7 @@ export class MemoryCluster implements TestCluster {
     this.#checkRunning();
     this.#network.faults.heal();
     this.#isPartitioned = false;
-    this.#noteFault();
+    this.#noteRepair();
   }
 
   stop(): Promise<void> {
@@ -147,21 +149,30 @@ export class MemoryCluster implements TestCluster {
     return !this.#isPartitioned && this.#brokers.every(({ state }) => state === "running");
   }
 
+  /** A killed broker is noticed at once, so that only clients that wait for something need more time. Silence is noticed only by time limits. */
+  get #isDisturbed(): boolean {
+    if (this.#isPartitioned || this.#timeline.nowMs < this.#recoveredMs || this.#brokers.some(({ state }) => state === "paused")) return true;
+    return !this.#isWhole && this.#clientMachines.some(({ waits }) => waits > 0);
+  }
+
+  #noteRepair(): void {
+    this.#recoveredMs = this.#timeline.nowMs + RECOVERY_MS;
+    this.#noteFault();
+  }
+
   #noteActivity(): void {
     this.#activeMs = this.#timeline.nowMs;
     this.#timeline.hurryUnattended(ACTIVITY_MS);
   }
 
   #noteFault(): void {
-    this.#recoveredMs = this.#timeline.nowMs + FAULT_MS;
     this.#timeline.hurry(FAULT_MS);
   }
 
   async #advance(duration: number | string): Promise<void> {
     const ms = durationMs(duration);
     const timeline = this.#timeline;
-    const recoveryMs = (): number => (this.#isWhole ? Math.max(0, this.#recoveredMs - timeline.nowMs) : OUTAGE_MS);
-    const parts = { timeline, run: (runMs: number) => this.#run(runMs), activeMs: () => this.#activeMs, recoveryMs };
+    const parts = { timeline, run: (runMs: number) => this.#run(runMs), activeMs: () => this.#activeMs, isDisturbed: () => this.#isDisturbed };
     // Concurrent calls add up.
     const advanced = this.#advancing.then(() => advanceCalendar(parts, ms));
     this.#advancing = advanced.catch(() => undefined);

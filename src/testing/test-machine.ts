@@ -5,6 +5,8 @@ import type { TestTimeline } from "./test-timeline.js";
 
 /** The machine of a broker or client in a test cluster. Its wall clock shows the date of the cluster's calendar. */
 export class TestMachine extends Machine {
+  /** The number of timers that code on this machine has started with `after`, and that have neither fired nor been cancelled. */
+  waits = 0;
   readonly #timeline: TestTimeline;
 
   constructor(timeline: TestTimeline, name: string) {
@@ -22,11 +24,26 @@ export class TestMachine extends Machine {
     return {
       wallMs: () => clock.wallMs(),
       monotonicMs: () => clock.monotonicMs(),
-      after: (delayMs, run) => clock.after(delayMs, run),
+      after: (delayMs, run) => this.#countedTimer(clock, delayMs, run),
       every: (periodMs, run) => clock.every(periodMs, run),
       soon: (run) => clock.soon(run),
       calendar: this.#calendarOf(process),
     };
+  }
+
+  #countedTimer(clock: Clock, delayMs: number, run: () => void): Timer {
+    let isPending = true;
+    const cancel = (): void => {
+      if (isPending) this.waits -= 1;
+      isPending = false;
+      timer.cancel();
+    };
+    const timer = clock.after(delayMs, () => {
+      cancel();
+      run();
+    });
+    this.waits += 1;
+    return { cancel };
   }
 
   #calendarOf(process: SimProcess): Calendar {
