@@ -3,7 +3,7 @@
 import { existsSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { consoleAssets, writeConsolePage } from "./lib/console-page.mjs";
-import { writeBundles, writeDescriptors, writeMemberThread, writeMessageTypes } from "./lib/generate.mjs";
+import { writeBundles, writeCommonJs, writeDescriptors, writeMemberThread, writeMessageTypes } from "./lib/generate.mjs";
 import { ensureInstalled, root, runTool } from "./lib/project.mjs";
 
 ensureInstalled();
@@ -15,6 +15,7 @@ runTool("buf", ["build", "node_modules/grpc-health-check/proto", "--output=dist/
 await writeDescriptors();
 await writeBundles();
 await writeMemberThread();
+await writeCommonJs();
 await writeConsolePage();
 
 /** Removes compiled files without a source. Otherwise a deleted test would still run. */

@@ -1,4 +1,4 @@
-// Creates the modules that `src/node/broker-bundle.d.ts` and `src/client/client-bundle.d.ts` declare. Packages are not part of them.
+// Creates the modules that the files `src/*/*-bundle.d.ts` declare. Packages are not part of them.
 import { readFileSync } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
 import { root } from "./project.mjs";
@@ -11,12 +11,22 @@ const SHARED_FOLDERS = ["base", "config", "observe"];
 export const bundleBroker = () =>
   bundle(join(SOURCE, "node", "broker.js"), (file) => SHARED_FOLDERS.some((folder) => file.startsWith(join(SOURCE, folder, sep))));
 
-/** Returns the text of the client's bundle. It shares the modules of the public index, whose classes programs test with `instanceof`. */
-export function bundleClient() {
+/** Returns the text of the client's bundle. */
+export const bundleClient = () => bundleBesideIndex(join(SOURCE, "client", "connect.js"));
+
+/** Returns the text of the test cluster's bundle, which contains the broker and the client. */
+export const bundleTesting = () => bundleBesideIndex(join(SOURCE, "testing", "start-test-cluster.js"));
+
+/**
+ * Shares the modules of the client's public index, whose classes programs test with `instanceof`.
+ *
+ * @param {string} entry
+ */
+function bundleBesideIndex(entry) {
   const shared = importedBy(join(SOURCE, "client", "index.js"));
   // Only clients with consumers or workers load this large module.
   shared.add(join(SOURCE, "client", "consume", "member-thread-program.js"));
-  return bundle(join(SOURCE, "client", "connect.js"), (file) => shared.has(file));
+  return bundle(entry, (file) => shared.has(file));
 }
 
 /**

@@ -1,7 +1,8 @@
 // The modules of dist that are made of other files than TypeScript. A `.d.ts` in src declares each.
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { bundleBroker, bundleClient } from "./bundles.mjs";
+import { bundleBroker, bundleClient, bundleTesting } from "./bundles.mjs";
+import { bundleCommonJs } from "./commonjs-bundle.mjs";
 import { root, runTool } from "./project.mjs";
 
 const PUBLIC_FILES = ["admin", "backup", "cluster", "copy", "fetch", "group", "operations", "produce", "queue", "security", "statistics", "transaction"].map(
@@ -43,6 +44,12 @@ export async function writeDescriptors() {
 export async function writeBundles() {
   write(dist("node/broker-bundle.js"), await bundleBroker());
   write(dist("client/client-bundle.js"), await bundleClient());
+  write(dist("testing/testing-bundle.js"), await bundleTesting());
+}
+
+export async function writeCommonJs() {
+  mkdirSync(dist("commonjs"), { recursive: true });
+  for (const [path, text] of await bundleCommonJs()) write(path, text);
 }
 
 /**

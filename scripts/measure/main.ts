@@ -21,6 +21,7 @@ import { measureQueueFaults } from "./queue-faults.js";
 import { measureRolling } from "./rolling.js";
 import { measureScrapes } from "./scrapes.js";
 import { measureSecurityLatency, measureSecurityThroughput } from "./security-cost.js";
+import { measureTestClusters } from "./test-clusters.js";
 import { measureTransfers } from "./transfers.js";
 import { withCluster } from "./with-cluster.js";
 import { measureWordCount } from "./word-count.js";
@@ -54,6 +55,7 @@ const MEASUREMENTS: Readonly<Record<string, () => Promise<void>>> = {
   "security-throughput": measureSecurityThroughput,
   "security-latency": measureSecurityLatency,
   users: measureManyUsers,
+  "test-clusters": () => measureTestClusters(tests),
   flood: measureConnectionFlood,
 };
 
@@ -66,6 +68,7 @@ const { values: options, positionals: names } = parseArgs({
     minutes: { type: "string", default: "5" },
     kills: { type: "string", default: "50" },
     gigabytes: { type: "string", default: "1" },
+    tests: { type: "string", default: "500" },
     against: { type: "string" },
     partitions: { type: "string" },
   },
@@ -77,6 +80,8 @@ if (!Number.isInteger(kills) || kills < 1) throw new Error(`--kills is ${options
 const partitions = options.partitions === undefined ? undefined : Number(options.partitions);
 if (partitions !== undefined && (!Number.isInteger(partitions) || partitions < 1))
   throw new Error(`--partitions is ${options.partitions}; use a whole number above 0`);
+const tests = Number(options.tests);
+if (!Number.isInteger(tests) || tests < 2) throw new Error(`--tests is ${options.tests}; use a whole number above 1`);
 const gigabytes = Number(options.gigabytes);
 if (!(gigabytes > 0)) throw new Error(`--gigabytes is ${options.gigabytes}; use a number above 0`);
 const known = Object.keys({ ...MEASUREMENTS, ...FAULT_LOOPS });

@@ -1,4 +1,4 @@
-/** Runs typical tests one after the other, each with a cluster of its own, and prints their times as JSON. The argument is the number of tests. */
+/** Runs typical tests one after the other, each with a cluster of its own, and prints their times as JSON. The arguments are the first seed and the number of tests. */
 import assert from "node:assert/strict";
 
 const importedMs = performance.now();
@@ -6,7 +6,8 @@ const { startTestCluster } = await import("../../src/testing/index.js");
 const importMs = performance.now() - importedMs;
 const startsMs: number[] = [];
 
-for (let seed = 0; seed < Number(process.argv[2]); seed++) {
+const [first = 0, count = 0] = process.argv.slice(2).map(Number);
+for (let seed = first; seed < first + count; seed++) {
   const startedMs = performance.now();
   const cluster = await startTestCluster({ seed });
   startsMs.push(performance.now() - startedMs);

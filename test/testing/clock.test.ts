@@ -105,3 +105,14 @@ test("a cluster works while the timers of node:test are fake", async (t) => {
   cluster.pause(await leaderOf(topic));
   assert.equal((await topic.send(1)).offset, 0);
 });
+
+test("the rate of a queue group follows the clock", async (t) => {
+  const { cluster, topic } = await clusterWithTopic(t);
+  let count = 0;
+  await topic.work("workers", () => void count++, { limits: { rate: 2, ratePeriodMs: MINUTE_MS } });
+  await topic.sendAll(Array.from({ length: 20 }, () => 0));
+  await cluster.clock.advance("1 second");
+  assert.equal(count, 1);
+  await cluster.clock.advance("5 minutes");
+  assert.equal(count, 11);
+});

@@ -10,7 +10,7 @@ const FORGOTTEN_MS = 30_000;
 /** The time for which the division of the limit between partitions that want more than their share stays the same. */
 const TURN_MS = 200;
 /** Starts that nobody has wanted are saved for at most this time. */
-const BURST_MS = 100;
+export const BURST_MS = 100;
 
 interface Account {
   demand: Demand;
@@ -26,6 +26,8 @@ interface Account {
  * partition has reported what it holds. Performs no IO.
  */
 export class LimitLender {
+  /** Identifies this lender's call to `Calendar.wakeAt`. It has nothing to do, because partitions that want starts report regularly. */
+  readonly stopClock = (): void => undefined;
   readonly #accounts = new Map<number, Account>();
   readonly #createdMs: number;
   readonly #share = new PriorityShare();
@@ -39,7 +41,8 @@ export class LimitLender {
     this.#refilledMs = nowMs;
   }
 
-  lend(settings: QueueSettings, partitions: number, demands: readonly Demand[], nowMs: number): Loan[] {
+  /** `rateNowMs` is the time by which the rate is measured. It differs from `nowMs` only in a test cluster. */
+  lend(settings: QueueSettings, partitions: number, demands: readonly Demand[], nowMs: number, rateNowMs = nowMs): Loan[] {
     // A report of a former leader, or one that arrives after its deadline, would free what the partition has borrowed since.
     const current = demands.filter((demand) => isNewer(demand, this.#accounts.get(demand.partition)?.demand));
     for (const demand of current) {
@@ -49,7 +52,7 @@ export class LimitLender {
     }
     const accounts = [...this.#accounts.values()].filter(({ reportedMs }) => nowMs - reportedMs < FORGOTTEN_MS);
     const active = accounts.filter(({ reportedMs }) => nowMs - reportedMs < SILENT_MS).sort((a, b) => a.demand.partition - b.demand.partition);
-    if (settings.rateMax > 0) this.#divideStarts(settings, active, nowMs);
+    if (settings.rateMax > 0) this.#divideStarts(settings, active, rateNowMs);
     const knowsAll = this.#accounts.size >= partitions || nowMs - this.#createdMs >= FORGOTTEN_MS;
     const shares = divideRunning(knowsAll ? settings.concurrencyMax : 0, active, Math.floor(nowMs / TURN_MS));
     let held = accounts.reduce((sum, account) => sum + account.held, 0);

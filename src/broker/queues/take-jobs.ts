@@ -19,7 +19,8 @@ export function takeJobs(queue: LocalQueue, { countMax, leaseMs }: { countMax: n
       reserve: (jobs) => {
         reserved += jobs;
         // A lease is delivered right after its reservation has ended.
-        queueMicrotask(endIfDone);
+        // Not `queueMicrotask`, which the fake timers of Jest replace, also for a test cluster.
+        void Promise.resolve().then(endIfDone);
       },
       deliver: (lease) => leases.push(lease),
       revoke() {},

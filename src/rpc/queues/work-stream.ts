@@ -197,7 +197,8 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
     if (this.#outbox !== undefined) return this.#outbox;
     this.#outbox = new Outbox();
     // Before the event loop goes on, because a job that waits for the next turn is later by a whole turn.
-    queueMicrotask(() => this.#flush());
+    // Not `queueMicrotask`, which the fake timers of Jest replace, also for a test cluster.
+    void Promise.resolve().then(() => this.#flush());
     return this.#outbox;
   }
 

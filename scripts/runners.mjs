@@ -1,0 +1,34 @@
+// `npm run test:runners`: installs the packed package into a new project, like a user, and runs a test with a test cluster in node:test, Vitest and Jest.
+import { spawnSync } from "node:child_process";
+import { cpSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import "./build.mjs";
+import { root, run } from "./lib/project.mjs";
+
+/** Long enough for a busy machine. */
+const TIMEOUT_MS = 120_000;
+const JEST = ["node_modules/jest/bin/jest.js", `--testTimeout=${TIMEOUT_MS}`];
+const RUNNERS = {
+  "node:test": ["--test", "node-test.mjs"],
+  Vitest: ["node_modules/vitest/vitest.mjs", "run", `--testTimeout=${TIMEOUT_MS}`, "vitest"],
+  "Jest with CommonJS": [...JEST, "jest-commonjs"],
+  "Jest with ES modules": ["--experimental-vm-modules", ...JEST, "jest-module"],
+};
+
+const project = mkdtempSync(join(tmpdir(), "quire-runners-"));
+process.on("exit", () => rmSync(project, { recursive: true, force: true }));
+cpSync(join(root, "test", "testing", "runners"), project, { recursive: true });
+run("npm", ["pack", "--ignore-scripts", "--pack-destination", project], { quiet: true });
+const tarballs = readdirSync(project).flatMap((name) => (name.endsWith(".tgz") ? [join(project, name)] : []));
+run("npm", ["install", "--prefix", project, "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund", ...tarballs], { quiet: true });
+// A test cluster must work without native modules.
+for (const name of ["classic-level", "lz4-napi"]) rmSync(join(project, "node_modules", name), { recursive: true });
+
+for (const [name, args] of Object.entries(RUNNERS)) {
+  // Jest writes its cache to the temporary folder.
+  const env = { ...process.env, TMPDIR: project };
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: project, env, encoding: "utf8", timeout: 3 * TIMEOUT_MS });
+  console.log(`${name}: ${status === 0 ? "passed" : `failed\n${stdout}${stderr}`}`);
+  if (status !== 0) process.exitCode = 1;
+}
