@@ -1,6 +1,6 @@
 // `npm run test:runners`: installs the packed package into a new project, like a user, and runs a test with a test cluster in node:test, Vitest and Jest.
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import "./build.mjs";
@@ -11,6 +11,7 @@ const TIMEOUT_MS = 120_000;
 const JEST = ["node_modules/jest/bin/jest.js", `--testTimeout=${TIMEOUT_MS}`];
 const RUNNERS = {
   "node:test": ["--test", "node-test.mjs"],
+  "the first test of docs/testing.md": ["--test", "billing.test.mjs"],
   Vitest: ["node_modules/vitest/vitest.mjs", "run", `--testTimeout=${TIMEOUT_MS}`, "vitest"],
   "Jest with CommonJS": [...JEST, "jest-commonjs"],
   "Jest with ES modules": ["--experimental-vm-modules", ...JEST, "jest-module"],
@@ -19,6 +20,8 @@ const RUNNERS = {
 const project = mkdtempSync(join(tmpdir(), "quire-runners-"));
 process.on("exit", () => rmSync(project, { recursive: true, force: true }));
 cpSync(join(root, "test", "testing", "runners"), project, { recursive: true });
+const manual = readFileSync(join(root, "docs", "testing.md"), "utf8");
+for (const [, name, program] of manual.matchAll(/^```js\n\/\/ (\S+)\n(.*?)^```/gms)) writeFileSync(join(project, name), program);
 run("npm", ["pack", "--ignore-scripts", "--pack-destination", project], { quiet: true });
 const tarballs = readdirSync(project).flatMap((name) => (name.endsWith(".tgz") ? [join(project, name)] : []));
 run("npm", ["install", "--prefix", project, "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund", ...tarballs], { quiet: true });

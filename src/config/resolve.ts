@@ -24,8 +24,11 @@ const OTHER_VARIABLES = [
 ].map((name) => `QUIRE_${name}`);
 
 export interface Sources {
-  /** The settings file. `content` is its parsed YAML or JSON, in which settings are nested (`log: { level: … }`) or written with dots (`log.level`). */
-  readonly file?: { readonly name: string; readonly content: unknown };
+  /**
+   * The settings file. `content` is its parsed YAML or JSON, in which settings are nested (`log: { level: … }`) or written with dots (`log.level`).
+   * `origin` names the source in errors if the content is not from a real file.
+   */
+  readonly file?: { readonly name: string; readonly content: unknown; readonly origin?: string };
   readonly environment?: Readonly<Record<string, string | undefined>>;
   /** The keys are flags without their leading dashes: `node-id`. */
   readonly flags?: Readonly<Record<string, unknown>>;
@@ -91,7 +94,7 @@ function fromFile({ file }: Sources, problems: string[]): Given[] {
     problems.push(`file ${file.name} is not a list of settings with their names, such as "nodeId: 1"`);
     return [];
   }
-  const origin = `file ${file.name}`;
+  const origin = file.origin ?? `file ${file.name}`;
   return flatten(file.content, "").flatMap(([name, raw]) => {
     if (isSettingName(name)) return [{ name, raw, origin }];
     problems.push(`${origin}: ${unknown("setting", name, settingNames)}`);

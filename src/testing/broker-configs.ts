@@ -4,7 +4,6 @@ import { type Config, flagOf, type SettingName, settingNames } from "../config/s
 
 const CLIENT_PORT = 9701;
 const PEER_PORT = 9801;
-const ORIGIN = "settings of startTestCluster";
 
 /** Defaults that differ from those of a real broker. */
 const DEFAULTS: Partial<Record<SettingName, string>> = {
@@ -24,7 +23,7 @@ export const hostOf = (nodeId: number): string => `broker-${nodeId}.invalid`;
 
 /** Returns the configuration of each broker. @throws QuireError INVALID_SETTING */
 export function brokerConfigs(brokers: number, settings: object): Config[] {
-  const file = { name: ORIGIN, content: settings };
+  const file = { name: "settings", origin: "option settings", content: settings };
   const ids = Array.from({ length: brokers }, (_, at) => at + 1);
   const given = namesIn(settings);
   const fixed = given.find((name) => FIXED.test(name));

@@ -42,7 +42,10 @@ test("a seed repeats a run, also beside other clusters", async () => {
 });
 
 test("a stopped cluster leaves no handle or listener, has loaded no native module, and refuses calls", async (t) => {
-  const traces = () => [process.getActiveResourcesInfo().filter((kind) => kind !== "Immediate"), process.eventNames().map((name) => process.listenerCount(name as "exit"))];
+  const traces = () => [
+    process.getActiveResourcesInfo().filter((kind) => kind !== "Immediate"),
+    process.eventNames().map((name) => process.listenerCount(name as "exit")),
+  ];
   const before = traces();
   const { cluster, topic } = await clusterWithTopic(t);
   const worker = await topic.work("workers", () => new Promise(() => undefined));
@@ -87,8 +90,9 @@ describe("beside each other", { concurrency: true }, () => {
   });
 
   test("settings reach the brokers", async (t) => {
-    const { topic } = await clusterWithTopic(t, { brokers: 5, settings: { topic: { replicas: 5 }, "retention.checkMs": "1s" } });
-    assert.equal((await topic.describe()).replicas, 5);
+    const { quire, topic } = await clusterWithTopic(t, { brokers: 5, settings: { topics: { retentionMs: "3h" }, "retention.checkMs": "1s" } });
+    assert.equal((await topic.describe()).settings.retentionMs, 10_800_000);
+    assert.equal((await quire.cluster()).brokers.length, 5);
   });
 
   test("invalid options are refused with a remedy", async () => {
@@ -113,7 +117,8 @@ describe("beside each other", { concurrency: true }, () => {
     for (const groups of [[[1]], [[1], []], [[1], [1, 2]], [1, 2]]) assert.throws(() => cluster.partition(...(groups as number[][])), /two or more lists/);
     cluster.kill(3);
     assert.throws(() => cluster.resume(3), /broker 3 was killed; start it with restart\(3\)/);
-    for (const duration of ["10", "1 month", "-1 s", -1, Number.NaN, "101 years"]) await assert.rejects(cluster.clock.advance(duration), /such as "10 minutes"/);
+    for (const duration of ["10", "1 month", "-1 s", -1, Number.NaN, "101 years"])
+      await assert.rejects(cluster.clock.advance(duration), /such as "10 minutes"/);
     await assert.rejects(cluster.connect({ lingerMs: -1 }), /lingerMs is -1/);
     assert.equal((await topic.send(1)).offset, 0);
   });
