@@ -9,6 +9,7 @@ import { requestTargets } from "./request-targets.js";
 import { schemaTargets } from "./schema-targets.js";
 import { seeds } from "./seeds.js";
 import { attempt, type Target } from "./target.js";
+import { testingTargets } from "./testing-targets.js";
 import { wireTargets } from "./wire-targets.js";
 
 const INPUTS_PER_SEED = 150;
@@ -22,7 +23,7 @@ async function check(target: Target, input: Buffer): Promise<void> {
   assert.ok(bytes <= bytesMax(target, input), `${input.length} bytes take ${bytes} bytes of memory`);
 }
 
-for (const target of [...wireTargets, ...logTargets, ...backupTargets, ...requestTargets, ...schemaTargets]) {
+for (const target of [...wireTargets, ...logTargets, ...backupTargets, ...requestTargets, ...schemaTargets, ...testingTargets]) {
   test(`${target.name}: damaged bytes are parsed or refused with a known error, in bounded memory`, async () => {
     const valid = await target.valid();
     for (const bytes of valid) assert.notEqual(await target.parse(bytes), undefined);
