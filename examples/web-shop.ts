@@ -2,13 +2,15 @@
 import { randomUUID } from "node:crypto";
 import { EventEmitter, once } from "node:events";
 import { connect } from "quiremq";
+import { z } from "zod";
 
-type Order = { id: string; customer: string; item: string; euros: number };
+const Order = z.object({ id: z.uuid(), customer: z.email(), item: z.string(), euros: z.number().positive() });
+type Order = z.infer<typeof Order>;
 type Email = { orderId: string; to: string; subject: string; isLast: boolean };
 
 const { QUIRE_BROKERS = "localhost:9701" } = process.env;
 const quire = await connect({ brokers: QUIRE_BROKERS.split(",") });
-const orders = quire.topic<Order>("shop.orders");
+const orders = quire.topic("shop.orders", { schema: Order }); // validated when sent and when read
 const emails = quire.topic<Email>("shop.emails");
 await Promise.all([orders, emails].map((topic) => topic.create({ partitions: 3, ifNotExists: true })));
 const finishedOrders = new EventEmitter();

@@ -1,4 +1,4 @@
-import { EMPTY, fromEvent, type Observable, takeUntil } from "rxjs";
+import { fromEvent, type Observable, takeUntil } from "rxjs";
 import { QuireError } from "../../client/index.js";
 
 /** What a handler has produced: the values of its observable, and the error that has ended it. */
@@ -12,11 +12,13 @@ export const OUTCOME = "quire-nestjs-outcome";
 
 const VALUES_MAX = 10_000;
 
-/** Collects the values until the observable ends. The signal unsubscribes, because an endless observable would keep its slot for ever. */
-export async function collect(source: Observable<unknown>, signal: AbortSignal): Promise<Outcome> {
+/** Calls a handler, and collects the values of its observable. The signal unsubscribes, because an endless observable would keep its slot for ever. */
+export async function collect(call: () => Observable<unknown>, signal: AbortSignal): Promise<Outcome> {
   const values: unknown[] = [];
   try {
-    await (signal.aborted ? EMPTY : source).pipe(takeUntil(fromEvent(signal, "abort"))).forEach((value) => {
+    signal.throwIfAborted();
+    const source = call().pipe(takeUntil(fromEvent(signal, "abort")));
+    await source.forEach((value) => {
       if (values.length === VALUES_MAX) throw new QuireError("RECORD_TOO_LARGE", `the handler has emitted more than ${VALUES_MAX} values; reply in pages`);
       values.push(value);
     });
