@@ -14,6 +14,7 @@ const orders = quire.topic("shop.orders", { schema: Order }); // validated when 
 const emails = quire.topic<Email>("shop.emails");
 await Promise.all([orders, emails].map((topic) => topic.create({ partitions: 3, ifNotExists: true })));
 const finishedOrders = new EventEmitter();
+const chargedOrders = new Set<string>();
 
 // The payment service. Its e-mails are committed together with the success of the job, so a crash neither loses nor doubles them.
 await orders.work(
@@ -48,10 +49,11 @@ for (const order of [
 }
 await quire.close();
 
-/** Replaces a payment provider. A job can run twice, so a real one gets `order.id` as its idempotency key. */
+/** Replaces a payment provider. A job can run twice, so `order.id` is the idempotency key of the payment. */
 async function charge(order: Order): Promise<boolean> {
   const isPaid = order.euros <= 1_000;
-  console.log(`payment:  ${order.euros} euros ${isPaid ? "paid" : "declined"}`);
+  if (!chargedOrders.has(order.id)) console.log(`payment:  ${order.euros} euros ${isPaid ? "paid" : "declined"}`);
+  chargedOrders.add(order.id);
   return isPaid;
 }
 

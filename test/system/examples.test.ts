@@ -63,8 +63,10 @@ const STORIES: Readonly<Record<string, Story>> = {
     ],
   },
   "from-kafkajs": {
-    lines: (run) => [
-      `sent to partition 2 at offset ${3 * run}`,
+    // A transaction that is repeated on a busy machine leaves a gap in the offsets. kafkajs chooses partition 2 for this key.
+    normalize: (lines) => lines.map((line) => line.replace(/offset \d+/, "offset N")),
+    lines: () => [
+      "sent to partition 2 at offset N",
       "ada viewed / with firefox",
       "ada viewed /teapots",
       "ada viewed /checkout",
@@ -77,7 +79,7 @@ const STORIES: Readonly<Record<string, Story>> = {
 describe("the examples", { concurrency: 3 }, () => {
   let cluster: TestCluster;
   before(async () => {
-    cluster = await TestCluster.start();
+    cluster = await TestCluster.start({ brokers: 1 });
   });
   after(() => cluster[Symbol.asyncDispose]());
 
