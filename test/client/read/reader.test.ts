@@ -117,12 +117,15 @@ test("batches that a broker repeats are not read again", async (context) => {
   cluster.broker(1).sendsDuplicates = true;
   const topic = quire.topic<string>("t", { serializer: text });
   await sendEach(topic, numbered(20));
+  let sending: Promise<void> | undefined;
   const sendMore = (taken: number): void => {
     if (taken !== 20) return;
     cluster.broker(1).proxy.drop();
-    void sendEach(topic, numbered(5, 20));
+    sending = sendEach(topic, numbered(5, 20));
   };
   const read = await take(topic, 25, "earliest", sendMore);
+  // A record can be read before its acknowledgement arrives. Closing the client would then reject its send.
+  await sending;
   assert.deepEqual(read.slice(0, 21), numbered(21));
   assert.deepEqual([...new Set(read)].length >= 24, true, "a record that was sent when the connection broke can be there twice");
 });
@@ -149,14 +152,17 @@ test("a silent stream is opened again, and reading continues at the next record"
   const topic = quire.topic<string>("t", { serializer: text });
   await sendEach(topic, numbered(5));
   const leader = cluster.broker(1);
+  let sending: Promise<void> | undefined;
   const read = await take(topic, 10, "earliest", (taken) => {
     if (taken !== 5) return;
     leader.isSilent = true;
-    void sendEach(topic, numbered(5, 5));
-    void until(() => leader.subscribeStreams === 2, "the stream is opened again").then(() => {
+    sending = sendEach(topic, numbered(5, 5));
+    const { subscribeStreams } = leader;
+    void until(() => leader.subscribeStreams > subscribeStreams, "the stream is opened again").then(() => {
       leader.isSilent = false;
     });
   });
+  await sending;
   assert.deepEqual(read, numbered(10));
 });
 
@@ -268,6 +274,7 @@ test("a reading includes new partitions, and throws when the topic is deleted", 
   const topic = quire.topic<string>("t", { serializer: text });
   await topic.send("0");
   const read: string[] = [];
+  let sending: Promise<unknown> | undefined;
   await assert.rejects(
     async () => {
       for await (const record of topic.read()) {
@@ -275,8 +282,11 @@ test("a reading includes new partitions, and throws when the topic is deleted", 
         if (read.length === 1) {
           cluster.topics.get("t")?.partitions.push({ leader: 2, term: 1, logStart: 0, nextOffset: 0, batches: [] });
           cluster.changed();
-          setTimeout(() => void topic.send("1", { partition: 1 }), 50);
-        } else await topic.delete();
+          sending = new Promise((resolve) => setTimeout(resolve, 50)).then(() => topic.send("1", { partition: 1 }));
+        } else {
+          await sending;
+          await topic.delete();
+        }
       }
     },
     { reason: "TOPIC_NOT_FOUND" },
