@@ -26,6 +26,8 @@ class GrpcChannel extends grpc.Client implements Channel {
 
   override close(): void {
     super.close();
+    // grpc-js resolves an IP address in an immediate that `close` does not cancel. Its result opens the channel again, which would then reconnect for ever.
+    systemClock.soon(() => super.close());
     this.#destroySockets();
   }
 

@@ -42,3 +42,14 @@ test("a channel soon finds a server that returns with another address behind its
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 });
+
+test("a channel that is closed in the turn in which it begins to connect stays closed", async (t) => {
+  const { port } = await serve(t, "127.0.0.1", 0);
+  const channel = dial(`127.0.0.1:${port}`, clientChannelOptions);
+  t.after(() => channel.close());
+  const waiting = channel.ready(Number.POSITIVE_INFINITY);
+  channel.close();
+  await assert.rejects(waiting, { reason: "CANCELLED" });
+  await new Promise(setImmediate);
+  await assert.rejects(channel.ready(Number.POSITIVE_INFINITY), { reason: "CANCELLED" });
+});
