@@ -7,26 +7,27 @@ const SOURCE = join(root, "dist", "src");
 /** The command line loads these folders too. A second copy of their classes would break `instanceof`. */
 const SHARED_FOLDERS = ["base", "config", "observe"];
 
-/** Returns the text of the broker's bundle. */
+/** Returns the files of the broker's bundle. */
 export const bundleBroker = () =>
-  bundle(join(SOURCE, "node", "broker.js"), (file) => SHARED_FOLDERS.some((folder) => file.startsWith(join(SOURCE, folder, sep))));
+  bundle(join(SOURCE, "node", "broker.js"), "broker-bundle.js", (file) => SHARED_FOLDERS.some((folder) => file.startsWith(join(SOURCE, folder, sep))));
 
-/** Returns the text of the client's bundle. */
-export const bundleClient = () => bundleBesideIndex(join(SOURCE, "client", "connect.js"));
+/** Returns the files of the client's bundle. */
+export const bundleClient = () => bundleBesideIndex(join(SOURCE, "client", "connect.js"), "client-bundle.js");
 
-/** Returns the text of the test cluster's bundle, which contains the broker and the client. */
-export const bundleTesting = () => bundleBesideIndex(join(SOURCE, "testing", "start-test-cluster.js"));
+/** Returns the files of the test cluster's bundle, which contains the broker and the client. */
+export const bundleTesting = () => bundleBesideIndex(join(SOURCE, "testing", "start-test-cluster.js"), "testing-bundle.js");
 
 /**
  * Shares the modules of the client's public index, whose classes programs test with `instanceof`.
  *
  * @param {string} entry
+ * @param {string} name
  */
-function bundleBesideIndex(entry) {
+function bundleBesideIndex(entry, name) {
   const shared = importedBy(join(SOURCE, "client", "index.js"));
   // Only clients with consumers or workers load this large module.
   shared.add(join(SOURCE, "client", "consume", "member-thread-program.js"));
-  return bundle(entry, (file) => shared.has(file));
+  return bundle(entry, name, (file) => shared.has(file));
 }
 
 /**
@@ -44,12 +45,13 @@ function importedBy(entry) {
 }
 
 /**
- * Returns the text of a module for the folder of `entry`. Leaves out the shared modules, and those that find files relative to their own place.
+ * Returns a module for the folder of `entry`, and its source map if it has one. Leaves out the shared modules, and those that find files relative to their own place.
  *
  * @param {string} entry
+ * @param {string} name
  * @param {(file: string) => boolean} isShared
  */
-async function bundle(entry, isShared) {
+async function bundle(entry, name, isShared) {
   /** @param {import("esbuild").OnResolveArgs} imported */
   const separate = ({ path, resolveDir }) => {
     const file = join(resolveDir, path);
@@ -60,6 +62,10 @@ async function bundle(entry, isShared) {
   const { outputFiles } = await build({
     absWorkingDir: SOURCE,
     entryPoints: [entry],
+    outfile: join(dirname(entry), name),
+    // Lets a program's stack traces and debugger show the TypeScript files of the client. The other maps would add 3 MB to the package.
+    sourcemap: name === "client-bundle.js",
+    sourcesContent: false,
     bundle: true,
     platform: "node",
     format: "esm",
@@ -68,5 +74,5 @@ async function bundle(entry, isShared) {
     write: false,
     plugins: [{ name: "separate modules", setup: (bundler) => bundler.onResolve({ filter: /^\./ }, separate) }],
   });
-  return outputFiles[0]?.text ?? "";
+  return outputFiles;
 }

@@ -42,9 +42,7 @@ export async function writeDescriptors() {
 }
 
 export async function writeBundles() {
-  write(dist("node/broker-bundle.js"), await bundleBroker());
-  write(dist("client/client-bundle.js"), await bundleClient());
-  write(dist("testing/testing-bundle.js"), await bundleTesting());
+  for (const bundle of [bundleBroker, bundleClient, bundleTesting]) for (const { path, text } of await bundle()) write(path, text);
 }
 
 export async function writeCommonJs() {

@@ -10,6 +10,13 @@ import type { Quire } from "./quire.js";
  * fails with every broker; ENCRYPTION_REQUIRED, CREDENTIALS_REQUIRED, CREDENTIALS_REFUSED, CREDENTIALS_EXPIRED
  */
 export async function connect(options: ConnectOptions): Promise<Quire> {
+  const given = snapshotOf(options);
   const client = await import("./client-bundle.js");
-  return await client.connect(options);
+  return await client.connect(given);
+}
+
+/** A program may change its options for the next client while this one loads. Other values than plain objects are left to the checks. */
+function snapshotOf(options: ConnectOptions): ConnectOptions {
+  if (typeof options !== "object" || options === null || Object.getPrototypeOf(options) !== Object.prototype) return options;
+  return { ...options, ...(Array.isArray(options.brokers) && { brokers: [...options.brokers] }) };
 }

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { build } from "esbuild";
+import { connect } from "../../src/client/index.js";
 import { startFakeCluster } from "../support/fake-broker.js";
 
 /** Returns the files and the packages that a compiled module of the client loads with static imports. */
@@ -51,4 +52,20 @@ test("a CommonJS program requires the package, works without native modules, and
     });`;
   const { stdout } = await promisify(execFile)(process.execPath, ["--no-addons", "--eval", program], { timeout: 120_000 });
   assert.equal(stdout, "true\ntrue\n");
+});
+
+test("connect uses the options as they were at its call", async (context) => {
+  const { cluster, stop } = await startFakeCluster(1);
+  context.after(stop);
+  const options = { brokers: cluster.addresses, stallMs: 1_000 };
+  const connecting = connect(options);
+  options.brokers.pop();
+  options.stallMs = -1;
+  await assert.doesNotReject(connecting.then((quire) => quire.close()));
+});
+
+test("with source maps, a stack trace names the TypeScript files of the client", async () => {
+  const program = 'require("quiremq").connect({ unknown: true }).catch((error) => console.log(error.stack))';
+  const { stdout } = await promisify(execFile)(process.execPath, ["--enable-source-maps", "--eval", program]);
+  assert.match(stdout, /src.client.connect-options\.ts:\d+/);
 });
