@@ -105,7 +105,8 @@ async function entriesOf(path: string, kind?: Dirent): Promise<Entry[]> {
 }
 
 function checkOwner(folder: string, [top, ...inside]: readonly Entry[]): Finding[] {
-  if (top === undefined) return [];
+  // On Windows, Node reports the owner 0, and that all users may write.
+  if (top === undefined || process.platform === "win32") return [];
   const findings: Finding[] = [];
   // The root of a mounted volume often belongs to root, while the broker writes to it as a member of its group.
   const owner = top.uid === 0 ? (inside.find(({ uid }) => uid !== 0)?.uid ?? 0) : top.uid;

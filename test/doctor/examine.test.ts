@@ -4,11 +4,13 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { freePorts } from "../../src/cli/local/free-ports.js";
+import { checkFolder } from "../../src/doctor/check-folder.js";
 import { examine } from "../../src/doctor/examine.js";
 import type { Finding } from "../../src/doctor/finding.js";
 import { startBroker } from "../../src/node/broker.js";
 import { encodeCheckedJson } from "../../src/storage/checked-json.js";
 import { makeCertificates } from "../support/certificates.js";
+import { pretendPlatform } from "../support/pretend-platform.js";
 import { folderDigest } from "./folder-digest.js";
 import { configOf, copyOfFolder, damage, LOGS, parent, segmentOf } from "./stopped-broker.js";
 
@@ -59,6 +61,15 @@ for (const [name, change, expected] of CASES) {
     assert.equal(findings.length, 1, textOf(findings));
   });
 }
+
+test("a folder that all users may write is reported, except on Windows, where every folder has that mode", async (context) => {
+  const folder = copyOfFolder();
+  fs.chmodSync(folder, 0o777);
+  const text = async (): Promise<string> => textOf((await checkFolder(configOf(folder, {}), false)).findings);
+  assert.match(await text(), /all users of this machine may write/);
+  pretendPlatform(context, "win32");
+  assert.doesNotMatch(await text(), /all users/);
+});
 
 test("a damaged record before the checkpoint is found only by a deep check", async () => {
   const folder = copyOfFolder();

@@ -9,8 +9,11 @@ import { DirectWriter } from "./direct-write.js";
 
 const FLAGS: Record<OpenMode, string> = { read: "r", write: "r+", create: "wx+", replace: "w+" };
 
-/** On Windows, a file cannot be replaced while another program, such as a virus scanner, has it open. These are the errors, and the pauses between attempts. */
-const IN_USE_CODES: ReadonlySet<unknown> = new Set(["EPERM", "EACCES", "EBUSY"]);
+/**
+ * On Windows, a file cannot be replaced while another program, such as a virus scanner, has it open, and a deleted file stays in its folder until it is closed.
+ * These are the errors, and the pauses between attempts.
+ */
+const IN_USE_CODES: ReadonlySet<unknown> = new Set(["EPERM", "EACCES", "EBUSY", "ENOTEMPTY"]);
 const IN_USE_PAUSES_MS = [10, 50, 250, 1_000] as const;
 
 const isMissing = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === "ENOENT";

@@ -17,6 +17,15 @@ test("on Windows, a file is replaced although folders cannot be synced and anoth
   assert.equal(String(await nodeFiles.readAll(`${folder}/identity`)), "new");
 });
 
+test("on Windows, a folder is removed although a deleted file in it stays open for a moment", async (context) => {
+  const folder = `${await temporaryFolder(context)}/log`;
+  await nodeFiles.makeFolder(folder);
+  pretendPlatform(context, "win32");
+  context.mock.method(fsp, "rm", () => Promise.reject(Object.assign(new Error("directory not empty"), { code: "ENOTEMPTY" })), { times: 1 });
+  await nodeFiles.removeFolder(folder);
+  assert.equal(await nodeFiles.list(folder), undefined);
+});
+
 test("on other systems, a rename that is refused is not repeated", async (context) => {
   pretendPlatform(context, "linux");
   const rename = context.mock.method(fsp, "rename", refuse);
