@@ -1,3 +1,4 @@
+import { QuireError } from "../base/errors.js";
 import { checkNames, checkNumber, refuse } from "../client/option-checks.js";
 import type { Key } from "../client/produce/send-options.js";
 import type { Quire } from "../client/quire.js";
@@ -51,8 +52,9 @@ export class Outbox {
     const { table = "quire_outbox", notify = true } = options;
     if (typeof notify !== "boolean") refuse("notify", `notify is ${JSON.stringify(notify)}; use true or false`);
     this.#names = tableNames(table);
-    const insert = `INSERT INTO ${this.#names.records} (${WRITTEN_COLUMNS}) VALUES ($1, $2, $3, $4, $5, $6, $7)`;
-    this.#insert = notify ? `WITH inserted AS (${insert}) SELECT pg_notify('${this.#names.channel}', '')` : insert;
+    const insert = `INSERT INTO ${this.#names.records} (${WRITTEN_COLUMNS}) SELECT $1, $2, $3, $4, $5, $6, $7
+      WHERE $8::text IS NULL OR $8 = txid_current()::text RETURNING 1`;
+    this.#insert = notify ? `WITH inserted AS (${insert}) SELECT pg_notify('${this.#names.channel}', '') FROM inserted` : insert;
   }
 
   /** The SQL that `install` runs, for a migration tool. */
@@ -124,10 +126,15 @@ export class Outbox {
     const tx = new Transaction();
     stage(tx);
     const validation = tx.validated();
-    if (validation !== undefined) await validation;
+    // A caller that does not wait may end its transaction during an asynchronous validation. The row would then commit on its own.
+    const [[current]] = validation === undefined ? [[]] : await Promise.all([rowsOf<{ id: string }>(client, "SELECT txid_current()::text AS id"), validation]);
     for (const { topic, request } of tx.records) {
       if (request.partition !== undefined) checkNumber("partition", request.partition, PARTITION);
-      await client.query({ text: this.#insert, values: rowValues(topic, request) });
+      if ((await rowsOf(client, this.#insert, [...rowValues(topic, request), current?.id ?? null])).length > 0) continue;
+      throw new QuireError(
+        "INVALID_TRANSACTION",
+        "the record is not written, because no SQL transaction has lasted until the end of its validation; call send after BEGIN, and await it before COMMIT",
+      );
     }
   }
 }

@@ -85,6 +85,21 @@ test("the topic's schema refuses a value before it is written, and its version t
   assert.deepEqual(read, [[1, [{ key: "quire-schema-version", value: Buffer.from("2") }]]]);
 });
 
+test("a record whose transaction ends during its validation is refused, and not written on its own", { skip }, async (context) => {
+  const scene = await create(context);
+  const client = await pool.connect();
+  context.after(() => client.release());
+  let ended: Promise<unknown> | undefined;
+  const topic = quire.topic(scene.name, { schema: z.number().refine(async () => (await Promise.resolve().then(() => ended)) !== undefined) });
+
+  await client.query("BEGIN");
+  const sent = scene.outbox.send(client, topic, 1);
+  ended = client.query("ROLLBACK");
+
+  await assert.rejects(sent, { reason: "INVALID_TRANSACTION" });
+  assert.equal((await scene.outbox.status(pool)).pending, 0);
+});
+
 test("several processes can install an outbox in a schema at once, and a relay needs it", { skip }, async () => {
   const outbox = new Outbox({ table: "My-Shop.Order" });
   await pool.query('CREATE SCHEMA "My-Shop"');
