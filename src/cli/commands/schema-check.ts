@@ -1,3 +1,4 @@
+import { QuireError } from "../../base/errors.js";
 import { command } from "../command-line/command.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
@@ -9,12 +10,23 @@ export const schemaCheckCommand = command({
   usage: "schema check <subject> <file>",
   summary: "Compare a file with the latest version of a subject. Exit code 1 unless it is proven compatible",
   positionals: { ...subjectArgument, ...fileArgument },
-  options: { compatibility: compatibilityOption("Default: that of the subject"), ...messageOption, ...jsonOption, ...connectionOptions },
+  options: {
+    compatibility: compatibilityOption("Default: that of the subject"),
+    "allow-new": { type: "boolean", default: false, describe: "Succeed if the subject has no version yet" },
+    ...messageOption,
+    ...jsonOption,
+    ...connectionOptions,
+  },
   examples: [["$0 schema check orders order.json", "in continuous integration; it changes nothing"]],
   async run(args) {
     const { subject, file, compatibility, json } = args;
     const schema = await readSchemaFile(file, args.message);
     const report = await withQuire(args, (quire) => quire.schemas().check(subject, schema, { compatibility }));
+    // A misspelt subject must not pass continuous integration.
+    if (report.version === undefined && !args["allow-new"])
+      throw new QuireError("SCHEMA_NOT_FOUND", `subject ${subject} has no version to compare ${file} with; check its name, or add --allow-new`, {
+        details: { subject },
+      });
     if (report.version === undefined && !json) return print(`${file} is valid. Subject ${subject} has no version to compare it with.`);
     printReport(report, { file, previous: `version ${report.version} of subject ${subject}`, json });
   },

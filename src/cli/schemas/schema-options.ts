@@ -26,5 +26,20 @@ export async function readSchemaFile(path: string, message: string | undefined):
   });
   // Editors on Windows write a byte order mark.
   const definition = text.replace(/^\uFEFF/, "");
+  if (!isProtobuf && isSample(definition))
+    throw new QuireError("INVALID_FIELD", `${path} looks like a value, because it has none of ${SIGNS_OF_SCHEMA.join(", ")}; give the path of a JSON Schema`);
   return isProtobuf ? { format: "protobuf", definition, message } : { format: "json-schema", definition };
+}
+
+const SIGNS_OF_SCHEMA = ["$schema", "$ref", "type", "properties", "enum", "const", "allOf", "anyOf", "oneOf"];
+
+/** Nearly every JSON object is a valid schema, and a version that was registered by mistake cannot be deleted. */
+function isSample(definition: string): boolean {
+  try {
+    const names = Object.keys(JSON.parse(definition));
+    return names.length > 0 && !names.some((name) => SIGNS_OF_SCHEMA.includes(name));
+  } catch {
+    // The parser of schemas explains the mistake.
+    return false;
+  }
 }

@@ -14,14 +14,17 @@ before(async () => {
   folder = await mkdtemp(join(tmpdir(), "quire-schema-"));
   for (const type of ["int32", "int64"]) await writeFile(join(folder, `${type}.proto`), proto(type));
   await writeFile(join(folder, "broken.json"), "{");
+  await writeFile(join(folder, "sample.json"), '{ "sku": "a" }');
 });
 after(() => rm(folder, { recursive: true }));
 
 test("compare needs no cluster, and its exit code tells an incompatible change from a wrong file", async () => {
-  const [narrowed, broken] = await Promise.all([
+  const [narrowed, broken, sample] = await Promise.all([
     run("compare", "int64.proto", "int32.proto", "--message", "Order"),
     run("compare", "int32.proto", "broken.json"),
+    run("compare", "sample.json", "sample.json"),
   ]);
+  assert.deepEqual([sample.code, /looks like a value/.test(sample.stderr)], [2, true]);
   assert.equal(narrowed.code, 1);
   assert.match(narrowed.stdout, /backward +\$\.id +field 1 is int64 in the old schema, and int32 in the new schema/);
   assert.equal(broken.code, 2);
@@ -34,11 +37,14 @@ test("a file is registered, checked and shown", async (context) => {
   const online = (...args: string[]) => run(...args, "--brokers", cluster.addresses.join(","));
   assert.match((await online("register", "orders", "int32.proto", "--message", "Order")).stdout, /registered as version 1/);
   assert.equal((await online("update", "orders", "--compatibility", "full")).code, 0);
-  const [checked, shown, listed] = await Promise.all([
+  const [checked, shown, listed, misspelt, allowed] = await Promise.all([
     online("check", "orders", "int64.proto", "--message", "Order", "--json"),
     online("show", "orders", "--at", "1"),
     online("list"),
+    online("check", "ordres", "int64.proto"),
+    online("check", "ordres", "int64.proto", "--allow-new"),
   ]);
+  assert.deepEqual([misspelt.code === 0, /--allow-new/.test(misspelt.stderr), allowed.code], [false, true, 0]);
   assert.equal(checked.code, 1);
   const problems = [{ direction: "forward", path: "$.id", reason: "field 1 is int64 in the new schema, and int32 in the old schema" }];
   assert.deepEqual(JSON.parse(checked.stdout), { isCompatible: false, compatibility: "full", problems, version: 1 });
