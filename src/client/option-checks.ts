@@ -12,7 +12,8 @@ export interface NumberOption {
 
 /** Refuses `options` if it is not an object or has a name that is not in `known`. @throws QuireError INVALID_SETTING */
 export function checkNames(what: string, options: object, known: readonly string[]): void {
-  if (typeof options !== "object" || options === null) refuse(what, `${what} takes an object of options`);
+  if (typeof options === "function") refuse(what, `${what} takes an object of options as its last argument, and got a function; pass the handler first`);
+  if (typeof options !== "object" || options === null) refuse(what, `${what} takes an object of options: ${known.join(", ")}`);
   for (const name in options) {
     if (!known.includes(name)) refuse(name, `${what} has no option ${JSON.stringify(name)}; ${optionRemedy(what, name) ?? alternatives(name, known)}`);
   }

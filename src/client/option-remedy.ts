@@ -1,5 +1,7 @@
 /** Remedies for options that belong to another method, or to BullMQ. Spelling does not lead from these names to the right ones. */
+import { NUMBER_SETTINGS } from "../base/number-settings.js";
 
+const SCHEMA = "it is an option of the topic: pass it to quire.topic(name, { schema, onInvalid })";
 const RETRIES = "retries are a setting of the queue group: pass retries: { attempts, delayMsMin } to work";
 
 /** Each row has a method or an object of options, the wrong names, and their remedy. */
@@ -13,6 +15,10 @@ const REMEDIES: readonly (readonly [what: string, names: readonly string[], reme
   ["work", ["limiter"], "use limits: { rate, ratePeriodMs }"],
   ["work", ["lockDuration"], "use leaseMs"],
   ["work", ["maxStalledCount"], "use retries: { lostLeases }"],
+  ["work", ["schema", "onInvalid"], SCHEMA],
+  ["consume", ["schema", "onInvalid"], SCHEMA],
+  ["topic", ["def", "_def", "kind", "~standard"], "pass a schema as an option: quire.topic(name, { schema })"],
+  ["create", [...NUMBER_SETTINGS, "cleanup", "flush"], "it is a setting of a topic: pass it in settings: { … }"],
   ["schedule", ["pattern"], "use cron"],
   ["schedule", ["tz"], "use timeZone"],
 ];

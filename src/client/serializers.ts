@@ -30,6 +30,7 @@ const jsonSerializer: Serializer<unknown> = {
         "INVALID_FIELD",
         `a value of type ${typeof value} cannot be written as JSON; send an object, string, number, boolean, null or bytes`,
       );
+    if (written === "{}" && value instanceof Promise) throw new QuireError("INVALID_FIELD", "the value is a promise; await it, and send its result");
     return written;
   },
   deserialize(bytes) {

@@ -22,6 +22,7 @@ export interface OpenedClient {
 /** @param defaults options of `connect` that apply unless `source` has them @throws QuireError the errors of `connect` @internal */
 export async function openClient(source: ClientSource, defaults: { readonly logger: Logger; readonly connectTimeoutMs?: number }): Promise<OpenedClient> {
   if (!("client" in source)) {
+    if (!("brokers" in source)) refuse("brokers", "neither brokers nor client is given; pass the options of connect, or an existing client as { client }");
     const quire = await connect({ ...defaults, ...source });
     return { quire, close: (timeoutMs) => quire.close(limitOf(timeoutMs)) };
   }

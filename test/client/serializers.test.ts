@@ -12,3 +12,8 @@ test("the default serializer writes JSON, but keeps strings, bytes and null", ()
   assert.equal(text.deserialize(Buffer.from("123")), "123");
   assert.deepEqual(bytes.deserialize(Buffer.from([1, 2])), Buffer.from([1, 2]));
 });
+
+test("a promise is refused, instead of being written as an empty object", () => {
+  assert.throws(() => json().serialize(Promise.resolve({ id: 7 })), { reason: "INVALID_FIELD", message: /await it/ });
+  assert.equal(json().serialize({}), "{}");
+});
