@@ -70,6 +70,8 @@ export class PartitionedReader {
   /** Starts to read a partition. @param onChange called when `peek` or `skippedTo` may return a new value */
   add(partition: number, position: PositionMessage, isPaused: boolean, onChange: () => void): void {
     this.#buffers.set(partition, { partition, onChange, batches: new Fifo(), bytes: 0, isFull: false, isPaused, skippedTo: -1 });
+    // A partition that was alone may hold all the credit, and then gets no further batch that would mark it as full.
+    if (this.#buffers.size === 2) for (const buffer of this.#buffers.values()) this.#checkFull(buffer);
     this.#session.add(partition, position);
     if (isPaused) this.#session.pause(partition, true);
   }
@@ -130,8 +132,7 @@ export class PartitionedReader {
       }
       buffer.batches.push({ ...batch, isReleased: false });
       buffer.bytes += batch.batch.body.length;
-      // A single partition cannot delay others, so only the flow-control credit limits its buffer.
-      if (this.#buffers.size > 1 && buffer.bytes >= this.#windowBytes * PARTITION_PART) this.#markFull(buffer);
+      this.#checkFull(buffer);
       buffer.onChange();
     }
     const { failure } = this.#session;
@@ -145,6 +146,11 @@ export class PartitionedReader {
     if (buffer === undefined) return;
     buffer.skippedTo = offset;
     buffer.onChange();
+  }
+
+  /** A single partition cannot delay others, so only the flow-control credit limits its buffer. */
+  #checkFull(buffer: PartitionBuffer): void {
+    if (this.#buffers.size > 1 && buffer.bytes >= this.#windowBytes * PARTITION_PART) this.#markFull(buffer);
   }
 
   /** Pauses the partition and returns the flow-control credit of its waiting batches, within the limit `RELEASED_WINDOWS_MAX`. */
