@@ -10,6 +10,8 @@ import { recordLoop } from "./consume/record-loop.js";
 import { type SendAllOptions, type SendAllResult, sendAll } from "./produce/send-all.js";
 import {
   checkSendOptions,
+  type Headers,
+  headerList,
   type Key,
   SendCompletion,
   type SendOptions,
@@ -116,6 +118,19 @@ export class Topic<Value, Input = Value> {
     const request = writeRequest(value, this.#inputSerializer, ports.clock.wallMs(), options, options);
     if (request.validation instanceof Error) throw request.validation;
     return tracing.isActive ? tracing.stage(this.name, request) : request;
+  }
+
+  /** Converts a value now, so that the program may change it. Returns the function that sends the record with further headers. @internal */
+  sendLater(value: Input, options: Omit<SendOptions, "signal">): (added: Headers) => Promise<SendResult> {
+    const { writer, ports, tracing } = this.#parts;
+    const request = writeRequest(value, this.#inputSerializer, ports.clock.wallMs(), options, options);
+    if (request.validation instanceof Error) throw request.validation;
+    const write = (written: WriteRequest): Promise<SendResult> =>
+      new Promise((resolve, reject) => writer.write(written, new SendCompletion(resolve, reject, request.timestampMs), ports.clock.monotonicMs()));
+    return (added) => {
+      const complete = { ...request, headers: headerList([...request.headers, ...headerList(added)]) };
+      return tracing.isActive ? tracing.send(this.name, complete, write) : write(complete);
+    };
   }
 
   /**

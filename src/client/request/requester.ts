@@ -54,20 +54,13 @@ export class Requester {
     const { ports, closing } = this.#parts;
     if (closing.aborted) throw closedError();
     if (this.#pending >= PENDING_MAX) throw tooMany();
-    const inbox = this.#inboxOf(topic);
     const id = ports.random.uuid();
     const deadlineMs = Math.ceil(ports.clock.wallMs()) + timeoutMs;
+    const send = topic.sendLater(value, { key, priority, headers, expiresAt: new Date(deadlineMs) });
+    const inbox = this.#inboxOf(topic);
     // The inbox may call from the context of another request, so the record is sent here, where the span of the caller is active.
     const [ready, replied] = [deferred<number | undefined>(), deferred<ReceivedRecord<unknown>>()];
-    const sent = ready.promise.then(async (partition) => {
-      if (partition === undefined) return undefined;
-      return await topic.send(value, {
-        key,
-        priority,
-        headers: [...headers, ...requestHeaders({ id, partition, deadlineMs })],
-        expiresAt: new Date(deadlineMs),
-      });
-    });
+    const sent = ready.promise.then((partition) => (partition === undefined ? undefined : send(requestHeaders({ id, partition, deadlineMs }))));
     sent.catch(replied.reject);
     const timer = calendarOf(ports.clock).after(timeoutMs, () => replied.reject(unanswered(topic.name, timeoutMs)));
     const stopListening = signal && onAbort(signal, () => replied.reject(signal.reason));

@@ -70,6 +70,57 @@ test("a request that does not fit the responder's schema fails with the validato
   assert.equal(await requests.request({}, PATIENT), 3);
 });
 
+test("a request has the value that it had at the call", async () => {
+  const [requests, served] = await create<{ n: number }>("reused");
+  await using _ = await served.respond("reader", ({ n }) => n);
+  const value = { n: 0 };
+
+  const replies = [1, 2, 3].map((n) => requests.request(Object.assign(value, { n }), PATIENT));
+
+  assert.deepEqual(await Promise.all(replies), [1, 2, 3]);
+});
+
+test("the requester's schema refuses a request before it is sent, also if it is asynchronous", async () => {
+  const [plain, served] = await create<number>("refused");
+  await assert.rejects(caller.topic("refused", { schema: z.number().positive() }).request(-1, PATIENT), { reason: "SCHEMA_VIOLATION" });
+  assert.equal((await caller.topics({ prefix: "refused" })).length, 1);
+  await using _ = await served.respond("negator", (value) => -value);
+  const requests = caller.topic("refused", { schema: z.number().refine(async (n) => n > 0) });
+
+  await assert.rejects(requests.request(-2, PATIENT), { reason: "SCHEMA_VIOLATION" });
+
+  assert.equal(await requests.request(3, PATIENT), -3);
+  assert.equal((await plain.offsets("latest")).get(0), 1);
+});
+
+test("a responder upgrades an older request, and leaves a newer one to a newer responder", async () => {
+  await create("versions");
+  const topicOf = (quire: Quire, version: number) =>
+    quire.topic("versions", { schema: z.string(), version, ...(version > 1 && { upgrade: (old: string, from: number) => `${old} from ${from}` }) });
+  const queue = service.topic("versions").queue("versioned");
+  await using second = await topicOf(service, 2).respond("versioned", (value) => `${value} by 2`);
+  assert.equal(await topicOf(caller, 1).request("old", PATIENT), "old from 1 by 2");
+
+  const reply = topicOf(caller, 3).request("new", PATIENT);
+  await until(async () => (await queue.describe()).retrying === 1);
+  await second.close();
+  await using _ = await topicOf(service, 3).respond("versioned", (value) => `${value} by 3`);
+  await cluster.clock.advance("6 seconds");
+
+  assert.equal(await reply, "new by 3");
+});
+
+test("an invalid request gets its error and goes where onInvalid says", async () => {
+  const [[requests], [dead]] = await Promise.all([create<unknown>("sorted"), create<unknown>("sorted-out")]);
+  const served = service.topic("sorted", { schema: z.number().refine(async (n) => n > 0, "not positive"), onInvalid: { deadLetter: dead.name } });
+  await using _ = await served.respond("sorter", () => assert.fail("the handler has run"));
+
+  await assert.rejects(requests.request(-1, PATIENT), { reason: "REQUEST_FAILED", message: /not positive/ });
+
+  await until(async () => (await served.queue("sorter").describe()).totals.done === 1);
+  assert.equal((await dead.offsets("latest")).get(0), 1);
+});
+
 test("a request that is cancelled or times out while it waits never runs", async () => {
   const [requests, served] = await create<string>("waiting");
   const queue = served.queue("late");
