@@ -49,6 +49,9 @@ export interface TopicOptions<Value> {
   readonly serializer?: Serializer<Value>;
 }
 
+/** Keeps options with a schema from fitting the overload without one. */
+type PlainTopicOptions<Value> = TopicOptions<Value> & { readonly schema?: undefined };
+
 /**
  * - `ready`: a broker accepts the client and sends it the cluster metadata. Single partitions can still be without a leader.
  * - `disconnected`: no broker answers, or the cluster refuses the client. The client continues to try.
@@ -183,9 +186,13 @@ export class Quire implements AsyncDisposable {
    *
    * @throws QuireError INVALID_NAME, INVALID_SETTING
    */
+  topic<Value = unknown>(name: string, options?: PlainTopicOptions<Value>): Topic<Value>;
+  /** Returns a topic whose values are validated when they are sent and read, and have the types of the schema. @throws QuireError INVALID_NAME, INVALID_SETTING */
   topic<Input, Output>(name: string, options: SchemaTopicOptions<Input, Output>): Topic<Output, Input>;
-  topic<Value = unknown>(name: string, options?: TopicOptions<Value>): Topic<Value>;
-  topic(name: string, options: Partial<SchemaTopicOptions<unknown, unknown>> = {}): Topic<unknown> {
+  // The plain form is first, because TypeScript infers a generic argument such as `json()` only for the first overload. It is also last, for `Parameters`.
+  topic<Value = unknown>(name: string, options?: PlainTopicOptions<Value>): Topic<Value>;
+  topic(name: string, given: object = {}): Topic<unknown> {
+    const options: Partial<SchemaTopicOptions<unknown, unknown>> = given;
     checkTopicName(name);
     checkNames("topic", options, TOPIC_NAMES);
     const schema = SCHEMA_NAMES.some((option) => options[option] !== undefined)

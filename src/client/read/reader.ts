@@ -9,7 +9,7 @@ import type { Connections } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
 import type { TopicRoute } from "../connection/metadata-cache.js";
 import { checkedBatches } from "../schema/checked-reading.js";
-import { schemaOf } from "../schema/topic-schema.js";
+import { schemaOf, type TopicSchema } from "../schema/topic-schema.js";
 import type { Serializer } from "../serializers.js";
 import { OffsetLookup } from "./offset-lookup.js";
 import { checkReadOptions, isUncommitted, partitionsToRead, type ReadOptions, startTimeOf } from "./read-options.js";
@@ -41,6 +41,7 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
   readonly #closed = new AbortController();
   #starting: Promise<ReadSession> | undefined;
   #session: ReadSession | undefined;
+  #stop: AbortSignal | undefined;
   #isIterated = false;
   #wake: () => void = () => {};
   #stopListening: () => void = () => {};
@@ -90,7 +91,7 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
             if (first < fetched.to) {
               const batch = new ReceivedBatch({ topic, ...fetched, from: first }, fetched.batch, body, serializer);
               if (schema === undefined) yield batch;
-              else yield* checkedBatches(schema, batch);
+              else yield* this.#checked(schema, batch);
             }
           }
           session.release(fetched);
@@ -120,6 +121,22 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
     return this.#closed.signal.aborted || this.#parts.closing.aborted;
   }
 
+  /** Aborted when the reader or the client is closed, or the signal of the program is aborted. */
+  get #stopSignal(): AbortSignal {
+    const { signal } = this.#options;
+    this.#stop ??= AbortSignal.any([this.#parts.closing, this.#closed.signal, ...(signal === undefined ? [] : [signal])]);
+    return this.#stop;
+  }
+
+  async *#checked(schema: TopicSchema, batch: ReceivedBatch<Value>): AsyncGenerator<ReceivedBatch<Value>, void> {
+    try {
+      yield* checkedBatches(schema, batch, this.#stopSignal);
+    } catch (thrown) {
+      // The loop of `batches` ends in the way that belongs to the cause.
+      if (!this.#stopSignal.aborted) throw thrown;
+    }
+  }
+
   async #startUnlessClosed(): Promise<ReadSession | undefined> {
     try {
       return await this.#start();
@@ -137,8 +154,8 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
 
   async #open(): Promise<ReadSession> {
     const { topic, options, ports, metadata, connections, closing } = this.#parts;
-    const { from, to, partitions, outOfRange = "error", signal } = this.#options;
-    const stop = AbortSignal.any([closing, this.#closed.signal, ...(signal === undefined ? [] : [signal])]);
+    const { from, to, partitions, outOfRange = "error" } = this.#options;
+    const stop = this.#stopSignal;
     const limits: CallLimits = { timeoutMs: options.deliveryTimeoutMs, signal: stop };
     const route = await abortable(this.#route(limits), stop);
     const chosen = partitionsToRead(topic, route.partitions.length, partitions);

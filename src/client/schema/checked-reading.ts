@@ -1,6 +1,7 @@
 /** Puts the schema of a topic between its records and the program. */
 import { type QuireError, toQuireError } from "../../base/errors.js";
 import type { Logger } from "../../base/ports.js";
+import { abortable } from "../abortable.js";
 import type { Handler } from "../consume/handler.js";
 import type { Job } from "../queue/job.js";
 import type { ResolvedWorkOptions } from "../queue/work-options.js";
@@ -49,8 +50,16 @@ export function checkedJobs(
   };
 }
 
-/** Divides a batch into runs of valid records. The records before an invalid one are yielded first, so that a reader gets them even if it then ends. */
-export async function* checkedBatches<Value>(schema: TopicSchema, batch: ReceivedBatch<Value>): AsyncGenerator<ReceivedBatch<Value>, undefined> {
+/**
+ * Divides a batch into runs of valid records. The records before an invalid one are yielded first, so that a reader gets them even if it then ends.
+ *
+ * @throws the reason of `stop`, instead of waiting for a validator or a dead letter
+ */
+export async function* checkedBatches<Value>(
+  schema: TopicSchema,
+  batch: ReceivedBatch<Value>,
+  stop: AbortSignal,
+): AsyncGenerator<ReceivedBatch<Value>, undefined> {
   const { records, damage } = recordsOf(batch);
   let run: ReceivedRecord<Value>[] = [];
   for (const record of records) {
@@ -59,7 +68,7 @@ export async function* checkedBatches<Value>(schema: TopicSchema, batch: Receive
       const newer = schema.tooNew(record);
       if (newer !== undefined) throw newer;
       const verdict = schema.checkReceived(record);
-      error = verdict instanceof Promise ? await verdict : verdict;
+      error = verdict instanceof Promise ? await abortable(verdict, stop) : verdict;
     } catch (thrown) {
       if (run.length > 0) yield batch.part(run);
       throw thrown;
@@ -68,7 +77,8 @@ export async function* checkedBatches<Value>(schema: TopicSchema, batch: Receive
     else {
       if (run.length > 0) yield batch.part(run);
       run = [];
-      await schema.dispose(record, error);
+      stop.throwIfAborted();
+      await abortable(schema.dispose(record, error), stop);
     }
   }
   if (run.length > 0) yield batch.part(run);

@@ -4,7 +4,7 @@ import { after, before, test } from "node:test";
 import { type } from "arktype";
 import * as v from "valibot";
 import { z } from "zod";
-import type { Quire, QuireError, ReceivedRecord, StandardSchema, Topic } from "../../../src/client/index.js";
+import { json, type Quire, type QuireError, type ReceivedRecord, type StandardSchema, type Topic } from "../../../src/client/index.js";
 import { Outbox } from "../../../src/outbox/index.js";
 import { startTestCluster, type TestCluster } from "../../../src/testing/index.js";
 import { until as waitUntil } from "../../support/until.js";
@@ -88,6 +88,14 @@ test("the types of each library are inferred", async () => {
   const valibot: Topic<string, string> = quire.topic(name, { schema: v.pipe(v.string(), v.transform(Number)) });
   const { offset } = await zod.send("7");
   for (const topic of [ark, valibot]) for await (const { value } of topic.read({ from: { offset }, to: "latest" })) assert.equal(value, 7);
+});
+
+test("a generic serializer takes its type from the variable, and does not hide the types of a schema", async () => {
+  const numbers: Topic<number> = quire.topic((await create(4)).name, { serializer: json() });
+  assert.deepEqual(await valuesOf(numbers), [4]);
+  const options = { schema: z.number().transform(String), serializer: json() };
+  const texts = quire.topic(numbers.name, options);
+  assert.deepEqual((await valuesOf(texts)) satisfies string[], ["4"]);
 });
 
 test("an asynchronous refinement of Zod guards sends and a consumer's loop", async () => {
@@ -282,6 +290,38 @@ for (const commit of ["after", "before"] as const) {
     assert.deepEqual(seen, ["0 by 1", "1 by 2", "2 by 2"]);
   });
 }
+
+test("a consumer whose only partition waits with a full buffer reads a partition that it gets later", async () => {
+  const plain = await create();
+  for (let count = 0; count < 12; count++) await plain.send("x".repeat(200_000), version(2));
+  await using client = await cluster.connect({ readAheadBytes: 2 ** 20 });
+  const seen: string[] = [];
+  await client.topic(plain.name, { schema: z.string() }).consume(plain.name, ({ value }) => seen.push(value));
+  await cluster.clock.advance("1 second");
+
+  await plain.update({ partitions: 2 });
+  await plain.send("other", { partition: 1 });
+
+  await until("the other partition is read", () => seen.length === 1);
+});
+
+test("a reader ends at its signal or its close although a validator does not answer", { timeout: 60_000 }, async () => {
+  const { name } = await create(1);
+  const start = async (signal: AbortSignal) => {
+    const { schema, answers } = manualSchema();
+    const reader = quire.topic(name, { schema }).read({ signal });
+    const next = reader[Symbol.asyncIterator]().next();
+    await until("the validator runs", () => answers.size === 1);
+    return { reader, next };
+  };
+  const controller = new AbortController();
+  const [aborted, closed] = await Promise.all([start(controller.signal), start(new AbortController().signal)]);
+
+  await closed.reader.close();
+  assert.equal((await closed.next).done, true);
+  controller.abort(new Error("enough"));
+  await assert.rejects(aborted.next, /enough/);
+});
 
 test("a newer record ends a reader unless onNewer is read, and a worker returns it to the queue", async () => {
   const plain = await create();
