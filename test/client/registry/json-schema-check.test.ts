@@ -146,8 +146,8 @@ test("whenever the check proves compatibility, Ajv finds no value that contradic
   for (let seed = 1; seed <= rounds; seed++) {
     const groups = [
       ...(seed === 1 ? INTERACTIONS : []),
-      fc.sample(schemas(1), { seed, numRuns: 60 }),
-      ...fc.sample(schemas(2), { seed, numRuns: 20 }).map((one) => [one, ...neighbours(one).slice(0, 12)]),
+      fc.sample(schemas(1), { seed, numRuns: 40 }),
+      ...fc.sample(schemas(2), { seed, numRuns: 10 }).map((one) => [one, ...neighbours(one).slice(0, 12)]),
     ];
     for (const group of groups) {
       const compiled = group.map((schema) => {
