@@ -156,7 +156,8 @@ for (const [kind, schema] of [
     await assert.rejects(both(bad), { reason: "SCHEMA_VIOLATION" });
     await both({ n: 5 });
     await assert.rejects(topic.schedule("s", bad, { everyMs: 100 }), { reason: "SCHEMA_VIOLATION" });
-    await assert.rejects(new Outbox().send({ query: () => assert.fail("the row was written") }, topic, bad), { reason: "SCHEMA_VIOLATION" });
+    const query = async ({ text }: { text: string }) => (text.includes("INSERT") ? assert.fail("the row was written") : { rows: [] });
+    await assert.rejects(new Outbox().send({ query }, topic, bad), { reason: "SCHEMA_VIOLATION" });
     assert.deepEqual(await valuesOf(topic), [{ n: 1 }, { n: 4 }, { n: 5 }]);
   });
 
