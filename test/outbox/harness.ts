@@ -75,7 +75,7 @@ export class PausingPool implements SqlPool {
   readonly #pool: pg.Pool;
   #step: Step | undefined;
   isPaused = false;
-  /** The number of times that the relay has begun anew by reading the state. */
+  /** The number of times that the relay has read the state. */
   looks = 0;
   resume = (): void => {};
 

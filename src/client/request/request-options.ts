@@ -38,5 +38,5 @@ export interface RequestContext {
   readonly expectsReply: boolean;
 }
 
-/** Returns the reply to a request. What it throws reaches the requester as REQUEST_FAILED. */
+/** Returns the reply to a request. If it throws, the request fails with REQUEST_FAILED. */
 export type RequestHandler<Value, Reply> = (value: Value, context: RequestContext) => Reply | PromiseLike<Reply>;
