@@ -7,9 +7,9 @@ import type { MoveReport } from "./move-report.js";
 
 /**
  * The maximum number of replicas that are filled on one broker at the same time. The memory for replication limits the bytes in flight, so more would not be
- * faster. Fewer would slow down the moves of small partitions, each of which takes about a second.
+ * faster for large partitions. Small ones would move sooner, but dozens of transfers of leadership at once delay each other beyond the election timeout.
  */
-export const JOINING_PER_BROKER_MAX = 32;
+export const JOINING_PER_BROKER_MAX = 8;
 
 export interface MovingPartition {
   readonly partition: StoredPartition;
