@@ -10,9 +10,10 @@
  * | 4 | Transactions, their entries and snapshot sections, and the expiry of producer names. |
  * | 5 | Users, tokens, access rules and quotas in the cluster metadata. |
  * | 6 | Moves of replicas, states and removal of brokers, other voters of the metadata, compaction, and appends at a given offset. |
+ * | 7 | Kafka's record batches, groups and transactions, and the Kafka addresses of brokers. |
  */
 export const OLDEST_FEATURE_LEVEL = 1;
-export const NEWEST_FEATURE_LEVEL = 6;
+export const NEWEST_FEATURE_LEVEL = 7;
 
 /** A broker that supports this feature level accepts forwarded requests at its peer address. */
 export const PEER_FORWARDING_LEVEL = 2;
@@ -24,3 +25,5 @@ export const TRANSACTIONS_LEVEL = 4;
 export const SECURITY_LEVEL = 5;
 
 export const OPERATIONS_LEVEL = 6;
+
+export const KAFKA_LEVEL = 7;

@@ -22,6 +22,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   security: ["base", "cluster"],
   links: ["base", "wire", "cluster", "replica", "statistics"],
   rpc: ["base", "tls", "wire", "broker", "cluster", "replica", "routing", "statistics", "security"],
+  kafka: ["base", "tls", "wire", "broker", "cluster", "replica", "routing", "statistics", "security"],
   node: [
     "base",
     "tls",
@@ -38,6 +39,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "links",
     "statistics",
     "security",
+    "kafka",
   ],
   doctor: ["base", "tls", "config", "consensus", "storage", "replica", "cluster", "broker", "wire", "links", "node"],
   client: ["base", "wire"],
