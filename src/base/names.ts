@@ -1,32 +1,45 @@
 import { QuireError } from "./errors.js";
+import { KAFKA_LEVEL } from "./feature-level.js";
 import { limits } from "./limits.js";
 
-const NAME = /^[a-z0-9._-]+$/;
+const SMALL_LETTERS = { pattern: /^[a-z0-9._-]+$/, text: "a-z 0-9 . _ -" };
+const BOTH_CASES = { pattern: /^[A-Za-z0-9._-]+$/, text: "A-Z a-z 0-9 . _ -" };
 
 /**
- * Checks the name of a topic: 1 to 249 characters of `a-z 0-9 . _ -`, except `.` and `..`. Such a name is also a valid file name.
+ * Checks the name of a topic: 1 to 249 characters of `A-Z a-z 0-9 . _ -`, except `.` and `..`. Names that differ only in case are different topics, so a
+ * name must not become a file name: use the topic's id.
  *
  * @throws QuireError INVALID_NAME
  */
-export const checkTopicName = (name: string): void => checkName("topic", name);
+export const checkTopicName = (name: string): void => checkName("topic", name, BOTH_CASES);
 
-/** Checks the name of a producer by the rules for topic names. @throws QuireError INVALID_NAME */
+/** Brokers of earlier releases refuse capitals, so the metadata may contain them only from `KAFKA_LEVEL` on. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
+export function checkTopicNameAtLevel(name: string, featureLevel: number): void {
+  if (featureLevel >= KAFKA_LEVEL || !/[A-Z]/.test(name)) return;
+  throw new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `capitals in the topic name ${name} need feature level ${KAFKA_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    { details: { featureLevel: KAFKA_LEVEL } },
+  );
+}
+
+/** Checks the name of a producer like a topic name without capitals. @throws QuireError INVALID_NAME */
 export const checkProducerName = (name: string): void => checkName("producer", name);
 
-/** Checks the name of a consumer group by the rules for topic names. @throws QuireError INVALID_NAME */
+/** Checks the name of a consumer group like a topic name without capitals. @throws QuireError INVALID_NAME */
 export const checkGroupName = (name: string): void => checkName("group", name);
 
-/** Checks the name of a schedule by the rules for topic names. @throws QuireError INVALID_NAME */
+/** Checks the name of a schedule like a topic name without capitals. @throws QuireError INVALID_NAME */
 export const checkScheduleName = (name: string): void => checkName("schedule", name);
 
-/** Checks the name of a subject of schemas by the rules for topic names. @throws QuireError INVALID_NAME */
+/** Checks the name of a subject of schemas like a topic name without capitals. @throws QuireError INVALID_NAME */
 export const checkSubjectName = (name: string): void => checkName("subject", name);
 
-function checkName(what: string, name: string): void {
+function checkName(what: string, name: string, characters = SMALL_LETTERS): void {
   const refuse = (why: string): never => {
     throw new QuireError(
       "INVALID_NAME",
-      `${what} name ${JSON.stringify(name.slice(0, 300))} ${why}; use 1 to ${limits.topicNameLength} characters from a-z 0-9 . _ -`,
+      `${what} name ${JSON.stringify(name.slice(0, 300))} ${why}; use 1 to ${limits.topicNameLength} characters from ${characters.text}`,
       {
         details: { name: name.slice(0, 300) },
         fields: [{ field: "name", description: why }],
@@ -35,6 +48,6 @@ function checkName(what: string, name: string): void {
   };
   if (name.length === 0) refuse("is empty");
   if (name.length > limits.topicNameLength) refuse(`is ${name.length} characters long`);
-  if (!NAME.test(name)) refuse("has characters that are not allowed");
+  if (!characters.pattern.test(name)) refuse("has characters that are not allowed");
   if (name === "." || name === "..") refuse("is reserved by file systems");
 }

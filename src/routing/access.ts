@@ -2,6 +2,7 @@
 import type { CallContext } from "../base/call-context.js";
 import { SECURITY_LEVEL } from "../base/feature-level.js";
 import { usersNotEnabled } from "../base/refusals.js";
+import { checkRuleNamesAtLevel } from "../base/rule-names.js";
 import type { AccessChange, AccessCommand } from "../cluster/access-info.js";
 import type { ClusterView } from "../cluster/view.js";
 import { awaitView } from "./await-view.js";
@@ -21,6 +22,7 @@ export function checkUsersEnabled(view: ClusterView): void {
 export async function changeAccess(routing: Routing, command: AccessCommand, context: CallContext): Promise<AccessChange> {
   const { view, accessAdmin, forwarder } = routing;
   checkUsersEnabled(view);
+  if (command.kind === "change-rules") checkRuleNamesAtLevel(command.add, view.featureLevel);
   const change = await forwarder.run(context, {
     to: "controller",
     writes: true,

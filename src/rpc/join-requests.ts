@@ -12,7 +12,7 @@ import { count, groupName, integer, integerOr, memberIdField, partitionNumber, p
 const CLIENT_ID_LENGTH_MAX = 249;
 /** Twice the maximum number of partitions that a member can own, because the member may still be releasing as many others. */
 const HOLDING_MAX = 20_000;
-const PATTERN = /^[a-z0-9._*-]+$/;
+const PATTERN = /^[A-Za-z0-9._*-]+$/;
 
 /** @throws QuireError INVALID_FIELD, INVALID_NAME */
 export function parseEnter(enter: JoinEnter): GroupEntry {
@@ -55,7 +55,7 @@ function parseSubscription({ topics, pattern }: JoinEnter): GroupSubscription {
   if (topics.length > 0 && pattern !== "") refuseField("enter.pattern", "is set together with topics", "subscribe by names or by a pattern, not by both");
   if (pattern !== "") {
     if (pattern.length > limits.topicNameLength) refuseField("enter.pattern", `has ${pattern.length} characters`, `the limit is ${limits.topicNameLength}`);
-    if (!PATTERN.test(pattern)) refuseField("enter.pattern", `is ${JSON.stringify(pattern)}`, "use a-z 0-9 . _ - and * for any characters");
+    if (!PATTERN.test(pattern)) refuseField("enter.pattern", `is ${JSON.stringify(pattern)}`, "use A-Z a-z 0-9 . _ - and * for any characters");
     return { topics: [], pattern };
   }
   if (topics.length === 0) refuseField("enter.topics", "is empty, and so is the pattern", "set one of them");

@@ -67,7 +67,7 @@ export async function listTopicStatistics(edge: Edge, request: ListTopicStatisti
   const page = new ListPage(request, `${order} ${contains}`);
   checkReady(edge.view);
   const { sorted } = await edge.statistics.cluster();
-  const found = sorted.topics(order).filter(({ topic }) => topic.name.includes(contains) && maySee(context, "topic", topic.name));
+  const found = sorted.topics(order).filter(({ topic }) => topic.name.toLowerCase().includes(contains) && maySee(context, "topic", topic.name));
   const nameOf = ({ topic }: TopicState): string => topic.name;
   const bytesOf = ({ topic }: TopicState): number => TOPIC_BYTES + topic.name.length;
   const { items, nextPageToken } = order === "name" ? page.ofNames(found, nameOf, bytesOf) : page.ofItems(found, bytesOf);
@@ -95,7 +95,7 @@ export async function listGroupStatistics(edge: Edge, request: ListGroupStatisti
   checkReady(edge.view);
   const { sorted } = await edge.statistics.cluster();
   const all = topic === undefined ? sorted.groups(order) : sorted.groupsOf(topic, order);
-  const found = all.filter(({ group }) => group.info.name.includes(contains) && maySee(context, "group", group.info.name));
+  const found = all.filter(({ group }) => group.info.name.toLowerCase().includes(contains) && maySee(context, "group", group.info.name));
   const nameOf = ({ group }: GroupProgress): string => group.info.name;
   const bytesOf = (group: GroupProgress): number => listedTopics(group).reduce((sum, listed) => sum + listed.length + 3, GROUP_BYTES + nameOf(group).length);
   const { items, nextPageToken } = order === "name" ? page.ofNames(found, nameOf, bytesOf) : page.ofItems(found, bytesOf);
@@ -117,7 +117,7 @@ export async function listQueueStatistics(edge: Edge, request: ListQueueStatisti
   const { sorted } = await edge.statistics.cluster();
   const nameOf = ({ info }: QueueProgress): string => `${info.topic} ${info.name}`;
   const visible = sorted.queues(order).filter(({ info }) => maySee(context, "topic", info.topic) && maySee(context, "group", info.name));
-  const found = visible.filter((queue) => (topic === undefined || queue.info.topic === topic) && nameOf(queue).includes(contains));
+  const found = visible.filter((queue) => (topic === undefined || queue.info.topic === topic) && nameOf(queue).toLowerCase().includes(contains));
   const bytesOf = (queue: QueueProgress): number => QUEUE_BYTES + nameOf(queue).length;
   const { items, nextPageToken } = order === "name" ? page.ofNames(found, nameOf, bytesOf) : page.ofItems(found, bytesOf);
   return { queues: items.map(queueMessage), nextPageToken, total: found.length };
@@ -164,7 +164,7 @@ const queueOrders: readonly (QueueOrder | undefined)[] = ["name", "name", "oldes
 
 const refuseOrder = (order: number, remedy: string): never => refuseField("order", `is ${order}, which this broker does not know`, remedy);
 
-/** Names contain no capitals, so the text is compared in small letters. */
+/** A search ignores case, so texts and names are compared in small letters. */
 function textField(text: string, field: string): string {
   if (text.length > limits.topicNameLength) refuseField(field, `is ${text.length} characters long`, `the limit is ${limits.topicNameLength}`);
   return text.toLowerCase();

@@ -220,7 +220,7 @@ const withSettings = (settings: Message): Message => ({ topic: { name: "orders",
 const bad: readonly (readonly [string, Message, string, string])[] = [
   ["CreateTopic", {}, "INVALID_FIELD", "topic"],
   ["CreateTopic", { topic: {} }, "INVALID_NAME", "topic.name"],
-  ["CreateTopic", { topic: { name: "UPPER" } }, "INVALID_NAME", "topic.name"],
+  ["CreateTopic", { topic: { name: "a+b" } }, "INVALID_NAME", "topic.name"],
   ["CreateTopic", { topic: { name: ".." } }, "INVALID_NAME", "topic.name"],
   ["CreateTopic", { topic: { name: "orders", partitions: -1 } }, "INVALID_FIELD", "topic.partitions"],
   ["CreateTopic", { topic: { name: "orders", partitions: 10_001 } }, "INVALID_FIELD", "topic.partitions"],

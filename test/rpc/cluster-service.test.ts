@@ -49,7 +49,7 @@ test("a broker without metadata refuses to describe the cluster", async (context
 
 test("invalid topic names are refused", async (context) => {
   const { stubs } = await startEdge(context);
-  const error = await refusal("INVALID_NAME", () => stubs.ask("ClusterService.GetMetadata", { topics: ["good", "Bad"] }));
+  const error = await refusal("INVALID_NAME", () => stubs.ask("ClusterService.GetMetadata", { topics: ["good", "bad!"] }));
   assert.equal(error.fields[0]?.field, "topics[1]");
   await refusal("INVALID_FIELD", () => stubs.ask("ClusterService.GetMetadata", { topics: Array(10_001).fill("a") }));
   await stubs.open("ClusterService.WatchMetadata", { topics: [""] }).endsWith("INVALID_NAME");

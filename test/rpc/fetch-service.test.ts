@@ -108,7 +108,7 @@ test("every invalid field is refused by name", async (context) => {
     ["ListOffsets", { queries: [{ topic: "orders", position: { offset: -1 } }] }, "INVALID_FIELD", "queries[0].position.offset"],
     ["ListOffsets", { queries: [{ topic: "orders", position: { timestampMs: -1 } }] }, "INVALID_FIELD", "queries[0].position.timestamp_ms"],
     ["ListOffsets", { queries: [{ topic: "orders", partition: -2, position }] }, "INVALID_FIELD", "queries[0].partition"],
-    ["ListOffsets", { queries: [{ topic: "No", position }] }, "INVALID_NAME", "queries[0].topic"],
+    ["ListOffsets", { queries: [{ topic: "no!", position }] }, "INVALID_NAME", "queries[0].topic"],
   ];
   for (const [method, request, reason, field] of bad) {
     const error = await refusal(reason as "INVALID_FIELD", () => stubs.ask(`FetchService.${method}`, request));

@@ -35,5 +35,5 @@ test("a request for a history names one subject and a duration of up to a day", 
   const { stubs } = await startEdge(context);
   const invalid = [{}, { cluster: false }, { nodeId: 0 }, { cluster: true, durationMs: 59_999 }, { cluster: true, durationMs: 86_400_001 }];
   for (const request of invalid) await refusal("INVALID_FIELD", () => stubs.ask("StatisticsService.GetHistory", request));
-  for (const name of [{ topic: "Bad" }, { group: "Bad" }]) await refusal("INVALID_NAME", () => stubs.ask("StatisticsService.GetHistory", name));
+  for (const name of [{ topic: "bad!" }, { group: "Bad" }]) await refusal("INVALID_NAME", () => stubs.ask("StatisticsService.GetHistory", name));
 });

@@ -106,7 +106,7 @@ const INVALID: Readonly<Record<string, readonly unknown[]>> = {
   TYPE_INT64: [-1, "9007199254740993", "9223372036854775807", "-9223372036854775808"],
   TYPE_FIXED32: [2 ** 32 - 1],
   TYPE_ENUM: [99, -1, 2 ** 31 - 1],
-  TYPE_STRING: ["UPPER", "a/b", "../up", "nul\u0000", "\u{1F4A5}", "a".repeat(250), "x".repeat(100_000)],
+  TYPE_STRING: ["a b", "a/b", "../up", "nul\u0000", "\u{1F4A5}", "a".repeat(250), "x".repeat(100_000)],
   TYPE_BYTES: [Buffer.alloc(1_100_000, 7), Buffer.alloc(2_200_000, 7)],
 };
 /** Fields that accept any value: the client's own, and those that the broker sets and ignores in requests. */

@@ -86,7 +86,7 @@ test("each invalid request is refused with its field, and without its secret", a
       withRule({ principal }),
       "add[1].principal",
     ]),
-    ...["", "a*b", "**", "Orders", "a".repeat(250)].map((name): [string, object, string] => ["ChangeRules", withRule({ name }), "add[1].name"]),
+    ...["", "a*b", "**", "my orders", "a".repeat(250)].map((name): [string, object, string] => ["ChangeRules", withRule({ name }), "add[1].name"]),
     ["ChangeRules", withRule({ resource: "cluster" }), "add[1].name"],
     ["ChangeRules", withRule({ resource: "queue" }), "add[1].resource"],
     ["ChangeRules", withRule({ operation: "READ" }), "add[1].operation"],

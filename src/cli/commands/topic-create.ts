@@ -8,7 +8,7 @@ import { plural, print, printJson } from "../output/print.js";
 export const topicCreateCommand = command({
   usage: "topic create <topic>",
   summary: "Create a topic",
-  positionals: { topic: { type: "string", demandOption: true, describe: "Name of the topic: a-z 0-9 . _ -" } },
+  positionals: { topic: { type: "string", demandOption: true, describe: "Name of the topic: A-Z a-z 0-9 . _ -" } },
   options: {
     partitions: { type: "number", requiresArg: true, describe: "Number of partitions; more can be added later" },
     ...replicationOptions,

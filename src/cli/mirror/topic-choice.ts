@@ -19,12 +19,12 @@ export interface TopicChoice {
   hasGroup(name: string): boolean;
 }
 
-const PATTERN = /^[a-z0-9._*-]+$/;
-const PREFIX = /^[a-z0-9._-]*$/;
+const PATTERN = /^[A-Za-z0-9._*-]+$/;
+const PREFIX = /^[A-Za-z0-9._-]*$/;
 
 /** @throws QuireError INVALID_NAME */
 export function topicChoice({ topics, exclude, groups, prefix }: ChoiceFlags): TopicChoice {
-  if (!PREFIX.test(prefix)) throw new QuireError("INVALID_NAME", `--prefix ${JSON.stringify(prefix)} is invalid; use characters from a-z 0-9 . _ -`);
+  if (!PREFIX.test(prefix)) throw new QuireError("INVALID_NAME", `--prefix ${JSON.stringify(prefix)} is invalid; use characters from A-Z a-z 0-9 . _ -`);
   const [isIncluded, isExcluded] = [anyOf(topics), anyOf(exclude)];
   const hasTopic = (name: string): boolean => isIncluded(name) && !isExcluded(name);
   return { named: topics.filter((name) => !name.includes("*") && hasTopic(name)), prefix, hasTopic, hasGroup: anyOf(groups) };
@@ -33,7 +33,10 @@ export function topicChoice({ topics, exclude, groups, prefix }: ChoiceFlags): T
 function anyOf(patterns: readonly string[]): (name: string) => boolean {
   const invalid = patterns.find((pattern) => !PATTERN.test(pattern));
   if (invalid !== undefined) {
-    throw new QuireError("INVALID_NAME", `${JSON.stringify(invalid)} is neither a name nor a pattern; use characters from a-z 0-9 . _ -, and * for any text`);
+    throw new QuireError(
+      "INVALID_NAME",
+      `${JSON.stringify(invalid)} is neither a name nor a pattern; use characters from A-Z a-z 0-9 . _ -, and * for any text`,
+    );
   }
   const matchers = patterns.map(matcher);
   return (name) => matchers.some((matches) => matches(name));

@@ -3,7 +3,7 @@ import { QuireError } from "../../base/errors.js";
 import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, replicaId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
-import { checkTopicName } from "../../base/names.js";
+import { checkTopicName, checkTopicNameAtLevel } from "../../base/names.js";
 import { checkQuorum, majority } from "../../base/quorum-settings.js";
 import { metadataNotRead, operationsNotEnabled, topicNotFound } from "../../base/refusals.js";
 import { finalBrokers } from "../metadata/partition-move.js";
@@ -91,6 +91,7 @@ function resizedPlacements({ view, hasRoom }: Options, topic: TopicInfo, replica
 
 function specOf(request: TopicRequest, { view, topicDefaults }: Options): TopicSpec {
   if (request.name !== COORDINATOR_TOPIC) checkTopicName(request.name);
+  checkTopicNameAtLevel(request.name, view.featureLevel);
   const { partitions = 1, replicas = Math.min(3, view.brokers().filter(({ state }) => state !== "leaving").length) } = request;
   checkPartitions(partitions);
   const { writeQuorum = majority(replicas), readQuorum = majority(replicas) } = request;

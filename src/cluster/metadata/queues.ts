@@ -1,6 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
 import { partitionOfKey } from "../../base/murmur2.js";
+import { checkTopicNameAtLevel } from "../../base/names.js";
 import { checkQueueSettings, defaultQueueSettings } from "../../base/queue-settings.js";
 import { queueNotFound, topicNotFound } from "../../base/refusals.js";
 import type { ConfigureQueue, DeleteQueue, DeleteSchedule, QueueChange, QueueGroupInfo, QueuesView, ScheduleInfo, SetSchedule } from "../queue-info.js";
@@ -96,6 +97,7 @@ export class Queues implements MetadataSection, QueuesView {
       });
     }
     checkQueueSettings(settings, topic);
+    checkTopicNameAtLevel(settings.deadLetterTopic, sections.featureLevel.level);
     if (known !== undefined) return unlessEqual({ ...known, settings }, known);
     if (sections.groups.all.has(name)) throw kindMismatch(name, "is a consumer group, whose members share partitions", "quire group delete");
     checkCount("the cluster", "queue groups", this.#groups.byId.size, queueLimits.groups);

@@ -74,7 +74,7 @@ function sendDownload(response: ServerResponse, fileName: string, content: Buffe
   response.writeHead(200, {
     "content-type": "application/octet-stream",
     "content-length": content.length,
-    "content-disposition": `attachment; filename="${fileName.replace(/[^a-z0-9._-]/g, "_")}"`,
+    "content-disposition": `attachment; filename="${fileName.replace(/[^A-Za-z0-9._-]/g, "_")}"`,
     "cache-control": "no-store",
     "content-security-policy": "sandbox",
   });

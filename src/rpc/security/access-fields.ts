@@ -1,14 +1,14 @@
 /** Checks of the fields of SecurityService. An error never repeats a field that may hold a secret by mistake. */
 import { type AccessRule, OPERATIONS, type Quota, RESOURCES } from "../../base/access.js";
 import { isJwtName, isStoredName, JWT_PREFIX } from "../../base/access-names.js";
-import { accessLimits, limits } from "../../base/limits.js";
+import { accessLimits } from "../../base/limits.js";
+import { isRuleName } from "../../base/rule-names.js";
 import { isTokenId } from "../../security/logins/api-token.js";
 import type { ChangeRulesRequest, SetQuotaRequest } from "../../wire/security-messages.js";
 import { count, integer, refuseField, required } from "../validate.js";
 
 const STORED_NAMES = `1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @`;
 const ANY_NAMES = `${STORED_NAMES}, or ${JWT_PREFIX} and the exact name in a JWT`;
-const NAME_PATTERN = /^(?=.)[a-z0-9._-]*\*?$/;
 const CLIENT_ID = /^[\x20-\x7e]*$/;
 
 const shown = (text: string): string => `is ${JSON.stringify(text.slice(0, 150))}`;
@@ -61,8 +61,8 @@ export function rulesField(messages: ChangeRulesRequest["add"], field: string): 
 }
 
 function resourceName(resource: AccessRule["resource"], name: string, field: string): string {
-  if (resource === "cluster") return name === "" ? name : refuseField(field, shown(name), "leave it empty, because the cluster has no name");
-  if (name.replace(/\*$/, "").length <= limits.topicNameLength && NAME_PATTERN.test(name)) return name;
+  if (isRuleName(resource, name)) return name;
+  if (resource === "cluster") return refuseField(field, shown(name), "leave it empty, because the cluster has no name");
   return refuseField(field, shown(name), `use the name of a ${resource}, the beginning of names followed by *, or * alone for all names`);
 }
 

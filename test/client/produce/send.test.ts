@@ -186,7 +186,7 @@ test("wrong options and values are refused with a remedy", async (context) => {
   await assert.rejects(send({ headers: Array.from({ length: 101 }, () => ({ key: "a", value: "b" })) }), { reason: "INVALID_FIELD" });
   await assert.rejects(topic.send(undefined), { reason: "INVALID_FIELD" });
   await assert.rejects(topic.send(1n), TypeError);
-  assert.throws(() => quire.topic("UPPER"), { reason: "INVALID_NAME" });
+  assert.throws(() => quire.topic("a+b"), { reason: "INVALID_NAME" });
 });
 
 test("a lingering batch collects records until flush sends it", async (context) => {
