@@ -1,0 +1,61 @@
+/**
+ * The APIs for which codecs are generated, each with its lowest and highest version. A range must not have holes, and a higher version needs a look at the
+ * comments of its schema: it often changes the meaning of a request, not only its fields.
+ *
+ * @type {Readonly<Record<string, readonly [number, number]>>}
+ */
+export const API_VERSIONS = {
+  Produce: [3, 11],
+  Fetch: [4, 13],
+  ListOffsets: [1, 7],
+  Metadata: [0, 12],
+  OffsetCommit: [2, 9],
+  OffsetFetch: [1, 9],
+  FindCoordinator: [0, 4],
+  JoinGroup: [0, 9],
+  Heartbeat: [0, 4],
+  LeaveGroup: [0, 5],
+  SyncGroup: [0, 5],
+  DescribeGroups: [0, 5],
+  ListGroups: [0, 5],
+  SaslHandshake: [0, 1],
+  ApiVersions: [0, 4],
+  CreateTopics: [2, 7],
+  DeleteTopics: [1, 6],
+  DeleteRecords: [0, 2],
+  InitProducerId: [0, 4],
+  OffsetForLeaderEpoch: [2, 4],
+  AddPartitionsToTxn: [0, 3],
+  AddOffsetsToTxn: [0, 3],
+  EndTxn: [0, 3],
+  TxnOffsetCommit: [0, 3],
+  DescribeAcls: [1, 3],
+  CreateAcls: [1, 3],
+  DeleteAcls: [1, 3],
+  DescribeConfigs: [1, 4],
+  AlterConfigs: [0, 2],
+  DescribeLogDirs: [1, 4],
+  SaslAuthenticate: [0, 2],
+  CreatePartitions: [0, 3],
+  DeleteGroups: [0, 2],
+  IncrementalAlterConfigs: [0, 1],
+  OffsetDelete: [0, 0],
+  DescribeUserScramCredentials: [0, 0],
+  AlterUserScramCredentials: [0, 0],
+  DescribeCluster: [0, 2],
+  ConsumerGroupHeartbeat: [0, 1],
+  ConsumerGroupDescribe: [0, 1],
+};
+
+/** The broker's side of these APIs is written by hand. The generated one is only for tests, which compare the two. */
+export const HAND_WRITTEN = ["Produce", "Fetch"];
+
+/**
+ * Structures that travel inside the opaque bytes of other messages.
+ *
+ * @type {Readonly<Record<string, readonly [number, number]>>}
+ */
+export const DATA_VERSIONS = {
+  ConsumerProtocolSubscription: [0, 3],
+  ConsumerProtocolAssignment: [0, 3],
+};
