@@ -12,3 +12,14 @@ export const coordinatorOf = (producerId: number): { readonly topic: string; rea
   topic: COORDINATOR_TOPIC,
   partition: producerId % COORDINATOR_PARTITIONS,
 });
+
+/** The internal topic whose partitions coordinate Kafka's groups. It has no records either. */
+export const KAFKA_GROUPS_TOPIC = "$groups";
+
+/** Never changes, because it assigns groups to partitions. */
+export const KAFKA_GROUPS_PARTITIONS = 12;
+
+/** The internal topics are created at their first use. They are hidden from users, but placed, balanced and repaired like all others. */
+export const INTERNAL_TOPICS: readonly string[] = [COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC];
+
+export const isInternalTopic = (name: string): boolean => name === COORDINATOR_TOPIC || name === KAFKA_GROUPS_TOPIC;

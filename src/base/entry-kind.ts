@@ -29,5 +29,7 @@ export const EntryKind = {
   compactionBegin: 14,
   /** A chunk of records that a pass of compaction has kept, or the end of the pass. From feature level 6 on. */
   compactionStep: 15,
+  /** Changes to the members and offsets of Kafka's groups. From feature level 7 on. */
+  kafkaGroupSteps: 16,
 } as const;
 export type EntryKindCode = (typeof EntryKind)[keyof typeof EntryKind];

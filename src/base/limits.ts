@@ -132,6 +132,27 @@ export const transactionLimits = {
   listed: 100,
 } as const;
 
+/** The limits of Kafka's groups. A coordinator is one partition of their internal topic. */
+export const kafkaGroupLimits = {
+  /** Maximum size of the id of a group, of a static member's instance id, and of the name of a protocol. */
+  idBytes: 1_024,
+  groupsPerCoordinator: 5_000,
+  /** Maximum size of the members and offsets that a coordinator stores. Replicas decide with it, so a change needs a feature level. */
+  storedBytesPerCoordinator: 12 * MIB,
+  /** Maximum size of the members in a coordinator's memory, including those that are not stored yet. */
+  memberBytesPerCoordinator: 16 * MIB,
+  membersPerGroup: 2_000,
+  /** Maximum size of the subscriptions and assignments of a classic group. */
+  memberBytesPerGroup: 2 * MIB,
+  protocolsPerMember: 32,
+  /** Maximum size of one change of a group. */
+  stepBytes: 4 * MIB,
+  /** Maximum length of the text beside a committed offset. Kafka has the same default. */
+  offsetMetadataLength: 4_096,
+  sessionTimeoutMsMin: 1_000,
+  sessionTimeoutMsMax: 1_800_000,
+} as const;
+
 /** The limits of users, rules and quotas. They are part of the cluster metadata, which every broker keeps in memory. */
 export const accessLimits = {
   users: 50_000,
@@ -185,6 +206,7 @@ assert(
 assert(limits.recordsAnsweredEach * 20 <= limits.responseBytes + MIB, "a response with a result for each record fits into the 4 MiB of gRPC");
 assert(limits.requestBytes >= limits.batchBytes + 64 * KIB, "the largest batch fits into a request");
 assert(limits.peerMessageBytes >= limits.batchBytes + MIB, "the largest batch fits into a message between brokers");
+assert(kafkaGroupLimits.stepBytes + MIB <= limits.peerMessageBytes, "the largest change of a group fits into a message between brokers");
 assert(timing.heartbeatTicks * 3 <= timing.electionTicks, "three heartbeats fit into an election timeout");
 assert(transactionLimits.producerIdleMs >= 2 * transactionLimits.timeoutMsMax, "a producer is not forgotten during its longest transaction");
 

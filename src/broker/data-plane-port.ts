@@ -11,6 +11,7 @@ import type { Frame } from "../storage/log.js";
 import type { LocalBackup } from "./backup/local-backup.js";
 import type { Copies } from "./copies/copies-port.js";
 import type { GroupOffsets } from "./group-offsets/group-offsets-port.js";
+import type { LocalKafkaGroups } from "./kafka-groups/local-kafka-groups.js";
 
 /** A batch to be written, before `checkBatch` has checked it. */
 export interface OfferedBatch extends Omit<RecordBatchHeader, "compression" | "crc32"> {
@@ -100,6 +101,7 @@ export interface PartitionReader {
 
 export interface DataPlane extends GroupOffsets, Copies {
   readonly backup: LocalBackup;
+  readonly kafkaGroups: LocalKafkaGroups;
   /**
    * Writes a batch. `done` is called exactly once with the outcome, possibly before this function returns.
    *

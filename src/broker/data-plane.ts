@@ -16,6 +16,8 @@ import { type FetchOptions, fetch } from "./fetch.js";
 import type { CommittedOffset, CommittedOffsetQuery, OffsetCommit } from "./group-offsets/group-offsets-port.js";
 import { LocalGroupOffsets } from "./group-offsets/local-group-offsets.js";
 import { InflightBytes } from "./inflight-bytes.js";
+import { defaultKafkaGroupSettings, type KafkaGroupSettings } from "./kafka-groups/kafka-groups-port.js";
+import { LocalKafkaGroups } from "./kafka-groups/local-kafka-groups.js";
 import { type ListedOffset, listOffset } from "./list-offsets.js";
 import { LocalReader } from "./local-reader.js";
 import { ModuleLeaderships } from "./module-leaderships.js";
@@ -44,6 +46,7 @@ export interface DataPlaneOptions extends ModuleServices, QueueOptions, Transact
   /** The maximum number of fetches that wait for records at the same time. */
   readonly fetchWaitersMax: number;
   readonly metrics: Metrics;
+  readonly kafkaGroupSettings?: KafkaGroupSettings;
 }
 
 /** The time limit for a trim, for the commit of a group offset, and for the confirmation that this broker still leads. */
@@ -55,6 +58,7 @@ export class LocalDataPlane implements DataPlane {
   readonly queues: LocalQueues;
   readonly transactions: LocalTransactions;
   readonly backup: LocalBackup;
+  readonly kafkaGroups: LocalKafkaGroups;
   readonly traffic = new TrafficCounters();
   readonly pace: ReadPace;
   readonly #partitions: ServedPartitions;
@@ -81,6 +85,7 @@ export class LocalDataPlane implements DataPlane {
     const shared = { ...this.#confirm, watch: this.#watch, clock, pace: this.pace, leaderships: this.leaderships, traffic: this.traffic };
     this.#groupOffsets = new LocalGroupOffsets({ ...shared, groups });
     this.transactions = new LocalTransactions({ ...options, ...this.#confirm, groupOffsets: this.#groupOffsets, queues: this.queues });
+    this.kafkaGroups = new LocalKafkaGroups({ ...options, ...this.#confirm, settings: options.kafkaGroupSettings ?? defaultKafkaGroupSettings });
     const modules = { queues: this.queues, transactions: this.transactions };
     const room = { hasRoom, hasRoomAt, isAlive: (broker: NodeId) => view.isAlive(broker) };
     const commitSeconds = metrics.histogram("quire_commit_duration_seconds", {});
@@ -156,6 +161,7 @@ export class LocalDataPlane implements DataPlane {
     this.#partitions.close(why);
     this.queues.close(why);
     this.transactions.close();
+    this.kafkaGroups.close();
     this.#watch.close();
     this.pace.close();
     this.#groupOffsets.close();

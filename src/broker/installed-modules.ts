@@ -1,6 +1,7 @@
 import { compactionModules } from "./compaction/compaction-module.js";
 import { copiesModule } from "./copies/copies-module.js";
 import { groupOffsetsModule } from "./group-offsets/group-offsets-module.js";
+import { kafkaGroupsModule } from "./kafka-groups/kafka-groups-module.js";
 import type { PartitionModule } from "./partition-module.js";
 import { producersModule } from "./producers/producers-module.js";
 import { queuesModule } from "./queues/queues-module.js";
@@ -14,4 +15,5 @@ export const installedModules: readonly PartitionModule[] = [
   ...transactionModules,
   copiesModule,
   ...compactionModules,
+  kafkaGroupsModule,
 ];

@@ -1,8 +1,8 @@
-import { COORDINATOR_TOPIC } from "../base/coordinator-topic.js";
+import { INTERNAL_TOPICS } from "../base/coordinator-topic.js";
 import type { ClusterView, TopicInfo } from "./view.js";
 
-/** Returns the topics of users and the internal one, whose replicas need the same care. */
+/** Returns the topics of users and the internal ones, whose replicas need the same care. */
 export function allTopics(view: Pick<ClusterView, "topics" | "topic">): readonly TopicInfo[] {
-  const internal = view.topic(COORDINATOR_TOPIC);
-  return internal === undefined ? view.topics() : [...view.topics(), internal];
+  const internal = INTERNAL_TOPICS.flatMap((name) => view.topic(name) ?? []);
+  return internal.length === 0 ? view.topics() : [...view.topics(), ...internal];
 }

@@ -1,4 +1,4 @@
-import { COORDINATOR_TOPIC } from "../base/coordinator-topic.js";
+import { isInternalTopic } from "../base/coordinator-topic.js";
 import { NEWEST_FEATURE_LEVEL } from "../base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
@@ -139,7 +139,7 @@ export class LocalView implements ClusterView, GroupsView {
   }
 
   topics(): readonly StoredTopic[] {
-    this.#sortedTopics ??= [...this.#metadata.topics.all.values()].filter(({ name }) => name !== COORDINATOR_TOPIC).sort((a, b) => (a.name < b.name ? -1 : 1));
+    this.#sortedTopics ??= [...this.#metadata.topics.all.values()].filter(({ name }) => !isInternalTopic(name)).sort((a, b) => (a.name < b.name ? -1 : 1));
     return this.#sortedTopics;
   }
 
@@ -260,7 +260,7 @@ export class LocalView implements ClusterView, GroupsView {
   }
 
   #clusterChanged({ all, replicaSets, topics: changed }: MetadataChange): void {
-    const topics = changed.filter((name) => name !== COORDINATOR_TOPIC);
+    const topics = changed.filter((name) => !isInternalTopic(name));
     this.#sortedTopics = all ? undefined : this.#sortedWith(topics);
     this.#sortedBrokers = undefined;
     const ids = all ? [...this.#leaders.ids()] : replicaSets;

@@ -139,7 +139,7 @@ export interface ClusterView {
   broker(nodeId: NodeId): BrokerInfo | undefined;
   /** Whether the link to a broker is up. True for this broker itself. */
   isAlive(nodeId: NodeId): boolean;
-  /** Returns all topics of users, sorted by name. The other methods also know the topic of the coordinators of transactions. */
+  /** Returns all topics of users, sorted by name. The other methods also know the internal topics. */
   topics(): readonly TopicInfo[];
   topic(name: string): TopicInfo | undefined;
   /** Returns the name of a producer; undefined for a producer without a name. */

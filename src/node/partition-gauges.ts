@@ -1,4 +1,4 @@
-import { COORDINATOR_TOPIC } from "../base/coordinator-topic.js";
+import { isInternalTopic } from "../base/coordinator-topic.js";
 import type { Metrics } from "../base/ports.js";
 import type { ClusterView } from "../cluster/view.js";
 import type { Replica, ReplicaManager } from "../replica/replica-ports.js";
@@ -19,9 +19,9 @@ export function addPartitionGauges(metrics: Metrics, { view, replicas }: { reado
   });
 }
 
-/** Returns the labels for the metrics of a replica. Undefined for the cluster metadata, the coordinators of transactions, and deleted partitions. */
+/** Returns the labels for the metrics of a replica. Undefined for the cluster metadata, internal topics, and deleted partitions. */
 function labelsOf(view: ClusterView, { replicaSetId }: Replica): { readonly topic: string; readonly partition: string } | undefined {
   const at = view.partitionOf(replicaSetId);
-  if (at === undefined || at.topic.name === COORDINATOR_TOPIC) return undefined;
+  if (at === undefined || isInternalTopic(at.topic.name)) return undefined;
   return { topic: at.topic.name, partition: String(at.partition.partition) };
 }

@@ -1,5 +1,5 @@
 import { type CallContext, maySee } from "../base/call-context.js";
-import { COORDINATOR_TOPIC } from "../base/coordinator-topic.js";
+import { isInternalTopic } from "../base/coordinator-topic.js";
 import { limits } from "../base/limits.js";
 import { raiseClusterFeatureLevel } from "../routing/feature-level.js";
 import * as routing from "../routing/topics.js";
@@ -68,7 +68,7 @@ export async function deleteTopic(edge: Edge, request: DeleteTopicRequest, conte
 
 export async function transferLeader(edge: Edge, request: TransferLeaderRequest, context: CallContext): Promise<Empty> {
   // Brokers also balance the leaders of the internal topic.
-  const topic = context.forwarded && request.topic === COORDINATOR_TOPIC ? request.topic : topicName(request.topic, "topic");
+  const topic = context.forwarded && isInternalTopic(request.topic) ? request.topic : topicName(request.topic, "topic");
   const at = { topic, partition: partitionNumber(request.partition, "partition") };
   await routing.transferLeader(edge, at, nodeIdField(request.nodeId, "node_id"), context);
   return {};

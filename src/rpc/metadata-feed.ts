@@ -1,4 +1,4 @@
-import { COORDINATOR_TOPIC } from "../base/coordinator-topic.js";
+import { isInternalTopic } from "../base/coordinator-topic.js";
 import type { ReplicaSetId } from "../base/ids.js";
 import type { Clock, Timer } from "../base/ports.js";
 import type { ClusterView, ViewChange } from "../cluster/view.js";
@@ -143,7 +143,7 @@ export class MetadataFeed {
     const leaders = new Map<string, number[]>();
     for (const id of replicaSets) {
       const found = this.#view.partitionOf(id);
-      if (found === undefined || found.topic.name === COORDINATOR_TOPIC || topics.has(found.topic.name)) continue;
+      if (found === undefined || isInternalTopic(found.topic.name) || topics.has(found.topic.name)) continue;
       const { topic, partition } = found;
       const partitions = leaders.get(topic.name);
       if (partitions === undefined) leaders.set(topic.name, [partition.partition]);

@@ -1,4 +1,4 @@
-import { COORDINATOR_TOPIC } from "../base/coordinator-topic.js";
+import { isInternalTopic } from "../base/coordinator-topic.js";
 import { QuireError } from "../base/errors.js";
 import type { NodeId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
@@ -135,7 +135,7 @@ export class BrokerReporter {
       streams: streams(),
       refusesRecords: refusesRecords(),
       // The coordinators count in the sums above, but metrics and advice must not name their topic, which no command accepts.
-      topics: topics.filter(({ topic }) => topic !== COORDINATOR_TOPIC),
+      topics: topics.filter(({ topic }) => !isInternalTopic(topic)),
       groups: measured.reported,
       queues: queues.map((queue) => queue.report),
       followers,

@@ -1,4 +1,4 @@
-import { COORDINATOR_TOPIC } from "../base/coordinator-topic.js";
+import { COORDINATOR_TOPIC, isInternalTopic } from "../base/coordinator-topic.js";
 import type { NodeId } from "../base/ids.js";
 import type { Sliced } from "../broker/groups/sliced.js";
 import type { GroupInfo } from "../cluster/group-info.js";
@@ -90,7 +90,7 @@ export function* combine({ measuredMs, self, controller, brokers, placements, gr
   const topics = new Map<string, TopicState>();
   const leaders = new Set<NodeId>();
   for (const [name, placement] of placements) {
-    if (name === COORDINATOR_TOPIC) continue;
+    if (isInternalTopic(name)) continue;
     for (const leader of placement.leaders) leaders.add(leader);
     topics.set(name, topicState(placement, reports.get(name) ?? [], reported));
     yield;

@@ -15,6 +15,8 @@ const CONFIRM_MS_MAX = 10_000;
 /** A step for which nobody waits is held back for this time, because a round of replication costs more than many steps. */
 const LINGER_MS = 100;
 
+type WriterServices = Pick<TransactionServices, "clock" | "deadlines" | "partitions">;
+
 interface Pending<Result> {
   readonly json: string;
   readonly done: (outcome: Result | Error) => void;
@@ -31,13 +33,13 @@ export interface WrittenLog<Result> {
 /** Writes steps to the log of a partition, in order. The steps of one turn of the event loop share an entry. */
 export class CombiningWriter<Step, Result> {
   readonly #log: WrittenLog<Result>;
-  readonly #services: TransactionServices;
+  readonly #services: WriterServices;
   readonly #pending: Pending<Result>[] = [];
   #unsettled = 0;
   #isScheduled = false;
   #lingering: Timer | undefined;
 
-  constructor(log: WrittenLog<Result>, services: TransactionServices) {
+  constructor(log: WrittenLog<Result>, services: WriterServices) {
     this.#log = log;
     this.#services = services;
   }
@@ -48,10 +50,10 @@ export class CombiningWriter<Step, Result> {
     const { at } = this.#log;
     const name = (): string => `${at.topic}/${at.partition}`;
     const late = (): QuireError =>
-      new QuireError("WRITE_OUTCOME_UNKNOWN", `${name()} did not confirm a step of a transaction within ${CONFIRM_MS_MAX} ms; repeating it does no harm`);
+      new QuireError("WRITE_OUTCOME_UNKNOWN", `${name()} did not confirm a change within ${CONFIRM_MS_MAX} ms; repeating it does no harm`);
     return deadlines.within<Result>(CONFIRM_MS_MAX, late, (resolve, reject) => {
       if (this.#unsettled >= STEPS_MAX) {
-        const message = `${STEPS_MAX} steps of transactions wait for ${name()}, which is the limit; try again in a moment`;
+        const message = `${STEPS_MAX} changes wait for ${name()}, which is the limit; try again in a moment`;
         return reject(new QuireError("THROTTLED", message, { details: { limit: STEPS_MAX }, retryAfterMs: 100 }));
       }
       this.#unsettled += 1;

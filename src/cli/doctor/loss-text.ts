@@ -1,5 +1,5 @@
 /** The report of `quire doctor recover` for people. */
-import { COORDINATOR_TOPIC } from "../../base/coordinator-topic.js";
+import { isInternalTopic } from "../../base/coordinator-topic.js";
 import { brokersText, listed } from "../../doctor/finding.js";
 import type { LossReport, PartitionReport } from "../../doctor/recovery/loss-report.js";
 import { paragraph, plural, table } from "../output/print.js";
@@ -10,7 +10,7 @@ const nameOf = ({ topic, partition }: PartitionReport): string => `${topic}/${pa
 
 export function lossText(report: LossReport): string {
   const { clusterId, survivors, lost } = report;
-  const partitions = report.partitions.filter(({ topic }) => topic !== COORDINATOR_TOPIC);
+  const partitions = report.partitions.filter(({ topic }) => !isInternalTopic(topic));
   const affected = partitions.filter(({ loss }) => loss !== "none");
   const groups = affected.flatMap((partition) => partition.groups.map(({ name, offset }) => [name, nameOf(partition), offset]));
   const head = ["PARTITION", "FROM BROKER", "CERTAINLY KEPT", "CERTAINLY LOST", "POSSIBLY LOST"];
@@ -76,6 +76,6 @@ function clientNotes({ partitions, hasQueues, transactions }: LossReport): strin
 }
 
 function durabilityNotes({ partitions }: LossReport): string[] {
-  const alone = partitions.filter(({ action, topic }) => action !== "unchanged" && topic !== COORDINATOR_TOPIC).length;
+  const alone = partitions.filter(({ action, topic }) => action !== "unchanged" && !isInternalTopic(topic)).length;
   return alone === 0 ? [] : [`Afterwards: in ${plural(alone, "partition")}, one broker alone acknowledges records until enough other replicas are filled.`];
 }

@@ -1,5 +1,5 @@
 /** Describes incomplete replicas, with one line for each broker that has any. */
-import { COORDINATOR_TOPIC } from "../../base/coordinator-topic.js";
+import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC } from "../../base/coordinator-topic.js";
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { formatBytes, formatDuration } from "../../base/format.js";
 import { MIB } from "../../base/limits.js";
@@ -69,9 +69,10 @@ function placesOn(nodeId: number, { incomplete, incompleteReplicas = 0 }: Cluste
   return places.length > PLACES_MAX || incompleteReplicas > incomplete.length ? "" : `: ${places.join(", ")}`;
 }
 
-/** The internal topic is not shown by its name, because no command accepts that name. */
+/** An internal topic is not shown by its name, because no command accepts that name. */
 function placeOf({ topic, partition }: { readonly topic: string; readonly partition: number }): string {
   if (topic === "") return "cluster metadata";
+  if (topic === KAFKA_GROUPS_TOPIC) return `Kafka group coordinator ${partition}`;
   return topic === COORDINATOR_TOPIC ? `transaction coordinator ${partition}` : `${topic}/${partition}`;
 }
 

@@ -1,4 +1,4 @@
-import { COORDINATOR_TOPIC } from "../../base/coordinator-topic.js";
+import { isInternalTopic } from "../../base/coordinator-topic.js";
 import { QuireError } from "../../base/errors.js";
 import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, replicaId } from "../../base/ids.js";
@@ -90,7 +90,7 @@ function resizedPlacements({ view, hasRoom }: Options, topic: TopicInfo, replica
 }
 
 function specOf(request: TopicRequest, { view, topicDefaults }: Options): TopicSpec {
-  if (request.name !== COORDINATOR_TOPIC) checkTopicName(request.name);
+  if (!isInternalTopic(request.name)) checkTopicName(request.name);
   checkTopicNameAtLevel(request.name, view.featureLevel);
   const { partitions = 1, replicas = Math.min(3, view.brokers().filter(({ state }) => state !== "leaving").length) } = request;
   checkPartitions(partitions);
@@ -124,7 +124,7 @@ function validate({ spec, placements, createdMs }: CreateTopic, { machine }: Opt
 
 /** @throws QuireError INVALID_NAME, TOPIC_NOT_FOUND, NOT_READY before this broker has read the metadata */
 export function topicOf(view: ControllerOptions["view"], name: string): StoredTopic {
-  if (name !== COORDINATOR_TOPIC) checkTopicName(name);
+  if (!isInternalTopic(name)) checkTopicName(name);
   const topic = view.topic(name);
   if (topic !== undefined) return topic;
   throw view.ready ? topicNotFound(name) : metadataNotRead(view.self);

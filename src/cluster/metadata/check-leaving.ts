@@ -1,5 +1,5 @@
 /** The conditions under which a broker may begin to leave the cluster, and under which it may be removed. */
-import { COORDINATOR_TOPIC } from "../../base/coordinator-topic.js";
+import { COORDINATOR_TOPIC, isInternalTopic } from "../../base/coordinator-topic.js";
 import { QuireError } from "../../base/errors.js";
 import type { NodeId } from "../../base/ids.js";
 import type { BrokerInfo, PartitionInfo, TopicInfo } from "../view.js";
@@ -14,14 +14,13 @@ export function checkEnoughStay(nodeId: NodeId, brokers: Iterable<BrokerInfo>, t
   }
   const tooWide = [...topics].filter(({ replicas }) => replicas > staying);
   // The coordinators' topic is named first, because fewer replicas of the other topics would not help.
-  const topic = tooWide.find(({ name }) => name === COORDINATOR_TOPIC) ?? tooWide[0];
+  const topic = tooWide.find(({ name }) => isInternalTopic(name)) ?? tooWide[0];
   if (topic === undefined) return;
   const remain = `only ${staying} ${staying === 1 ? "broker" : "brokers"} would remain`;
   const others = tooWide.length > 1 ? ` (${tooWide.length} topics have too many)` : "";
-  const why =
-    topic.name === COORDINATOR_TOPIC
-      ? `the coordinators of transactions have ${topic.replicas} replicas, and ${remain}; add a broker first`
-      : `topic ${topic.name} has ${topic.replicas} replicas${others}, and ${remain}; add a broker first, or run: quire topic update ${topic.name} --replicas ${staying}`;
+  const why = isInternalTopic(topic.name)
+    ? `the coordinators of ${topic.name === COORDINATOR_TOPIC ? "transactions" : "Kafka's groups"} have ${topic.replicas} replicas, and ${remain}; add a broker first`
+    : `topic ${topic.name} has ${topic.replicas} replicas${others}, and ${remain}; add a broker first, or run: quire topic update ${topic.name} --replicas ${staying}`;
   throw new QuireError("NOT_ENOUGH_BROKERS", `broker ${nodeId} cannot leave: ${why}`, { details: { replicas: topic.replicas, brokers: staying } });
 }
 

@@ -1,4 +1,4 @@
-import { COORDINATOR_TOPIC } from "../../base/coordinator-topic.js";
+import { INTERNAL_TOPICS } from "../../base/coordinator-topic.js";
 import { toQuireError } from "../../base/errors.js";
 import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import type { ReplicaSetId } from "../../base/ids.js";
@@ -16,7 +16,7 @@ export interface MoveJobOptions extends Pick<ControllerOptions, "view" | "machin
 
 /** The pause between two rounds. Each round changes the metadata at most twice, and clients get a changed topic as a whole. */
 const ROUND_MS = 200;
-/** The number of replicas that the topic of the coordinators of transactions gets when the cluster has grown to this number of brokers. */
+/** The number of replicas that an internal topic gets when the cluster has grown to this number of brokers. */
 const COORDINATOR_REPLICAS = 3;
 
 /**
@@ -60,13 +60,17 @@ export class MoveJob {
   #hasWork(): boolean {
     const { view, machine } = this.#options;
     if (view.controller !== view.self || view.featureLevel < OPERATIONS_LEVEL) return false;
-    return machine.state.sections.topics.moving.size > 0 || view.brokers().some(({ state }) => state === "leaving") || this.#lacksCoordinatorReplicas();
+    return (
+      machine.state.sections.topics.moving.size > 0 ||
+      view.brokers().some(({ state }) => state === "leaving") ||
+      INTERNAL_TOPICS.some((topic) => this.#lacksCoordinatorReplicas(topic))
+    );
   }
 
-  /** Users cannot change the internal topic, which was created with as many replicas as the cluster had brokers. */
-  #lacksCoordinatorReplicas(): boolean {
+  /** Users cannot change an internal topic, which was created with as many replicas as the cluster had brokers. */
+  #lacksCoordinatorReplicas(topic: string): boolean {
     const { view, hasRoom } = this.#options;
-    if ((view.topic(COORDINATOR_TOPIC)?.replicas ?? COORDINATOR_REPLICAS) >= COORDINATOR_REPLICAS) return false;
+    if ((view.topic(topic)?.replicas ?? COORDINATOR_REPLICAS) >= COORDINATOR_REPLICAS) return false;
     return view.brokers().filter(({ nodeId, state }) => state !== "leaving" && view.isAlive(nodeId) && hasRoom(nodeId)).length >= COORDINATOR_REPLICAS;
   }
 
@@ -77,7 +81,7 @@ export class MoveJob {
       await this.#advance();
       const { moves } = planEvacuation(view, hasRoom);
       if (moves.length > 0) await admin.startMoves(moves);
-      if (this.#lacksCoordinatorReplicas()) await admin.updateTopic(COORDINATOR_TOPIC, { replicas: COORDINATOR_REPLICAS });
+      for (const topic of INTERNAL_TOPICS) if (this.#lacksCoordinatorReplicas(topic)) await admin.updateTopic(topic, { replicas: COORDINATOR_REPLICAS });
       this.#lastFailure = undefined;
     } catch (error) {
       const { message } = toQuireError(error);

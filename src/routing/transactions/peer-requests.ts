@@ -5,14 +5,16 @@ import { QuireError, type Reason, toQuireError } from "../../base/errors.js";
 import type { NodeId } from "../../base/ids.js";
 import { leaderUnknown } from "../../base/refusals.js";
 import type { AskLeaders, RequestKind, TransactionAnswer, TransactionReport, TransactionRequest } from "../../broker/transactions/transactions-port.js";
+import { createInternalTopic } from "../internal-topics.js";
 import type { Routing } from "../routing.js";
-import { createCoordinators } from "./coordinators.js";
 
 export type TransactionPeerRequest =
   /** For the leader of these partitions. The answer has an `Outcome` for each. */
   | { readonly kind: "partitions"; readonly requests: readonly TransactionRequest[] }
   /** For the controller. */
   | { readonly kind: "create-coordinators" }
+  /** For the controller. Requires feature level 7. */
+  | { readonly kind: "create-group-coordinators" }
   /** For any broker, about the partitions that it leads. */
   | { readonly kind: "report" };
 
@@ -34,7 +36,8 @@ export async function answerTransactionPeer(routing: Routing, request: Transacti
     case "partitions":
       return await answerEach(routing, request.requests);
     case "create-coordinators":
-      return await createCoordinators(routing);
+    case "create-group-coordinators":
+      return await createInternalTopic(routing, request.kind);
     case "report":
       return routing.transactions.report();
     default:

@@ -1,5 +1,5 @@
 /** Checks and converts the fields that name partitions and their moves. */
-import { COORDINATOR_TOPIC } from "../../base/coordinator-topic.js";
+import { isInternalTopic } from "../../base/coordinator-topic.js";
 import type { NodeId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import type { MoveRequest } from "../../cluster/move-info.js";
@@ -8,7 +8,7 @@ import type { PartitionTargetMessage } from "../../wire/operations-messages.js";
 import { count, integer, nodeIdField, partitionNumber, refuseField, topicName } from "../validate.js";
 
 /** The replicas of the internal topic move like all others. */
-const movedTopic = (name: string, field: string): string => (name === COORDINATOR_TOPIC ? name : topicName(name, field));
+const movedTopic = (name: string, field: string): string => (isInternalTopic(name) ? name : topicName(name, field));
 
 export function moveField({ topic, partition, targetNodeIds }: PartitionTargetMessage, field: string): MoveRequest {
   count(targetNodeIds, `${field}.target_node_ids`, 1, limits.replicasPerPartition);

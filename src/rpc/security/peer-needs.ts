@@ -73,6 +73,7 @@ export function toAskTransactions(request: TransactionPeerRequest, lookup: Looku
     case "report":
       return [onCluster("describe")];
     case "create-coordinators":
+    case "create-group-coordinators":
       return [];
     default:
       return unreachable(request);
