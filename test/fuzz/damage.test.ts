@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MIB } from "../../src/base/limits.js";
 import { backupTargets } from "./backup-targets.js";
+import { kafkaTargets } from "./kafka-targets.js";
 import { logTargets } from "./log-targets.js";
 import { growthDuring } from "./memory.js";
 import { drawFrom, mutate } from "./mutator.js";
@@ -23,7 +24,7 @@ async function check(target: Target, input: Buffer): Promise<void> {
   assert.ok(bytes <= bytesMax(target, input), `${input.length} bytes take ${bytes} bytes of memory`);
 }
 
-for (const target of [...wireTargets, ...logTargets, ...backupTargets, ...requestTargets, ...schemaTargets, ...testingTargets]) {
+for (const target of [...wireTargets, ...logTargets, ...backupTargets, ...requestTargets, ...schemaTargets, ...testingTargets, ...kafkaTargets]) {
   test(`${target.name}: damaged bytes are parsed or refused with a known error, in bounded memory`, async () => {
     const valid = await target.valid();
     for (const bytes of valid) assert.notEqual(await target.parse(bytes), undefined);

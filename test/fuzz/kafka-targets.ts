@@ -1,0 +1,55 @@
+/** The parsers of Kafka's protocol. */
+import fc from "fast-check";
+import { decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription } from "../../src/kafka/protocol/consumer-protocol.js";
+import { encodeRequest, encodeResponse, LENGTH_BYTES, readRequestBody, readRequestHeader, readResponseBody } from "../../src/kafka/protocol/headers.js";
+import { KafkaReader } from "../../src/kafka/protocol/reader.js";
+import { ALL_CODECS } from "../kafka/protocol/generated/all-codecs.js";
+import { messageOf, versionsOf } from "../kafka/protocol/messages.js";
+import { samples, type Target } from "./target.js";
+
+const VERSIONS = ALL_CODECS.flatMap((codecs) => versionsOf(codecs.broker).map((apiVersion) => ({ ...codecs, apiVersion })));
+
+const sampleOf = (name: string, version: number): object => fc.sample(messageOf(name, version), { seed: version, numRuns: 1 })[0] as object;
+
+/** Returns a whole request for each version of each API. */
+export const kafkaRequests = (): Buffer[] =>
+  VERSIONS.map(({ client, apiVersion }) =>
+    Buffer.concat(encodeRequest(client, { apiVersion, correlationId: 1, clientId: "fuzz" }, sampleOf(`${client.name}Request`, apiVersion))),
+  );
+
+export const kafkaTargets: readonly Target[] = [
+  {
+    name: "a Kafka request",
+    valid: () => kafkaRequests().map((message) => message.subarray(LENGTH_BYTES)),
+    parse(bytes) {
+      const reader = new KafkaReader(bytes);
+      const { apiKey, apiVersion } = readRequestHeader(reader);
+      const known = VERSIONS.find((one) => one.broker.key === apiKey && one.apiVersion === apiVersion);
+      return known && readRequestBody(known.broker, reader, apiVersion);
+    },
+    refusals: ["INVALID_FIELD"],
+  },
+  {
+    name: "a Kafka response",
+    // A client knows the API and the version from the correlation id.
+    valid: () =>
+      VERSIONS.map(({ broker, apiVersion }, correlationId) =>
+        Buffer.concat(encodeResponse(broker, { apiVersion, correlationId }, sampleOf(`${broker.name}Response`, apiVersion))).subarray(LENGTH_BYTES),
+      ),
+    parse(bytes) {
+      const reader = new KafkaReader(bytes);
+      const known = VERSIONS[reader.int32()];
+      return known && readResponseBody(known.client, reader, known.apiVersion);
+    },
+    refusals: ["INVALID_FIELD"],
+  },
+  {
+    name: "the subscription and the assignment of a Kafka consumer",
+    valid: () => [
+      ...samples(messageOf("ConsumerProtocolSubscription", 3)).map((value) => encodeSubscription(value, 3)),
+      ...samples(messageOf("ConsumerProtocolAssignment", 3)).map((value) => encodeAssignment(value, 3)),
+    ],
+    parse: (bytes) => decodeSubscription(bytes) ?? decodeAssignment(bytes),
+    refusals: [],
+  },
+];
