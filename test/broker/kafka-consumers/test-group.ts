@@ -1,0 +1,79 @@
+import assert from "node:assert/strict";
+import { replicaSetId } from "../../../src/base/ids.js";
+import type { Sliced } from "../../../src/broker/groups/sliced.js";
+import { applyChange, type ConsumerChange, changeBetween } from "../../../src/broker/kafka-consumers/consumer-change.js";
+import { type ConsumerGroup, EMPTY_GROUP, type Profile } from "../../../src/broker/kafka-consumers/consumer-group.js";
+import { type Accepted, heartbeat, type Refusal, removeMembers } from "../../../src/broker/kafka-consumers/heartbeat.js";
+import type { PartitionSet } from "../../../src/broker/kafka-consumers/partition-set.js";
+import type { AssignedTopic } from "../../../src/broker/kafka-consumers/retarget.js";
+
+export function finish<T>(sliced: Sliced<T>): T {
+  for (;;) {
+    const step = sliced.next();
+    if (step.done === true) return step.value;
+  }
+}
+
+export interface Beat extends Partial<Profile> {
+  readonly owned?: PartitionSet | undefined;
+}
+
+const stored = (change: ConsumerChange): ConsumerChange => JSON.parse(JSON.stringify(change)) as ConsumerChange;
+
+/** A group whose every change passes through its stored form. A pattern is a prefix here, and only `root` sees topics that begin with `secret`. */
+export class TestGroup {
+  state: ConsumerGroup = EMPTY_GROUP;
+  readonly topics = new Map<string, AssignedTopic>();
+  readonly #view = { topic: (name: string) => this.topics.get(name) };
+  #ids = 0;
+
+  /** Creates or grows a topic. */
+  setTopic(name: string, partitions: number, topicId = this.topics.get(name)?.topicId ?? name): this {
+    const assignments = [...(this.topics.get(name)?.assignments ?? [])];
+    while (assignments.length < partitions) assignments.push({ partition: assignments.length, replicaSetId: replicaSetId(++this.#ids) });
+    this.topics.set(name, { name, topicId, partitions: assignments.length, assignments });
+    return this;
+  }
+
+  send(memberId: string, epoch: number, { owned, ...profile }: Beat = {}): Accepted | Refusal {
+    const user = profile.user ?? this.state.members.get(memberId)?.profile.user;
+    const names = [...this.topics.keys()].filter((name) => user === "root" || !name.startsWith("secret")).sort();
+    function* match(prefix: string): Sliced<string[]> {
+      yield;
+      return names.filter((name) => name.startsWith(prefix));
+    }
+    const outcome = finish(heartbeat(this.state, { memberId, epoch, owned, profile, match }, this.#view));
+    if ("group" in outcome) this.#store(outcome.group);
+    return outcome;
+  }
+
+  beat(memberId: string, epoch: number, beat: Beat = {}): Accepted {
+    const outcome = this.send(memberId, epoch, beat);
+    assert.ok("group" in outcome, JSON.stringify(outcome));
+    return outcome;
+  }
+
+  join(memberId: string, beat: Beat = {}): Accepted {
+    return this.beat(memberId, 0, { topics: ["t"], rebalanceTimeoutMs: 1_000, owned: {}, ...beat });
+  }
+
+  refusal(memberId: string, epoch: number, beat: Beat = {}): string | undefined {
+    const outcome = this.send(memberId, epoch, beat);
+    return "refused" in outcome ? outcome.refused : undefined;
+  }
+
+  remove(memberId: string): void {
+    this.#store(finish(removeMembers(this.state, [memberId], this.#view)));
+  }
+
+  /** Replaces the state with its snapshot. */
+  restart(): void {
+    this.state = applyChange(EMPTY_GROUP, stored(changeBetween(EMPTY_GROUP, this.state)));
+  }
+
+  #store(next: ConsumerGroup): void {
+    if (next === this.state) return;
+    this.state = applyChange(this.state, stored(changeBetween(this.state, next)));
+    assert.deepEqual(this.state, next);
+  }
+}
