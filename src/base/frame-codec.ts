@@ -38,7 +38,7 @@
  * | 104 | 4 | offset span, low 32 bits |
  * | 108 | 4 | size of the record index |
  * | 112 | 4 | CRC-32 of the record index |
- * | 116 | 1 | body format: 0 for an entry without records, 1 for Quire records |
+ * | 116 | 1 | body format: 0 for an entry without records, 1 for Quire records, 2 for a Kafka batch |
  * | 117 | 1 | flags: 1 for records of a transaction |
  * | 118 | 2 | 0, reserved |
  * | 120 | 4 | offset span, high 32 bits; 0 unless kind is `gap` |
@@ -159,6 +159,7 @@ function writeVersion2Fields(into: Buffer, at: number, frame: Frame): void {
 
 function assertFitsVersion1(frame: Frame): void {
   assert(frame.recordIndex === undefined && !frame.isTransactional, "a frame of version 1 has no record index and no flags");
+  assert(frame.bodyFormat !== BodyFormat.kafkaBatch, "a frame of version 1 cannot hold a Kafka batch");
   assert(frame.offsetSpan === frame.batch.recordCount, "a frame of version 1 takes an offset for each record");
 }
 

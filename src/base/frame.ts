@@ -1,6 +1,6 @@
 import { EntryKind, type EntryKindCode } from "./entry-kind.js";
 import type { LogIndex, Offset, Term } from "./ids.js";
-import type { RecordBatchHeader, RecordIndex } from "./record-batch.js";
+import { Compression, type RecordBatchHeader, type RecordIndex } from "./record-batch.js";
 
 /** The version of a frame's layout. Leaders write version 2 from feature level 2 on, because brokers of release 0.1.0 can read only version 1. */
 export type FrameVersion = 1 | 2;
@@ -11,6 +11,8 @@ export const BodyFormat = {
   none: 0,
   /** A serialized `Records` message (records.proto), which may be compressed. */
   quireRecords: 1,
+  /** A whole Kafka record batch (`kafka-batch.ts`), from feature level 7 on. The frame's compression is `none`, because the batch states its own. */
+  kafkaBatch: 2,
 } as const;
 export type BodyFormatCode = (typeof BodyFormat)[keyof typeof BodyFormat];
 
@@ -42,6 +44,9 @@ export interface Frame {
 }
 
 export const bodyFormatOf = (kind: EntryKindCode): BodyFormatCode => (kind === EntryKind.records ? BodyFormat.quireRecords : BodyFormat.none);
+
+/** Whether the body is a `Records` message as it is, or has no records. */
+export const hasPlainBody = ({ bodyFormat, batch }: Frame): boolean => batch.compression === Compression.none && bodyFormat !== BodyFormat.kafkaBatch;
 
 /** Returns the offset after the frame's last record. */
 export const endOffsetOf = (frame: Pick<Frame, "baseOffset" | "offsetSpan">): Offset => (frame.baseOffset + frame.offsetSpan) as Offset;

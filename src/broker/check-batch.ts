@@ -71,7 +71,7 @@ function checkCompression(code: number): CompressionCode {
 }
 
 /** Checks the records of a batch and returns their uncompressed size. Compressed records are not checked, and their size is the one that the client states. */
-function checkBody({ body, recordCount, uncompressedBytes }: OfferedBatch, compression: CompressionCode, recordBytesMax: number): number {
+function checkBody({ body, recordCount, uncompressedBytes, kafka }: OfferedBatch, compression: CompressionCode, recordBytesMax: number): number {
   if (compression !== Compression.none) {
     if (!whole(uncompressedBytes, 1, limits.uncompressedBytes)) {
       refuse(
@@ -94,7 +94,7 @@ function checkBody({ body, recordCount, uncompressedBytes }: OfferedBatch, compr
       },
     );
   }
-  const walk = walkRecords(body);
+  const walk = kafka === undefined ? walkRecords(body) : { records: recordCount, largestBytes: kafka.largestBytes };
   if (walk === undefined) return refuse("CORRUPT_BATCH", "records", `the batch's ${body.length} bytes are not a serialized quire.v1.Records`);
   if (walk.records !== recordCount) {
     refuse("CORRUPT_BATCH", "record_count", `record_count is ${recordCount}, but the batch contains ${walk.records} records; set the correct number`, {

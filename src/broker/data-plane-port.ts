@@ -19,6 +19,15 @@ export interface OfferedBatch extends Omit<RecordBatchHeader, "compression" | "c
   /** The CRC-32 of `body`, which the broker verifies. If undefined, the broker computes it. */
   readonly crc32: number | undefined;
   readonly body: Buffer;
+  /** Set if `body` is a Kafka batch, whose records the edge has checked. */
+  readonly kafka?: KafkaRecords | undefined;
+}
+
+/** The facts about the records of a Kafka batch that the limits of a topic need. For a compressed batch, they are 0 and -1. */
+export interface KafkaRecords {
+  readonly largestBytes: number;
+  /** The position of the first record without a key, or -1. */
+  readonly firstKeyless: number;
 }
 
 export interface ProduceRequest extends TopicPartition {

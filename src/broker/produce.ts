@@ -1,6 +1,7 @@
 import { InvariantError } from "../base/assert.js";
 import { compactionOf } from "../base/cleanup.js";
 import { QuireError, toQuireError } from "../base/errors.js";
+import { BodyFormat } from "../base/frame.js";
 import { type NodeId, offset, type Term } from "../base/ids.js";
 import type { Duplicate } from "../base/job-options.js";
 import type { Clock, Histogram } from "../base/ports.js";
@@ -237,7 +238,9 @@ class PendingProduce implements Expiring {
 
   propose({ replica, batch, sequences, indexed }: Admitted): void {
     const { isTransactional } = this.#request;
-    const proposal = { kind: EntryKind.records, batch, recordIndex: indexed?.recordIndex, isTransactional, body: this.#request.batch.body };
+    const { body, kafka } = this.#request.batch;
+    const bodyFormat = kafka && BodyFormat.kafkaBatch;
+    const proposal = { kind: EntryKind.records, batch, recordIndex: indexed?.recordIndex, isTransactional, bodyFormat, body };
     const begun = sequences?.begin(batch);
     const { clock, pace, commitSeconds, traffic } = this.#options;
     const admittedMs = clock.monotonicMs();

@@ -3,6 +3,7 @@
  * `StateMachine`. The control plane starts and removes replicas through `ReplicaManager`. `links/` implements `Peers`,
  * which sends messages to other brokers.
  */
+import type { BodyFormatCode } from "../base/frame.js";
 import type { LogIndex, NodeId, Offset, ReplicaId, ReplicaSetId, Term } from "../base/ids.js";
 import type { RecordBatchHeader, RecordIndex } from "../base/record-batch.js";
 import type { Configuration, EntryKindCode, Member, MemberProgress, Message, QuorumSet, Role, SnapshotMeta } from "../consensus/types.js";
@@ -17,6 +18,8 @@ export interface Proposal {
   readonly recordIndex?: RecordIndex | undefined;
   /** Requires feature level 4. */
   readonly isTransactional?: boolean | undefined;
+  /** Set only for a Kafka batch, which requires feature level 7. */
+  readonly bodyFormat?: BodyFormatCode | undefined;
   /** The number of offsets that an entry of kind `gap` takes. */
   readonly offsetSpan?: number;
   readonly body: Buffer;

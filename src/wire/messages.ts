@@ -59,6 +59,8 @@ export interface RecordBatch {
 export interface Header {
   readonly key: string;
   readonly value: Buffer;
+  /** Present only if the empty value stands for null. */
+  readonly isNull?: boolean;
 }
 
 /** The leader of a partition. If the leader is unknown, the node id is 0 and the address is empty. */

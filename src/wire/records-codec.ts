@@ -10,19 +10,23 @@ import { ProtoReader } from "./proto-reader.js";
 import { varintSize, writeVarint } from "./proto-writer.js";
 import { bytesField, varintField } from "./tags.js";
 
-const RECORD = bytesField(1);
-const Field = { key: bytesField(1), value: bytesField(2), headers: bytesField(3), timestampDeltaMs: varintField(4) } as const;
-const HeaderField = { key: bytesField(1), value: bytesField(2) } as const;
+export const RECORD = bytesField(1);
+export const RecordField = { key: bytesField(1), value: bytesField(2), headers: bytesField(3), timestampDeltaMs: varintField(4) } as const;
+export const HeaderField = { key: bytesField(1), value: bytesField(2), isNull: varintField(3), keyBytes: bytesField(4) } as const;
 
 /** A key or a value. A string is written as UTF-8. Undefined means that the record has no key or no value, which differs from an empty one. */
 export type Content = Uint8Array | string | undefined;
 export interface HeaderContent {
   readonly key: string;
   readonly value: Uint8Array | string;
+  /** Whether the empty value stands for null. */
+  readonly isNull?: boolean | undefined;
 }
+const NULL_BYTES = 2;
 const NO_HEADERS: readonly HeaderContent[] = [];
 const sizeOf = (content: Uint8Array | string): number => (typeof content === "string" ? Buffer.byteLength(content) : content.length);
-const fieldSize = (length: number): number => 1 + varintSize(length) + length;
+/** Returns the size of a field of `length` bytes, with its tag and length. */
+export const fieldSize = (length: number): number => 1 + varintSize(length) + length;
 
 /** Encodes records into the body of a batch. Can be reused for further batches. */
 export class RecordsEncoder {
@@ -62,18 +66,18 @@ export class RecordsEncoder {
     const delta = timestampDeltaMs < 0 ? -2 * timestampDeltaMs - 1 : 2 * timestampDeltaMs;
     let size = (key === undefined ? 0 : fieldSize(keySize)) + (value === undefined ? 0 : fieldSize(valueSize));
     if (delta !== 0) size += 1 + varintSize(delta);
-    for (const header of headers) size += fieldSize(fieldSize(sizeOf(header.key)) + fieldSize(sizeOf(header.value)));
+    for (const header of headers) size += fieldSize(fieldSize(sizeOf(header.key)) + fieldSize(sizeOf(header.value)) + (header.isNull ? NULL_BYTES : 0));
 
     const start = this.#length;
     const grown = fieldSize(size);
     if (start + grown > this.#buffer.length) this.#grow(start + grown);
     this.#buffer[this.#length] = RECORD;
     this.#length = writeVarint(this.#buffer, this.#length + 1, size);
-    if (key !== undefined) this.#write(Field.key, key, keySize);
-    if (value !== undefined) this.#write(Field.value, value, valueSize);
+    if (key !== undefined) this.#write(RecordField.key, key, keySize);
+    if (value !== undefined) this.#write(RecordField.value, value, valueSize);
     for (const header of headers) this.#writeHeader(header);
     if (delta !== 0) {
-      this.#buffer[this.#length] = Field.timestampDeltaMs;
+      this.#buffer[this.#length] = RecordField.timestampDeltaMs;
       this.#length = writeVarint(this.#buffer, this.#length + 1, delta);
     }
     return this.#length - start;
@@ -92,10 +96,13 @@ export class RecordsEncoder {
   #writeHeader(header: HeaderContent): void {
     const keySize = sizeOf(header.key);
     const valueSize = sizeOf(header.value);
-    this.#buffer[this.#length] = Field.headers;
-    this.#length = writeVarint(this.#buffer, this.#length + 1, fieldSize(keySize) + fieldSize(valueSize));
+    this.#buffer[this.#length] = RecordField.headers;
+    this.#length = writeVarint(this.#buffer, this.#length + 1, fieldSize(keySize) + fieldSize(valueSize) + (header.isNull ? NULL_BYTES : 0));
     this.#write(HeaderField.key, header.key, keySize);
     this.#write(HeaderField.value, header.value, valueSize);
+    if (!header.isNull) return;
+    this.#buffer[this.#length++] = HeaderField.isNull;
+    this.#buffer[this.#length++] = 1;
   }
 
   #write(tag: number, content: Uint8Array | string, size: number): void {
@@ -208,6 +215,10 @@ export class RecordsCursor {
     return this.#end - this.#start;
   }
 
+  get hasHeaders(): boolean {
+    return this.#hasHeaders;
+  }
+
   /** Returns the headers. They are decoded again on each call. @throws QuireError CORRUPT_BATCH */
   headers(): readonly Header[] {
     if (!this.#hasHeaders) return NO_HEADERS_READ;
@@ -215,7 +226,7 @@ export class RecordsCursor {
     try {
       const reader = new ProtoReader(this.#reader.buffer, this.#start, this.#end);
       for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-        if (tag === Field.headers) headers.push(readHeader(reader.message()));
+        if (tag === RecordField.headers) headers.push(readHeader(reader.message()));
         else reader.skip(tag);
       }
       return headers;
@@ -232,7 +243,7 @@ export class RecordsCursor {
     reader.end = this.#end;
     try {
       for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-        if (tag === Field.headers) skipMessage(reader);
+        if (tag === RecordField.headers) skipMessage(reader);
         else reader.skip(tag);
       }
     } catch (cause) {
@@ -250,15 +261,15 @@ export class RecordsCursor {
     this.#timestampDeltaMs = 0;
     this.#hasHeaders = false;
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-      if (tag === Field.key) {
+      if (tag === RecordField.key) {
         this.#keyStart = reader.span();
         this.#keyEnd = reader.position;
-      } else if (tag === Field.value) {
+      } else if (tag === RecordField.value) {
         this.#valueStart = reader.span();
         this.#valueEnd = reader.position;
-      } else if (tag === Field.timestampDeltaMs) this.#timestampDeltaMs = reader.sint64();
+      } else if (tag === RecordField.timestampDeltaMs) this.#timestampDeltaMs = reader.sint64();
       else {
-        if (tag === Field.headers) this.#hasHeaders = true;
+        if (tag === RecordField.headers) this.#hasHeaders = true;
         reader.skip(tag);
       }
     }
@@ -272,12 +283,14 @@ const EMPTY_HEADER: Header = { key: "", value: Buffer.alloc(0) };
 export function readHeader(reader: ProtoReader): Header {
   if (reader.position === reader.end) return EMPTY_HEADER;
   let { key, value } = EMPTY_HEADER;
+  let isNull = false;
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === HeaderField.key) key = reader.string();
     else if (tag === HeaderField.value) value = reader.bytes();
+    else if (tag === HeaderField.isNull) isNull = reader.bool();
     else reader.skip(tag);
   }
-  return { key, value };
+  return isNull && value.length === 0 ? { key, value, isNull } : { key, value };
 }
 
 /** Skips a nested message field by field, and thereby checks it. */

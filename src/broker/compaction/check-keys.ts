@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { Compression } from "../../base/record-batch.js";
 import type { ProduceRequest } from "../data-plane-port.js";
-import type { RecordCodec } from "../queues/record-codec.js";
+import type { RecordCodec, RecordCursor } from "../queues/record-codec.js";
 
 /**
  * Refuses a batch for a compacted topic if a record has no key, because compaction would keep that record for ever. Compressed batches are not checked.
@@ -10,10 +10,13 @@ import type { RecordCodec } from "../queues/record-codec.js";
  */
 export function checkKeys({ topic, batch }: ProduceRequest, records: Pick<RecordCodec, "cursor">): void {
   if (batch.compression !== Compression.none) return;
-  const cursor = records.cursor(batch.body);
-  for (let position = 0; cursor.next(); position++) {
-    if (cursor.keyStart >= 0) continue;
-    const description = `topic ${topic} is compacted, and record ${position} of the batch has no key; give every record a key`;
-    throw new QuireError("INVALID_FIELD", description, { details: { topic, position }, fields: [{ field: "batch.records", description }] });
-  }
+  const position = batch.kafka?.firstKeyless ?? firstKeyless(records.cursor(batch.body));
+  if (position < 0) return;
+  const description = `topic ${topic} is compacted, and record ${position} of the batch has no key; give every record a key`;
+  throw new QuireError("INVALID_FIELD", description, { details: { topic, position }, fields: [{ field: "batch.records", description }] });
+}
+
+function firstKeyless(cursor: RecordCursor): number {
+  for (let position = 0; cursor.next(); position++) if (cursor.keyStart < 0) return position;
+  return -1;
 }

@@ -3,17 +3,20 @@ import zlib from "node:zlib";
 import { QuireError } from "../../base/errors.js";
 import { limits, MIB } from "../../base/limits.js";
 import { Compression, type CompressionName } from "../../base/record-batch.js";
+import { importPackage } from "./import-package.js";
 import { lz4FrameBytes } from "./lz4-frame.js";
+import { zstdFrames } from "./zstd-frames.js";
 
 export interface Codec {
   compress(body: Buffer): Promise<Buffer>;
   /**
-   * Returns the uncompressed body, which has at most `bytesMax` bytes. Some damaged bodies cause no error: LZ4 bodies can lack checksums, and Node's zstd
-   * returns the beginning of a truncated body. Callers must therefore check the checksum of the batch before the call, and the length of the result.
+   * Returns the uncompressed body, which has at most `bytesMax` bytes. Some damaged bodies cause no error: LZ4 bodies can lack checksums. Callers must
+   * therefore check the checksum of the batch before the call, and the length of the result.
    *
+   * @param expectedBytes the probable size, if it is below `bytesMax`
    * @throws Error if the body has another format, is visibly damaged, or has more than `bytesMax` bytes when uncompressed
    */
-  uncompress(body: Buffer, bytesMax: number): Promise<Buffer>;
+  uncompress(body: Buffer, bytesMax: number, expectedBytes?: number): Promise<Buffer>;
 }
 
 export type CodecName = Exclude<CompressionName, "none">;
@@ -34,6 +37,9 @@ export function loadCodec(name: CodecName): Promise<Codec> {
       return Promise.resolve(loadZstd());
   }
 }
+
+/** Loads only the reading half of a codec. Every release of Node can read zstd. @throws QuireError UNSUPPORTED */
+export const loadUncompress = async (name: CodecName): Promise<Codec["uncompress"]> => (name === "zstd" ? uncompressZstd : (await loadCodec(name)).uncompress);
 
 type Zip = (body: Buffer, options: object, done: (error: Error | null, result: Buffer) => void) => void;
 
@@ -62,7 +68,8 @@ const DEFLATE_GROWTH_MAX = 1_032;
 
 const gzip: Codec = {
   compress: (body) => zip(zlib.gzip, body, { level: GZIP_LEVEL, chunkSize: chunkFor(body.length / 2) }),
-  uncompress: (body, bytesMax) => zip(zlib.gunzip, body, boundedBy(bytesMax, body.length * DEFLATE_GROWTH_MAX)),
+  uncompress: (body, bytesMax, expectedBytes = bytesMax) =>
+    zip(zlib.gunzip, body, boundedBy(bytesMax, Math.min(Math.max(expectedBytes, body.length), body.length * DEFLATE_GROWTH_MAX))),
 };
 
 /** The zstd functions of `node:zlib`, which exist since Node 22.15. */
@@ -74,41 +81,58 @@ interface ZstdZlib {
 /** The number of the parameter `ZSTD_d_windowLogMax` in zstd.h. */
 const ZSTD_WINDOW_LOG_MAX = 100;
 
+const nativeZstd = zlib as unknown as Partial<ZstdZlib>;
+export const hasNativeZstd = nativeZstd.zstdDecompress !== undefined;
+
 function loadZstd(): Codec {
-  const { zstdCompress, zstdDecompress } = zlib as unknown as Partial<ZstdZlib>;
-  if (zstdCompress === undefined || zstdDecompress === undefined) {
+  const { zstdCompress } = nativeZstd;
+  if (zstdCompress === undefined) {
     throw new QuireError("UNSUPPORTED", `Node ${process.versions.node} has no zstd; use Node 22.15 or later, or compression gzip or lz4`);
   }
+  return { compress: (body) => zip(zstdCompress, body, { chunkSize: chunkFor(body.length / 2) }), uncompress: uncompressZstd };
+}
+
+async function uncompressZstd(body: Buffer, bytesMax: number): Promise<Buffer> {
+  const parts: Buffer[] = [];
+  let bytesLeft = bytesMax;
+  for (const { bytes, statedBytes, possibleBytes } of zstdFrames(body)) {
+    if ((statedBytes ?? 0) > bytesLeft) throw new RangeError(`contains more than ${bytesMax} bytes`);
+    const part = await uncompressZstdFrame(bytes, Math.max(1, Math.min(bytesLeft, statedBytes ?? possibleBytes)));
+    parts.push(part);
+    bytesLeft -= part.length;
+    if (bytesLeft < 0) throw new RangeError(`contains more than ${bytesMax} bytes`);
+  }
+  return parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts);
+}
+
+type ZstdWasm = typeof import("@bokuweb/zstd-wasm");
+let zstdWasm: Promise<ZstdWasm> | undefined;
+
+/** Without the zstd of Node, the reference decoder runs as WebAssembly. It blocks the main thread for some milliseconds for each MiB. */
+async function uncompressZstdFrame(frame: Buffer, bytesMax: number): Promise<Buffer> {
+  const { zstdDecompress } = nativeZstd;
   // Limits the memory for decompression, because a frame can demand a window that is much larger than its content.
-  const windowLogMax = { [ZSTD_WINDOW_LOG_MAX]: Math.log2(limits.uncompressedBytes) };
-  return {
-    compress: (body) => zip(zstdCompress, body, { chunkSize: chunkFor(body.length / 2) }),
-    uncompress: (body, bytesMax) => zip(zstdDecompress, body, { ...boundedBy(bytesMax), params: windowLogMax }),
-  };
+  const params = { [ZSTD_WINDOW_LOG_MAX]: Math.log2(limits.uncompressedBytes) };
+  if (zstdDecompress !== undefined) return zip(zstdDecompress, frame, { ...boundedBy(bytesMax), params });
+  zstdWasm ??= importPackage<ZstdWasm>("zstd", "@bokuweb/zstd-wasm").then((wasm) => wasm.init().then(() => wasm));
+  const { decompress } = await zstdWasm;
+  try {
+    const { buffer, byteOffset, byteLength } = decompress(frame, { defaultHeapSize: bytesMax });
+    return Buffer.from(buffer, byteOffset, byteLength);
+  } catch (cause) {
+    throw new Error(`a frame is damaged or contains more than ${bytesMax} bytes`, { cause });
+  }
 }
 
 let lz4: Promise<Codec> | undefined;
 
-/** `import` uses this constant instead of a literal, because bundlers would otherwise try to include the native module and fail. */
-const LZ4_MODULE: string = "lz4-napi";
-
-/** Loads the native module on first use, so that programs without lz4 also run on platforms for which the module has no build. */
 function loadLz4(): Promise<Codec> {
   lz4 ??= importLz4();
   return lz4;
 }
 
 async function importLz4(): Promise<Codec> {
-  let native: typeof import("lz4-napi");
-  try {
-    native = (await import(/* webpackIgnore: true */ /* @vite-ignore */ LZ4_MODULE)) as typeof native;
-  } catch (cause) {
-    throw new QuireError(
-      "UNSUPPORTED",
-      `lz4 cannot be loaded: install the package lz4-napi where this program runs; it may have no build for ${process.platform} ${process.arch}`,
-      { cause },
-    );
-  }
+  const native = await importPackage<typeof import("lz4-napi")>("lz4", "lz4-napi");
   return {
     compress: (body) => native.compressFrame(body),
     uncompress: async (body, bytesMax) => {

@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
-import { codecName, loadCodec } from "./codecs.js";
+import { codecName, loadUncompress } from "./codecs.js";
 
 /**
  * Returns the records of a compressed batch, whose checksum the caller has verified. `name` describes the batch in errors.
@@ -23,7 +23,7 @@ export async function uncompressBatch(
   }
   let body: Buffer;
   try {
-    body = await (await loadCodec(codec)).uncompress(compressed, uncompressedBytes);
+    body = await (await loadUncompress(codec))(compressed, uncompressedBytes);
   } catch (cause) {
     if (cause instanceof QuireError) throw new QuireError(cause.reason, `${name} cannot be read: ${cause.message}`, { cause });
     const why = cause instanceof Error ? cause.message : String(cause);
