@@ -1,0 +1,74 @@
+/** What the handlers of Kafka's APIs receive from the listener, and what they give to it. */
+import type { Operation, Resource } from "../../base/access.js";
+import type { CallContext } from "../../base/call-context.js";
+import type { NodeId } from "../../base/ids.js";
+import type { Logger, Metrics } from "../../base/ports.js";
+import type { ProducerIds } from "../../routing/producer-ids.js";
+import type { Routing } from "../../routing/routing.js";
+import type { Usage } from "../../security/quotas/meter.js";
+import type { Statistics } from "../../statistics/statistics.js";
+import type { ApiCodec } from "../protocol/api-codec.js";
+
+/** The settings of the broker that handlers use. */
+export interface KafkaSettings {
+  readonly recordBytesMax: number;
+  readonly batchBytesMax: number;
+  /** Whether a Metadata request may create a topic. */
+  readonly autoCreateTopics: boolean;
+}
+
+export interface KafkaAddress {
+  /** An IPv6 address has no brackets. */
+  readonly host: string;
+  readonly port: number;
+}
+
+/** The parts of a broker that handlers use. */
+export interface KafkaEdge {
+  readonly routing: Routing;
+  readonly settings: KafkaSettings;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly producerIds: ProducerIds;
+  readonly statistics: Pick<Statistics, "cluster" | "partitions" | "history">;
+  /** Aborted when the listener stops. */
+  readonly stopped: AbortSignal;
+  /** Returns the address at which Kafka's clients reach a broker; undefined if it has none, or is not connected. Metadata lists exactly these brokers. */
+  addressOf(nodeId: NodeId): KafkaAddress | undefined;
+}
+
+/**
+ * One request. All members are own properties that need no `this`, so `{ ...call, remainingMs }` is a call with another deadline.
+ *
+ * `signal` belongs to the connection and outlives the request, so a handler must remove its listeners, and must not use `permissions.watch`. It is aborted when
+ * the client closes the connection or the listener stops. The signal of a Produce request ignores the client, because `acks=0` does not wait before it closes.
+ * `remainingMs` counts down from 30 seconds; no timer ends the request.
+ */
+export interface KafkaCall extends CallContext {
+  readonly version: number;
+  /** Empty if the client names none. */
+  readonly clientId: string;
+  /**
+   * Whether the caller has a permission. Asks the controller for new rules and writes the audit log before it says no. The name is empty for the cluster.
+   * `permissions?.allows` is the check without either, for lists and for hot paths.
+   */
+  may(operation: Operation, resource: Resource, name: string): Promise<boolean>;
+  /**
+   * Counts bytes and records for the caller's quotas; the listener counts the request itself. If a quota is exceeded, the listener sets `throttleTimeMs` in the
+   * response, and delays the next request of the connection.
+   */
+  charge(usage: Usage): void;
+  /** Writes an administrative change to the audit log. @param outcome `OK`, or the reason of the error */
+  auditChange(object: Readonly<Record<string, unknown>>, outcome: string): void;
+}
+
+/** Reports errors inside its response. An error that it throws closes the connection. The response `undefined` sends nothing. */
+export type Handler<Request, Response> = (request: Request, call: KafkaCall) => Promise<Response | undefined> | Response | undefined;
+
+export interface ServedApi {
+  readonly codec: ApiCodec<unknown, unknown>;
+  readonly handle: Handler<unknown, unknown>;
+}
+
+export const serve = <Request, Response>(codec: ApiCodec<Request, Response>, handle: Handler<Request, NoInfer<Response>>): ServedApi =>
+  ({ codec, handle }) as ServedApi;
