@@ -15,3 +15,8 @@ export const hostOf = (address: string): string => address.slice(0, address.last
 
 /** Whether only this machine reaches `host`. Other names than `localhost` do not count, because their addresses can change. */
 export const isLoopbackHost = (host: string): boolean => /^(localhost|127(\.\d{1,3}){3}|\[[0:]*:0*1\])$/i.test(host);
+
+export const portOf = (address: string): number => Number(address.slice(address.lastIndexOf(":") + 1));
+
+/** Whether `host:port` means all interfaces. A server can listen there, but no client can dial it. */
+export const isWildcard = (address: string): boolean => ["0.0.0.0", "[::]"].includes(hostOf(address));

@@ -285,6 +285,26 @@ export const metrics = {
     labels: [],
     help: "Open connections of clients.",
   },
+  quire_kafka_connections: {
+    type: "gauge",
+    labels: [],
+    help: "Open connections of Kafka's clients.",
+  },
+  quire_kafka_connections_closed_total: {
+    type: "counter",
+    labels: ["reason"],
+    help: "Connections of Kafka's clients that this broker closed or refused, by reason. The log has the details.",
+  },
+  quire_kafka_requests_total: {
+    type: "counter",
+    labels: ["api"],
+    help: "Requests of Kafka's clients, by API.",
+  },
+  quire_kafka_request_bytes: {
+    type: "gauge",
+    labels: [],
+    help: "Size of the requests of Kafka's clients that are being received or handled. From 64 MiB on, large requests wait.",
+  },
   quire_client_streams: {
     type: "gauge",
     labels: ["method"],

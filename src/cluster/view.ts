@@ -13,6 +13,8 @@ export interface BrokerInfo {
   readonly address: string;
   /** `host:port` for other brokers. */
   readonly peerAddress: string;
+  /** `host:port` for Kafka's clients. Absent if the broker has no such listener, and below `KAFKA_LEVEL`. */
+  readonly kafkaAddress?: string;
   /** Empty if the broker has no rack. */
   readonly rack: string;
   /**

@@ -1,5 +1,5 @@
 /** Finds problems that the parser of each setting does not find, such as settings that contradict each other. */
-import { hostOf } from "../base/address.js";
+import { hostOf, isWildcard, portOf } from "../base/address.js";
 import { timing } from "../base/limits.js";
 import { securityContradictions } from "./security-contradictions.js";
 import type { Config, Resolved } from "./settings.js";
@@ -12,6 +12,7 @@ export const contradictions = (resolved: Resolved): string[] => [
   ...times(resolved),
   ...sizes(resolved),
   ...addressing(resolved),
+  ...kafkaAddressing(resolved),
   ...membership(resolved),
   ...securityContradictions(resolved),
 ];
@@ -47,8 +48,6 @@ function sizes({ config: { produce } }: Resolved): string[] {
   return problems;
 }
 
-const portOf = (address: string): number => Number(address.slice(address.lastIndexOf(":") + 1));
-const isWildcard = (address: string): boolean => ["0.0.0.0", "[::]"].includes(hostOf(address));
 /** Whether servers at the two addresses would need the same port of the same interface. */
 const collide = (a: string, b: string): boolean => portOf(a) !== 0 && portOf(a) === portOf(b) && (hostOf(a) === hostOf(b) || isWildcard(a) || isWildcard(b));
 
@@ -77,6 +76,16 @@ function addressing({ config, origins }: Resolved): string[] {
       `peerListen is ${peerListen}, which no broker can dial; set peerAdvertise to this machine's name, such as broker-1.example:${portOf(peerListen) || 9801}`,
     );
   }
+  return problems;
+}
+
+function kafkaAddressing({ config: { kafka, listen, peerListen, http } }: Resolved): string[] {
+  if (kafka.listen === "off") return [];
+  const problems = Object.entries({ listen, peerListen, "http.listen": http.listen })
+    .filter(([, other]) => other !== "off" && collide(kafka.listen, other))
+    .map(([name]) => `kafka.listen and ${name} are both port ${portOf(kafka.listen)}; set different ports`);
+  const remedy = `set it to this machine's name, such as broker-1.example:${portOf(kafka.listen) || 9092}`;
+  if (isWildcard(kafka.advertise)) problems.push(`kafka.advertise is ${kafka.advertise}, which no client can dial; ${remedy}`);
   return problems;
 }
 

@@ -11,8 +11,8 @@ export interface Exposure {
   readonly lacksLogins: boolean;
 }
 
-export function exposureOf({ listen, peerListen, http, tls, auth }: Config): Exposure {
-  const addresses = [listen, peerListen, http.listen].filter((address) => address !== "off" && !isLoopbackHost(hostOf(address)));
+export function exposureOf({ listen, peerListen, http, kafka, tls, auth }: Config): Exposure {
+  const addresses = [listen, peerListen, http.listen, kafka.listen].filter((address) => address !== "off" && !isLoopbackHost(hostOf(address)));
   const isReachable = addresses.length > 0;
   return { addresses, lacksTls: isReachable && (tls.certFile === "" || tls.mode !== "require"), lacksLogins: isReachable && auth.mode !== "required" };
 }

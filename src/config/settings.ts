@@ -49,6 +49,15 @@ export const settings = {
   "http.readOnly": yesOrNo({ default: false, doc: "Whether the console only shows the cluster, and changes nothing." }),
   "http.openMetrics": yesOrNo({ default: false, doc: "Whether `/metrics` needs no credentials although `auth.mode` is required." }),
 
+  "kafka.listen": address({ default: "off", portMin: 0, canBeOff: true, doc: "Address on which this broker listens for Kafka's clients. off: nowhere." }),
+  "kafka.advertise": address({
+    default: "",
+    portMin: 1,
+    optional: true,
+    doc: "Address at which Kafka's clients reach this broker. Without it, `kafka.listen`; if that has the host 0.0.0.0, with the host of `advertise`.",
+  }),
+  "kafka.autoCreateTopics": yesOrNo({ default: false, doc: "Whether a missing topic is created, with one partition, when a Kafka client asks for it." }),
+
   "tls.certFile": file("PEM file with this broker's certificate. With it, all ports use TLS. The files are reloaded when they change."),
   "tls.keyFile": file("PEM file with the private key of `tls.certFile`."),
   "tls.caFile": file("PEM file with the authorities that issue the certificates of brokers."),

@@ -13,6 +13,7 @@ export interface BrokerMessage {
   readonly address: string;
   readonly peerAddress: string;
   readonly rack: string;
+  readonly kafkaAddress?: string;
   /** 0 if the broker runs an older release, which does not send this field. */
   readonly featureLevel: number;
 }

@@ -1,5 +1,6 @@
 /** The addresses on which a broker listens, and those at which clients and other brokers reach it. */
 import { createServer, isIP } from "node:net";
+import { hostOf, isWildcard, portOf } from "../base/address.js";
 import { QuireError } from "../base/errors.js";
 import { type NodeId, nodeId } from "../base/ids.js";
 import type { FoundingPeer } from "../cluster/formation/peer-list.js";
@@ -7,11 +8,18 @@ import type { BrokerInfo } from "../cluster/view.js";
 import type { Config } from "../config/settings.js";
 import type { BrokerPorts } from "./broker-ports.js";
 
+export interface KafkaAddresses {
+  readonly listen: string;
+  readonly advertise: string;
+}
+
 export interface Addresses {
   readonly listen: string;
   readonly peerListen: string;
   readonly advertise: string;
   readonly peerAdvertise: string;
+  /** Undefined if `kafka.listen` is off. */
+  readonly kafka: KafkaAddresses | undefined;
   /** The founders of a new cluster. Only this broker if neither `peers` nor `join` is set. Empty if `join` is set. */
   readonly founders: readonly FoundingPeer[];
 }
@@ -30,8 +38,14 @@ export async function resolveAddresses(config: Config, freeAddress: BrokerPorts[
     peerListen,
     advertise: config.advertise || listen,
     peerAdvertise,
+    kafka: config.kafka.listen === "off" ? undefined : kafkaAddresses(config, await freeAddress("kafka.listen", config.kafka.listen)),
     founders: alone ? [{ nodeId: self, peerAddress: peerAdvertise }] : founders,
   };
+}
+
+function kafkaAddresses(config: Config, listen: string): KafkaAddresses {
+  const reachable = isWildcard(listen) ? `${hostOf(config.advertise || config.listen)}:${portOf(listen)}` : listen;
+  return { listen, advertise: config.kafka.advertise || reachable };
 }
 
 export const brokerInfoOf = (config: Config, incarnation: string, { advertise, peerAdvertise }: Addresses): BrokerInfo => ({

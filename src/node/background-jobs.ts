@@ -60,9 +60,10 @@ export class BackgroundJobs {
 }
 
 /** Creates the job that keeps this broker's addresses and rack in the cluster metadata up to date. */
-function createRegistration({ self, config, formationPeers, ports, logger, fatal }: BrokerContext, { view }: BackgroundJobsParts): Registration {
+function createRegistration({ self, kafka, config, formationPeers, ports, logger, fatal }: BrokerContext, { view }: BackgroundJobsParts): Registration {
   return new Registration({
-    self,
+    // The founding record never has the Kafka address, because founders may run an earlier release.
+    self: { ...self, ...(kafka !== undefined && { kafkaAddress: kafka.advertise }) },
     view,
     // This broker's own peer server passes the request to the controller, which may be this broker.
     register: (broker) => formationPeers.register(self.peerAddress, broker),

@@ -6,6 +6,7 @@ import { metadataInitial } from "../cluster/formation/cluster-membership.js";
 import { LocalView } from "../cluster/local-view.js";
 import { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
 import { OwnLeaderships } from "../cluster/own-leaderships.js";
+import type { KafkaListener } from "../kafka/server/listener.js";
 import { LinkCalls } from "../links/link-calls.js";
 import { queueCluster } from "../routing/queues/queue-cluster.js";
 import type { Routing } from "../routing/routing.js";
@@ -16,6 +17,7 @@ import { announceDiskRoom } from "./announce-disk-room.js";
 import { BackgroundJobs } from "./background-jobs.js";
 import type { BrokerContext } from "./broker-context.js";
 import { addBrokerGauges } from "./broker-gauges.js";
+import { createClientGuards } from "./create-client-guards.js";
 import { createClientServer } from "./create-client-server.js";
 import { createControlPlane } from "./create-control-plane.js";
 import { createDataPlane } from "./create-data-plane.js";
@@ -30,6 +32,7 @@ import { addMoveGauges } from "./move-gauges.js";
 import { addPartitionGauges } from "./partition-gauges.js";
 import { raiseDataFormat } from "./raise-data-format.js";
 import { recordCodec } from "./record-codec.js";
+import { startKafkaListener } from "./start-kafka-listener.js";
 import { addStatisticsGauges } from "./statistics-gauges.js";
 
 /** Settings for the log of the cluster metadata. The log stays small, because snapshots replace its older entries. */
@@ -60,12 +63,13 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   const coordinator = new GroupCoordinator({ view, groups: view, admin: controlPlane.groups, clock, time: disk.time, logger: groupsLogger, metrics });
   const routing = createRequestRouting(context, { view, controlPlane, dataPlane, coordinator });
   const statistics = createStatistics(context, { view, replicas, dataPlane, clientServer: () => clientServer });
-  const clientServer: PublicServer = createClientServer(context, { routing, controlPlane, statistics });
+  const guards = createClientGuards(context, routing);
+  const clientServer: PublicServer = createClientServer(context, { routing, controlPlane, statistics, ...guards });
   addPartitionGauges(metrics, { view, replicas });
   addMoveGauges(metrics, view, controlPlane.controller);
   addStatisticsGauges(metrics, { view, traffic: dataPlane.traffic, statistics, clock });
   addBrokerGauges(context, { view, replicas, network, dataPlane, clientServer });
-  return { metadata, view, network, replicas, controlPlane, dataPlane, coordinator, routing, statistics, clientServer, hasRoomAt };
+  return { metadata, view, network, replicas, controlPlane, dataPlane, coordinator, routing, statistics, guards, clientServer, hasRoomAt };
 }
 
 /** A broker that belongs to a cluster. `start` and `stop` define the order in which its parts start and stop. */
@@ -73,6 +77,7 @@ export class BrokerNode {
   readonly parts: ReturnType<typeof createParts>;
   readonly #context: BrokerContext;
   #backgroundJobs: BackgroundJobs | undefined;
+  #kafkaListener: KafkaListener | undefined;
 
   constructor(context: BrokerContext, observer?: ReplicaManagerObserver) {
     this.#context = context;
@@ -90,7 +95,7 @@ export class BrokerNode {
 
   /** Opens all replicas on this broker's disk, and then serves clients. */
   async start(): Promise<void> {
-    const { membership, self, disk, logger } = this.#context;
+    const { membership, self, kafka, disk, logger } = this.#context;
     const { metadata, view, network, replicas, controlPlane, clientServer } = this.parts;
     announceDiskRoom(this.#context, network);
     raiseDataFormat(disk.folder, metadata, logger);
@@ -107,8 +112,10 @@ export class BrokerNode {
     disk.time.start(network);
     await controlPlane.reconciler.start();
     await clientServer.start();
+    this.#kafkaListener = await startKafkaListener(this.#context, this.parts);
     this.#backgroundJobs = new BackgroundJobs(this.#context, this.parts);
-    logger.info({ nodeId: self.nodeId, clusterId: membership.founding.clusterId, address: self.address, peerAddress: self.peerAddress }, "serving");
+    const addresses = { address: self.address, peerAddress: self.peerAddress, ...(kafka && { kafkaAddress: kafka.advertise }) };
+    logger.info({ nodeId: self.nodeId, clusterId: membership.founding.clusterId, ...addresses }, "serving");
   }
 
   /** Moves leaderships to other brokers, waits a limited time for running requests, and stops all parts. */
@@ -119,7 +126,7 @@ export class BrokerNode {
       () => coordinator.close(),
       () => handOverAll(this.#context, { view, replicas }),
       () => dataPlane.close(),
-      () => clientServer.stop(STREAM_GRACE_MS),
+      async () => void (await Promise.all([clientServer.stop(STREAM_GRACE_MS), this.#kafkaListener?.stop(STREAM_GRACE_MS)])),
       () => controlPlane.reconciler.stop(),
       () => network.stop(),
       () => replicas.stop(),

@@ -3,6 +3,7 @@ import type { Config } from "../config/settings.js";
 import { CertificateFiles } from "../tls/certificate-files.js";
 import type { CertificateExpiry } from "../tls/check-material.js";
 import { limitFailureLog } from "../tls/failure-log.js";
+import type { PortTls } from "../tls/tls-gate.js";
 import { BrokerCredentials } from "../wire/broker-credentials.js";
 import { dialWith } from "../wire/grpc-channel.js";
 import { STRANGER_CONNECTIONS_MAX, strangerLimits } from "../wire/stranger-limits.js";
@@ -17,6 +18,8 @@ export interface BrokerTransport {
   readonly verifiesNodes: boolean;
   readonly createClientServer: CreateServer;
   readonly createPeerServer: CreateServer;
+  /** How a further port for clients uses TLS. Absent without a certificate. */
+  readonly clientTls?: PortTls;
   /** When the loaded certificate and authorities expire. Empty without TLS. */
   certificateExpiries(): readonly CertificateExpiry[];
   close(): void;
@@ -52,10 +55,12 @@ export async function openBrokerTransport({ config, ports, logger: parent, metri
   const port = { source, clock, acceptsPlaintext: config.tls.mode !== "require" };
   // A failed handshake never leads to a connection without TLS, or an attacker could switch TLS off.
   const dialsTls = config.tls.mode !== "allow";
+  const clientTls: PortTls = { ...port, audience: "clients", onFailure: ofClient };
   return {
     dial: dialsTls ? dialWith(new BrokerCredentials({ source, clock, onFailure: ofDial })) : dial,
     verifiesNodes: dialsTls,
-    createClientServer: serverWith({ tls: { ...port, audience: "clients", onFailure: ofClient }, strangers }),
+    createClientServer: serverWith({ tls: clientTls, strangers }),
+    clientTls,
     createPeerServer: serverWith({ tls: { ...port, audience: "brokers", onFailure: ofPeer } }),
     certificateExpiries: () => source.expiries,
     close: () => source.close(),

@@ -1,30 +1,27 @@
 import { limits } from "../base/limits.js";
 import type { Routing } from "../routing/routing.js";
 import { auditChanges } from "../rpc/security/audit-changes.js";
+import { authenticate } from "../rpc/security/authenticate.js";
 import { authorize } from "../rpc/security/authorize.js";
 import { enforceQuotas } from "../rpc/security/enforce-quotas.js";
 import { refusePlaintextSecrets } from "../rpc/security/refuse-plaintext-secrets.js";
 import { PublicServer } from "../rpc/server.js";
-import { Quotas } from "../security/quotas/quotas.js";
 import type { BrokerContext } from "./broker-context.js";
 import { diskLimitsOf } from "./create-auto-balancer.js";
+import type { ClientGuards } from "./create-client-guards.js";
 import type { ControlPlane } from "./create-control-plane.js";
-import { createLoginStep } from "./create-login-step.js";
 import type { BrokerStatistics } from "./create-statistics.js";
 
-interface ClientServerParts {
+interface ClientServerParts extends ClientGuards {
   readonly routing: Routing;
   readonly controlPlane: ControlPlane;
   readonly statistics: BrokerStatistics;
 }
 
-export function createClientServer(context: BrokerContext, { routing, controlPlane, statistics }: ClientServerParts): PublicServer {
-  const { config, listen, transport, ports, logger, metrics, audit } = context;
+export function createClientServer(context: BrokerContext, { routing, controlPlane, statistics, logins, quotas }: ClientServerParts): PublicServer {
+  const { config, listen, transport, logger, metrics, audit } = context;
   const { view } = routing;
   const authorization = config.auth.mode === "off" ? [] : [authorize(routing, { administrators: config.auth.administrators, audit })];
-  // Calls that wait for a quota leave half of the limit on calls to other clients.
-  const waitingCallsMax = config.streams.perBrokerMax / 2;
-  const quotas = new Quotas({ access: view.access, clock: ports.clock, logger: logger.child({ part: "quotas" }), metrics, waitingCallsMax });
   const whenDisconnected = (address: string, closed: () => void): void => server.whenDisconnected(address, closed);
   const quotaStep = enforceQuotas(quotas, whenDisconnected);
   const server: PublicServer = new PublicServer({
@@ -36,7 +33,7 @@ export function createClientServer(context: BrokerContext, { routing, controlPla
     listen,
     createServer: transport.createClientServer,
     metrics,
-    login: createLoginStep(context, routing, whenDisconnected),
+    login: logins && authenticate(logins, { isRequired: config.auth.mode === "required", allowPlaintext: config.auth.allowPlaintext, whenDisconnected }),
     steps: [...(config.auth.allowPlaintext ? [] : [refusePlaintextSecrets]), quotaStep, ...authorization, auditChanges(audit)],
     forwardedSteps: authorization,
     limits: {

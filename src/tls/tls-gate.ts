@@ -28,6 +28,8 @@ export interface PortTls {
 }
 
 export interface TlsGateOptions extends PortTls {
+  /** The names for ALPN. Default: HTTP/1.1 for browsers, otherwise HTTP/2. */
+  readonly protocols?: readonly string[];
   /** Answers a connection without TLS in the protocol of the port. The socket is paused. The gate closes it after `refusalMs`. */
   readonly refusePlaintext: (socket: Socket) => void;
 }
@@ -72,7 +74,7 @@ export class TlsGate {
     this.#pacer = new HandshakePacer(options.clock);
   }
 
-  /** Takes over the new connections of a server of `node:http` or `node:http2` that has no TLS of its own. */
+  /** Takes over the new connections of a server of `node:net`, `node:http` or `node:http2` that has no TLS of its own. */
   guard(server: Server): void {
     const listeners = server.listeners("connection");
     const admit = (socket: Socket): void => {
@@ -148,13 +150,13 @@ export class TlsGate {
 
   /** Returns a TLS server with the present material. It never listens, and only performs handshakes. */
   #currentHandshaker(): TlsServer {
-    const { audience, source } = this.#options;
+    const { audience, source, protocols = [audience === "browsers" ? "http/1.1" : "h2"] } = this.#options;
     const { material } = source;
     if (this.#handshaker?.material === material) return this.#handshaker.server;
     const trusted = { brokers: material.ca, clients: material.clientCa, browsers: "" }[audience];
     const server = createServer({
       ...contextOptions(material, trusted),
-      ALPNProtocols: [audience === "browsers" ? "http/1.1" : "h2"],
+      ...(protocols.length > 0 && { ALPNProtocols: [...protocols] }),
       requestCert: trusted !== "",
       // `securityOf` judges the certificate. Node would close the connection without saying why.
       rejectUnauthorized: false,

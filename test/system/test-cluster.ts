@@ -17,6 +17,8 @@ export interface TestClusterOptions {
   readonly flags?: readonly string[];
   /** Whether the brokers serve their console, metrics and probes. Default: false. */
   readonly http?: boolean;
+  /** Whether the brokers listen for Kafka's clients. Default: false. */
+  readonly kafka?: boolean;
   /** The size of a disk for each broker, which only root can create. Default: the brokers use plain folders. */
   readonly diskBytes?: number;
 }
@@ -42,11 +44,11 @@ export class TestCluster implements AsyncDisposable {
     this.#disks = disks;
   }
 
-  static async start({ brokers = 3, flags = [], http = false, diskBytes }: TestClusterOptions = {}): Promise<TestCluster> {
+  static async start({ brokers = 3, flags = [], http = false, kafka = false, diskBytes }: TestClusterOptions = {}): Promise<TestCluster> {
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), "quire-test-"));
     const disks = diskBytes === undefined ? [] : Array.from({ length: brokers }, (_, at) => new SmallDisk(path.join(folder, `broker-${at + 1}`), diskBytes));
     try {
-      return new TestCluster(folder, await LocalCluster.start({ folder, brokers, flags, http }), disks);
+      return new TestCluster(folder, await LocalCluster.start({ folder, brokers, flags, http, ...(kafka && { kafkaPortBase: "free" }) }), disks);
     } catch (error) {
       for (const disk of disks) disk.remove();
       throw error;
@@ -60,6 +62,11 @@ export class TestCluster implements AsyncDisposable {
   /** The addresses of the founders' consoles and metrics. Empty without `http`. */
   get httpAddresses(): readonly string[] {
     return this.#local.httpAddresses;
+  }
+
+  /** The addresses for Kafka's clients, in the order of the node ids. Empty without `kafka`. */
+  get kafkaAddresses(): readonly string[] {
+    return this.#local.kafkaAddresses;
   }
 
   /** The founders, then the brokers that joined later. */

@@ -1,14 +1,15 @@
 import { resolve } from "node:path";
 import { systemClock } from "../../base/system-ports.js";
+import { variableOf } from "../../config/settings.js";
 import { readProfile } from "../access/profile.js";
 import { command } from "../command-line/command.js";
 import { onStopSignal, surviveClosedOutput } from "../command-line/signals.js";
 import type { BrokerProcess } from "../local/broker-process.js";
 import { type DevConsole, startDevConsole } from "../local/dev-console.js";
-import { LocalCluster } from "../local/local-cluster.js";
+import { LocalCluster, type LocalClusterOptions } from "../local/local-cluster.js";
 import { openFlags } from "../local/open-settings.js";
 import { warningText } from "../local/warning-text.js";
-import { checkPortBase, PORT_BASE } from "../options/port-base.js";
+import { checkPortBase, KAFKA_PORT_BASE, PORT_BASE } from "../options/port-base.js";
 import { plural, print, printJson, printMessage, table } from "../output/print.js";
 import { untilClusterComplete } from "../status/until-complete.js";
 
@@ -26,11 +27,14 @@ export const devCommand = command({
       default: PORT_BASE,
       describe: "First of three ports for clients; the ports for brokers are 100 higher, and those for HTTP 100 lower",
     },
+    kafka: { type: "boolean", default: false, describe: `Also serve Kafka's clients, on ports ${KAFKA_PORT_BASE} to ${KAFKA_PORT_BASE + BROKERS - 1}` },
+    "kafka-port-base": { type: "number", requiresArg: true, describe: "First of three other ports for Kafka's clients; implies --kafka" },
     json: { type: "boolean", default: false, describe: "Print the addresses as JSON when the cluster is ready, for programs" },
     verbose: { type: "boolean", default: false, describe: "Show the whole log of each broker, not only warnings and errors" },
   },
   examples: [
     ["$0 dev", "three brokers with their data in ./.quire"],
+    ["$0 dev --kafka", "the same, for Kafka's clients too; missing topics are created for them"],
     ["$0 dev --data /tmp/try --port-base 19701", "another cluster at the same time"],
   ],
   async run(args) {
@@ -53,7 +57,7 @@ export const devCommand = command({
       brokers: BROKERS,
       portBase,
       http: true,
-      flags: openFlags(process.env),
+      ...kafkaAndFlags(args["kafka-port-base"] ?? (args.kafka ? KAFKA_PORT_BASE : undefined)),
       onLine: (nodeId, line) => {
         const text = args.verbose ? line : warningText(line);
         if (text !== undefined) printMessage(`broker ${nodeId}: ${text}`);
@@ -83,6 +87,13 @@ export const devCommand = command({
   },
 });
 
+/** Kafka creates missing topics by default, and its tutorials rely on that. */
+function kafkaAndFlags(portBase: number | undefined): Pick<LocalClusterOptions, "kafkaPortBase" | "flags"> {
+  if (portBase === undefined) return { flags: openFlags(process.env) };
+  const creation = variableOf("kafka.autoCreateTopics") in process.env ? [] : ["--kafka-auto-create-topics=true"];
+  return { kafkaPortBase: checkPortBase(portBase, "--kafka-port-base"), flags: [...openFlags(process.env, { kafka: true }), ...creation] };
+}
+
 /**
  * Returns an `AbortSignal` and a promise. At the first stop signal, such as Ctrl-C, the `AbortSignal` is aborted and
  * the promise resolves. A second stop signal ends this process immediately, and the brokers end with it.
@@ -108,7 +119,11 @@ interface Ready {
 
 /** Scripts depend on the names of the fields. */
 const printReady = ({ cluster, folder, consoleUrl }: Ready): void =>
-  printJson({ consoleUrl, folder, brokers: cluster.brokers.map(({ nodeId, address, pid }) => ({ nodeId, address, pid })) });
+  printJson({
+    consoleUrl,
+    folder,
+    brokers: cluster.brokers.map(({ nodeId, address, pid }, at) => ({ nodeId, address, kafkaAddress: cluster.kafkaAddresses[at], pid })),
+  });
 
 function reportReady({ cluster, folder, tookMs, consoleUrl }: Ready, hasOtherDefault: boolean): void {
   const [address = ""] = cluster.addresses;
@@ -122,10 +137,12 @@ function reportReady({ cluster, folder, tookMs, consoleUrl }: Ready, hasOtherDef
   quire consume numbers --count 10${flag}
   quire top${flag}
 `);
+  const kafka = cluster.kafkaAddresses;
+  if (kafka.length > 0) print(`Kafka's clients connect with bootstrap.servers=${kafka.join(",")}\n`);
   print(
     table(
-      ["BROKER", "CLIENTS", "PROCESS"],
-      cluster.brokers.map((broker) => [broker.nodeId, broker.address, broker.pid]),
+      ["BROKER", "CLIENTS", ...(kafka.length > 0 ? ["KAFKA"] : []), "PROCESS"],
+      cluster.brokers.map((broker, at) => [broker.nodeId, broker.address, ...kafka.slice(at, at + 1), broker.pid]),
     ),
   );
   print(`\nData and logs: ${folder}\nCtrl-C stops the cluster.`);

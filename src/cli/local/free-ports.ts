@@ -11,12 +11,12 @@ const isFree = (port: number): Promise<boolean> =>
   });
 
 /** @throws QuireError INVALID_SETTING if one of the ports is in use */
-export async function checkPorts(ports: readonly number[], portBase: number): Promise<void> {
+export async function checkPorts(ports: readonly number[], portBase: number, option = "--port-base"): Promise<void> {
   for (const port of ports) {
     if (await isFree(port)) continue;
     throw new QuireError(
       "INVALID_SETTING",
-      `port ${port} is in use; is a cluster running here already? To start another one, choose other ports: --port-base ${portBase + 1000}`,
+      `port ${port} is in use; is a cluster running here already? To start another one, choose other ports: ${option} ${portBase + 1000}`,
     );
   }
 }

@@ -13,6 +13,8 @@ export interface LocalClusterOptions {
   readonly portBase?: number;
   /** Whether the brokers serve their console, metrics and probes. Default: false, unless `flags` contain `--http-listen`. */
   readonly http?: boolean;
+  /** The first port for Kafka's clients, or `free` for any free ports. Default: the brokers do not listen for them. */
+  readonly kafkaPortBase?: number | "free";
   /** Further flags of `quire server`, for every broker. */
   readonly flags?: readonly string[];
   /** Further flags for one broker. */
@@ -42,7 +44,8 @@ export class LocalCluster {
    */
   static async start(options: LocalClusterOptions): Promise<LocalCluster> {
     endWithNpm();
-    const ports = await choosePorts(options);
+    const kafka = await chooseKafkaPorts(options.kafkaPortBase, options.brokers);
+    const ports = (await choosePorts(options)).map((one, at) => ({ ...one, kafka: kafka[at] }));
     const peers = ports.map(({ peer }, at) => `${at + 1}@127.0.0.1:${peer}`).join(",");
     const cluster = new LocalCluster(options);
     for (const one of ports) cluster.#add(one, ["--peers", peers]);
@@ -61,6 +64,11 @@ export class LocalCluster {
   /** The addresses of the brokers' consoles, `host:port`. Empty without `http`. */
   get httpAddresses(): readonly string[] {
     return this.#ports.flatMap(({ http }) => (http === undefined ? [] : [`127.0.0.1:${http}`]));
+  }
+
+  /** The addresses for Kafka's clients, `host:port`. Empty without `kafkaPortBase`. */
+  get kafkaAddresses(): readonly string[] {
+    return this.#ports.flatMap(({ kafka }) => (kafka === undefined ? [] : [`127.0.0.1:${kafka}`]));
   }
 
   /** Addresses for clients, `host:port`. */
@@ -84,7 +92,8 @@ export class LocalCluster {
   /** Starts another broker with the next node id and free ports, and resolves when it has joined and listens for clients. */
   async join(): Promise<BrokerProcess> {
     const [client = 0, peer = 0] = await freePorts(2);
-    const broker = this.#add({ client, peer, http: undefined }, ["--join", this.#ports.map((other) => `127.0.0.1:${other.peer}`).join(",")]);
+    const [kafka] = this.#options.kafkaPortBase === undefined ? [] : await freePorts(1);
+    const broker = this.#add({ client, peer, http: undefined, kafka }, ["--join", this.#ports.map((other) => `127.0.0.1:${other.peer}`).join(",")]);
     await broker.start();
     return broker;
   }
@@ -92,7 +101,7 @@ export class LocalCluster {
   /** @param clusterFlags the flags with which the broker finds its cluster */
   #add(ports: Ports, clusterFlags: readonly string[]): BrokerProcess {
     const { folder, flags = [], flagsOf, nodeArguments, onLine, onDeath } = this.#options;
-    const { client, peer, http } = ports;
+    const { client, peer, http, kafka } = ports;
     const nodeId = this.#brokers.length + 1;
     const others = (): BrokerProcess[] => this.#brokers.filter((other) => other !== broker);
     const broker: BrokerProcess = new BrokerProcess({
@@ -103,6 +112,7 @@ export class LocalCluster {
         ...["--node-id", String(nodeId), "--data-folder", join(folder, `broker-${nodeId}`), ...clusterFlags],
         ...["--listen", `127.0.0.1:${client}`, "--peer-listen", `127.0.0.1:${peer}`, "--log-format", "json"],
         ...(flags.includes("--http-listen") ? [] : ["--http-listen", http === undefined ? "off" : `127.0.0.1:${http}`]),
+        ...(kafka === undefined ? [] : ["--kafka-listen", `127.0.0.1:${kafka}`]),
         ...flags,
         ...(flagsOf?.(nodeId) ?? []),
       ],
@@ -120,6 +130,15 @@ interface Ports {
   readonly client: number;
   readonly peer: number;
   readonly http: number | undefined;
+  readonly kafka?: number | undefined;
+}
+
+async function chooseKafkaPorts(portBase: LocalClusterOptions["kafkaPortBase"], brokers: number): Promise<number[]> {
+  if (portBase === undefined) return [];
+  if (portBase === "free") return await freePorts(brokers);
+  const ports = Array.from({ length: brokers }, (_, at) => portBase + at);
+  await checkPorts(ports, portBase, "--kafka-port-base");
+  return ports;
 }
 
 async function choosePorts({ brokers, portBase, http = false }: LocalClusterOptions): Promise<Ports[]> {

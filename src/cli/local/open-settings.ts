@@ -2,12 +2,13 @@
 import { flagOf, type SettingName, settingNames, settings, variableOf } from "../../config/settings.js";
 
 /** `LocalCluster` itself sets the addresses on which the brokers listen. */
-const OVERRIDDEN = /^((tls|auth|jwt|audit|security)\.|(advertise|peerAdvertise|join)$)/;
+const OVERRIDDEN = /^((tls|auth|jwt|audit|security)\.|(advertise|peerAdvertise|join|kafka\.(listen|advertise))$)/;
 
 /** Returns flags that undo the settings of security and of advertised addresses that `environment` may contain. */
-export function openFlags(environment: NodeJS.ProcessEnv): string[] {
+export function openFlags(environment: NodeJS.ProcessEnv, { kafka } = { kafka: false }): string[] {
   const mayBeSet = (name: SettingName): boolean => environment["QUIRE_CONFIG"] !== undefined || environment[variableOf(name)] !== undefined;
-  return settingNames.filter((name) => OVERRIDDEN.test(name) && mayBeSet(name)).map((name) => `--${flagOf(name)}=${openValue(name)}`);
+  const names = settingNames.filter((name) => OVERRIDDEN.test(name) && !(kafka && name === "kafka.listen"));
+  return names.filter(mayBeSet).map((name) => `--${flagOf(name)}=${openValue(name)}`);
 }
 
 function openValue(name: SettingName): string {

@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, OPERATIONS_LEVEL } from "../../base/feature-level.js";
+import { KAFKA_LEVEL, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import type { NodeId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import { operationsNotEnabled } from "../../base/refusals.js";
@@ -51,9 +51,10 @@ async function register(leader: MetadataLeader, { view, logger }: Options, broke
       { details: { nodeId: broker.nodeId, peerAddress: former.peerAddress }, retryAfterMs: 1_000 },
     );
   }
+  const { kafkaAddress: _kafkaAddress, ...withoutKafka } = broker;
   const registration = await leader.propose({
     kind: "register-broker",
-    broker,
+    broker: view.featureLevel < KAFKA_LEVEL ? withoutKafka : broker,
     ...(view.featureLevel > OLDEST_FEATURE_LEVEL && { featureLevel: view.featureLevel }),
   });
   logger.info({ nodeId: broker.nodeId, incarnation: broker.incarnation, former: former?.incarnation, ...registration }, "broker registered");
@@ -110,6 +111,7 @@ function checkBroker(broker: BrokerInfo): void {
     ["incarnation", broker.incarnation, 1],
     ["address", broker.address, 3],
     ["peer_address", broker.peerAddress, 3],
+    ["kafka_address", broker.kafkaAddress ?? "", 0],
     ["rack", broker.rack, 0],
   ] as const) {
     if (text.length < min || text.length > 255) refuse(field, `has ${text.length} characters; it must have ${min} to 255`);

@@ -1,4 +1,5 @@
 import { type QuireError, toQuireError } from "../../base/errors.js";
+import { KAFKA_LEVEL } from "../../base/feature-level.js";
 import type { Clock, Logger, Timer } from "../../base/ports.js";
 import type { BrokerInfo, ClusterView } from "../view.js";
 
@@ -62,7 +63,8 @@ export class Registration {
     if (this.#busy || this.#timer !== undefined) return;
     const known = view.broker(self.nodeId);
     if (known === undefined || known.incarnation !== self.incarnation) return;
-    if (known.address === self.address && known.peerAddress === self.peerAddress && known.rack === self.rack) {
+    const hasKafkaAddress = view.featureLevel < KAFKA_LEVEL || known.kafkaAddress === self.kafkaAddress;
+    if (known.address === self.address && known.peerAddress === self.peerAddress && known.rack === self.rack && hasKafkaAddress) {
       this.#retryMs = RETRY_MS_MIN;
       return;
     }
@@ -90,7 +92,10 @@ export class Registration {
     const { self, register, clock, logger } = this.#options;
     try {
       await register(self);
-      logger.info({ address: self.address, peerAddress: self.peerAddress, rack: self.rack }, "registered the address of this broker");
+      logger.info(
+        { address: self.address, peerAddress: self.peerAddress, kafkaAddress: self.kafkaAddress, rack: self.rack },
+        "registered the address of this broker",
+      );
     } catch (error) {
       logger.warn({ why: toQuireError(error).message, retryInMs: this.#retryMs }, "could not register the address of this broker");
     }

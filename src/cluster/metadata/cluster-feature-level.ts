@@ -26,7 +26,8 @@ export class ClusterFeatureLevel implements MetadataSection {
       checkSupported(featureLevel);
       for (const { nodeId, incarnation } of sections.brokers.all.values()) if (!incarnations.includes(incarnation)) throw raisedMeanwhile(nodeId);
       this.#level = Math.max(this.#level, featureLevel);
-      return { result: undefined, change: NO_CHANGE };
+      // Brokers register the addresses that the former level has not stored.
+      return { result: undefined, change: { ...NO_CHANGE, brokers: true } };
     },
   };
 

@@ -6,6 +6,7 @@ import type { Logger, Metrics } from "../../base/ports.js";
 import type { ProducerIds } from "../../routing/producer-ids.js";
 import type { Routing } from "../../routing/routing.js";
 import type { Usage } from "../../security/quotas/meter.js";
+import type { Rate } from "../../security/quotas/precedence.js";
 import type { Statistics } from "../../statistics/statistics.js";
 import type { ApiCodec } from "../protocol/api-codec.js";
 
@@ -58,6 +59,8 @@ export interface KafkaCall extends CallContext {
    * response, and delays the next request of the connection.
    */
   charge(usage: Usage): void;
+  /** Returns the caller's lowest limit of a rate, or Infinity. A response above one second of it makes the client pause for longer than that. */
+  perSecond(rate: Rate): number;
   /** Writes an administrative change to the audit log. @param outcome `OK`, or the reason of the error */
   auditChange(object: Readonly<Record<string, unknown>>, outcome: string): void;
 }

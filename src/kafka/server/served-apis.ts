@@ -1,8 +1,8 @@
 import type { KafkaEdge, ServedApi } from "./api.js";
+import { metadataApis } from "./metadata-apis.js";
 
-/** Each area has one line. The listener itself answers ApiVersions and the requests of SASL. */
-const AREAS: readonly ((edge: KafkaEdge) => ServedApi[])[] = [
-  // Areas, in the order of the alphabet.
+/** The listener itself answers ApiVersions and the requests of SASL. */
+export const servedApis = (edge: KafkaEdge): ServedApi[] => [
+  // One line for each area.
+  ...metadataApis(edge),
 ];
-
-export const servedApis = (edge: KafkaEdge): ServedApi[] => AREAS.flatMap((area) => area(edge));

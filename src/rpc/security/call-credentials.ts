@@ -1,6 +1,5 @@
-import { QuireError } from "../../base/errors.js";
 import { TOKEN_PREFIX } from "../../security/logins/api-token.js";
-import { type Credentials, credentialsRefused } from "../../security/logins/login.js";
+import { type Credentials, certificateOf, credentialsRefused } from "../../security/logins/login.js";
 import type { ActiveCall } from "../active-call.js";
 import { encryptionRequired } from "./refuse-plaintext-secrets.js";
 
@@ -17,11 +16,7 @@ export function credentialsOf({ headers, connection }: ActiveCall, { allowPlaint
     if (!connection.isEncrypted && !allowPlaintext) throw encryptionRequired();
     return parseAuthorization(header.toString());
   }
-  const { certificate, certificateProblem: problem } = connection;
-  if (certificate !== undefined) return { kind: "certificate", user: certificate.user, expiresMs: certificate.expiresMs };
-  if (problem === undefined) return undefined;
-  const message = `the client certificate is not accepted: ${problem}`;
-  throw problem.includes("expired") ? new QuireError("CREDENTIALS_EXPIRED", message) : new QuireError("CREDENTIALS_REFUSED", message, { details: { problem } });
+  return certificateOf(connection);
 }
 
 /** Parses the header by RFC 7617 and RFC 6750. */

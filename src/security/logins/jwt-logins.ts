@@ -83,6 +83,7 @@ export class JwtLogins {
     return {
       ...identityOf(payload, this.#settings),
       credential: "jwt",
+      expiresMs,
       key: `jwt ${hash}`,
       refusal: () => {
         if (this.#nowMs() >= expiresMs) return jwtExpired(expiresMs);

@@ -7,6 +7,15 @@ export interface PasswordCredentials {
   readonly password: string;
 }
 
+/** Shows that the client knows a password, without containing it. */
+export interface ScramCredentials {
+  readonly kind: "password";
+  readonly user: string;
+  readonly hash: "sha256" | "sha512";
+  /** Whether the client's proof fits a stored verifier. It is not called again after it has returned true. */
+  proves(verifier: string): boolean;
+}
+
 /** A client certificate that TLS has verified. */
 export interface CertificateCredentials {
   readonly kind: "certificate";
@@ -15,7 +24,7 @@ export interface CertificateCredentials {
 }
 
 /** What a client presents, in any protocol. */
-export type Credentials = PasswordCredentials | CertificateCredentials | { readonly kind: "token" | "jwt"; readonly secret: string };
+export type Credentials = PasswordCredentials | ScramCredentials | CertificateCredentials | { readonly kind: "token" | "jwt"; readonly secret: string };
 
 /** Credentials that were accepted. */
 export interface Login {
@@ -25,6 +34,8 @@ export interface Login {
   readonly roles?: readonly string[];
   /** The id of an API token. */
   readonly tokenId?: string;
+  /** When an API token or a JWT expires, in cluster time. Absent if it never does. */
+  readonly expiresMs?: number;
   /** Differs between credentials. It is no secret. */
   readonly key: string;
   /** Returns the error with which the streams of this login must end; undefined while they may continue. */
@@ -39,6 +50,18 @@ export interface LoginConnection {
   readonly clientId?: string;
   /** The keys of the latest logins on this connection, and of refusals that are audited only once. `Logins` maintains it. */
   readonly seen: Set<string>;
+}
+
+/** Returns the credentials that TLS has established; undefined without a certificate. @throws QuireError CREDENTIALS_REFUSED, CREDENTIALS_EXPIRED */
+export function certificateOf(connection: {
+  readonly certificate: Omit<CertificateCredentials, "kind"> | undefined;
+  readonly certificateProblem?: string;
+}): CertificateCredentials | undefined {
+  const { certificate, certificateProblem: problem } = connection;
+  if (certificate !== undefined) return { kind: "certificate", user: certificate.user, expiresMs: certificate.expiresMs };
+  if (problem === undefined) return undefined;
+  const message = `the client certificate is not accepted: ${problem}`;
+  throw problem.includes("expired") ? new QuireError("CREDENTIALS_EXPIRED", message) : new QuireError("CREDENTIALS_REFUSED", message, { details: { problem } });
 }
 
 export const credentialsRefused = (message: string): QuireError => new QuireError("CREDENTIALS_REFUSED", message);

@@ -10,6 +10,7 @@ import { LoginReports } from "./login-reports.js";
 import { LoginThrottle } from "./login-throttle.js";
 import { LoginWatch } from "./login-watch.js";
 import { PasswordLogins } from "./password-logins.js";
+import type { ScramParameters } from "./scram.js";
 import { sourceOf } from "./source-of.js";
 import { certificateLogin, type Identities, tokenLogin } from "./stored-logins.js";
 
@@ -70,6 +71,17 @@ export class Logins {
     return this.#logInSlowly(credentials, connection, signal);
   }
 
+  /** Returns what a client needs for its SCRAM proof. The controller is asked first, because a proof with an old salt fails, and clients do not try again. */
+  async scramParameters(user: string, hash: ScramParameters["hash"]): Promise<ScramParameters> {
+    await this.#options.catchUp();
+    return this.#passwords.scramParameters(user, hash);
+  }
+
+  /** Returns the time until a login expires, at least 1. Returns 0 if it never does. */
+  lifetimeMs({ expiresMs }: Login): number {
+    return expiresMs === undefined ? 0 : Math.max(1, Math.floor(expiresMs - this.#identities.nowMs()));
+  }
+
   /** Calls `end` about a second after the credentials are revoked or expire, unless the returned function was called before. */
   watch(login: Login, end: (error: QuireError) => void): () => void {
     return this.#watch.add({ refusal: () => this.#refusalOf(login), end });
@@ -78,7 +90,7 @@ export class Logins {
   #known(credentials: Credentials, connection: LoginConnection): Login | undefined {
     switch (credentials.kind) {
       case "password":
-        return this.#options.view.ready ? this.#passwords.cached(credentials, connection) : undefined;
+        return this.#options.view.ready && "password" in credentials ? this.#passwords.cached(credentials, connection) : undefined;
       case "certificate":
         return certificateLogin(this.#identities, credentials);
       case "token":
@@ -113,7 +125,12 @@ export class Logins {
 
   async #check(credentials: Credentials, connection: LoginConnection, signal: AbortSignal): Promise<Login> {
     const source = sourceOf(connection.address);
-    if (credentials.kind === "password") return await this.#withNewest(credentials, () => this.#passwords.attempt(credentials, source, signal));
+    if (credentials.kind === "password") {
+      const passwords = this.#passwords;
+      return await this.#withNewest(credentials, () =>
+        "proves" in credentials ? passwords.prove(credentials, source, signal) : passwords.attempt(credentials, source, signal),
+      );
+    }
     try {
       if (credentials.kind !== "jwt") return await this.#withNewest(credentials, async () => this.#known(credentials, connection));
       if (this.#jwts === undefined) throw credentialsRefused("the token is not an API token, and this broker accepts no JWTs without jwt.issuer");

@@ -6,10 +6,11 @@ import { secretBytes } from "../../base/system-ports.js";
 import { FailureCounts } from "./failure-counts.js";
 import { FairQueue } from "./fair-queue.js";
 import { keyDerivations } from "./key-derivations.js";
-import type { Login, LoginConnection, PasswordCredentials } from "./login.js";
+import type { Login, LoginConnection, PasswordCredentials, ScramCredentials } from "./login.js";
 import type { LoginThrottle } from "./login-throttle.js";
 import { RecentMap } from "./recent-map.js";
-import { deriveVerifier, newParameters, parametersOf } from "./scram.js";
+import { isSameSecret } from "./same-secret.js";
+import { deriveVerifier, newParameters, parametersOf, type ScramParameters } from "./scram.js";
 import { sourceOf } from "./source-of.js";
 import { type Identities, passwordLogin, validPasswords } from "./stored-logins.js";
 
@@ -82,6 +83,25 @@ export class PasswordLogins {
     return this.#loginOf(credentials, await attempt.verifier.finally(forget));
   }
 
+  /** Returns the salt and the iterations for a SCRAM login. A name without a password gets made-up ones, which stay the same until the broker stops. */
+  scramParameters(user: string, hash: ScramParameters["hash"]): ScramParameters {
+    const madeUp = createHmac("sha256", this.#digestKey).update(`salt ${hash} ${user}`).digest();
+    const verifier = validPasswords(this.#identities, user)[0]?.[hash];
+    return verifier ? parametersOf(verifier) : newParameters(hash, madeUp);
+  }
+
+  /** Like `attempt`, for a SCRAM proof. It is cheap to check, but it is a guess like any other, and takes the same turns. */
+  prove({ user: name, hash, proves }: ScramCredentials, source: string, signal: AbortSignal): Promise<Login | undefined> {
+    return this.#turns.run(source, async () => {
+      signal.throwIfAborted();
+      const user = this.#digestOf({ user: name, password: "" });
+      await this.#throttle.delay(source, user);
+      const login = passwordLogin(this.#identities, name, (password) => proves(password[hash]));
+      if (login === undefined) this.#throttle.failed(source, user);
+      return login;
+    });
+  }
+
   async #verify(credentials: PasswordCredentials, source: string, attempt: Attempt): Promise<string | undefined> {
     if (attempt.callers === 0) throw new QuireError("CANCELLED", "the call ended before its password was checked");
     // The digest has a fixed size, and hides a password that was typed in place of the name.
@@ -111,7 +131,7 @@ export class PasswordLogins {
   }
 
   #loginOf({ user }: PasswordCredentials, verifier: string | undefined): Login | undefined {
-    return verifier === undefined ? undefined : passwordLogin(this.#identities, user, verifier);
+    return verifier === undefined ? undefined : passwordLogin(this.#identities, user, ({ sha256 }) => isSameSecret(sha256, verifier));
   }
 
   /** The digest has a secret key, so the time of a lookup says nothing about a password. */

@@ -6,6 +6,7 @@ import { createHash, createHmac, pbkdf2 } from "node:crypto";
 import { promisify } from "node:util";
 import { assert } from "../../base/assert.js";
 import { secretBytes } from "../../base/system-ports.js";
+import { isSameSecret } from "./same-secret.js";
 
 /** Kafka's clients accept 4,096 to 16,384 iterations. */
 const ITERATIONS = 16_384;
@@ -21,10 +22,10 @@ export interface ScramParameters {
   readonly salt: string;
 }
 
-export const newParameters = (hash: ScramParameters["hash"]): ScramParameters => ({
+export const newParameters = (hash: ScramParameters["hash"], random: Buffer = secretBytes(SALT_BYTES)): ScramParameters => ({
   hash,
   iterations: ITERATIONS,
-  salt: secretBytes(SALT_BYTES).toString("base64"),
+  salt: random.toString("base64", 0, SALT_BYTES),
 });
 
 export function parametersOf(verifier: string): ScramParameters {
@@ -40,4 +41,15 @@ export async function deriveVerifier(password: string, { hash, iterations, salt 
   const storedKey = createHash(hash).update(createHmac(hash, salted).update("Client Key").digest()).digest("base64");
   const serverKey = createHmac(hash, salted).update("Server Key").digest("base64");
   return `${name}$${iterations}:${salt}$${storedKey}:${serverKey}`;
+}
+
+/** Returns the server's signature in Base64 if the client's proof for the messages of a login fits the verifier, and otherwise undefined. */
+export function serverSignatureFor(verifier: string, { message, proof }: { readonly message: string; readonly proof: Buffer }): string | undefined {
+  const [storedKey, serverKey] = verifier.slice(verifier.lastIndexOf("$") + 1).split(":");
+  if (storedKey === undefined || serverKey === undefined) return undefined;
+  const { hash } = parametersOf(verifier);
+  const sign = (key: string): Buffer => createHmac(hash, Buffer.from(key, "base64")).update(message).digest();
+  const signature = sign(storedKey);
+  const clientKey = proof.map((byte, at) => byte ^ (signature[at] ?? 0));
+  return isSameSecret(createHash(hash).update(clientKey).digest("base64"), storedKey) ? sign(serverKey).toString("base64") : undefined;
 }

@@ -21,10 +21,10 @@ export function validPasswords({ access, nowMs }: Identities, name: string): Sto
   return formerPassword !== undefined && nowMs() < formerPassword.untilMs ? [...valid, formerPassword] : valid;
 }
 
-/** @param verifier the SCRAM-SHA-256 verifier of the presented password */
-export function passwordLogin(identities: Identities, user: string, verifier: string): Login | undefined {
+/** @param isPresented whether a stored password is the one that the client has presented */
+export function passwordLogin(identities: Identities, user: string, isPresented: (password: StoredPassword) => boolean): Login | undefined {
   const { access } = identities;
-  const passwordId = validPasswords(identities, user).find(({ sha256 }) => isSameSecret(sha256, verifier))?.id;
+  const passwordId = validPasswords(identities, user).find(isPresented)?.id;
   if (passwordId === undefined) return undefined;
   // A new user with the same name has a higher `passwordIdMin`, because ids only rise.
   const isRevoked = (): boolean => passwordId < (access.user(user)?.passwordIdMin ?? Number.POSITIVE_INFINITY);
@@ -48,6 +48,7 @@ export function tokenLogin({ access, nowMs }: Identities, secret: string): Login
     user: user.name,
     credential: "token",
     tokenId,
+    ...(expiresMs > 0 && { expiresMs }),
     key: `token ${tokenId}`,
     refusal() {
       if (expiresMs > 0 && nowMs() >= expiresMs) return credentialsExpired(`API token ${tokenId}`, expiresMs, 'create a new one with "quire token create"');

@@ -1,0 +1,238 @@
+import type { Socket } from "node:net";
+import { QuireError } from "../../base/errors.js";
+import { Fifo } from "../../base/fifo.js";
+import { KIB } from "../../base/limits.js";
+import { ConnectionRefusal } from "./connection-refusal.js";
+import type { ListenerLimits } from "./listener-limits.js";
+import type { RequestBudget } from "./request-budget.js";
+import { RequestReader } from "./request-reader.js";
+
+/** The socket is read this far ahead, so that its end is noticed during a long request. */
+const UNREAD_BYTES_MAX = 64 * KIB;
+
+export interface Reply {
+  /** Empty if nothing is sent. */
+  readonly parts: readonly Buffer[];
+  /** Closes the connection after the parts. */
+  readonly refusal?: Error;
+}
+
+export interface Accepted {
+  /** The request, and all after it, start when this has resolved. */
+  readonly turn?: Promise<void> | undefined;
+  run(): Promise<Reply>;
+}
+
+/** Gives meaning to the requests of one connection. Each error closes the connection. */
+export interface RequestHandler {
+  checkLength(length: number, apiKey: number): void;
+  /** Returns how many requests of its kind may be in progress together. Requests of other kinds run alone, and return 1. */
+  concurrency(request: Buffer): number;
+  accept(request: Buffer): Accepted;
+  /** The client has gone, or the broker stops: requests should end their waits. */
+  cancel(why: QuireError): void;
+}
+
+export interface ConnectionOptions {
+  readonly socket: Socket;
+  readonly handler: RequestHandler;
+  readonly budget: RequestBudget;
+  /** Called at most once, with the error that closes the connection. */
+  failed(error: unknown): void;
+  /** Called when the socket is closed, and no request is in progress. */
+  ended(): void;
+}
+
+interface Pending {
+  reply: Reply | undefined;
+}
+
+/** Moves the requests and responses of one socket: in order, and only as fast as the handlers and the client take them. */
+export class Connection {
+  readonly #options: ConnectionOptions;
+  readonly #socket: Socket;
+  readonly #reader: RequestReader;
+  readonly #pending = new Fifo<Pending>();
+  /** A complete request that waits for those before it. */
+  #next: Buffer | undefined;
+  /** Whether the newest pending request lets no other start. */
+  #isExclusive = false;
+  #hasInputEnded = false;
+  /** Whether no further request starts. */
+  #isClosing = false;
+  /** Whether a response is missing. A client would take a later one for it. */
+  #isMute = false;
+  #hasFailed = false;
+  #hasEnded = false;
+  #isCorked = false;
+  /** The time in each state, as `inspect` has observed it. Progress resets it. */
+  #idleMs = 0;
+  #incompleteMs = 0;
+  #stalledMs = 0;
+
+  constructor(options: ConnectionOptions) {
+    const { socket, handler, budget } = options;
+    this.#options = options;
+    this.#socket = socket;
+    this.#reader = new RequestReader({
+      budget,
+      checkLength: (length, apiKey) => handler.checkLength(length, apiKey),
+      // Another connection releases the memory, or this one in the middle of a step.
+      resume: () => queueMicrotask(() => this.#advance()),
+    });
+    socket.on("data", (chunk: Buffer) => {
+      if (this.#isClosing) return;
+      this.#reader.add(chunk);
+      this.#advance();
+    });
+    socket.on("drain", () => {
+      this.#stalledMs = 0;
+      this.#advance();
+    });
+    // An error closes the socket.
+    socket.on("error", () => {});
+    socket.on("end", () => this.#inputEnded()).on("close", () => this.#inputEnded());
+    socket.resume();
+  }
+
+  get unsentBytes(): number {
+    return this.#socket.writableLength;
+  }
+
+  /** Closes a connection that makes no progress. One periodic call replaces timers for each request. */
+  inspect(elapsedMs: number, { idleMs, requestMs }: ListenerLimits, stalledMsMax: number): void {
+    const isStalled = this.#socket.writableLength > 0;
+    this.#stalledMs = isStalled ? this.#stalledMs + elapsedMs : 0;
+    this.#incompleteMs = this.#reader.isIncomplete ? this.#incompleteMs + elapsedMs : 0;
+    this.#idleMs = this.#pending.size === 0 && !this.#reader.isWaitingForMemory ? this.#idleMs + elapsedMs : 0;
+    if (this.#stalledMs > stalledMsMax) this.close(new ConnectionRefusal("too_slow", `the client has not read its responses for ${stalledMsMax} ms`));
+    else if (this.#incompleteMs > requestMs) this.close(new ConnectionRefusal("too_slow", `a request was not complete after ${requestMs} ms`));
+    else if (this.#idleMs > idleMs) this.close(new ConnectionRefusal("idle", `the connection was idle for ${idleMs} ms`));
+  }
+
+  /** Answers the requests in progress, starts no others, and closes. */
+  drain(why: QuireError): void {
+    this.#stopReading();
+    this.#options.handler.cancel(why);
+    this.#advance();
+  }
+
+  /** Closes at once. */
+  close(error?: Error): void {
+    if (error !== undefined) this.#report(error);
+    this.#stopReading();
+    this.#socket.destroy();
+    this.#inputEnded();
+  }
+
+  #inputEnded(): void {
+    if (!this.#hasInputEnded) this.#options.handler.cancel(new QuireError("CANCELLED", "the connection is closed"));
+    this.#hasInputEnded = true;
+    this.#advance();
+  }
+
+  #advance(): void {
+    try {
+      while (!this.#isClosing && this.#startNext());
+    } catch (error) {
+      this.#report(error);
+      this.#stopReading();
+    }
+    const socket = this.#socket;
+    if (this.#reader.unreadBytes > UNREAD_BYTES_MAX) socket.pause();
+    else if (socket.isPaused()) socket.resume();
+    if (this.#pending.size > 0) return;
+    const hasWork = this.#next !== undefined || this.#reader.isWaitingForMemory || this.#isBackedUp;
+    if (this.#isClosing || (this.#hasInputEnded && !hasWork)) this.#finish();
+  }
+
+  get #isBackedUp(): boolean {
+    return this.#socket.writableNeedDrain;
+  }
+
+  #startNext(): boolean {
+    const { handler, budget } = this.#options;
+    const running = this.#pending.size;
+    // A login in progress changes what the next bytes mean, so they are not read ahead.
+    if ((running > 0 && this.#isExclusive) || (this.#isBackedUp && !this.#reader.isIncomplete)) return false;
+    this.#next ??= this.#reader.next();
+    const request = this.#next;
+    if (request === undefined) return false;
+    this.#incompleteMs = 0;
+    const concurrency = handler.concurrency(request);
+    if (this.#isBackedUp || running >= concurrency || (running > 0 && budget.isExhausted)) return false;
+    const accepted = handler.accept(request);
+    this.#next = undefined;
+    this.#idleMs = 0;
+    this.#isExclusive = concurrency === 1 || accepted.turn !== undefined;
+    void this.#run(accepted, request.length);
+    return true;
+  }
+
+  async #run(accepted: Accepted, bytes: number): Promise<void> {
+    const pending: Pending = { reply: undefined };
+    this.#pending.push(pending);
+    try {
+      if (accepted.turn !== undefined) await accepted.turn;
+      pending.reply = await accepted.run();
+    } catch (error) {
+      // This may be the synchronous part of `#startNext`.
+      await undefined;
+      pending.reply = { parts: [], refusal: error as Error };
+    }
+    this.#options.budget.release(bytes);
+    for (let reply = this.#pending.at(0)?.reply; reply !== undefined; reply = this.#pending.at(0)?.reply) {
+      this.#pending.shift();
+      this.#send(reply);
+    }
+    this.#advance();
+  }
+
+  #send({ parts, refusal }: Reply): void {
+    const socket = this.#socket;
+    if (parts.length > 0 && !this.#isMute && socket.writable) {
+      // The responses of one turn leave with one system call.
+      if (!this.#isCorked) {
+        this.#isCorked = true;
+        socket.cork();
+        process.nextTick(this.#uncork);
+      }
+      for (const part of parts) socket.write(part);
+    }
+    if (refusal === undefined) return;
+    this.#isMute = true;
+    // A wait that the client's close has cancelled must not discard the records that it has sent afterwards.
+    if (this.#hasInputEnded && refusal instanceof QuireError && refusal.reason === "CANCELLED") return;
+    this.#report(refusal);
+    this.#stopReading();
+  }
+
+  readonly #uncork = (): void => {
+    this.#isCorked = false;
+    this.#socket.uncork();
+  };
+
+  #report(error: unknown): void {
+    if (!this.#hasFailed) this.#options.failed(error);
+    this.#hasFailed = true;
+  }
+
+  #stopReading(): void {
+    const unstarted = this.#next;
+    this.#isClosing = true;
+    this.#next = undefined;
+    this.#reader.discard();
+    if (unstarted !== undefined) this.#options.budget.release(unstarted.length);
+  }
+
+  #finish(): void {
+    const socket = this.#socket;
+    this.#stopReading();
+    if (!socket.destroyed) {
+      if (!socket.writableEnded) socket.destroySoon();
+    } else if (!this.#hasEnded) {
+      this.#hasEnded = true;
+      this.#options.ended();
+    }
+  }
+}

@@ -1,0 +1,30 @@
+import type { Routing } from "../routing/routing.js";
+import { Logins } from "../security/logins/logins.js";
+import { Quotas } from "../security/quotas/quotas.js";
+import type { BrokerContext } from "./broker-context.js";
+
+/** All ports for clients share these, so a second protocol gives a client neither more guesses nor a second quota. */
+export interface ClientGuards {
+  /** Undefined if `auth.mode` is off. */
+  readonly logins: Logins | undefined;
+  readonly quotas: Quotas;
+}
+
+export function createClientGuards({ config, logger, metrics, audit }: BrokerContext, { view, accessCatchUp, clock, time }: Routing): ClientGuards {
+  // Calls that wait for a quota leave half of the limit on calls to other clients.
+  const waitingCallsMax = config.streams.perBrokerMax / 2;
+  const quotas = new Quotas({ access: view.access, clock, logger: logger.child({ part: "quotas" }), metrics, waitingCallsMax });
+  if (config.auth.mode === "off") return { logins: undefined, quotas };
+  const logins = new Logins({
+    view,
+    catchUp: () => accessCatchUp.run(),
+    administrators: config.auth.administrators,
+    jwt: config.jwt,
+    clock,
+    time,
+    audit,
+    metrics,
+    logger: logger.child({ part: "logins" }),
+  });
+  return { logins, quotas };
+}
