@@ -33,14 +33,18 @@ export async function runQuire(args: readonly string[], variables: Readonly<Reco
 }
 
 /** Runs `run` with a new cluster of three brokers whose certificates `quire certs` has made, and removes the cluster afterwards. */
-export async function withSecuredCluster<Result>(protection: Protection, run: (secured: SecuredCluster) => Promise<Result>): Promise<Result> {
+export async function withSecuredCluster<Result>(
+  protection: Protection,
+  run: (secured: SecuredCluster) => Promise<Result>,
+  furtherFlagsOf: (nodeId: number) => readonly string[] = () => [],
+): Promise<Result> {
   const folder = mkdtempSync(join(tmpdir(), "quire-measure-"));
   const certificateFolder = join(folder, "certificates");
   let cluster: LocalCluster | undefined;
   let admin: Quire | undefined;
   try {
     if (protection !== "none") await makeCertificates(certificateFolder);
-    const flagsOf = (nodeId: number): string[] => flagsFor(protection, certificateFolder, nodeId);
+    const flagsOf = (nodeId: number): string[] => [...flagsFor(protection, certificateFolder, nodeId), ...furtherFlagsOf(nodeId)];
     cluster = await LocalCluster.start({ folder, brokers: NODE_IDS.length, flagsOf, nodeArguments: NODE_ARGUMENTS });
     const { caFile, certFile, keyFile } = holderFiles(certificateFolder, { kind: "user", name: "admin" });
     admin = await connect({ brokers: cluster.addresses, ...(protection !== "none" && { tls: { caFile, certFile, keyFile } }) });

@@ -1,0 +1,10 @@
+import { fileURLToPath } from "node:url";
+import { type Driver, driverArguments, nameOf, runPipeline } from "./pipeline.js";
+import { stageTest } from "./stage.js";
+
+const PROGRAM = fileURLToPath(new URL("node/kafkajs-driver.js", import.meta.url));
+const driver: Driver = (stage, command, task) => stage.start(nameOf(command, task), [process.execPath, PROGRAM, ...driverArguments(command, task)]);
+
+stageTest("a producer, a group and transactions lose and repeat nothing while brokers are killed", (stage) =>
+  runPipeline(stage, { driver, compressions: ["none", "gzip"], groups: { Group: {} } }),
+);

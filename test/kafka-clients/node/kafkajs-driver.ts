@@ -1,0 +1,65 @@
+/** The commands of pipeline.ts for kafkajs. */
+import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
+import kafkajs, { type Consumer, type EachBatchPayload, type Producer } from "kafkajs";
+import type { Task } from "../pipeline.js";
+
+const [command, json = ""] = process.argv.slice(2);
+const { brokers, topic, output = "", group: groupId = "", key = "", compressions = [] } = JSON.parse(json) as Task;
+const retry = { retries: 100, initialRetryTime: 100, maxRetryTime: 500 };
+const kafka = new kafkajs.Kafka({ brokers: brokers.split(","), retry, connectionTimeout: 10_000, logLevel: kafkajs.logLevel.WARN });
+const createPartitioner = kafkajs.Partitioners.DefaultPartitioner;
+let isRunning = true;
+const stopped = once(process, "SIGTERM").then(() => (isRunning = false));
+
+async function produce(): Promise<void> {
+  const producer = kafka.producer({ idempotent: true, maxInFlightRequests: 1, createPartitioner, retry });
+  await producer.connect();
+  for (let round = 0; isRunning; round++) {
+    const partition = round % 3;
+    const messages = Array.from({ length: 10 }, (_, at) => ({ partition, key, value: String(round * 10 + at) }));
+    const compression = compressions[round % compressions.length] === "gzip" ? kafkajs.CompressionTypes.GZIP : kafkajs.CompressionTypes.None;
+    const [result] = await producer.send({ topic, messages, compression });
+    for (const [at, { value }] of messages.entries()) console.log(`acked ${partition} ${Number(result?.baseOffset) + at} ${value}`);
+    await sleep(10);
+  }
+  await producer.disconnect();
+}
+
+async function runMember(autoCommit: boolean, eachBatch: (payload: EachBatchPayload, consumer: Consumer) => Promise<void>): Promise<void> {
+  const consumer = kafka.consumer({ groupId, heartbeatInterval: 500, maxWaitTimeInMs: 200, retry });
+  consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => console.log(["assigned", ...(payload.memberAssignment[topic] ?? [])].join(" ")));
+  await consumer.subscribe({ topic, fromBeginning: true });
+  await consumer.run({ autoCommit, eachBatch: (payload) => eachBatch(payload, consumer) });
+  await stopped;
+  await consumer.disconnect();
+}
+
+function consume(): Promise<void> {
+  return runMember(true, async ({ batch }) => {
+    for (const { offset, value } of batch.messages) console.log(`read ${batch.partition} ${offset} ${value}`);
+  });
+}
+
+/** Writes each batch twice, and aborts the first transaction. */
+async function copy(): Promise<void> {
+  let producer: Producer | undefined;
+  await runMember(false, async ({ batch }) => {
+    const { partition } = batch;
+    const offsets = { consumerGroupId: groupId, topics: [{ topic, partitions: [{ partition, offset: String(Number(batch.lastOffset()) + 1) }] }] };
+    if (producer === undefined) {
+      producer = kafka.producer({ transactionalId: groupId, idempotent: true, maxInFlightRequests: 1, createPartitioner, retry });
+      await producer.connect();
+    }
+    for (const end of ["abort", "commit"] as const) {
+      const transaction = await producer.transaction();
+      await transaction.send({ topic: output, messages: batch.messages.map(({ value }) => ({ partition, value })) });
+      await transaction.sendOffsets(offsets);
+      await transaction[end]();
+    }
+    console.log("copied");
+  });
+  await producer?.disconnect();
+}
+
+await (command === "produce" ? produce() : command === "consume" ? consume() : copy());
