@@ -3,6 +3,7 @@
  * with NOT_LEADER or LEADER_UNKNOWN. Every refusal is a QuireError.
  */
 
+import type { QuireError } from "../base/errors.js";
 import type { NodeId, Offset, Term } from "../base/ids.js";
 import type { BatchJob, Duplicate } from "../base/job-options.js";
 import type { AcksName, RecordBatchHeader } from "../base/record-batch.js";
@@ -85,6 +86,33 @@ export interface FetchResult {
   readonly leader: { readonly nodeId: NodeId; readonly term: Term };
 }
 
+/** The offsets of a partition at one moment, as its leader knows them. */
+export interface OffsetRange {
+  readonly logStartOffset: Offset;
+  readonly readableOffset: Offset;
+  readonly highWatermark: Offset;
+}
+
+export interface FetchTarget extends TopicPartition {
+  readonly offset: Offset;
+  readonly bytesMax: number;
+}
+
+/** A fetch from several partitions. The first batch of the answer may exceed both limits on its size. */
+export interface MultiFetch extends Pick<FetchRequest, "bytesMax" | "bytesMin" | "waitMsMax"> {
+  readonly targets: readonly FetchTarget[];
+  readonly uncommitted: boolean;
+}
+
+export interface FetchedPartition extends Pick<FetchResult, "frames" | "nextOffset"> {
+  readonly range: OffsetRange;
+}
+
+export interface MultiFetcher {
+  /** Returns one outcome for each target, in the same order. The wait also ends with the first error, and when `signal` is aborted. Calls must not overlap. */
+  fetch(request: MultiFetch, signal: AbortSignal): Promise<(FetchedPartition | QuireError)[]>;
+}
+
 export type Position =
   | { readonly kind: "earliest" }
   | { readonly kind: "latest" }
@@ -127,6 +155,12 @@ export interface DataPlane extends GroupOffsets, Copies {
    */
   onDrain(run: () => void): () => void;
   fetch(request: FetchRequest, signal: AbortSignal): Promise<FetchResult>;
+  /** Returns an object for the successive fetches of one consumer. */
+  multiFetcher(): MultiFetcher;
+  /** Returns the offsets of a partition. The answer is linearizable. */
+  confirmedRange(at: TopicPartition): Promise<OffsetRange & { readonly term: Term }>;
+  /** Returns the largest timestamp of the readable batches; undefined if there are none. */
+  largestTimestamp(at: TopicPartition): Promise<number | undefined>;
   /** @throws QuireError if this broker cannot read the partition at `start` */
   reader(at: ReadTarget, start: Offset): PartitionReader;
   /** Returns the offset of a position. For `latest` and for timestamps, the answer is linearizable: R replicas first confirm that this broker still leads. */

@@ -10,7 +10,7 @@ import { type ConfirmOptions, withConfirmedRange } from "./confirm-read.js";
 import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "./copies/copies-port.js";
 import { type ReadCopyOptions, readCopy } from "./copies/read-copy.js";
 import { type WriteCopyOptions, writeCopy } from "./copies/write-copy.js";
-import type { DataPlane, FetchRequest, FetchResult, PartitionReader, Position, ProduceRequest, ProduceResult, ReadTarget } from "./data-plane-port.js";
+import type { DataPlane, FetchRequest, FetchResult, MultiFetcher, OffsetRange, PartitionReader, Position, ProduceRequest, ProduceResult, ReadTarget } from "./data-plane-port.js";
 import { Deadlines } from "./deadlines.js";
 import { type FetchOptions, fetch } from "./fetch.js";
 import type { CommittedOffset, CommittedOffsetQuery, OffsetCommit } from "./group-offsets/group-offsets-port.js";
@@ -18,9 +18,10 @@ import { LocalGroupOffsets } from "./group-offsets/local-group-offsets.js";
 import { InflightBytes } from "./inflight-bytes.js";
 import { defaultKafkaGroupSettings, type KafkaGroupSettings } from "./kafka-groups/kafka-groups-port.js";
 import { LocalKafkaGroups } from "./kafka-groups/local-kafka-groups.js";
-import { type ListedOffset, listOffset } from "./list-offsets.js";
+import { confirmedRange, type ListedOffset, largestTimestamp, listOffset } from "./list-offsets.js";
 import { LocalReader } from "./local-reader.js";
 import { ModuleLeaderships } from "./module-leaderships.js";
+import { LocalMultiFetcher } from "./multi-fetcher.js";
 import type { ModuleServices } from "./partition-module.js";
 import { TrafficCounters } from "./partition-traffic.js";
 import { PartitionWatch } from "./partition-watch.js";
@@ -114,6 +115,18 @@ export class LocalDataPlane implements DataPlane {
 
   fetch(request: FetchRequest, signal: AbortSignal): Promise<FetchResult> {
     return withConfirmedRange(this.#confirm, request, () => fetch(this.#fetch, request, signal));
+  }
+
+  multiFetcher(): MultiFetcher {
+    return new LocalMultiFetcher(this.#fetch);
+  }
+
+  confirmedRange(at: TopicPartition): Promise<OffsetRange & { readonly term: Term }> {
+    return confirmedRange(this.#confirm, at);
+  }
+
+  largestTimestamp(at: TopicPartition): Promise<number | undefined> {
+    return largestTimestamp(this.#confirm, at);
   }
 
   readCopy(request: CopyRead, signal: AbortSignal): Promise<CopyReadResult> {

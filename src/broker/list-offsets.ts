@@ -9,9 +9,9 @@ import { ChunkDirectory } from "./compaction/chunk-directory.js";
 import { type Fragment, fragmentOfFrame } from "./compaction/fragments.js";
 import { findFragment } from "./compaction/read-chunk.js";
 import { type ConfirmOptions, confirm } from "./confirm-read.js";
-import type { Position } from "./data-plane-port.js";
+import type { OffsetRange, Position } from "./data-plane-port.js";
 import { findState } from "./partition-state.js";
-import { compactedOffset, earliestOffset, readableOffset } from "./readable-range.js";
+import { compactedOffset, earliestOffset, offsetRange, readableOffset } from "./readable-range.js";
 
 export interface ListedOffset {
   readonly offset: Offset;
@@ -41,6 +41,26 @@ export async function listOffset(options: ConfirmOptions, at: TopicPartition, po
     default:
       return unreachable(position);
   }
+}
+
+export async function confirmedRange(options: ConfirmOptions, at: TopicPartition): Promise<OffsetRange & { readonly term: Term }> {
+  const { replica } = options.partitions.serving(at);
+  await confirm(options, at, replica);
+  return { ...offsetRange(replica), term: replica.term };
+}
+
+/** Searches by bisection, because the largest timestamp of a segment may belong to a batch that is trimmed or not readable yet. */
+export async function largestTimestamp(options: ConfirmOptions, at: TopicPartition): Promise<number | undefined> {
+  const { replica } = options.partitions.serving(at);
+  await confirm(options, at, replica);
+  let largest = (await atTimestamp(replica, 0)).timestampMs;
+  for (let ceiling = Number.MAX_SAFE_INTEGER; largest !== undefined && largest < ceiling; ) {
+    const middle = largest + Math.ceil((ceiling - largest) / 2);
+    const found = (await atTimestamp(replica, middle)).timestampMs;
+    if (found === undefined) ceiling = middle - 1;
+    else largest = found;
+  }
+  return largest;
 }
 
 function checkExists(at: TopicPartition, replica: Replica, requested: Offset): Offset {

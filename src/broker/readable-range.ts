@@ -1,6 +1,7 @@
 import type { Offset } from "../base/ids.js";
 import type { Replica } from "../replica/replica-ports.js";
 import { ChunkDirectory } from "./compaction/chunk-directory.js";
+import type { OffsetRange } from "./data-plane-port.js";
 import { findState } from "./partition-state.js";
 import { OffsetSet } from "./queues/state/offset-set.js";
 import { AbortedOffsets } from "./transactions/participant/aborted-offsets.js";
@@ -21,6 +22,12 @@ export function earliestOffset(replica: Replica): Offset {
  */
 export const readableOffset = (replica: Replica): Offset =>
   Math.min(replica.highWatermark, findState(replica, OpenTransactions)?.firstUnreadableOffset() ?? Number.POSITIVE_INFINITY) as Offset;
+
+export const offsetRange = (replica: Replica): OffsetRange => ({
+  logStartOffset: earliestOffset(replica),
+  readableOffset: readableOffset(replica),
+  highWatermark: replica.highWatermark,
+});
 
 const NONE = new OffsetSet();
 
