@@ -10,7 +10,18 @@ import { type ConfirmOptions, withConfirmedRange } from "./confirm-read.js";
 import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "./copies/copies-port.js";
 import { type ReadCopyOptions, readCopy } from "./copies/read-copy.js";
 import { type WriteCopyOptions, writeCopy } from "./copies/write-copy.js";
-import type { DataPlane, FetchRequest, FetchResult, MultiFetcher, OffsetRange, PartitionReader, Position, ProduceRequest, ProduceResult, ReadTarget } from "./data-plane-port.js";
+import type {
+  DataPlane,
+  FetchRequest,
+  FetchResult,
+  MultiFetcher,
+  OffsetRange,
+  PartitionReader,
+  Position,
+  ProduceRequest,
+  ProduceResult,
+  ReadTarget,
+} from "./data-plane-port.js";
 import { Deadlines } from "./deadlines.js";
 import { type FetchOptions, fetch } from "./fetch.js";
 import type { CommittedOffset, CommittedOffsetQuery, OffsetCommit } from "./group-offsets/group-offsets-port.js";

@@ -4,11 +4,11 @@ import type { Logger } from "../base/ports.js";
 import type { DiskLimits } from "../cluster/balance/disk-limits.js";
 import type { CompletenessSurvey } from "../cluster/completeness-survey.js";
 import type { ClusterView, PartitionLeader, TopicPartition } from "../cluster/view.js";
+import type { EdgeMetrics } from "../routing/edge-metrics.js";
 import type { Routing } from "../routing/routing.js";
 import type { Statistics } from "../statistics/statistics.js";
 import type { PartitionLeaderMessage, StatusMessage } from "../wire/messages.js";
 import { toStatus } from "../wire/status.js";
-import type { EdgeMetrics } from "./edge-metrics.js";
 
 export interface EdgeLimits {
   readonly recordBytesMax: number;

@@ -1,12 +1,13 @@
 import { assert } from "../base/assert.js";
 import { type Metrics, noOpMetrics } from "../base/ports.js";
+import { EdgeMetrics } from "../routing/edge-metrics.js";
 import type { Routing } from "../routing/routing.js";
 import { publicServerOptions } from "../wire/channel-options.js";
 import { bindServer, stopServer } from "../wire/grpc-server.js";
 import type { CreateServer, RpcServer } from "../wire/transport.js";
 import { CallPipeline, type CallStep } from "./call-pipeline.js";
+import { countRefusedCalls } from "./count-refused-calls.js";
 import type { Edge } from "./edge.js";
-import { countRefusedCalls, EdgeMetrics } from "./edge-metrics.js";
 import { acceptForwarded, acceptForwardedFromOldBrokers, ForwardedRequestDrain } from "./forwarded-requests.js";
 import { Health, type Readiness } from "./health.js";
 import { limitCalls } from "./limit-calls.js";

@@ -67,7 +67,7 @@ const withHeader = (batch: Buffer, { baseOffset, term, batch: { recordCount } }:
     offsetSpan: recordCount,
     recordCount,
     leaderEpoch: term,
-    compression,
+    attributes: compression,
     baseTimestampMs: conversion.firstTimestampMs,
     maxTimestampMs: conversion.maxTimestampMs,
   });

@@ -47,6 +47,8 @@ export interface KafkaEdge {
  */
 export interface KafkaCall extends CallContext {
   readonly version: number;
+  /** The same object for all requests of a connection, as a key for what a handler keeps between them. */
+  readonly connection: object;
   /** Empty if the client names none. */
   readonly clientId: string;
   /**

@@ -1,8 +1,10 @@
+import { dataApis } from "../data/data-apis.js";
 import type { KafkaEdge, ServedApi } from "./api.js";
 import { metadataApis } from "./metadata-apis.js";
 
 /** The listener itself answers ApiVersions and the requests of SASL. */
 export const servedApis = (edge: KafkaEdge): ServedApi[] => [
   // One line for each area.
+  ...dataApis(edge),
   ...metadataApis(edge),
 ];

@@ -159,6 +159,7 @@ export class Session implements RequestHandler {
       signal,
       remainingMs: countdown(routing.clock, REQUEST_MS),
       version: header.apiVersion,
+      connection: this,
       clientId: header.clientId ?? "",
       may,
       charge: (usage) => {

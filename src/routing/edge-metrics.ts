@@ -1,6 +1,5 @@
 import type { QuireError } from "../base/errors.js";
 import type { Counter, Histogram, Metrics } from "../base/ports.js";
-import type { CallStep } from "./call-pipeline.js";
 
 /**
  * Counts the errors that clients get, and measures how long producers wait. A forwarded request counts only on the broker that the client has asked, because
@@ -26,11 +25,3 @@ export class EdgeMetrics {
     refusals.add();
   }
 }
-
-/** Counts the calls that end with an error. Calls that the client has cancelled do not count, because nobody gets the error. */
-export const countRefusedCalls =
-  (metrics: EdgeMetrics): CallStep =>
-  (call) =>
-    call.onEnd((error) => {
-      if (error !== undefined && error.reason !== "CANCELLED" && !call.context.forwarded) metrics.refused(error);
-    });

@@ -1,0 +1,138 @@
+import { QuireError } from "../../base/errors.js";
+import { BodyFormat, endOffsetOf } from "../../base/frame.js";
+import { offset } from "../../base/ids.js";
+import { MIB } from "../../base/limits.js";
+import type { FetchedPartition, FetchTarget, MultiFetcher } from "../../broker/data-plane-port.js";
+import type { TopicInfo } from "../../cluster/view.js";
+import { limitFailureLog, type ReportFailure } from "../../tls/failure-log.js";
+import { ErrorCode } from "../protocol/error-codes.js";
+import { FETCH_BY_ID_FROM, type FetchRequest, type FetchResponse, type PartitionData, READ_COMMITTED } from "../protocol/fetch.js";
+import { gapMarker } from "../records/gap-marker.js";
+import { KafkaBatches } from "../records/kafka-batches.js";
+import type { KafkaCall, KafkaEdge } from "../server/api.js";
+import { readErrorCode } from "./read-error-code.js";
+import { topicRefusal } from "./topic-refusal.js";
+
+/** Clients ask for 50 MiB. A response stays in memory until its client has read it, and larger ones are not faster. */
+const RESPONSE_BYTES_MAX = 8 * MIB;
+const WAIT_MS_MAX = 30_000;
+
+/** A partition that the caller may read. */
+interface Wanted extends FetchTarget {
+  readonly topicId: string;
+  readonly data: PartitionData;
+}
+
+/** What a response contains so far. */
+interface Load {
+  bytes: number;
+  records: number;
+  readonly bytesMax: number;
+}
+
+/** Answers Fetch. Refuses sessions, so each request names all its partitions. */
+export class FetchHandler {
+  readonly #edge: KafkaEdge;
+  readonly #converted: KafkaBatches;
+  readonly #fetchers = new WeakMap<object, MultiFetcher>();
+  readonly #logUnreadable: ReportFailure;
+  #byId = { topics: [] as readonly TopicInfo[], map: new Map<string, TopicInfo>() };
+
+  constructor(edge: KafkaEdge) {
+    this.#edge = edge;
+    this.#converted = new KafkaBatches(edge.routing.clock);
+    this.#logUnreadable = limitFailureLog(edge.routing.clock, ({ address: partition, why }) =>
+      edge.logger.warn({ partition, why }, "a Kafka consumer has met a batch that cannot be converted; it must continue at a later offset"),
+    );
+  }
+
+  async fetch(request: FetchRequest, call: KafkaCall): Promise<FetchResponse> {
+    if (request.sessionId !== 0) return { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND, topics: [] };
+    const { topics, wanted, isRefused } = await this.#lookUp(request, call);
+    const bytesMax = Math.min(request.maxBytes, RESPONSE_BYTES_MAX, call.perSecond("bytesOutPerSecond"));
+    const waitMsMax = isRefused ? 0 : Math.min(request.maxWaitMs, WAIT_MS_MAX);
+    const uncommitted = request.isolationLevel !== READ_COMMITTED;
+    const outcomes = await this.#fetcherOf(call).fetch({ targets: wanted, uncommitted, bytesMax, bytesMin: request.minBytes, waitMsMax }, call.signal);
+    const load: Load = { bytes: 0, records: 0, bytesMax };
+    for (const [at, outcome] of outcomes.entries()) {
+      const partition = wanted[at] as Wanted;
+      if (outcome instanceof QuireError) partition.data.errorCode = readErrorCode(outcome);
+      else if (!this.#isStillWanted(partition, call)) partition.data.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER;
+      else if (outcome.nextOffset > partition.offset) await this.#fill(partition, outcome, load);
+      else setRange(partition.data, outcome);
+    }
+    call.charge({ bytesOutPerSecond: load.bytes, recordsOutPerSecond: load.records });
+    return { errorCode: ErrorCode.NONE, topics };
+  }
+
+  async #lookUp(request: FetchRequest, call: KafkaCall): Promise<{ topics: FetchResponse["topics"]; wanted: Wanted[]; isRefused: boolean }> {
+    const { view } = this.#edge.routing;
+    const isById = call.version >= FETCH_BY_ID_FROM;
+    const topics: { topic: string; partitions: PartitionData[] }[] = [];
+    const wanted: Wanted[] = [];
+    let isRefused = false;
+    for (const { topic, partitions } of request.topics) {
+      const info = isById ? this.#topicWithId(topic) : view.topic(topic);
+      const refusal = isById && info === undefined ? ErrorCode.UNKNOWN_TOPIC_ID : topicRefusal(call, "read", info?.name ?? topic);
+      const errorCode = (typeof refusal === "number" ? refusal : await refusal) || (info ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+      isRefused ||= errorCode !== ErrorCode.NONE;
+      const answers = partitions.map(({ index, offset: from, maxBytes }) => {
+        const data: PartitionData = { index, errorCode, highWatermark: -1, lastStableOffset: -1, logStartOffset: -1, batches: [] };
+        if (info !== undefined && errorCode === ErrorCode.NONE) {
+          wanted.push({ topic: info.name, topicId: info.topicId, partition: index, offset: offset(from), bytesMax: maxBytes, data });
+        }
+        return data;
+      });
+      topics.push({ topic, partitions: answers });
+    }
+    return { topics, wanted, isRefused };
+  }
+
+  /** During the wait, the topic may have been deleted and created again, or the permission withdrawn. The client's next request meets the exact error. */
+  #isStillWanted({ topic, topicId }: Wanted, { permissions }: KafkaCall): boolean {
+    return this.#edge.routing.view.topic(topic)?.topicId === topicId && (permissions?.allows({ operation: "read", resource: "topic", name: topic }) ?? true);
+  }
+
+  async #fill({ topic, topicId, partition, data }: Wanted, fetched: FetchedPartition, load: Load): Promise<void> {
+    setRange(data, fetched);
+    let end = 0;
+    for (const frame of fetched.frames) {
+      // Conversions can make batches larger than the limits have foreseen.
+      if (load.bytes > 0 && load.bytes >= load.bytesMax) return;
+      let bytes = frame.body;
+      try {
+        if (frame.bodyFormat !== BodyFormat.kafkaBatch) bytes = await this.#converted.toKafkaBatch(frame, `${topicId}/${partition}`);
+      } catch (thrown) {
+        if (!(thrown instanceof QuireError)) throw thrown;
+        if (data.batches.length > 0) return;
+        data.errorCode = ErrorCode.CORRUPT_MESSAGE;
+        this.#logUnreadable(`${topic}/${partition}`, thrown.message);
+        return;
+      }
+      data.batches.push({ baseOffset: frame.baseOffset, leaderEpoch: frame.term, bytes });
+      load.bytes += bytes.length;
+      load.records += frame.batch.recordCount;
+      end = endOffsetOf(frame);
+    }
+    if (end < fetched.nextOffset) data.batches.push({ baseOffset: fetched.nextOffset - 1, leaderEpoch: -1, bytes: gapMarker() });
+  }
+
+  #fetcherOf({ connection }: KafkaCall): MultiFetcher {
+    const fetcher = this.#fetchers.get(connection) ?? this.#edge.routing.dataPlane.multiFetcher();
+    this.#fetchers.set(connection, fetcher);
+    return fetcher;
+  }
+
+  #topicWithId(topicId: string): TopicInfo | undefined {
+    // The view returns the same list until a topic changes.
+    const topics = this.#edge.routing.view.topics();
+    if (topics !== this.#byId.topics) this.#byId = { topics, map: new Map(topics.map((topic) => [topic.topicId, topic])) };
+    return this.#byId.map.get(topicId);
+  }
+}
+
+function setRange(data: PartitionData, { range }: FetchedPartition): void {
+  data.highWatermark = range.highWatermark;
+  data.lastStableOffset = range.readableOffset;
+  data.logStartOffset = range.logStartOffset;
+}

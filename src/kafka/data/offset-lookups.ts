@@ -1,0 +1,114 @@
+import { QuireError } from "../../base/errors.js";
+import { MIB } from "../../base/limits.js";
+import type { TopicPartition } from "../../cluster/view.js";
+import { mapSome } from "../../routing/map-some.js";
+import type { Routing } from "../../routing/routing.js";
+import { ErrorCode } from "../protocol/error-codes.js";
+import { READ_COMMITTED } from "../protocol/fetch.js";
+import type { ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse } from "../protocol/generated/list-offsets.js";
+import type { OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse } from "../protocol/generated/offset-for-leader-epoch.js";
+import { findTimestamp } from "../records/find-timestamp.js";
+import type { KafkaCall } from "../server/api.js";
+import { readErrorCode } from "./read-error-code.js";
+import { topicRefusal } from "./topic-refusal.js";
+
+const LATEST = -1;
+const EARLIEST = -2;
+const LARGEST_TIMESTAMP = -3;
+/** The number of lookups of one request that run at the same time. A search by time holds a batch in memory. */
+const LOOKUPS_MAX = 32;
+
+type Found = Pick<ListOffsetsPartitionResponse, "offset" | "timestamp" | "leaderEpoch">;
+const NOT_FOUND: Found = { offset: -1, timestamp: -1, leaderEpoch: -1 };
+
+export async function listOffsets(routing: Routing, request: ListOffsetsRequest, call: KafkaCall): Promise<ListOffsetsResponse> {
+  const uncommitted = request.isolationLevel !== READ_COMMITTED;
+  const topics = await answerEach(request.topics, call, async (topic, { partitionIndex: partition, timestamp }) => {
+    const { dataPlane } = routing;
+    const at = { topic, partition, uncommitted };
+    if (timestamp === EARLIEST) {
+      const earliest = await dataPlane.listOffset(at, { kind: "earliest" });
+      return { offset: earliest.offset, leaderEpoch: earliest.term };
+    }
+    if (timestamp === LATEST) {
+      const { highWatermark, readableOffset, term } = await dataPlane.confirmedRange(at);
+      return { offset: uncommitted ? highWatermark : readableOffset, leaderEpoch: term };
+    }
+    const timestampMs = timestamp === LARGEST_TIMESTAMP ? await dataPlane.largestTimestamp(at) : timestamp;
+    return timestampMs === undefined ? NOT_FOUND : await firstRecordFrom(routing, at, Math.max(0, timestampMs), call);
+  });
+  return {
+    topics: topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ asked, errorCode, found }) => ({ partitionIndex: asked.partitionIndex, errorCode, ...found })),
+    })),
+  };
+}
+
+/** Consumers ask where their last leader epoch ended, to detect lost records. They get only committed ones, so their position is never beyond this answer. */
+export async function offsetForLeaderEpoch(
+  { dataPlane }: Routing,
+  request: OffsetForLeaderEpochRequest,
+  call: KafkaCall,
+): Promise<OffsetForLeaderEpochResponse> {
+  const named = request.topics.map(({ topic, partitions }) => ({ name: topic, partitions }));
+  const topics = await answerEach(named, call, async (topic, { partition, leaderEpoch }) => {
+    const { highWatermark, term } = await dataPlane.confirmedRange({ topic, partition });
+    return { leaderEpoch: Math.min(leaderEpoch, term), endOffset: highWatermark };
+  });
+  return {
+    topics: topics.map(({ name, partitions }) => ({
+      topic: name,
+      partitions: partitions.map(({ asked, errorCode, found }) => ({ partition: asked.partition, errorCode, ...found })),
+    })),
+  };
+}
+
+/** The log knows the first batch with a late record. That record may be trimmed, or the batch aborted, so the search continues from there. */
+async function firstRecordFrom(
+  { dataPlane, clock }: Routing,
+  at: TopicPartition & { readonly uncommitted: boolean },
+  timestampMs: number,
+  { signal, remainingMs }: KafkaCall,
+): Promise<Found> {
+  const batch = await dataPlane.listOffset(at, { kind: "timestamp", timestampMs });
+  if (batch.timestampMs === undefined) return NOT_FOUND;
+  for (let from = batch.offset, bytesMax = 1; remainingMs() > 0; bytesMax = MIB) {
+    const { frames, nextOffset } = await dataPlane.fetch({ ...at, offset: from, bytesMax, bytesMin: 0, waitMsMax: 0 }, signal);
+    if (frames.length === 0) return NOT_FOUND;
+    for (const frame of frames.filter((frame) => frame.batch.maxTimestampMs >= timestampMs)) {
+      const record = await findTimestamp(frame, { offset: from, timestampMs }, clock);
+      if (record !== undefined) return { offset: record.offset, timestamp: record.timestampMs, leaderEpoch: batch.term };
+    }
+    from = nextOffset;
+  }
+  throw new QuireError("DEADLINE", `the search for the time ${timestampMs} in ${at.topic}/${at.partition} took too long; ask for a later time`);
+}
+
+interface Answer<Asked, Result> {
+  readonly asked: Asked;
+  errorCode: number;
+  found?: Result;
+}
+
+/** Looks up each partition whose topic the caller may describe. */
+async function answerEach<Asked, Result>(
+  topics: readonly { readonly name: string; readonly partitions: readonly Asked[] }[],
+  call: KafkaCall,
+  lookUp: (topic: string, asked: Asked) => Promise<Result>,
+): Promise<{ name: string; partitions: Answer<Asked, Result>[] }[]> {
+  const answers: { name: string; partitions: Answer<Asked, Result>[] }[] = [];
+  for (const { name, partitions } of topics) {
+    const errorCode = await topicRefusal(call, "describe", name);
+    answers.push({ name, partitions: partitions.map((asked) => ({ asked, errorCode })) });
+  }
+  const allowed = answers.flatMap(({ name, partitions }) => partitions.flatMap((answer) => (answer.errorCode === ErrorCode.NONE ? { name, answer } : [])));
+  await mapSome(allowed, LOOKUPS_MAX, async ({ name, answer }) => {
+    try {
+      answer.found = await lookUp(name, answer.asked);
+    } catch (thrown) {
+      answer.errorCode = readErrorCode(thrown);
+    }
+  });
+  return answers;
+}

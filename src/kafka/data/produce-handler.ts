@@ -1,0 +1,147 @@
+import { InvariantError } from "../../base/assert.js";
+import { QuireError, toQuireError } from "../../base/errors.js";
+import type { AcksName } from "../../base/record-batch.js";
+import type { ProduceResult } from "../../broker/data-plane-port.js";
+import { EdgeMetrics } from "../../routing/edge-metrics.js";
+import { ErrorCode } from "../protocol/error-codes.js";
+import { type PartitionResult, PRODUCE_VERSION_MIN, type ProduceRequest, type ProduceResponse } from "../protocol/produce.js";
+import { type OfferedKafkaBatch, offerKafkaBatch } from "../records/offer-kafka-batch.js";
+import type { KafkaCall, KafkaEdge } from "../server/api.js";
+import { toErrorCode } from "../server/to-error-code.js";
+import { produceTransactional } from "../transactions/produce-transactional.js";
+import { topicRefusal } from "./topic-refusal.js";
+
+const ACKS: Readonly<Record<number, AcksName>> = { [-1]: "quorum", 0: "none", 1: "leader" };
+const TIMEOUT_MS_MAX = 300_000;
+const TIMEOUT_MS_DEFAULT = 30_000;
+const NO_RECORDS = Buffer.alloc(0);
+
+/** The requests of one connection whose batches are not all passed to the data plane yet. */
+interface Line {
+  length: number;
+  last: Promise<unknown>;
+}
+
+type Outcome = ProduceResult | Error;
+
+/** Answers Produce. The batches of a connection reach the data plane in their order, also when some wait for a permission or for memory. */
+export class ProduceHandler {
+  readonly #edge: KafkaEdge;
+  readonly #metrics: EdgeMetrics;
+  readonly #lines = new WeakMap<object, Line>();
+
+  constructor(edge: KafkaEdge) {
+    this.#edge = edge;
+    this.#metrics = new EdgeMetrics(edge.metrics);
+  }
+
+  async produce(request: ProduceRequest, call: KafkaCall): Promise<ProduceResponse | undefined> {
+    const { clock } = this.#edge.routing;
+    const receivedMs = clock.monotonicMs();
+    const line = this.#lineOf(call);
+    const admit = (): Promise<Admitted> => this.#admit(request, call, line);
+    const admitted = line.length++ === 0 ? admit() : line.last.then(admit, admit);
+    line.last = admitted;
+    const { response, batches } = await admitted;
+    let elsewhere: QuireError | undefined;
+    for (const { result, outcome: written } of batches) {
+      const outcome = await written;
+      if (outcome instanceof Error) {
+        const error = this.#refuse(result, outcome);
+        if (error.retry === "refresh") elsewhere = error;
+      } else {
+        result.baseOffset = outcome.baseOffset;
+        this.#metrics.produceSeconds.record((clock.monotonicMs() - receivedMs) / 1_000);
+      }
+    }
+    if (request.acks !== 0) return response;
+    // Without a response, only a closed connection makes the client look for the new leader.
+    if (elsewhere !== undefined) throw elsewhere;
+    return undefined;
+  }
+
+  #lineOf({ connection }: KafkaCall): Line {
+    const line = this.#lines.get(connection) ?? { length: 0, last: Promise.resolve() };
+    this.#lines.set(connection, line);
+    return line;
+  }
+
+  /** Usually runs to its end without a wait. */
+  async #admit(request: ProduceRequest, call: KafkaCall, line: Line): Promise<Admitted> {
+    const { dataPlane } = this.#edge.routing;
+    const topics: { name: string; partitions: PartitionResult[] }[] = [];
+    const batches: Admitted["batches"] = [];
+    try {
+      for (const { name, partitions } of request.topics) {
+        const refusal = requestRefusal(request, call) || topicRefusal(call, "write", name);
+        const errorCode = typeof refusal === "number" ? refusal : await refusal;
+        const results: PartitionResult[] = [];
+        topics.push({ name, partitions: results });
+        for (const { index, records } of partitions) {
+          const result: PartitionResult = { index, errorCode, errorMessage: null, baseOffset: -1 };
+          results.push(result);
+          if (errorCode !== ErrorCode.NONE) continue;
+          while (dataPlane.inflightBytes >= dataPlane.inflightBytesMax) await new Promise<void>((resolve) => dataPlane.onDrain(resolve));
+          batches.push({ result, outcome: new Promise((done) => this.#write(request, call, { topic: name, partition: index, records }, done)) });
+        }
+      }
+    } finally {
+      line.length -= 1;
+    }
+    return { response: { topics }, batches };
+  }
+
+  #write(request: ProduceRequest, call: KafkaCall, { topic, partition, records }: Written, done: (outcome: Outcome) => void): void {
+    try {
+      const batch = offerKafkaBatch(records ?? NO_RECORDS);
+      this.#checkProducer(batch, call);
+      call.charge({ bytesInPerSecond: batch.body.length, recordsInPerSecond: batch.recordCount });
+      const timeoutMs = request.timeoutMs > 0 ? Math.min(request.timeoutMs, TIMEOUT_MS_MAX) : TIMEOUT_MS_DEFAULT;
+      const write = { topic, partition, acks: ACKS[request.acks] ?? "quorum", timeoutMs, batch };
+      if (batch.isTransactional) produceTransactional(this.#edge, request.transactionalId, write, call, done);
+      else this.#edge.routing.dataPlane.produce(write, done);
+    } catch (thrown) {
+      done(thrown instanceof InvariantError ? thrown : toQuireError(thrown));
+    }
+  }
+
+  /** Kafka's clients never get the id of a named producer, and a batch with that id and a higher epoch would fence its owner. */
+  #checkProducer({ producerId }: OfferedKafkaBatch, call: KafkaCall): void {
+    const name = producerId === 0 ? undefined : this.#edge.routing.view.producerName(producerId);
+    const refusal = name === undefined ? undefined : call.permissions?.refusal([{ operation: "write", resource: "producer", name, via: `id ${producerId}` }]);
+    if (refusal !== undefined) throw refusal;
+  }
+
+  #refuse(result: PartitionResult, error: Error): QuireError {
+    if (!(error instanceof QuireError)) throw error;
+    this.#metrics.refused(error);
+    result.errorCode = errorCodeOf(error);
+    result.errorMessage = error.message;
+    return error;
+  }
+}
+
+interface Admitted {
+  readonly response: ProduceResponse;
+  readonly batches: { readonly result: PartitionResult; readonly outcome: Promise<Outcome> }[];
+}
+
+interface Written {
+  readonly topic: string;
+  readonly partition: number;
+  readonly records: Buffer | null;
+}
+
+function requestRefusal({ acks }: ProduceRequest, { version }: KafkaCall): number {
+  if (version < PRODUCE_VERSION_MIN) return ErrorCode.UNSUPPORTED_VERSION;
+  return ACKS[acks] === undefined ? ErrorCode.INVALID_REQUIRED_ACKS : ErrorCode.NONE;
+}
+
+function errorCodeOf(error: QuireError): number {
+  const { reason, details } = error;
+  if (reason === "INVALID_FIELD") return details["field"] === "timestamp" ? ErrorCode.INVALID_TIMESTAMP : ErrorCode.INVALID_RECORD;
+  // Clients retry CORRUPT_MESSAGE, which helps only if the batch was damaged on its way.
+  if (reason === "CORRUPT_BATCH" && details["stated"] === undefined) return ErrorCode.INVALID_RECORD;
+  if (reason === "UNSUPPORTED") return details["field"] === "compression" ? ErrorCode.UNSUPPORTED_COMPRESSION_TYPE : ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT;
+  return toErrorCode(error);
+}

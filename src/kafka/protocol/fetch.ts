@@ -1,0 +1,132 @@
+/** The broker's side of Fetch. Written by hand, because the stored batches are sent as they are, without a copy. */
+import type { ApiCodec } from "./api-codec.js";
+import type { KafkaReader } from "./reader.js";
+import type { KafkaWriter } from "./writer.js";
+
+/** Leaves out the fields for Kafka's replication and for incremental fetches. */
+export interface FetchRequest {
+  readonly maxWaitMs: number;
+  readonly minBytes: number;
+  readonly maxBytes: number;
+  readonly isolationLevel: number;
+  /** 0 unless the request continues a session. */
+  readonly sessionId: number;
+  readonly topics: readonly FetchTopic[];
+}
+
+export interface FetchTopic {
+  /** The name of the topic, or its id from version `FETCH_BY_ID_FROM` on. */
+  readonly topic: string;
+  readonly partitions: readonly FetchPartition[];
+}
+
+export interface FetchPartition {
+  readonly index: number;
+  readonly offset: number;
+  readonly maxBytes: number;
+}
+
+export interface FetchResponse {
+  readonly errorCode: number;
+  readonly topics: readonly { readonly topic: string; readonly partitions: readonly PartitionData[] }[];
+  throttleTimeMs?: number;
+}
+
+export interface PartitionData {
+  readonly index: number;
+  errorCode: number;
+  highWatermark: number;
+  lastStableOffset: number;
+  logStartOffset: number;
+  readonly batches: PlacedBatch[];
+}
+
+/** A whole record batch. Its base offset and leader epoch are replaced on the way, which its checksum allows. */
+export interface PlacedBatch {
+  readonly baseOffset: number;
+  readonly leaderEpoch: number;
+  readonly bytes: Buffer;
+}
+
+export const FETCH_BY_ID_FROM = 13;
+export const READ_COMMITTED = 1;
+
+const FLEXIBLE_FROM = 12;
+/** A batch begins with its base offset, the length of the rest, and its leader epoch. */
+const BATCH_LENGTH_END = 12;
+const BATCH_EPOCH_END = 16;
+
+export const Fetch: ApiCodec<FetchRequest, FetchResponse> = {
+  key: 1,
+  name: "Fetch",
+  minVersion: 4,
+  maxVersion: 13,
+  flexibleFrom: FLEXIBLE_FROM,
+
+  readRequest(reader, version) {
+    reader.isFlexible = version >= FLEXIBLE_FROM;
+    reader.int32(); // replica id
+    const maxWaitMs = reader.int32();
+    const minBytes = reader.int32();
+    const maxBytes = reader.int32();
+    const isolationLevel = reader.int8();
+    const sessionId = version >= 7 ? reader.int32() : 0;
+    if (version >= 7) reader.int32(); // session epoch
+    const topics = reader.array(() => readTopic(reader, version, () => readPartition(reader, version)));
+    if (version >= 7) reader.array(() => readTopic(reader, version, () => reader.int32())); // topics to forget
+    if (version >= 11) reader.string(); // rack
+    reader.skipTags();
+    return { maxWaitMs, minBytes, maxBytes, isolationLevel, sessionId, topics };
+  },
+
+  writeResponse(writer, { errorCode, topics, throttleTimeMs = 0 }, version) {
+    writer.isFlexible = version >= FLEXIBLE_FROM;
+    writer.int32(throttleTimeMs);
+    if (version >= 7) {
+      writer.int16(errorCode);
+      writer.int32(0); // no session
+    }
+    writer.array(topics, ({ topic, partitions }) => {
+      if (version >= FETCH_BY_ID_FROM) writer.uuid(topic);
+      else writer.string(topic);
+      writer.array(partitions, (partition) => writePartition(writer, partition, version));
+      writer.noTags();
+    });
+    writer.noTags();
+  },
+};
+
+function readTopic<Item>(reader: KafkaReader, version: number, readItem: () => Item): { topic: string; partitions: Item[] } {
+  const topic = { topic: version >= FETCH_BY_ID_FROM ? reader.uuid() : reader.string(), partitions: reader.array(readItem) };
+  reader.skipTags();
+  return topic;
+}
+
+function readPartition(reader: KafkaReader, version: number): FetchPartition {
+  const index = reader.int32();
+  if (version >= 9) reader.int32(); // current leader epoch
+  const offset = reader.int64();
+  if (version >= 12) reader.int32(); // last fetched epoch
+  if (version >= 5) reader.int64(); // log start offset of a follower
+  const maxBytes = reader.int32();
+  reader.skipTags();
+  return { index, offset, maxBytes };
+}
+
+function writePartition(writer: KafkaWriter, partition: PartitionData, version: number): void {
+  writer.int32(partition.index);
+  writer.int16(partition.errorCode);
+  writer.int64(partition.highWatermark);
+  writer.int64(partition.lastStableOffset);
+  if (version >= 5) writer.int64(partition.logStartOffset);
+  writer.arrayLength(0); // aborted transactions
+  if (version >= 11) writer.int32(-1); // preferred replica
+  writer.bytesLength(partition.batches.reduce((sum, { bytes }) => sum + bytes.length, 0));
+  for (const { baseOffset, leaderEpoch, bytes } of partition.batches) {
+    writer.int64(baseOffset);
+    writer.int32(bytes.length - BATCH_LENGTH_END);
+    writer.int32(leaderEpoch);
+    writer.slice(bytes.subarray(BATCH_EPOCH_END));
+  }
+  writer.noTags();
+}

@@ -1,0 +1,91 @@
+/** The broker's side of Produce. Written by hand: record bytes stay slices of the message, and the schema no longer describes versions 0 to 2. */
+import type { ApiCodec } from "./api-codec.js";
+import type { KafkaReader } from "./reader.js";
+import type { KafkaWriter } from "./writer.js";
+
+export interface ProduceRequest {
+  readonly transactionalId: string | null;
+  /** 0: no response. 1: the leader. −1: the write quorum. */
+  readonly acks: number;
+  readonly timeoutMs: number;
+  readonly topics: readonly { readonly name: string; readonly partitions: readonly PartitionRecords[] }[];
+}
+
+export interface PartitionRecords {
+  readonly index: number;
+  readonly records: Buffer | null;
+}
+
+export interface ProduceResponse {
+  readonly topics: readonly { readonly name: string; readonly partitions: readonly PartitionResult[] }[];
+  throttleTimeMs?: number;
+}
+
+export interface PartitionResult {
+  readonly index: number;
+  errorCode: number;
+  errorMessage: string | null;
+  baseOffset: number;
+}
+
+/** Earlier versions have older formats of records. They are advertised nevertheless, because librdkafka otherwise sends its batches uncompressed. */
+export const PRODUCE_VERSION_MIN = 3;
+
+const FLEXIBLE_FROM = 9;
+
+export const Produce: ApiCodec<ProduceRequest, ProduceResponse> = {
+  key: 0,
+  name: "Produce",
+  minVersion: 0,
+  maxVersion: 11,
+  flexibleFrom: FLEXIBLE_FROM,
+
+  readRequest(reader, version) {
+    reader.isFlexible = version >= FLEXIBLE_FROM;
+    const transactionalId = version >= 3 ? reader.nullableString() : null;
+    const acks = reader.int16();
+    const timeoutMs = reader.int32();
+    const topics = reader.array(() => {
+      const topic = { name: reader.string(), partitions: reader.array(() => readPartition(reader)) };
+      reader.skipTags();
+      return topic;
+    });
+    reader.skipTags();
+    return { transactionalId, acks, timeoutMs, topics };
+  },
+
+  writeResponse(writer, { topics, throttleTimeMs = 0 }, version) {
+    writer.isFlexible = version >= FLEXIBLE_FROM;
+    writer.array(topics, ({ name, partitions }) => {
+      writer.string(name);
+      writer.array(partitions, (result) => writeResult(writer, result, version));
+      writer.noTags();
+    });
+    if (version >= 1) writer.int32(throttleTimeMs);
+    writer.noTags();
+  },
+};
+
+function readPartition(reader: KafkaReader): PartitionRecords {
+  const partition = { index: reader.int32(), records: reader.nullableBytes() };
+  reader.skipTags();
+  return partition;
+}
+
+const UNKNOWN = -1;
+
+function writeResult(writer: KafkaWriter, { index, errorCode, errorMessage, baseOffset }: PartitionResult, version: number): void {
+  writer.int32(index);
+  writer.int16(errorCode);
+  writer.int64(baseOffset);
+  // The time of the append, which only topics with such timestamps have.
+  if (version >= 2) writer.int64(UNKNOWN);
+  // The log start offset, which clients need only after UNKNOWN_PRODUCER_ID.
+  if (version >= 5) writer.int64(UNKNOWN);
+  if (version >= 8) {
+    // The errors of single records.
+    writer.arrayLength(0);
+    writer.nullableString(errorMessage);
+  }
+  writer.noTags();
+}
