@@ -2,6 +2,7 @@ import { QuireError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-ports.js";
 import type { Quire } from "../../client/index.js";
 import { parseDuration } from "../../config/units.js";
+import { splitAddresses } from "../access/profile.js";
 import { command } from "../command-line/command.js";
 import { withoutMark } from "../command-line/operands.js";
 import { interruption, onStopSignal, surviveClosedOutput } from "../command-line/signals.js";
@@ -9,12 +10,17 @@ import { endedOrAborted } from "../live/interruptible.js";
 import { Findings } from "../mirror/findings.js";
 import { Mirror } from "../mirror/mirror.js";
 import { sideConnection, withSide } from "../mirror/mirror-connection.js";
+import type { MirrorSource } from "../mirror/mirror-source.js";
+import { quireSource } from "../mirror/quire-source.js";
 import { runMirror } from "../mirror/run-mirror.js";
 import { topicChoice } from "../mirror/topic-choice.js";
+import { timeoutMs } from "../options/connection.js";
 import { printMessage } from "../output/print.js";
 
 const INTERVAL_MS_MIN = 100;
 const INTERVAL_MS_MAX = 3_600_000;
+
+const MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"] as const;
 
 const text = { type: "string", requiresArg: true } as const;
 
@@ -25,8 +31,11 @@ export const mirrorCommand = command({
   options: {
     "source-brokers": { ...text, describe: "Addresses of the cluster to copy from: host:port,…" },
     "source-profile": { ...text, describe: "Profile with its brokers, TLS and login. Variables such as QUIRE_SOURCE_TOKEN work too" },
+    "source-kafka": { ...text, describe: "Copy from a Kafka cluster with these addresses. QUIRE_SOURCE_USER and QUIRE_SOURCE_PASSWORD are its login" },
+    "source-sasl": { ...text, choices: MECHANISMS, default: "PLAIN", describe: "Mechanism of the login at a Kafka cluster" },
     "target-brokers": { ...text, describe: "Addresses of the cluster to copy to" },
     "target-profile": { ...text, describe: "Profile with its brokers, TLS and login. Variables such as QUIRE_TARGET_TOKEN work too" },
+    "target-kafka": { ...text, describe: "Addresses of the target's Kafka listeners, which take the positions of Kafka's groups" },
     exclude: { ...text, describe: "Leave out these topics or patterns: a,b,…" },
     prefix: { ...text, default: "", describe: "Put this text before the names of the copies" },
     groups: { ...text, default: "*", describe: "Copy the positions of these consumer groups and queue groups: a,b,… or '' for none" },
@@ -39,6 +48,7 @@ export const mirrorCommand = command({
   examples: [
     ["$0 mirror '*' --source-profile main --target-profile standby", "a standby cluster for all topics, until Ctrl-C"],
     ["$0 mirror orders 'payments.*' --source-profile old --target-profile new --once", "the last step of a migration"],
+    ["$0 mirror '*' --source-kafka kafka-1:9092 --target-profile new --target-kafka quire-1:9092", "move from Kafka"],
     ["$0 mirror 'sales.*' --source-profile paris --target-profile hub --prefix paris.", "collect the topics of several clusters"],
   ],
   async run(args) {
@@ -46,12 +56,14 @@ export const mirrorCommand = command({
     const intervalMs = intervalOf(args.interval);
     const topics = args.topics.flatMap((topic) => listOf(withoutMark(topic)));
     const choice = topicChoice({ topics, exclude: listOf(args.exclude), groups: listOf(args.groups), prefix });
-    const from = await sideConnection("source", { brokers: args["source-brokers"], profile: args["source-profile"] });
+    const { "source-kafka": sourceKafka, "target-kafka": targetKafka } = args;
+    checkKafkaFlags({ sourceKafka, targetKafka, sourceBrokers: args["source-brokers"], groups: args.groups });
+    const from = await sideConnection("source", { brokers: sourceKafka ?? args["source-brokers"], profile: args["source-profile"] });
     const to = await sideConnection("target", { brokers: args["target-brokers"], profile: args["target-profile"] });
     const signal = once ? interruption() : regularStop();
     // A mirror must not end because the reader of its reports has.
     surviveClosedOutput();
-    const run = async (source: Quire, target: Quire): Promise<void> => {
+    const run = async (source: MirrorSource, target: Quire): Promise<void> => {
       if (source.clusterId === target.clusterId && prefix === "") {
         throw new QuireError("INVALID_SETTING", "source and target are the same cluster; name another target, or copy within the cluster with --prefix");
       }
@@ -60,12 +72,36 @@ export const mirrorCommand = command({
       await runMirror(mirror, { once, json, intervalMs, signal });
     };
     const limits = { timeout, signal };
-    await endedOrAborted(
-      withSide("source", from, limits, (source) => withSide("target", to, limits, (target) => run(source, target))),
-      signal,
-    );
+    const fromQuire = (): Promise<void> =>
+      withSide("source", from, limits, (source) => withSide("target", to, limits, (target) => run(quireSource({ source, target }), target)));
+    const fromKafka = async (): Promise<void> => {
+      const { withKafkaSource } = await import("../mirror/with-kafka-source.js");
+      const listeners = targetKafka === undefined ? undefined : { ...to.cluster, brokers: splitAddresses(targetKafka) };
+      const sides = { source: from.cluster, mechanism: args["source-sasl"], target: listeners, timeoutMs: timeoutMs(timeout), signal };
+      await withSide("target", to, limits, (target) => withKafkaSource(sides, target, (source) => run(source, target)));
+    };
+    await endedOrAborted(sourceKafka === undefined ? fromQuire() : fromKafka(), signal);
   },
 });
+
+/** @throws QuireError INVALID_SETTING */
+function checkKafkaFlags({
+  sourceKafka,
+  targetKafka,
+  sourceBrokers,
+  groups,
+}: Record<"sourceKafka" | "targetKafka" | "sourceBrokers" | "groups", string | undefined>): void {
+  const refuse = (message: string): never => {
+    throw new QuireError("INVALID_SETTING", message);
+  };
+  if (sourceKafka !== undefined && sourceBrokers !== undefined) refuse("give either --source-brokers or --source-kafka");
+  if (sourceKafka === undefined && targetKafka !== undefined) refuse("--target-kafka needs --source-kafka");
+  if (sourceKafka !== undefined && targetKafka === undefined && listOf(groups).length > 0) {
+    refuse(
+      "the positions of Kafka's groups are copied to the Kafka listener of the target; give its address with --target-kafka, or copy none with --groups ''",
+    );
+  }
+}
 
 const listOf = (given = ""): string[] => given.split(",").filter((item) => item !== "");
 

@@ -1,9 +1,9 @@
 import { QuireError } from "../../base/errors.js";
-import type { GroupPosition } from "../../client/copy/group-positions.js";
 import { at, attempt, hasReason, type MirrorContext } from "./mirror-context.js";
+import type { MirroredPosition } from "./mirror-source.js";
 import type { TopicMirror } from "./topic-mirror.js";
 
-interface Wanted extends GroupPosition {
+interface Wanted extends MirroredPosition {
   /** Names the partition of the copy, and differs for a copy that was created again. */
   readonly key: string;
 }
@@ -35,7 +35,7 @@ export class GroupMirror {
     const { source, choice, findings } = this.#context;
     let names: string[] = [];
     await attempt(this.#context, "consumer groups", async () => {
-      names = (await at("source", source.groups().list())).map(({ name }) => name).filter(choice.hasGroup);
+      names = (await at("source", source.groups.list())).filter(choice.hasGroup);
       const existing = new Set(names);
       this.#copied = new Map([...this.#copied].filter(([name]) => existing.has(name)));
       findings.forget((subject) => subject.startsWith("group ") && !existing.has(subject.slice("group ".length)));
@@ -54,29 +54,28 @@ export class GroupMirror {
 
   /** Returns the positions in the source, but none beyond the copied records, which consumers in the target would otherwise skip. */
   async #wanted(group: string, topics: ReadonlyMap<string, TopicMirror>): Promise<{ wanted: Wanted[]; failure: QuireError | undefined }> {
-    const described = await at("source", this.#context.source.groups().describe(group)).catch((thrown: unknown) => {
-      if (hasReason(thrown, "GROUP_NOT_FOUND")) return undefined;
+    const described = await at("source", this.#context.source.groups.inSource(group)).catch((thrown: unknown) => {
+      if (hasReason(thrown, "GROUP_NOT_FOUND")) return [];
       throw thrown;
     });
     const wanted: Wanted[] = [];
     let failure: QuireError | undefined;
-    for (const { topic, partition, committed, error } of described?.partitions ?? []) {
+    for (const { topic, partition, committed, metadata, error } of described) {
       const mirror = topics.get(topic);
       const writer = mirror?.partitions[partition]?.writer;
       if (mirror === undefined || writer === undefined || !mirror.isRunning) continue;
       failure ??= error;
       if (committed === undefined) continue;
       const offset = Math.min(Math.max(committed, writer.logStartOffset), writer.endOffset);
-      wanted.push({ topic: mirror.copy.name, partition, offset, key: `${mirror.copy.topicId}/${partition}` });
+      wanted.push({ topic: mirror.copy.name, partition, offset, metadata, key: `${mirror.copy.topicId}/${partition}` });
     }
     return { wanted, failure };
   }
 
   /** Returns false if the group has members in the target. */
   async #set(group: string, changed: readonly Wanted[]): Promise<boolean> {
-    const { target, findings } = this.#context;
-    const copier = target.copier();
-    const found = await at("target", copier.groupPositions(group, changed)).catch((thrown: unknown) => {
+    const { source, findings } = this.#context;
+    const found = await at("target", source.groups.inTarget(group, changed)).catch((thrown: unknown) => {
       if (hasReason(thrown, "GROUP_NOT_FOUND")) return [];
       throw thrown;
     });
@@ -85,10 +84,7 @@ export class GroupMirror {
       shouldMove({ wanted: offset, present: present.get(`${topic}/${partition}`), copied: this.#copied.get(group)?.get(key) }),
     );
     try {
-      const outcomes = await at("target", copier.setGroupPositions(group, moved));
-      // If the retention of the target has passed a position, the group begins at the first record there anyway.
-      const failed = outcomes.find(({ error }) => error !== undefined && error.reason !== "OFFSET_OUT_OF_RANGE")?.error;
-      if (failed !== undefined) throw new QuireError(failed.reason, `target: ${failed.message}`, { cause: failed });
+      await at("target", source.groups.setInTarget(group, moved));
       return true;
     } catch (thrown) {
       if (!hasReason(thrown, "GROUP_NOT_EMPTY")) throw thrown;

@@ -4,12 +4,13 @@ import type { Clock } from "../../base/ports.js";
 import type { Slots } from "../../base/slots.js";
 import type { Quire } from "../../client/index.js";
 import type { Findings } from "./findings.js";
+import type { MirrorSource } from "./mirror-source.js";
 import type { TopicChoice } from "./topic-choice.js";
 
 export type Side = "source" | "target";
 
 export interface MirrorContext {
-  readonly source: Quire;
+  readonly source: MirrorSource;
   readonly target: Quire;
   readonly choice: TopicChoice;
   /** Whether the settings of existing copies follow those of their sources. */

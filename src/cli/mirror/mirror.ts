@@ -3,7 +3,8 @@ import { Slots } from "../../base/slots.js";
 import { pause } from "../../client/abortable.js";
 import type { TopicDescription } from "../../client/index.js";
 import { GroupMirror } from "./group-mirror.js";
-import { at, attempt, type MirrorContext } from "./mirror-context.js";
+import { at, attempt, type MirrorContext, sideError } from "./mirror-context.js";
+import type { SourceTopic } from "./mirror-source.js";
 import { mirrorQueues } from "./queue-mirror.js";
 import { createCopy } from "./target-topic.js";
 import { TopicMirror } from "./topic-mirror.js";
@@ -46,8 +47,8 @@ export class Mirror {
    */
   async followTopics(isLast = false): Promise<void> {
     const { source, target, choice, findings } = this.context;
-    const [all, targets] = await Promise.all([at("source", source.topics()), at("target", target.topics())]);
-    const chosen = new Map(all.filter(({ name }) => choice.hasTopic(name)).map((topic) => [topic.name, topic]));
+    const [all, targets] = await Promise.all([at("source", source.topics(choice.hasTopic)), at("target", target.topics())]);
+    const chosen = new Map(all.map((topic) => [topic.name, topic]));
     for (const [name, mirror] of this.topics) {
       if (chosen.has(name)) continue;
       this.#drop(mirror);
@@ -88,7 +89,7 @@ export class Mirror {
     const { source, clock, findings } = this.context;
     const goals: Goal[] = [];
     const addGoals = async (mirror: TopicMirror): Promise<void> => {
-      for (const [partition, end] of await at("source", source.topic(mirror.source.name).offsets("latest"))) goals.push({ mirror, partition, end });
+      for (const [partition, end] of await at("source", source.endOffsets(mirror.source.name))) goals.push({ mirror, partition, end });
     };
     const running = [...this.topics.values()].filter(({ isRunning }) => isRunning);
     await Promise.all(running.map((mirror) => attempt(this.context, `end of ${mirror.source.name}`, () => addGoals(mirror))));
@@ -107,7 +108,8 @@ export class Mirror {
     for (const mirror of this.topics.values()) mirror.stop();
   }
 
-  async #follow(source: TopicDescription, round: Round): Promise<void> {
+  async #follow(source: SourceTopic, round: Round): Promise<void> {
+    if (source.error !== undefined) throw sideError("source", source.error);
     const { target, choice } = this.context;
     const copyName = choice.prefix + source.name;
     let copy = round.byName.get(copyName);
@@ -124,10 +126,10 @@ export class Mirror {
   }
 
   /** Returns the origins of a source topic, or undefined if it must not be copied: it came from the target, or it is too new to tell. */
-  async #originsOf({ name, topicId, createdMs }: TopicDescription, { byId, mayPostpone }: Round): Promise<readonly string[] | undefined> {
+  async #originsOf({ name, topicId, createdMs }: SourceTopic, { byId, mayPostpone }: Round): Promise<readonly string[] | undefined> {
     const { source, choice, findings, clock } = this.context;
     if (byId.has(this.#loops.get(topicId) ?? "")) return undefined;
-    const { origins, endOffset } = await at("source", source.copier().read({ topic: name, topicId, partition: 0 }, 0, { bytesMax: 0 }));
+    const { origins, endOffset } = await at("source", source.read({ topic: name, topicId, partition: 0 }, 0, { bytesMax: 0 }));
     // Only a pattern can match the copies of copies for ever.
     if (choice.named.includes(name)) return origins;
     const original = origins.map((id) => byId.get(id)).find((topic) => topic !== undefined);

@@ -1,7 +1,7 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { formatCount } from "../../base/format.js";
 import { pause } from "../../client/abortable.js";
-import type { CopiedPartition, Copier, ReadCopyOptions, ReadRange } from "../../client/copy/copier.js";
+import type { CopiedPartition, ReadCopyOptions, ReadRange } from "../../client/copy/copier.js";
 import type { CopyWriter } from "../../client/copy/copy-writer.js";
 import { at, type MirrorContext } from "./mirror-context.js";
 
@@ -26,7 +26,6 @@ export class PartitionMirror {
   missed = 0;
   readonly #context: MirrorContext;
   readonly #options: PartitionMirrorOptions;
-  readonly #copier: Copier;
   readonly #subject: string;
   #sourceEnd = 0;
   /** An end of the source that is not copied yet, and when it was first seen. */
@@ -37,7 +36,6 @@ export class PartitionMirror {
     this.writer = options.writer;
     this.#context = context;
     this.#options = options;
-    this.#copier = context.source.copier();
     this.#subject = `${options.source.topic}/${options.source.partition}`;
   }
 
@@ -116,7 +114,7 @@ export class PartitionMirror {
   }
 
   async #read(offset: number, options: ReadCopyOptions): Promise<ReadRange> {
-    const range = await at("source", this.#copier.read(this.source, offset, options));
+    const range = await at("source", this.#context.source.read(this.source, offset, options));
     this.#sourceEnd = Math.max(this.#sourceEnd, range.endOffset);
     if ((this.#oldest?.end ?? 0) <= this.writer.endOffset) this.#oldest = { end: this.#sourceEnd, seenMs: this.#context.clock.monotonicMs() };
     return range;

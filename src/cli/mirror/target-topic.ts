@@ -1,13 +1,15 @@
 /** Creates the copy of a topic, and keeps its partitions and settings like those of the source. */
 import type { Topic, TopicDescription, TopicSettings } from "../../client/index.js";
 import { at, hasReason, type MirrorContext } from "./mirror-context.js";
+import type { SourceTopic } from "./mirror-source.js";
 
 /** Creates the copy with the replicas and quorums of the source, or with the defaults of a target that has too few brokers for them. */
-export async function createCopy({ findings }: MirrorContext, source: TopicDescription, copy: Topic<unknown>): Promise<TopicDescription> {
+export async function createCopy({ findings }: MirrorContext, source: SourceTopic, copy: Topic<unknown>): Promise<TopicDescription> {
   const { partitions, settings, replicas, writeQuorum, readQuorum } = source;
   const options = { partitions, settings, ifNotExists: true };
+  const quorums = writeQuorum === undefined || readQuorum === undefined ? {} : { writeQuorum, readQuorum };
   try {
-    return await at("target", copy.create({ ...options, replicas, writeQuorum, readQuorum }));
+    return await at("target", copy.create({ ...options, replicas, ...quorums }));
   } catch (thrown) {
     if (!hasReason(thrown, "NOT_ENOUGH_BROKERS")) throw thrown;
   }

@@ -1,6 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import type { TopicDescription } from "../../client/index.js";
 import { at, hasReason, type MirrorContext } from "./mirror-context.js";
+import type { SourceTopic } from "./mirror-source.js";
 import { PartitionMirror } from "./partition-mirror.js";
 import { changedSettings } from "./target-topic.js";
 
@@ -19,7 +20,7 @@ export class TopicMirror {
   #halted: QuireError | undefined;
 
   /** @param origins the origins of the source, if it is a copy itself */
-  constructor(context: MirrorContext, source: TopicDescription, copy: TopicDescription, origins: readonly string[]) {
+  constructor(context: MirrorContext, source: SourceTopic, copy: TopicDescription, origins: readonly string[]) {
     this.source = source;
     this.copy = copy;
     this.#context = context;
@@ -32,7 +33,7 @@ export class TopicMirror {
   }
 
   /** Begins to copy the partitions that are not copied yet, and updates the copy. It is changed only after its partitions have shown that it is one. */
-  async follow(source: TopicDescription, copy: TopicDescription): Promise<void> {
+  async follow(source: SourceTopic, copy: TopicDescription): Promise<void> {
     if (this.#halted !== undefined) throw this.#halted;
     if (copy.partitions > source.partitions && this.partitions.length === 0) {
       throw new QuireError(

@@ -57,7 +57,7 @@ export interface Connection {
 }
 
 /** @throws QuireError INVALID_SETTING */
-function timeoutMs(timeout: string): number {
+export function timeoutMs(timeout: string): number {
   const ms = parseDuration(timeout);
   if (ms === undefined || ms < TIMEOUT_MS_MIN || ms > TIMEOUT_MS_MAX) {
     throw new QuireError("INVALID_SETTING", `--timeout ${timeout} is not a duration from 100ms to 10min`);

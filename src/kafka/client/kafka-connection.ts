@@ -1,9 +1,11 @@
 import { connect as connectTcp, isIP, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
-import { hostOf } from "../../base/address.js";
+import { addressProblem, hostOf } from "../../base/address.js";
 import { QuireError } from "../../base/errors.js";
+import { onAbort } from "../../base/on-abort.js";
 import type { Clock, Timer } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
+import { explainTlsError } from "../../wire/tls-failure.js";
 import type { ClientCodec } from "../protocol/api-codec.js";
 import { encodeRequest, LENGTH_BYTES, readResponseBody } from "../protocol/headers.js";
 import { MalformedMessageError } from "../protocol/malformed-message-error.js";
@@ -21,7 +23,11 @@ export interface KafkaConnectionOptions {
   readonly tls?: ConnectionOptions | undefined;
   /** The longest wait for the connection, and for each response. After it the connection is closed. Default: one minute. */
   readonly timeoutMs?: number;
+  /** Replaces `timeoutMs` for responses. */
+  readonly responseMs?: number;
   readonly clock?: Clock;
+  /** Closes the connection. */
+  readonly signal?: AbortSignal;
 }
 
 interface Waiter {
@@ -48,6 +54,10 @@ export class KafkaConnection {
 
   /** @param address `host:port` */
   static async open(address: string, options: KafkaConnectionOptions = {}): Promise<KafkaConnection> {
+    if (options.signal?.aborted === true) throw new QuireError("CANCELLED", "the client is closed");
+    // The address may come from another broker.
+    const problem = addressProblem(address, { portMin: 1 });
+    if (problem !== undefined) throw new QuireError("INVALID_SETTING", `the address ${JSON.stringify(address)} ${problem}`);
     const host = hostOf(address).replace(/^\[|\]$/g, "");
     const port = Number(address.slice(address.lastIndexOf(":") + 1));
     const { tls } = options;
@@ -67,7 +77,15 @@ export class KafkaConnection {
     this.#options = options;
     socket.setNoDelay(true);
     socket.on("data", (chunk: Buffer) => this.#receive(chunk));
-    socket.on("error", (error) => this.#fail(this.#unreachable(`failed: ${error.message}`, error)));
+    socket.on("error", (error) => {
+      const tlsError = options.tls === undefined ? undefined : explainTlsError(address, error, undefined);
+      this.#fail(tlsError ?? this.#unreachable(`failed: ${error.message}`, error));
+    });
+    if (options.signal !== undefined)
+      socket.once(
+        "close",
+        onAbort(options.signal, () => this.close()),
+      );
     this.closed = new Promise((resolve) => socket.once("close", () => resolve(this.#fail(this.#unreachable("was closed by the broker")))));
   }
 
@@ -79,7 +97,7 @@ export class KafkaConnection {
   async send<Request, Response>(api: ClientCodec<Request, Response>, version: number, request: NoInfer<Request>): Promise<Response> {
     const correlationId = this.#write(api, version, request);
     const reader = await new Promise<KafkaReader>((resolve, reject) => {
-      this.#waiters.push({ correlationId, resolve, reject, timer: this.#startTimer(`answer ${api.name}`) });
+      this.#waiters.push({ correlationId, resolve, reject, timer: this.#startTimer(`answer ${api.name}`, this.#options.responseMs) });
     });
     return readResponseBody(api, reader, version);
   }
@@ -145,8 +163,8 @@ export class KafkaConnection {
     waiter.resolve(reader);
   }
 
-  #startTimer(action: string): Timer {
-    const { clock = systemClock, timeoutMs = TIMEOUT_MS } = this.#options;
+  #startTimer(action: string, timeoutMs = this.#options.timeoutMs ?? TIMEOUT_MS): Timer {
+    const { clock = systemClock } = this.#options;
     return clock.after(timeoutMs, () => this.#fail(new QuireError("DEADLINE", `${this.address} did not ${action} within ${timeoutMs} ms`)));
   }
 
