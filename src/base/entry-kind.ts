@@ -31,5 +31,7 @@ export const EntryKind = {
   compactionStep: 15,
   /** Changes to the members and offsets of Kafka's groups. From feature level 7 on. */
   kafkaGroupSteps: 16,
+  /** Changes to Kafka's transactional ids in a coordinator of transactions. From feature level 7 on. */
+  transactionalIds: 17,
 } as const;
 export type EntryKindCode = (typeof EntryKind)[keyof typeof EntryKind];

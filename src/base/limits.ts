@@ -128,6 +128,8 @@ export const transactionLimits = {
   producersPerCoordinator: 10_000,
   /** Maximum number of committed transactions of one coordinator whose markers are not in all participants yet. */
   committingPerCoordinator: 50_000,
+  /** Maximum size of a transactional id of Kafka's clients. */
+  transactionalIdBytes: 1_024,
   /** Maximum number of open transactions in a list. */
   listed: 100,
 } as const;

@@ -137,7 +137,8 @@ function checkHeader(batch: OfferedBatch): Omit<RecordBatchHeader, "recordCount"
     refuse("INVALID_FIELD", "producer_id", "producer_epoch or base_sequence is set, but producer_id is not; set producer_id, or none of the three fields");
   }
   const sequenceEnd = baseSequence + batch.recordCount;
-  if (producerId !== 0 && sequenceEnd > limits.sequenceMax) {
+  // Kafka's sequences continue at 0.
+  if (producerId !== 0 && batch.kafka === undefined && sequenceEnd > limits.sequenceMax) {
     refuse(
       "INVALID_FIELD",
       "base_sequence",

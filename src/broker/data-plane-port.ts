@@ -146,6 +146,8 @@ export interface DataPlane extends GroupOffsets, Copies {
    * @throws QuireError THROTTLED if `inflightBytes` has reached `inflightBytesMax`; `done` is then not called
    */
   produce(request: ProduceRequest, done: (outcome: ProduceResult | Error) => void): Term | undefined;
+  /** Like `produce`, for a Kafka batch in the open transaction of a transactional id. Reports THROTTLED to `done`. */
+  produceInTransaction(request: ProduceRequest, transactionalId: string, done: (outcome: ProduceResult | Error) => void): void;
   /** The total size of the batches that are being written. New batches are admitted only while this size is below `inflightBytesMax`. */
   readonly inflightBytes: number;
   readonly inflightBytesMax: number;

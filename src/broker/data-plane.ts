@@ -29,6 +29,7 @@ import { LocalGroupOffsets } from "./group-offsets/local-group-offsets.js";
 import { InflightBytes } from "./inflight-bytes.js";
 import { defaultKafkaGroupSettings, type KafkaGroupSettings } from "./kafka-groups/kafka-groups-port.js";
 import { LocalKafkaGroups } from "./kafka-groups/local-kafka-groups.js";
+import { produceInTransaction } from "./kafka-transactions/produce-in-transaction.js";
 import { confirmedRange, type ListedOffset, largestTimestamp, listOffset } from "./list-offsets.js";
 import { LocalReader } from "./local-reader.js";
 import { ModuleLeaderships } from "./module-leaderships.js";
@@ -37,6 +38,7 @@ import type { ModuleServices } from "./partition-module.js";
 import { TrafficCounters } from "./partition-traffic.js";
 import { PartitionWatch } from "./partition-watch.js";
 import { type ProduceOptions, produce } from "./produce.js";
+import { RefusedBatches } from "./producers/refused-batches.js";
 import { LocalQueues } from "./queues/local-queues.js";
 import type { QueueOptions } from "./queues/queue-services.js";
 import { ReadMetrics } from "./read-metrics.js";
@@ -98,7 +100,7 @@ export class LocalDataPlane implements DataPlane {
     this.#groupOffsets = new LocalGroupOffsets({ ...shared, groups });
     this.transactions = new LocalTransactions({ ...options, ...this.#confirm, groupOffsets: this.#groupOffsets, queues: this.queues });
     this.kafkaGroups = new LocalKafkaGroups({ ...options, ...this.#confirm, settings: options.kafkaGroupSettings ?? defaultKafkaGroupSettings });
-    const modules = { queues: this.queues, transactions: this.transactions };
+    const modules = { queues: this.queues, transactions: this.transactions, refusedBatches: new RefusedBatches(clock) };
     const room = { hasRoom, hasRoomAt, isAlive: (broker: NodeId) => view.isAlive(broker) };
     const commitSeconds = metrics.histogram("quire_commit_duration_seconds", {});
     this.#produce = { ...shared, ...room, ...modules, inflight: this.#inflight, recordBytesMax, batchBytesMax, commitSeconds, records: options.records };
@@ -122,6 +124,10 @@ export class LocalDataPlane implements DataPlane {
 
   produce(request: ProduceRequest, done: (outcome: ProduceResult | Error) => void): Term | undefined {
     return produce(this.#produce, request, done);
+  }
+
+  produceInTransaction(request: ProduceRequest, transactionalId: string, done: (outcome: ProduceResult | Error) => void): void {
+    produceInTransaction(this.#produce, request, transactionalId, done);
   }
 
   fetch(request: FetchRequest, signal: AbortSignal): Promise<FetchResult> {

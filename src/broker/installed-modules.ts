@@ -7,13 +7,13 @@ import { producersModule } from "./producers/producers-module.js";
 import { queuesModule } from "./queues/queues-module.js";
 import { transactionModules } from "./transactions/transaction-modules.js";
 
-/** All partition modules. Their sections in partition snapshots have this order. */
+/** All partition modules. Their sections in partition snapshots have this order, and they apply an entry in this order. */
 export const installedModules: readonly PartitionModule[] = [
   producersModule,
   groupOffsetsModule,
   queuesModule,
+  kafkaGroupsModule,
   ...transactionModules,
   copiesModule,
   ...compactionModules,
-  kafkaGroupsModule,
 ];

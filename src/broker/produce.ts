@@ -16,6 +16,7 @@ import type { Expiring, Slot } from "./deadlines.js";
 import type { InflightBytes } from "./inflight-bytes.js";
 import type { ModuleLeaderships } from "./module-leaderships.js";
 import type { TrafficCounters } from "./partition-traffic.js";
+import type { RefusedBatches } from "./producers/refused-batches.js";
 import { type Admission, type PendingBatch, SequenceCheck } from "./producers/sequence-check.js";
 import type { IndexedBatch, JobIntake } from "./queues/leader/job-intake.js";
 import type { LocalQueues } from "./queues/local-queues.js";
@@ -23,6 +24,7 @@ import type { RecordCodec } from "./queues/record-codec.js";
 import type { ReadPace } from "./read-pace.js";
 import { checkTransactional } from "./transactions/check-transactional.js";
 import type { LocalTransactions } from "./transactions/local-transactions.js";
+import type { AdmittedTransaction } from "./transactions/transactions-port.js";
 
 export interface ProduceOptions extends ConfirmOptions {
   readonly inflight: InflightBytes;
@@ -32,6 +34,7 @@ export interface ProduceOptions extends ConfirmOptions {
   readonly leaderships: ModuleLeaderships;
   readonly queues: Pick<LocalQueues, "hasGroups" | "intake" | "batchProposed">;
   readonly transactions: Pick<LocalTransactions, "participant">;
+  readonly refusedBatches: RefusedBatches;
   readonly records: Pick<RecordCodec, "cursor">;
   readonly commitSeconds: Histogram;
   readonly recordBytesMax: number;
@@ -67,13 +70,16 @@ interface Refused {
 /**
  * Checks the leadership, the batch, its sequence, disk space and memory, and then proposes the batch. If an idempotent producer repeats a recent batch, the
  * batch is not appended again, and the answer is the outcome of the original.
+ *
+ * @param transaction the transaction of a Kafka batch. The frame gets its epoch in place of the producer's.
  */
-export function produce(options: ProduceOptions, request: ProduceRequest, answer: Done): Term | undefined {
+export function produce(options: ProduceOptions, request: ProduceRequest, answer: Done, transaction?: AdmittedTransaction): Term | undefined {
   let admitted: Admitted;
   try {
-    admitted = admit(options, request);
+    admitted = admit(options, request, transaction);
   } catch (thrown) {
     if (thrown instanceof InvariantError) throw thrown;
+    noteRefusal(options, request);
     answer(toQuireError(thrown));
     return undefined;
   }
@@ -87,6 +93,7 @@ export function produce(options: ProduceOptions, request: ProduceRequest, answer
     done(request.acks === "none" ? unconfirmed(term) : withDuplicates({ baseOffset, term, replicasOnDisk: configuration.w }, duplicates));
     return term;
   }
+  if (options.inflight.bytes >= options.inflight.max) noteRefusal(options, request);
   options.inflight.take(request.batch.body.length);
   if (admission.kind === "refused") {
     refuse(options, request, { replica, why: admission.why }, done);
@@ -115,6 +122,10 @@ function refuse(options: ProduceOptions, request: ProduceRequest, { replica, why
   );
 }
 
+function noteRefusal({ refusedBatches }: ProduceOptions, request: ProduceRequest): void {
+  if (request.batch.kafka !== undefined && request.batch.producerId !== 0) refusedBatches.add(request);
+}
+
 const withParticipant =
   (done: Done, { replicaSetId }: Replica): Done =>
   (outcome) =>
@@ -130,7 +141,7 @@ const unconfirmed = (term: Term): ProduceResult => ({ baseOffset: offset(-1), te
 const withDuplicates = (result: ProduceResult, duplicates: readonly Duplicate[] | undefined): ProduceResult =>
   duplicates === undefined || duplicates.length === 0 ? result : { ...result, duplicates };
 
-function admit(options: ProduceOptions, request: ProduceRequest): Admitted {
+function admit(options: ProduceOptions, request: ProduceRequest, transaction: AdmittedTransaction | undefined): Admitted {
   const { partitions } = options;
   if (request.isTransactional === true) checkTransactional(request);
   // Sequences and job ids can be checked only after all entries of earlier leaders are applied.
@@ -149,8 +160,10 @@ function admit(options: ProduceOptions, request: ProduceRequest): Admitted {
     batchBytesMax: Math.min(options.batchBytesMax, topic.settings.batchBytesMax),
   });
   if (request.isTransactional === true) options.transactions.participant(request, replica);
+  const firstEpoch = transaction?.firstEpoch ?? batch.producerEpoch;
+  if (transaction !== undefined) Object.assign(batch, { producerEpoch: transaction.epoch });
   const sequences = batch.producerId === 0 ? undefined : options.leaderships.of(replica, SequenceCheck);
-  const admission = sequences === undefined ? ({ kind: "next" } as const) : admissionOf(sequences, batch);
+  const admission = sequences === undefined ? ({ kind: "next" } as const) : admissionOf(options, request, { sequences, batch, firstEpoch });
   const intake = request.jobs && options.queues.intake(replica);
   if (admission.kind !== "next") return { replica, batch, sequences, admission, intake, indexed: undefined };
   if (compactionOf(topic.settings) !== undefined) checkKeys(request, options.records);
@@ -177,9 +190,13 @@ function checkPriority({ inflight, queues }: ProduceOptions, { topic, jobs = [] 
 }
 
 /** @throws QuireError NOT_READY */
-function admissionOf(sequences: SequenceCheck, batch: RecordBatchHeader): Admission | Refused {
+function admissionOf(
+  { refusedBatches }: ProduceOptions,
+  request: ProduceRequest,
+  { sequences, batch, firstEpoch }: { sequences: SequenceCheck; batch: RecordBatchHeader; firstEpoch: number },
+): Admission | Refused {
   try {
-    return sequences.admit(batch);
+    return request.batch.kafka === undefined ? sequences.admit(batch) : sequences.admitKafka(batch, firstEpoch, () => refusedBatches.precedes(request));
   } catch (thrown) {
     if (thrown instanceof QuireError && thrown.retry === "never") return { kind: "refused", why: thrown };
     throw thrown;

@@ -107,14 +107,12 @@ export class KafkaGroupCoordinator {
     return this.#putOffsets({ kind: "commit", group: groupId, offsets, nowMs: this.#nowMs() });
   }
 
-  /** Like `commitOffsets`, but the offsets count only when `endTransaction` commits them. */
+  /** Like `commitOffsets`, but the offsets count only when the marker of the transaction commits them. */
   holdOffsets({ producerId, epoch }: TransactionId, groupId: string, offsets: readonly OffsetToCommit[]): Promise<Refusal | undefined> {
-    return this.#putOffsets({ kind: "hold", producerId, epoch, group: groupId, offsets, nowMs: this.#nowMs() });
-  }
-
-  /** Has no effect if the transaction holds nothing. */
-  async endTransaction({ producerId, epoch }: TransactionId, commit: boolean): Promise<void> {
-    await this.#write({ kind: "end", producerId, epoch, commit });
+    const held = this.#putOffsets({ kind: "hold", producerId, epoch, group: groupId, offsets, nowMs: this.#nowMs() });
+    // Markers have another writer, and must not overtake the hold.
+    this.#writer.flush();
+    return held;
   }
 
   /** Resolves when the state includes every commit that any coordinator has acknowledged before the call. */

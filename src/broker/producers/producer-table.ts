@@ -1,10 +1,12 @@
 import { assert, assertSafeInteger } from "../../base/assert.js";
+import { BodyFormat } from "../../base/frame.js";
 import { type Offset, offset } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import { decodeProducersEntry, type ProducersEntry } from "../../base/producers-entry.js";
 import type { RecordBatchHeader } from "../../base/record-batch.js";
 import { EntryKind, type Frame } from "../../replica/replica-ports.js";
 import type { ModuleState } from "../partition-module.js";
+import { kafkaSequenceAfter } from "./kafka-sequences.js";
 
 /** The fields of a committed batch that are needed to answer a retry. */
 export interface WrittenBatch {
@@ -15,7 +17,7 @@ export interface WrittenBatch {
 
 export interface ProducerState {
   readonly epoch: number;
-  /** The newest batches of this epoch, oldest first, without a gap: at least one, at most `limits.producerBatchesKept`. */
+  /** The newest batches of this epoch or Kafka instance, oldest first, without a gap: at least one, at most `limits.producerBatchesKept`. */
   readonly batches: readonly WrittenBatch[];
   /** The time of the first `producers` entry after the newest batch; 0 before that entry. */
   readonly idleSinceMs: number;
@@ -60,16 +62,22 @@ export class ProducerTable implements ModuleState {
     return this.#producers;
   }
 
-  apply({ kind, batch, baseOffset, body }: Frame): void {
-    if (kind === EntryKind.records) this.addBatch(batch, baseOffset);
+  apply({ kind, batch, baseOffset, body, isTransactional, bodyFormat }: Frame): void {
+    if (kind === EntryKind.records) this.addBatch(batch, baseOffset, isTransactional && bodyFormat === BodyFormat.kafkaBatch);
     else this.advanceTime(decodeProducersEntry(body));
   }
 
-  /** Adds a committed batch. It is not checked here, because the leader has checked it at admission. */
-  addBatch({ producerId, producerEpoch, baseSequence, recordCount }: RecordBatchHeader, baseOffset: Offset): void {
+  /**
+   * Adds a committed batch. It is not checked here, because the leader has checked it at admission.
+   *
+   * @param spansEpochs true for a Kafka transaction, which has an epoch of its own but continues the sequences of the previous one
+   */
+  addBatch({ producerId, producerEpoch, baseSequence, recordCount }: RecordBatchHeader, baseOffset: Offset, spansEpochs = false): void {
     const known = this.#producers.get(producerId);
     const written: WrittenBatch = { baseSequence, recordCount, baseOffset };
-    const kept = known?.epoch === producerEpoch ? known.batches.slice(1 - limits.producerBatchesKept) : [];
+    const continues =
+      known?.epoch === producerEpoch || (spansEpochs && known !== undefined && baseSequence === kafkaSequenceAfter(known.batches.at(-1) as WrittenBatch));
+    const kept = continues ? known.batches.slice(1 - limits.producerBatchesKept) : [];
     const state = { epoch: producerEpoch, batches: kept.concat(written), idleSinceMs: 0 };
     // A producer that is already the last one is not moved. If it is the only one, moving it would make V8 reallocate the map for each batch.
     if (producerId !== this.#last) this.#producers.delete(producerId);

@@ -5,9 +5,14 @@ import { encodeProducersEntry } from "../../base/producers-entry.js";
 import type { RecordBatchHeader } from "../../base/record-batch.js";
 import { type Committed, EntryKind } from "../../replica/replica-ports.js";
 import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition-module.js";
+import { AbortedOffsets } from "../transactions/participant/aborted-offsets.js";
+import { isAtOrBefore, kafkaSequenceAfter } from "./kafka-sequences.js";
 import { type ProducerState, ProducerTable, sequenceAfter, type WrittenBatch } from "./producer-table.js";
 
 type Outcome = Committed | Error;
+type Sequences = Pick<WrittenBatch, "baseSequence" | "recordCount">;
+
+const hasSameSequences = (a: Sequences, b: Sequences): boolean => a.baseSequence === b.baseSequence && a.recordCount === b.recordCount;
 
 /** A batch that this leader has proposed and not applied yet. */
 export interface PendingBatch {
@@ -82,6 +87,30 @@ export class SequenceCheck implements ModuleLeadership {
     return { kind: "next" };
   }
 
+  /**
+   * Like `admit`, by Kafka's rules.
+   *
+   * @param firstEpoch the epoch in which the producer's sequences have begun: that of the batch, or that of an earlier transaction of the same instance
+   * @param followsRefused whether an earlier batch was refused; asked only if the producer is unknown
+   */
+  admitKafka(batch: RecordBatchHeader, firstEpoch: number, followsRefused: () => boolean): Admission {
+    const { producerId, producerEpoch, baseSequence } = batch;
+    const known = this.#table.get(producerId);
+    const pending = this.#pending.get(producerId)?.at(-1);
+    const current = pending?.epoch ?? known?.epoch;
+    const newest = Math.max(this.#services.producerEpoch(producerId) ?? 0, current ?? 0);
+    if (producerEpoch < newest) throw this.#fenced(batch, newest);
+    if (current === undefined) {
+      if (followsRefused()) throw this.#refusal("OUT_OF_ORDER_SEQUENCE", batch, "an earlier batch was refused; send that one first", {});
+      return { kind: "next" };
+    }
+    const last = current < firstEpoch ? undefined : (pending ?? known?.batches.at(-1));
+    const next = last === undefined ? 0 : kafkaSequenceAfter(last);
+    if (baseSequence !== next) return this.#repeatedInKafka(batch, firstEpoch, next);
+    if (pending?.isPlaced === false) throw this.#notYet(batch);
+    return { kind: "next" };
+  }
+
   /** Registers a batch that was admitted as `next`. Call this before the batch is proposed. */
   begin({ producerId, producerEpoch, baseSequence, recordCount }: RecordBatchHeader): PendingBatch {
     const isNew = this.#table.get(producerId) === undefined && !this.#isPending(producerId);
@@ -152,8 +181,7 @@ export class SequenceCheck implements ModuleLeadership {
   }
 
   #repeated(batch: RecordBatchHeader, known: ProducerState | undefined): Admission {
-    const isSame = (other: Pick<WrittenBatch, "baseSequence" | "recordCount">): boolean =>
-      other.baseSequence === batch.baseSequence && other.recordCount === batch.recordCount;
+    const isSame = (other: Sequences): boolean => hasSameSequences(other, batch);
     const pending = (this.#pending.get(batch.producerId) ?? []).filter(({ epoch }) => epoch === batch.producerEpoch);
     const pendingOriginal = pending.find(isSame);
     if (pendingOriginal !== undefined) return { kind: "pending", original: pendingOriginal };
@@ -162,6 +190,20 @@ export class SequenceCheck implements ModuleLeadership {
     const oldest = known?.batches[0] ?? pending[0];
     if (oldest !== undefined && sequenceAfter(batch) <= oldest.baseSequence) throw this.#forgotten(batch, oldest.baseSequence);
     throw this.#different(batch);
+  }
+
+  /** Kafka's clients treat DUPLICATE_SEQUENCE as a success, so only a batch that was written gets it. */
+  #repeatedInKafka(batch: RecordBatchHeader, firstEpoch: number, next: number): Admission {
+    const known = this.#table.get(batch.producerId);
+    const written = known !== undefined && known.epoch >= firstEpoch ? known.batches : [];
+    const pending = this.#pending.get(batch.producerId)?.find((other) => other.epoch === batch.producerEpoch && hasSameSequences(other, batch));
+    if (pending !== undefined) return { kind: "pending", original: pending };
+    const original = written.find((other) => hasSameSequences(other, batch));
+    const oldest = written.length === limits.producerBatchesKept ? written[0] : undefined;
+    // A client may use the sequences of an aborted batch again if it got no answer for it. The offset of the original would hide the loss of the new records.
+    if (original !== undefined && this.#partition.states.find(AbortedOffsets)?.has(original.baseOffset) !== true) return { kind: "written", original };
+    if (oldest !== undefined && isAtOrBefore(kafkaSequenceAfter(batch), oldest.baseSequence)) throw this.#forgotten(batch, oldest.baseSequence);
+    throw this.#gap(batch, next);
   }
 
   #fenced(batch: RecordBatchHeader, current: number): QuireError {

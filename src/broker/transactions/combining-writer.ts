@@ -69,11 +69,12 @@ export class CombiningWriter<Step, Result> {
     const { clock } = this.#services;
     if (this.#isScheduled) return;
     this.#isScheduled = !mayLinger;
-    if (mayLinger) this.#lingering ??= clock.after(LINGER_MS, () => this.#flush());
-    else clock.soon(() => this.#flush());
+    if (mayLinger) this.#lingering ??= clock.after(LINGER_MS, () => this.flush());
+    else clock.soon(() => this.flush());
   }
 
-  #flush(): void {
+  /** Proposes the waiting steps now, so that they precede all steps that other writers of this log get later. */
+  flush(): void {
     this.#isScheduled = false;
     this.#lingering?.cancel();
     this.#lingering = undefined;

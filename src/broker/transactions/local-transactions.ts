@@ -6,6 +6,8 @@ import type { ReplicaSetId } from "../../base/ids.js";
 import { metadataBehind, metadataNotRead, transactionsNotEnabled } from "../../base/refusals.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
+import type { KafkaCoordinator } from "../kafka-transactions/kafka-coordinator.js";
+import { TransactionalIds } from "../kafka-transactions/transactional-ids.js";
 import { findState } from "../partition-state.js";
 import { Coordinator } from "./coordinator/coordinator.js";
 import { CoordinatorState } from "./coordinator/coordinator-state.js";
@@ -53,6 +55,11 @@ export class LocalTransactions {
     return this.#participantOf(at, replica);
   }
 
+  /** Kafka's clients find their coordinator themselves, so their requests are never forwarded. @throws QuireError the errors of a partition that this broker does not serve */
+  kafkaCoordinator(at: TopicPartition): KafkaCoordinator {
+    return this.#coordinator(at).kafka;
+  }
+
   /** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
   checkEnabled(): void {
     const { featureLevel, ready, self } = this.#services.view;
@@ -79,6 +86,8 @@ export class LocalTransactions {
         return await this.#coordinator(request).pause(request.pauseMs);
       case "resume":
         return await this.#coordinator(request).resume();
+      case "admit":
+        return await this.kafkaCoordinator(request).admit(request);
       case "hold-offset":
         return await this.#participant(request).holdOffset(request);
       case "hold-jobs":
@@ -120,7 +129,7 @@ export class LocalTransactions {
     const participant = this.#participant(request);
     // The topic was deleted and created again, and one of the two brokers does not know it yet.
     if (participant.replica.replicaSetId !== request.participant) throw metadataBehind(this.#services.view.self, request.topic);
-    await participant.mark(request, request.commit);
+    await participant.mark(request, request.commit, request.isAwaited);
   }
 
   #participant(at: TopicPartition): Participant {
@@ -165,7 +174,7 @@ export class LocalTransactions {
     this.#unplaced.delete(id);
     if (replica?.serving !== true) return;
     const isParticipant = findState(replica, OpenTransactions)?.isEmpty === false;
-    const isCoordinator = findState(replica, CoordinatorState)?.isEmpty === false;
+    const isCoordinator = findState(replica, CoordinatorState)?.isEmpty === false || findState(replica, TransactionalIds)?.isEmpty === false;
     if (!isParticipant && !isCoordinator) return;
     const found = view.partitionOf(id);
     if (found === undefined) return void this.#unplaced.add(id);

@@ -3,6 +3,7 @@ import type { QuireError } from "../../base/errors.js";
 import type { Term } from "../../base/ids.js";
 import type { TransactionId } from "../../base/transaction-id.js";
 import type { TopicPartition } from "../../cluster/view.js";
+import type { KafkaProducer } from "../kafka-transactions/id-steps.js";
 
 /** An instance of a named producer: the id of the name, and the first epoch of the instance. */
 export interface NamedInstance {
@@ -49,6 +50,13 @@ export interface JobsProgress {
   readonly offsets: readonly number[];
 }
 
+/** The open transaction of a Kafka producer. */
+export interface AdmittedTransaction {
+  readonly epoch: number;
+  /** The epoch of the first transaction of the producer's instance. */
+  readonly firstEpoch: number;
+}
+
 /** A participant is a partition that takes part in a transaction. Its number is the id of its replica set, which a new topic of the same name does not have. */
 interface Requests {
   /** For the coordinator. */
@@ -61,11 +69,14 @@ interface Requests {
   /** Both return a text that changes with the term and with every commit. From feature level 6 on. */
   pause(request: { readonly pauseMs: number }): string;
   resume(request: object): string;
+  /** The question of a participant before the first write of a Kafka producer's transaction. From feature level 7 on. */
+  admit(request: KafkaProducer & { readonly participant: number }): AdmittedTransaction;
 
   /** For a participant. */
   "hold-offset"(request: TransactionId & OffsetProgress): Held;
   "hold-jobs"(request: TransactionId & JobsProgress): Held;
-  marker(request: TransactionId & { readonly participant: number; readonly commit: boolean }): null;
+  /** `isAwaited` says that the next transaction of the producer waits for the marker. */
+  marker(request: TransactionId & { readonly participant: number; readonly commit: boolean; readonly isAwaited?: boolean | undefined }): null;
 }
 
 export type RequestKind = keyof Requests;

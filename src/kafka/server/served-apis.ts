@@ -1,4 +1,5 @@
 import { dataApis } from "../data/data-apis.js";
+import { transactionApis } from "../transactions/transaction-apis.js";
 import type { KafkaEdge, ServedApi } from "./api.js";
 import { metadataApis } from "./metadata-apis.js";
 
@@ -7,4 +8,5 @@ export const servedApis = (edge: KafkaEdge): ServedApi[] => [
   // One line for each area.
   ...dataApis(edge),
   ...metadataApis(edge),
+  ...transactionApis(edge),
 ];

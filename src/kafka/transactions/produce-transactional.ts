@@ -2,13 +2,24 @@ import { QuireError } from "../../base/errors.js";
 import type { ProduceRequest, ProduceResult } from "../../broker/data-plane-port.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
 
-/** Refuses a batch with the transactional flag, because no transaction can be open without the requests that begin one. */
+/** Writes a batch with the transactional flag. Calls `done` exactly once, possibly before it returns. The batches of a producer keep their order. */
 export function produceTransactional(
-  _edge: KafkaEdge,
-  _transactionalId: string | null,
-  _request: ProduceRequest,
-  _call: KafkaCall,
+  { routing }: KafkaEdge,
+  transactionalId: string | null,
+  request: ProduceRequest,
+  call: KafkaCall,
   done: (outcome: ProduceResult | Error) => void,
 ): void {
-  done(new QuireError("INVALID_TRANSACTION", "the batch belongs to no open transaction"));
+  if (transactionalId === null || request.batch.producerId === 0) {
+    done(new QuireError("INVALID_TRANSACTION", "a batch of a transaction needs a producer id, and its request a transactional id; set transactional.id"));
+    return;
+  }
+  const write = (): void => routing.dataPlane.produceInTransaction({ ...request, isTransactional: true }, transactionalId, done);
+  if (call.permissions?.allows({ operation: "write", resource: "producer", name: transactionalId }) ?? true) write();
+  else call.may("write", "producer", transactionalId).then((isAllowed) => (isAllowed ? write() : done(denied(transactionalId))), done);
 }
+
+const denied = (name: string): QuireError =>
+  new QuireError("PERMISSION_DENIED", `the transactional id ${JSON.stringify(name)} needs the permission to write on the producer of that name`, {
+    details: { operation: "write", resource: "producer", name },
+  });

@@ -98,6 +98,7 @@ function toAskLeader(request: TransactionRequest, lookup: Lookup): Permission[] 
       return onQueue("read", request);
     case "hold-jobs":
       return onQueue("read", queueOf(lookup, request.group));
+    case "admit":
     case "outcome":
     case "marker":
       return BROKERS_ONLY;

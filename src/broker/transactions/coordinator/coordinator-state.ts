@@ -139,7 +139,7 @@ export class CoordinatorState implements ModuleState {
 }
 
 /** Producer ids are easy to guess. Another user could otherwise commit a part of a transaction. */
-export const isForeign = (producer: Registration | undefined, user: string | undefined): boolean =>
+export const isForeign = (producer: Pick<Registration, "owner"> | undefined, user: string | undefined): boolean =>
   user !== undefined && producer?.owner !== undefined && producer.owner !== user;
 
 /** Removes the expired items, and the oldest one if the map is full. */

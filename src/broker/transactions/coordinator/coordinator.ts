@@ -6,12 +6,14 @@ import { transactionLimits } from "../../../base/limits.js";
 import { type TransactionId, transactionName } from "../../../base/transaction-id.js";
 import type { TopicPartition } from "../../../cluster/view.js";
 import type { Replica } from "../../../replica/replica-ports.js";
+import { KafkaCoordinator } from "../../kafka-transactions/kafka-coordinator.js";
+import { TransactionalIds } from "../../kafka-transactions/transactional-ids.js";
 import { PartitionState } from "../../partition-state.js";
 import { CombiningWriter } from "../combining-writer.js";
 import type { TransactionServices } from "../transaction-services.js";
 import type { NamedInstance, Registration, TransactionAnswer, TransactionRequest } from "../transactions-port.js";
 import { CommitPause } from "./commit-pause.js";
-import { CoordinatorState, type CoordinatorStep, type Decision, isForeign, type RegisteredProducer } from "./coordinator-state.js";
+import { type Committing, CoordinatorState, type CoordinatorStep, type Decision, isForeign, type RegisteredProducer } from "./coordinator-state.js";
 import { fenced, refusalOf } from "./decision-errors.js";
 import type { MarkerSender } from "./marker-sender.js";
 
@@ -22,7 +24,9 @@ const COMPLETED_PER_STEP = 5_000;
 /** One partition of the coordinator topic during one term in which this broker leads it. */
 export class Coordinator {
   readonly term: Term;
+  readonly kafka: KafkaCoordinator;
   readonly #replica: Replica;
+  readonly #kafkaIds: TransactionalIds;
   readonly #state: CoordinatorState;
   readonly #services: TransactionServices;
   readonly #markers: MarkerSender;
@@ -47,6 +51,12 @@ export class Coordinator {
     this.#pause = new CommitPause(services.deadlines);
     this.#writer = new CombiningWriter({ at, replica, kind: EntryKind.coordinatorSteps, state: this.#state }, services);
     this.#deliverAll();
+    this.#kafkaIds = replica.machine.stateOf(TransactionalIds);
+    const host = { at, replica, state: this.#kafkaIds, pause: this.#pause, isLed: () => this.isLed };
+    this.kafka = new KafkaCoordinator(
+      { ...host, sendMarkers: (each, done) => this.#send(each, { commit: each.isCommitted === true, isAwaited: true }, done) },
+      services,
+    );
   }
 
   get isLed(): boolean {
@@ -70,12 +80,16 @@ export class Coordinator {
   }
 
   describe(producerId: number): TransactionAnswer<"describe"> {
+    const id = this.#kafkaIds.ofProducer(producerId);
+    if (id !== undefined) return { description: id.transactionalId, timeoutMs: id.timeoutMs };
     const producer = this.#state.producers.get(producerId);
     return producer === undefined ? null : { description: producer.description, timeoutMs: producer.timeoutMs };
   }
 
   /** Resolves with whether the transaction is committed. @throws QuireError TRANSACTION_ABORTED, PRODUCER_FENCED, PRODUCER_NOT_FOUND, INVALID_FIELD, PERMISSION_DENIED */
-  async end({ producerId, epoch, commit, participants, user }: TransactionRequest<"end">): Promise<boolean> {
+  async end(request: TransactionRequest<"end">): Promise<boolean> {
+    const { producerId, epoch, commit, participants, user } = request;
+    if (this.#kafkaIds.ofProducer(producerId) !== undefined) return await this.kafka.abort(request);
     const id = { producerId, epoch };
     if (commit && this.#pause.ended !== undefined) await this.#pause.ended;
     if (commit) this.#pause.admitted += 1;
@@ -93,7 +107,9 @@ export class Coordinator {
    * Answers a participant. The state of a replaced leader is enough for a decision, because decisions never change. An undecided transaction is aborted only
    * through the log, which orders the abort and a concurrent commit.
    */
-  async outcome({ producerId, epoch, participant, openMs }: TransactionRequest<"outcome">): Promise<TransactionAnswer<"outcome">> {
+  async outcome(request: TransactionRequest<"outcome">): Promise<TransactionAnswer<"outcome">> {
+    const { producerId, epoch, participant, openMs } = request;
+    if (this.#kafkaIds.ofProducer(producerId) !== undefined) return await this.kafka.outcome(request);
     const name = transactionName({ producerId, epoch });
     const producer = this.#state.producers.get(producerId);
     const isDecided = this.#state.committing.has(name) || epoch < (producer?.nextEpoch ?? 0);
@@ -130,7 +146,7 @@ export class Coordinator {
   /** The empty step follows all commits that the token counts, and proves that no other leader has committed any. */
   async #confirmedToken(): Promise<string> {
     const token = `${this.term}.${this.#pause.admitted}`;
-    await this.#writer.write({ kind: "complete", names: [] });
+    await Promise.all([this.#writer.write({ kind: "complete", names: [] }), this.kafka.settle()]);
     return token;
   }
 
@@ -174,12 +190,18 @@ export class Coordinator {
     const transaction = this.#state.committing.get(name);
     if (transaction === undefined || this.#delivering.has(name)) return;
     this.#delivering.add(name);
-    this.#undelivered += 1;
-    this.#markers.commit(transaction, {
+    this.#send(transaction, { commit: true }, () => {
+      if (this.#completed.push(name) === 1) this.#services.deadlines.add({ expire: () => this.#complete() }, COMPLETE_MS);
+    });
+  }
+
+  #send(transaction: Committing, marker: { readonly commit: boolean; readonly isAwaited?: boolean }, done: () => void): void {
+    if (marker.commit) this.#undelivered += 1;
+    this.#markers.deliver(transaction, marker, {
       isWanted: () => this.isLed,
       done: () => {
-        if (this.#completed.push(name) === 1) this.#services.deadlines.add({ expire: () => this.#complete() }, COMPLETE_MS);
-        if (--this.#undelivered > 0) return;
+        done();
+        if (!marker.commit || --this.#undelivered > 0) return;
         for (const wake of this.#awaitingDelivery) wake();
         this.#awaitingDelivery.clear();
       },

@@ -15,7 +15,9 @@ export interface Delivery {
 
 interface Marker extends TransactionId {
   readonly participant: number;
-  /** Undefined for an abort, whose markers are sent only once. A participant that misses one asks for the outcome. */
+  readonly commit: boolean;
+  readonly isAwaited?: boolean | undefined;
+  /** Undefined if the marker is sent only once. A participant that misses it asks for the outcome. */
   readonly delivery: (Delivery & { missing: number }) | undefined;
 }
 
@@ -33,14 +35,15 @@ export class MarkerSender {
     this.#services = services;
   }
 
-  commit({ producerId, epoch, participants }: Committing, given: Delivery): void {
+  /** Repeats the markers of a decided transaction until all participants have them. */
+  deliver({ producerId, epoch, participants }: Committing, { commit, isAwaited }: Pick<Marker, "commit" | "isAwaited">, given: Delivery): void {
     const delivery = { ...given, missing: participants.length };
     if (participants.length === 0) delivery.done();
-    for (const participant of participants) this.#add({ producerId, epoch, participant, delivery });
+    for (const participant of participants) this.#add({ producerId, epoch, participant, commit, isAwaited, delivery });
   }
 
   abort({ producerId, epoch }: TransactionId, participants: readonly number[]): void {
-    for (const participant of participants) this.#add({ producerId, epoch, participant, delivery: undefined });
+    for (const participant of participants) this.#add({ producerId, epoch, participant, commit: false, delivery: undefined });
   }
 
   close(): void {
@@ -58,14 +61,14 @@ export class MarkerSender {
     const sent: Marker[] = [];
     const requests: TransactionRequest<"marker">[] = [];
     for (const marker of markers) {
-      const { producerId, epoch, participant, delivery } = marker;
+      const { producerId, epoch, participant, commit, isAwaited } = marker;
       const id = replicaSetId(participant);
       const found = view.leader(id) && view.partitionOf(id);
       if (found === undefined) this.#settle(marker, isDeleted(id));
       else {
         sent.push(marker);
         const at = { topic: found.topic.name, partition: found.partition.partition };
-        requests.push({ kind: "marker", ...at, producerId, epoch, participant, commit: delivery !== undefined });
+        requests.push({ kind: "marker", ...at, producerId, epoch, participant, commit, isAwaited });
       }
     }
     askLeaders(requests).forEach((answer, at) => void answer.then((outcome) => this.#settle(sent[at] as Marker, !(outcome instanceof QuireError))));

@@ -5,6 +5,7 @@ import type { GroupOffsetChange } from "../../../base/group-offsets-entry.js";
 import { offset as toOffset } from "../../../base/ids.js";
 import { type TransactionId, transactionName } from "../../../base/transaction-id.js";
 import { GroupOffsetTable } from "../../group-offsets/group-offset-table.js";
+import { StoredGroups } from "../../kafka-groups/stored-groups.js";
 import type { ModuleState, ModuleStates } from "../../partition-module.js";
 import { QueueState } from "../../queues/state/queue-state.js";
 import { decodeSteps } from "../steps-codec.js";
@@ -76,6 +77,7 @@ export class OpenTransactions implements ModuleState {
 
   apply(entry: Frame, logStartOffset: number): void {
     if (entry.kind === EntryKind.records) this.#addBatch(entry);
+    else if (entry.kind === EntryKind.kafkaGroupSteps) this.#openHolders(entry);
     else this.results = decodeSteps<ParticipantStep>(entry.body).map((step) => this.#applyStep(step, entry, logStartOffset));
   }
 
@@ -108,6 +110,11 @@ export class OpenTransactions implements ModuleState {
     if (last?.[1] === entry.baseOffset) last[1] = endOffsetOf(entry);
     else transaction.ranges.push([entry.baseOffset, endOffsetOf(entry)]);
     if (last === undefined) this.#noteRecords(transaction);
+  }
+
+  /** Kafka's groups keep their held offsets themselves, and have already applied the entry. */
+  #openHolders(entry: Frame): void {
+    for (const holder of this.#states.stateOf(StoredGroups).holders.values()) this.#open(holder, entry);
   }
 
   #noteRecords(transaction: OpenTransaction): void {
@@ -181,6 +188,8 @@ export class OpenTransactions implements ModuleState {
       if (isCommitted) this.#commitOffset(held, entry);
     }
     for (const jobs of transaction.jobs) this.#states.stateOf(QueueState).settleHeld(jobs, isCommitted ? "done" : "postponed", entry);
+    const { producerId, epoch } = transaction;
+    this.#states.find(StoredGroups)?.step({ kind: "end", producerId, epoch, commit: isCommitted }, entry.index);
     if (!isCommitted && transaction.ranges.length > 0) this.#abortRecords(transaction, logStartOffset);
     this.observer?.ended(transaction);
   }

@@ -1,17 +1,20 @@
 import { assert, unreachable } from "../../../base/assert.js";
+import { coordinatorOf } from "../../../base/coordinator-topic.js";
 import { EntryKind } from "../../../base/entry-kind.js";
-import { QuireError } from "../../../base/errors.js";
+import { QuireError, type Reason } from "../../../base/errors.js";
 import { type Term, offset as toOffset } from "../../../base/ids.js";
 import { type TransactionId, transactionName } from "../../../base/transaction-id.js";
 import type { TopicPartition } from "../../../cluster/view.js";
 import type { Replica } from "../../../replica/replica-ports.js";
 import { staleGeneration } from "../../group-offsets/group-owners.js";
 import type { LocalGroupOffsets } from "../../group-offsets/local-group-offsets.js";
+import { Admissions, type Admit } from "../../kafka-transactions/admissions.js";
+import type { KafkaProducer } from "../../kafka-transactions/id-steps.js";
 import { PartitionState } from "../../partition-state.js";
 import type { LocalQueues } from "../../queues/local-queues.js";
 import { CombiningWriter } from "../combining-writer.js";
 import type { TransactionServices } from "../transaction-services.js";
-import type { Held, TransactionRequest } from "../transactions-port.js";
+import type { AdmittedTransaction, Held, TransactionRequest } from "../transactions-port.js";
 import { type OpenTransaction, OpenTransactions, type ParticipantObserver } from "./open-transactions.js";
 import type { ParticipantResult, ParticipantStep } from "./participant-steps.js";
 import { offsetIsHeld, untilOffsetFree } from "./until-offset-free.js";
@@ -26,6 +29,8 @@ export interface ParticipantServices extends TransactionServices {
 
 /** The time for which a transaction waits for another one that holds the same offset. */
 const OFFSET_WAIT_MS = 500;
+/** The errors by which a coordinator refuses a write of a Kafka producer. All others mean that it has not answered. */
+const ID_REFUSALS: ReadonlySet<Reason> = new Set(["PRODUCER_FENCED", "PRODUCER_NOT_FOUND", "INVALID_TRANSACTION"]);
 
 /** The transactions of one partition during one term in which this broker leads it. */
 export class Participant implements ParticipantObserver {
@@ -37,6 +42,7 @@ export class Participant implements ParticipantObserver {
   readonly #services: ParticipantServices;
   readonly #state: OpenTransactions;
   readonly #writer: CombiningWriter<ParticipantStep, ParticipantResult>;
+  #admissions: Admissions | undefined;
 
   constructor({ topic, partition }: TopicPartition, replica: Replica, services: ParticipantServices) {
     assert(replica.machine instanceof PartitionState && replica.serving, "a participant is a partition that this broker serves");
@@ -75,11 +81,30 @@ export class Participant implements ParticipantObserver {
    * Writes a marker even if the transaction does not seem to be open, because this leader may have been replaced. Committed records become readable at once:
    * the coordinator keeps its decision until the marker is written. If the transaction holds nothing, nobody waits for the marker, so it lingers.
    */
-  async mark({ producerId, epoch }: TransactionId, commit: boolean): Promise<void> {
+  async mark({ producerId, epoch }: TransactionId, commit: boolean, isAwaited = false): Promise<void> {
+    this.#admissions?.close({ producerId, epoch });
     const transaction = commit ? this.#state.all.get(transactionName({ producerId, epoch })) : undefined;
-    const mayLinger = transaction !== undefined && transaction.offsets.length + transaction.jobs.length === 0;
+    const mayLinger = !isAwaited && transaction !== undefined && transaction.offsets.length + transaction.jobs.length === 0;
     if (transaction !== undefined) this.#reveal(transaction, mayLinger);
     await this.#writer.write({ kind: "marker", producerId, epoch, commit }, { mayLinger });
+  }
+
+  /** Calls `admit` with the open transaction of a Kafka producer, possibly before it returns. See `Admissions`. */
+  admit(producer: KafkaProducer, admit: Admit): void {
+    this.#admissions ??= new Admissions((asking) => this.#askCoordinator(asking));
+    this.#admissions.admit(producer, admit);
+  }
+
+  async #askCoordinator(producer: KafkaProducer): Promise<AdmittedTransaction | QuireError> {
+    const question = { kind: "admit", ...coordinatorOf(producer.producerId), ...producer, participant: this.replica.replicaSetId } as const;
+    const answer = await (this.#services.askLeaders([question])[0] as Promise<AdmittedTransaction | QuireError>);
+    const isAnswered = !(answer instanceof QuireError) || ID_REFUSALS.has(answer.reason);
+    // In another term, the marker may have come and gone without this object.
+    if (isAnswered && this.isLed) return answer;
+    const why = answer instanceof QuireError ? answer.message : "the partition has had an election";
+    return new QuireError("NOT_READY", `${this.at.topic}/${this.at.partition} could not find the transaction; try again in a moment: ${why}`, {
+      retryAfterMs: 20,
+    });
   }
 
   #reveal(transaction: OpenTransaction, hasEnded: boolean): void {
