@@ -144,8 +144,8 @@ export const kafkaGroupLimits = {
   /** Maximum size of the members in a coordinator's memory, including those that are not stored yet. */
   memberBytesPerCoordinator: 16 * MIB,
   membersPerGroup: 2_000,
-  /** Maximum size of the subscriptions and assignments of a classic group. */
-  memberBytesPerGroup: 2 * MIB,
+  /** Maximum size of the members of a classic group, with their subscriptions and assignments in base64. */
+  memberBytesPerGroup: 3 * MIB,
   protocolsPerMember: 32,
   /** Maximum size of one change of a group. */
   stepBytes: 4 * MIB,

@@ -57,6 +57,12 @@ export const settings = {
     doc: "Address at which Kafka's clients reach this broker. Without it, `kafka.listen`; if that has the host 0.0.0.0, with the host of `advertise`.",
   }),
   "kafka.autoCreateTopics": yesOrNo({ default: false, doc: "Whether a missing topic is created, with one partition, when a Kafka client asks for it." }),
+  "kafka.initialRebalanceDelayMs": duration({
+    default: 300,
+    min: 0,
+    max: 60 * SECOND_MS,
+    doc: "The first rebalance of an empty Kafka group waits this long for each further member, so that members that start together share it.",
+  }),
 
   "tls.certFile": file("PEM file with this broker's certificate. With it, all ports use TLS. The files are reloaded when they change."),
   "tls.keyFile": file("PEM file with the private key of `tls.certFile`."),

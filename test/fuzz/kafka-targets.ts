@@ -1,5 +1,6 @@
 /** The parsers of Kafka's protocol. */
 import fc from "fast-check";
+import { assignedPartitions, subscribedTopics } from "../../src/broker/kafka-groups/classic/consumer-bytes.js";
 import { decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription } from "../../src/kafka/protocol/consumer-protocol.js";
 import { encodeRequest, encodeResponse, LENGTH_BYTES, readRequestBody, readRequestHeader, readResponseBody } from "../../src/kafka/protocol/headers.js";
 import { KafkaReader } from "../../src/kafka/protocol/reader.js";
@@ -49,7 +50,11 @@ export const kafkaTargets: readonly Target[] = [
       ...samples(messageOf("ConsumerProtocolSubscription", 3)).map((value) => encodeSubscription(value, 3)),
       ...samples(messageOf("ConsumerProtocolAssignment", 3)).map((value) => encodeAssignment(value, 3)),
     ],
-    parse: (bytes) => decodeSubscription(bytes) ?? decodeAssignment(bytes),
+    parse: (bytes) => [
+      decodeSubscription(bytes) ?? decodeAssignment(bytes),
+      subscribedTopics(bytes.toString("base64")),
+      assignedPartitions(bytes.toString("base64")),
+    ],
     refusals: [],
   },
 ];

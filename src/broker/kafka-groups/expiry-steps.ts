@@ -15,6 +15,9 @@ export interface ExpiryFacts {
   readonly isDeleted: (partition: ReplicaSetId) => boolean;
 }
 
+/** A group without offsets is still listed for this time after its last member has left. */
+const EMPTY_GROUP_MS = 600_000;
+
 type Members = Pick<Membership, "state" | "isIdle" | "subscribedTopics">;
 
 /**
@@ -28,7 +31,10 @@ export function expirySteps(id: string, group: StoredGroup, members: Members | u
     .map(([partition]) => partition);
   const steps: GroupStep[] = [];
   if (partitions.length > 0) steps.push({ kind: "delete-offsets", group: id, partitions, throughIndex: facts.appliedIndex });
-  if (partitions.length === group.offsets.size && group.held.size === 0 && (members?.isIdle ?? true)) steps.push({ kind: "delete", group: id, ifUnused: true });
+  const isEmpty = (members?.isIdle ?? true) && (group.membership?.members.size ?? 0) === 0;
+  const isUnused = isEmpty && partitions.length === group.offsets.size && group.held.size === 0;
+  if (isUnused && (group.membership?.changedMs ?? 0) + Math.min(EMPTY_GROUP_MS, facts.retentionMs) <= facts.nowMs)
+    steps.push({ kind: "delete", group: id, ifUnused: true });
   return steps;
 }
 

@@ -1,5 +1,6 @@
+import { ClassicMembership } from "./classic/classic-membership.js";
 import type { GroupType } from "./kafka-groups-port.js";
 import type { MembershipClass } from "./membership.js";
 
 /** The classes with which a new leader continues the stored groups. */
-export const membershipClasses: { readonly [Type in GroupType]?: MembershipClass } = {};
+export const membershipClasses: { readonly [Type in GroupType]?: MembershipClass } = { classic: ClassicMembership };

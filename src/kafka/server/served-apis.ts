@@ -1,4 +1,5 @@
 import { dataApis } from "../data/data-apis.js";
+import { groupApis } from "../groups/group-apis.js";
 import { transactionApis } from "../transactions/transaction-apis.js";
 import type { KafkaEdge, ServedApi } from "./api.js";
 import { metadataApis } from "./metadata-apis.js";
@@ -7,6 +8,7 @@ import { metadataApis } from "./metadata-apis.js";
 export const servedApis = (edge: KafkaEdge): ServedApi[] => [
   // One line for each area.
   ...dataApis(edge),
+  ...groupApis(edge),
   ...metadataApis(edge),
   ...transactionApis(edge),
 ];
