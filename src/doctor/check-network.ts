@@ -4,7 +4,7 @@ import { toQuireError } from "../base/errors.js";
 import { decodeFoundingRecord } from "../cluster/formation/cluster-membership.js";
 import type { ProbeAnswer } from "../cluster/formation/formation-types.js";
 import type { Config } from "../config/settings.js";
-import { freeAddress } from "../node/addresses.js";
+import { freeAddress, kafkaAddresses } from "../node/addresses.js";
 import type { Identity } from "../storage/identity.js";
 import { type Finding, ok, problem, refusal, shellWord, warning } from "./finding.js";
 import { type Probe, whyUnreachable, whyUnresolved } from "./probe-broker.js";
@@ -29,9 +29,12 @@ export const peerAddressOf = ({ peerAdvertise, peers, nodeId, peerListen }: Conf
 
 export async function checkOwnAddresses(config: Config, isRunning: boolean): Promise<Finding[]> {
   const findings: Finding[] = [];
-  const listening = Object.entries({ listen: config.listen, peerListen: config.peerListen, "http.listen": config.http.listen }).filter(
-    ([, at]) => at !== "off",
-  );
+  const listening = Object.entries({
+    listen: config.listen,
+    peerListen: config.peerListen,
+    "http.listen": config.http.listen,
+    "kafka.listen": config.kafka.listen,
+  }).filter(([, at]) => at !== "off");
   for (const [setting, address] of isRunning ? [] : listening) {
     const meaning = setting === "http.listen" ? "The broker cannot serve its console, metrics and probes." : undefined;
     await freeAddress(setting, address).catch((thrown: unknown) => findings.push(refusal("network", toQuireError(thrown).message, meaning)));
@@ -39,6 +42,9 @@ export async function checkOwnAddresses(config: Config, isRunning: boolean): Pro
   const advertised = [
     ["Clients", clientAddressOf(config), "listen and advertise"],
     ["Other brokers", peerAddressOf(config), "peerListen, peerAdvertise and peers"],
+    ...(config.kafka.listen === "off"
+      ? []
+      : [["Kafka's clients", kafkaAddresses(config, config.kafka.listen).advertise, "kafka.listen and kafka.advertise"] as const]),
   ] as const;
   for (const [who, address, settings] of advertised.filter(([, address]) => !address.endsWith(":0"))) {
     const why = (await whyUnresolved(address)) ?? (isRunning ? await whyUnreachable(address) : undefined);

@@ -43,7 +43,7 @@ export async function resolveAddresses(config: Config, freeAddress: BrokerPorts[
   };
 }
 
-function kafkaAddresses(config: Config, listen: string): KafkaAddresses {
+export function kafkaAddresses(config: Config, listen: string): KafkaAddresses {
   const reachable = isWildcard(listen) ? `${hostOf(config.advertise || config.listen)}:${portOf(listen)}` : listen;
   return { listen, advertise: config.kafka.advertise || reachable };
 }

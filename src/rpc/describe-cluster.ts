@@ -31,10 +31,11 @@ export function describeCluster(view: ClusterView, { incomplete, remainingMs }: 
     clusterId: view.clusterId,
     controllerNodeId: view.controller ?? 0,
     brokers: view.brokers().map(
-      ({ nodeId, address, peerAddress, rack, incarnation, state }): Init<BrokerDescription> => ({
+      ({ nodeId, address, peerAddress, kafkaAddress = "", rack, incarnation, state }): Init<BrokerDescription> => ({
         nodeId,
         address,
         peerAddress,
+        kafkaAddress,
         rack,
         alive: view.isAlive(nodeId),
         incarnation,

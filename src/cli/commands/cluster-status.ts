@@ -118,18 +118,23 @@ function statusText(cluster: Status): string {
   const missing = missingInCluster(cluster);
   const changes = changesUnderWay(cluster);
   const upgrade = upgradeAdvice(cluster);
+  const withoutKafka = brokers.filter(({ kafkaAddress }) => kafkaAddress === undefined).map(({ nodeId }) => nodeId);
+  const hasKafka = withoutKafka.length < brokers.length;
+  const kafkaAdvice = `Kafka's clients cannot reach the partitions that these brokers lead: ${withoutKafka.join(", ")}. Set kafka.listen on them too.`;
   return [
     `Cluster ${clusterId}: ${plural(topics, "topic")}, ${plural(partitions, "partition")}, feature level ${featureLevel}`,
     ...[...missing, missing.length === 0 ? COMPLETE : isUnreported(cluster) ? UNREPORTED : INCOMPLETE].map(paragraph),
     ...(changes.length === 0 ? [] : ["", ...changes.map(paragraph)]),
     ...(upgrade.length === 0 ? [] : ["", ...upgrade.map(paragraph)]),
+    ...(hasKafka && withoutKafka.length > 0 ? ["", paragraph(kafkaAdvice)] : []),
     ...(warnings.length === 0 ? [] : ["", ...warnings.map(warningLine).map(paragraph)]),
     "",
     table(
-      ["BROKER", "CLIENTS", "BROKERS", "RACK", "STATE", "REPLICAS", "LEADS", ""],
-      brokers.map(({ nodeId, address, peerAddress, rack, alive, state, replicas, leaders }) => [
+      ["BROKER", "CLIENTS", ...(hasKafka ? ["KAFKA"] : []), "BROKERS", "RACK", "STATE", "REPLICAS", "LEADS", ""],
+      brokers.map(({ nodeId, address, kafkaAddress, peerAddress, rack, alive, state, replicas, leaders }) => [
         nodeId,
         address,
+        ...(hasKafka ? [kafkaAddress ?? "-"] : []),
         peerAddress,
         rack || "-",
         `${alive ? "up" : "down"}${state === "active" ? "" : `, ${state}`}`,

@@ -26,6 +26,8 @@ export interface BrokerDescription {
   readonly address: string;
   /** The address for other brokers (`host:port`). */
   readonly peerAddress: string;
+  /** The address for Kafka's clients (`host:port`). Missing if the broker does not serve them. */
+  readonly kafkaAddress?: string;
   readonly rack: string;
   /** Whether the broker is connected to the broker that answered the request, or is that broker itself. */
   readonly alive: boolean;
@@ -107,6 +109,7 @@ function brokerDescription(broker: BrokerMessage): BrokerDescription {
   const { incompleteReplicas, missingRecords, missingBytes, remainingMs, conditions } = broker;
   return {
     ...{ nodeId, address, peerAddress, rack, alive, incarnation, replicas, leaders },
+    ...(broker.kafkaAddress && { kafkaAddress: broker.kafkaAddress }),
     state: brokerStateOfNumber(broker.state) ?? "active",
     ...(incompleteReplicas !== undefined && { incompleteReplicas }),
     ...(missingRecords !== undefined && { missingRecords }),

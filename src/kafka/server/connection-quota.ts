@@ -1,3 +1,4 @@
+import { QuireError } from "../../base/errors.js";
 import type { CountedConnection } from "../../security/quotas/connection-counts.js";
 import type { Meter, Usage } from "../../security/quotas/meter.js";
 import type { Client } from "../../security/quotas/precedence.js";
@@ -27,9 +28,10 @@ export class ConnectionQuota {
   readonly #connection: CountedConnection;
   #meter: Meter | undefined;
   #unfollow: (() => void) | undefined;
-  /** Ends the wait of a request, or the announced pause. The waiting room has the pause only for its log and metrics. */
-  #endWait: (() => void) | undefined;
-  #isWaiting = false;
+  /** Ends the pause that a response has announced. The waiting room has it only for its log and metrics. */
+  #endPause: (() => void) | undefined;
+  /** Present while a request waits. */
+  #abortWait: (() => void) | undefined;
 
   constructor(quotas: Quotas, connection: CountedConnection) {
     this.#quotas = quotas;
@@ -54,33 +56,36 @@ export class ConnectionQuota {
   /** Counts a request. Returns undefined if it need not wait, and otherwise a promise that `giveUp` rejects. */
   enter(meter: Meter, apiKey: number, giveUp: AbortSignal): Promise<void> | undefined {
     if (!meter.isLimited || EXEMPT_KEYS.has(apiKey)) return undefined;
-    this.#endWait?.();
+    this.#endPause?.();
     let done = (): void => {};
     const cancel = this.#quotas.room.enter(meter, { ...debtsOf(apiKey), requestsPerSecond: 1 }, { throttled() {}, done: () => done() });
     if (cancel === undefined) return undefined;
-    this.#isWaiting = true;
     return new Promise<void>((resolve, reject) => {
+      const leave = (): void => {
+        giveUp.removeEventListener("abort", abort);
+        this.#abortWait = undefined;
+      };
       const abort = (): void => {
         cancel();
-        this.#isWaiting = false;
-        reject(giveUp.reason);
+        leave();
+        reject(giveUp.reason ?? new QuireError("CANCELLED", "the connection is closed"));
       };
       done = () => {
-        giveUp.removeEventListener("abort", abort);
-        this.#isWaiting = false;
+        leave();
         resolve();
       };
+      this.#abortWait = abort;
       if (giveUp.aborted) abort();
-      else giveUp.addEventListener("abort", abort, { once: true });
+      else giveUp.addEventListener("abort", abort);
     });
   }
 
   /** Returns the `throttleTimeMs` for a response. */
   pauseMs(meter: Meter, apiKey: number): number {
-    if (!meter.isLimited || EXEMPT_KEYS.has(apiKey) || this.#isWaiting) return 0;
-    this.#endWait?.();
+    if (!meter.isLimited || EXEMPT_KEYS.has(apiKey) || this.#abortWait !== undefined) return 0;
+    this.#endPause?.();
     let pauseMs = 0;
-    this.#endWait = this.#quotas.room.enter(meter, debtsOf(apiKey), {
+    this.#endPause = this.#quotas.room.enter(meter, debtsOf(apiKey), {
       throttled: ({ delayMs }) => {
         pauseMs = delayMs;
       },
@@ -90,7 +95,8 @@ export class ConnectionQuota {
   }
 
   close(): void {
-    this.#endWait?.();
+    this.#abortWait?.();
+    this.#endPause?.();
     this.#unfollow?.();
   }
 }

@@ -1,5 +1,16 @@
 /** Why the listener closes a connection. It is a label of a metric. */
-export type CloseReason = "malformed" | "unsupported" | "too_large" | "login" | "too_many" | "too_slow" | "idle" | "not_ready" | "refused" | "internal";
+export type CloseReason =
+  | "malformed"
+  | "unsupported"
+  | "too_large"
+  | "login"
+  | "too_many"
+  | "too_slow"
+  | "idle"
+  | "not_ready"
+  | "feature_level"
+  | "refused"
+  | "internal";
 
 /** Closes a connection. Kafka's protocol has no message for this, so the text goes to the log. */
 export class ConnectionRefusal extends Error {

@@ -20,6 +20,7 @@ export interface Reply {
 export interface Accepted {
   /** The request, and all after it, start when this has resolved. */
   readonly turn?: Promise<void> | undefined;
+  /** Rejects instead of throwing. */
   run(): Promise<Reply>;
 }
 
@@ -68,6 +69,7 @@ export class Connection {
   /** The time in each state, as `inspect` has observed it. Progress resets it. */
   #idleMs = 0;
   #incompleteMs = 0;
+  #silentMs = 0;
   #stalledMs = 0;
 
   constructor(options: ConnectionOptions) {
@@ -82,6 +84,7 @@ export class Connection {
     });
     socket.on("data", (chunk: Buffer) => {
       if (this.#isClosing) return;
+      this.#silentMs = 0;
       this.#reader.add(chunk);
       this.#advance();
     });
@@ -100,13 +103,19 @@ export class Connection {
   }
 
   /** Closes a connection that makes no progress. One periodic call replaces timers for each request. */
-  inspect(elapsedMs: number, { idleMs, requestMs }: ListenerLimits, stalledMsMax: number): void {
+  inspect(elapsedMs: number, { idleMs, requestMs, stalledMs }: ListenerLimits, hasTooMuchUnsent: boolean): void {
+    const { isIncomplete, isWaitingForMemory } = this.#reader;
     const isStalled = this.#socket.writableLength > 0;
     this.#stalledMs = isStalled ? this.#stalledMs + elapsedMs : 0;
-    this.#incompleteMs = this.#reader.isIncomplete ? this.#incompleteMs + elapsedMs : 0;
-    this.#idleMs = this.#pending.size === 0 && !this.#reader.isWaitingForMemory ? this.#idleMs + elapsedMs : 0;
-    if (this.#stalledMs > stalledMsMax) this.close(new ConnectionRefusal("too_slow", `the client has not read its responses for ${stalledMsMax} ms`));
-    else if (this.#incompleteMs > requestMs) this.close(new ConnectionRefusal("too_slow", `a request was not complete after ${requestMs} ms`));
+    this.#incompleteMs = isIncomplete ? this.#incompleteMs + elapsedMs : 0;
+    this.#silentMs = isIncomplete ? this.#silentMs + elapsedMs : 0;
+    this.#idleMs = this.#pending.size === 0 && !isWaitingForMemory && !isStalled ? this.#idleMs + elapsedMs : 0;
+    const isNeeded = this.#options.budget.hasWaiters;
+    const stalledMsMax = hasTooMuchUnsent || (isNeeded && this.#next !== undefined) ? stalledMs : idleMs;
+    const tooSlow = (why: string): void => this.close(new ConnectionRefusal("too_slow", why));
+    if (this.#stalledMs > stalledMsMax) tooSlow(`the client has not read its responses for ${stalledMsMax} ms`);
+    else if (this.#incompleteMs > requestMs) tooSlow(`a request was not complete after ${requestMs} ms`);
+    else if (isNeeded && this.#silentMs > stalledMs) tooSlow(`a request made no progress for ${stalledMs} ms, and other clients need its memory`);
     else if (this.#idleMs > idleMs) this.close(new ConnectionRefusal("idle", `the connection was idle for ${idleMs} ms`));
   }
 
@@ -158,12 +167,11 @@ export class Connection {
     this.#next ??= this.#reader.next();
     const request = this.#next;
     if (request === undefined) return false;
-    this.#incompleteMs = 0;
     const concurrency = handler.concurrency(request);
     if (this.#isBackedUp || running >= concurrency || (running > 0 && budget.isExhausted)) return false;
     const accepted = handler.accept(request);
     this.#next = undefined;
-    this.#idleMs = 0;
+    this.#incompleteMs = this.#idleMs = this.#stalledMs = 0;
     this.#isExclusive = concurrency === 1 || accepted.turn !== undefined;
     void this.#run(accepted, request.length);
     return true;
@@ -173,11 +181,9 @@ export class Connection {
     const pending: Pending = { reply: undefined };
     this.#pending.push(pending);
     try {
-      if (accepted.turn !== undefined) await accepted.turn;
+      if (accepted.turn !== undefined) await this.#awaitTurn(accepted.turn, bytes);
       pending.reply = await accepted.run();
     } catch (error) {
-      // This may be the synchronous part of `#startNext`.
-      await undefined;
       pending.reply = { parts: [], refusal: error as Error };
     }
     this.#options.budget.release(bytes);
@@ -186,6 +192,16 @@ export class Connection {
       this.#send(reply);
     }
     this.#advance();
+  }
+
+  async #awaitTurn(turn: Promise<void>, bytes: number): Promise<void> {
+    const { budget } = this.#options;
+    if (!budget.setAside(bytes)) {
+      // The handler cancels the turn when the connection has ended.
+      turn.catch(() => {});
+      throw new ConnectionRefusal("too_many", "too many large requests wait for their quotas; use fewer producers, or raise the quota");
+    }
+    await turn.finally(() => budget.takeBack(bytes));
   }
 
   #send({ parts, refusal }: Reply): void {

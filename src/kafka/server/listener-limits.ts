@@ -12,10 +12,11 @@ export interface ListenerLimits {
   /** The time from the length of a request to its last byte. */
   readonly requestMs: number;
   readonly produceRequestBytes: number;
-  /** The size of the requests of all connections, from their first byte until they are handled. One larger request passes alone. */
+  /** The size of the requests of all connections, from their first byte until they are handled. See `RequestBudget`. */
   readonly unfinishedBytes: number;
-  /** Above this size of the unsent responses of all connections, a connection is closed when it has not taken its responses for `stalledMs`. */
+  /** The size of the unsent responses of all connections above which memory counts as short. */
   readonly unsentBytes: number;
+  /** While memory is short, a connection is closed after this time without reading its responses, or without a further byte of its request. */
   readonly stalledMs: number;
 }
 

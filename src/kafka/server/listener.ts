@@ -139,7 +139,7 @@ export class KafkaListener {
     if (!ready) return new ConnectionRefusal("not_ready", "the broker is catching up with the cluster metadata");
     if (featureLevel < KAFKA_LEVEL) {
       const remedy = "upgrade all brokers, then run: quire cluster upgrade";
-      return new ConnectionRefusal("not_ready", `Kafka's clients need feature level ${KAFKA_LEVEL}, and the cluster has level ${featureLevel}; ${remedy}`);
+      return new ConnectionRefusal("feature_level", `Kafka's clients need feature level ${KAFKA_LEVEL}, and the cluster has level ${featureLevel}; ${remedy}`);
     }
     return this.#connections.size < connections ? undefined : new ConnectionRefusal("too_many", `${connections} connections are open, which is the limit`);
   }
@@ -168,8 +168,7 @@ export class KafkaListener {
     const { limits } = this.#parts;
     let unsentBytes = 0;
     for (const connection of this.#connections) unsentBytes += connection.unsentBytes;
-    const stalledMsMax = unsentBytes > limits.unsentBytes ? limits.stalledMs : limits.idleMs;
-    for (const connection of this.#connections) connection.inspect(INSPECT_MS, limits, stalledMsMax);
+    for (const connection of this.#connections) connection.inspect(INSPECT_MS, limits, unsentBytes > limits.unsentBytes);
     for (const [connection, stranger] of this.#strangers) {
       stranger.ageMs += INSPECT_MS;
       if (!stranger.session.isStranger) this.#strangers.delete(connection);
@@ -189,7 +188,7 @@ export class KafkaListener {
     const reason = closeReasonOf(error);
     metrics.counter("quire_kafka_connections_closed_total", { reason }).add();
     if (reason === "internal") this.#logFault(host, String(error instanceof Error ? error.stack : error));
-    else if (reason !== "idle") this.#logClose(host, (error as Error).message);
+    else if (reason !== "idle" && reason !== "not_ready") this.#logClose(host, (error as Error).message);
   }
 
   /** A broker without a controller may be the one that is cut off. It names all brokers, so that its clients can leave. */

@@ -1,10 +1,14 @@
 import { SMALL_REQUEST_BYTES } from "./listener-limits.js";
 
-/** Bounds the memory for the requests of all connections. Large requests get their memory in the order of their arrival. */
+/**
+ * Bounds the memory for the requests of all connections. Large requests get their memory in the order of their arrival. A request counts as at most half of the
+ * budget, so that every request fits, and no single one stops all others.
+ */
 export class RequestBudget {
   readonly #bytesMax: number;
   readonly #waiting = new Map<() => void, number>();
   #bytes = 0;
+  #asideBytes = 0;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
@@ -19,13 +23,17 @@ export class RequestBudget {
     return this.#bytes >= this.#bytesMax;
   }
 
+  get hasWaiters(): boolean {
+    return this.#waiting.size > 0;
+  }
+
   /** Returns whether the bytes were taken. If not, they are taken later, and `granted` is called, unless `cancel` is called before. */
   take(bytes: number, granted: () => void): boolean {
-    if (bytes > SMALL_REQUEST_BYTES && (this.#waiting.size > 0 || !this.#fits(bytes))) {
+    if (bytes > SMALL_REQUEST_BYTES && (this.hasWaiters || !this.#fits(this.#bytes, bytes))) {
       this.#waiting.set(granted, bytes);
       return false;
     }
-    this.#bytes += bytes;
+    this.#bytes += this.#cost(bytes);
     return true;
   }
 
@@ -34,21 +42,37 @@ export class RequestBudget {
   }
 
   release(bytes: number): void {
-    this.#bytes -= bytes;
-    if (this.#waiting.size > 0) this.#grant();
+    this.#bytes -= this.#cost(bytes);
+    if (this.hasWaiters) this.#grant();
+  }
+
+  /** Moves a request that waits for its quota to a second budget of the same size, where it delays no other client. Returns false if that one is full. */
+  setAside(bytes: number): boolean {
+    if (bytes > SMALL_REQUEST_BYTES && !this.#fits(this.#asideBytes, bytes)) return false;
+    this.#asideBytes += this.#cost(bytes);
+    this.release(bytes);
+    return true;
+  }
+
+  takeBack(bytes: number): void {
+    this.#asideBytes -= this.#cost(bytes);
+    this.#bytes += this.#cost(bytes);
   }
 
   #grant(): void {
     for (const [granted, bytes] of this.#waiting) {
-      if (!this.#fits(bytes)) return;
+      if (!this.#fits(this.#bytes, bytes)) return;
       this.#waiting.delete(granted);
-      this.#bytes += bytes;
+      this.#bytes += this.#cost(bytes);
       granted();
     }
   }
 
-  /** A request above half of the budget waits only for that half, because pending fetches and joins keep the budget from ever being unused. */
-  #fits(bytes: number): boolean {
-    return this.#bytes + Math.min(bytes, this.#bytesMax / 2) <= this.#bytesMax;
+  #fits(used: number, bytes: number): boolean {
+    return used + this.#cost(bytes) <= this.#bytesMax;
+  }
+
+  #cost(bytes: number): number {
+    return Math.min(bytes, this.#bytesMax / 2);
   }
 }

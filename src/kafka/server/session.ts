@@ -28,6 +28,8 @@ const PRODUCES_MAX = 256;
 const LIMITED_PRODUCES_MAX = 5;
 /** The first two bytes of a TLS connection, as the high half of a length. */
 const TLS_START = 0x1603;
+/** The lines that one request can add to the audit log. */
+const AUDITED_DENIALS_MAX = 20;
 const NO_REPLY: Reply = { parts: [] };
 
 /** What all sessions of a listener share. */
@@ -102,14 +104,8 @@ export class Session implements RequestHandler {
     if (api === undefined) return { run: async () => (header.apiKey === ApiVersions.key ? { parts: apis.versions(header) } : login.sasl(header, reader)) };
     const request = { api, header, reader };
     if (login.isSettled) return this.#admit(request);
-    return {
-      run: async () => {
-        await login.settle(clientIdOf(header));
-        const { turn, run } = this.#admit(request);
-        await turn;
-        return await run();
-      },
-    };
+    const admitted = login.settle(clientIdOf(header)).then(() => this.#admit(request));
+    return { turn: admitted.then(({ turn }) => turn), run: async () => await (await admitted).run() };
   }
 
   cancel(why: QuireError): void {
@@ -126,8 +122,7 @@ export class Session implements RequestHandler {
   #admit(request: Request): Accepted {
     const { header } = request;
     const meter = this.#quota.meterOf(this.#login.current?.user, clientIdOf(header));
-    // Even a Produce request ends its wait with the connection, or a client could leave any number of them behind.
-    return { turn: this.#quota.enter(meter, header.apiKey, this.#cancelled.signal), run: () => this.#run(request, meter) };
+    return { turn: this.#quota.enter(meter, header.apiKey, this.#signalOf(header)), run: () => this.#run(request, meter) };
   }
 
   async #run({ api, header, reader }: Request, meter: Meter): Promise<Reply> {
@@ -140,17 +135,19 @@ export class Session implements RequestHandler {
   #callOf({ codec }: ServedApi, header: RequestHeader, meter: Meter): KafkaCall {
     const { edge, audit } = this.#parts;
     const { routing } = edge;
-    const signal = header.apiKey === PRODUCE_KEY ? edge.stopped : this.#cancelled.signal;
+    const signal = this.#signalOf(header);
     const caller = this.#callerOf(meter.client.clientId);
     const permissions = this.#permissionsOf(caller, codec.name, signal);
     // A request can name thousands of resources, and asks the controller once.
+    let denials = 0;
     let caughtUp: Promise<boolean> | undefined;
     const may = async (operation: Operation, resource: Resource, name: string): Promise<boolean> => {
       const permission = { operation, resource, name };
       if (permissions === undefined || permissions.allows(permission)) return true;
       if (routing.view.controller !== undefined) caughtUp ??= routing.accessCatchUp.run();
       await caughtUp;
-      return permissions.refusal([permission]) === undefined;
+      denials += 1;
+      return denials > AUDITED_DENIALS_MAX ? permissions.allows(permission) : permissions.refusal([permission]) === undefined;
     };
     return {
       caller,
@@ -168,6 +165,10 @@ export class Session implements RequestHandler {
       perSecond: (rate) => meter.perSecond(rate),
       auditChange: (object, outcome) => audit({ event: "change", caller, fields: { method: methodOf(codec.name), object, outcome } }),
     };
+  }
+
+  #signalOf({ apiKey }: RequestHeader): AbortSignal {
+    return apiKey === PRODUCE_KEY ? this.#parts.edge.stopped : this.#cancelled.signal;
   }
 
   #callerOf(clientId: string): Caller {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
+import { KAFKA_LEVEL, NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
 import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
 import { silentLogger } from "../../../src/base/ports.js";
 import { Registration } from "../../../src/cluster/formation/registration.js";
-import type { ClusterView } from "../../../src/cluster/view.js";
+import type { BrokerInfo, ClusterView } from "../../../src/cluster/view.js";
 import { broker, founding, node } from "../examples.js";
 import { clusterOfThree } from "../fake-cluster.js";
 import { ManualClock } from "../manual-clock.js";
@@ -69,4 +69,33 @@ test("a broker without a controller registers through another broker until its m
   for (const changed of watchers) changed();
   assert.equal(clock.timers, 0);
   registration.stop();
+});
+
+test("the Kafka address of a broker is stored when the cluster reaches its feature level, and removed when the broker has none", async () => {
+  const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel: KAFKA_LEVEL - 1 });
+  const [one, two] = [cluster.brokers.get(node(1)), cluster.brokers.get(node(2))];
+  assert.ok(one && two);
+  const registrationOf = (self: BrokerInfo): Registration =>
+    new Registration({
+      self,
+      view: two.view,
+      register: (info) => one.controller.registerBroker(info, NEWEST_FEATURE_LEVEL),
+      registerElsewhere: () => assert.fail("this broker knows a controller"),
+      onRemoved: () => assert.fail("this broker was not removed"),
+      clock: cluster.clock,
+      logger: silentLogger,
+    });
+  const withKafka = registrationOf({ ...broker(2), address: "moved:9701", kafkaAddress: "moved:9092" });
+  await cluster.clock.until(() => one.view.broker(node(2))?.address === "moved:9701");
+  await cluster.clock.advance(60_000);
+  assert.equal(one.view.broker(node(2))?.kafkaAddress, undefined);
+  assert.equal(cluster.clock.timers, 0);
+
+  await one.controller.raiseFeatureLevel();
+  await cluster.clock.until(() => two.view.broker(node(2))?.kafkaAddress === "moved:9092");
+  withKafka.stop();
+
+  const without = registrationOf({ ...broker(2), address: "moved:9701" });
+  await cluster.clock.until(() => one.view.broker(node(2))?.kafkaAddress === undefined);
+  without.stop();
 });

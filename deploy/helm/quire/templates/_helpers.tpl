@@ -108,6 +108,11 @@ securityContext:
 {{- mergeOverwrite (deepCopy .Values.settings) $own | toYaml -}}
 {{- end }}
 
+{{/* The port for Kafka's clients. Empty unless settings.kafka.listen is set. */}}
+{{- define "quire.kafkaPort" -}}
+{{- regexFind "[0-9]+$" (dig "kafka" "listen" "" .Values.settings | toString) -}}
+{{- end }}
+
 {{/* Refuses values that the schema cannot judge. */}}
 {{- define "quire.check" -}}
 {{- $founders := int .Values.founders -}}

@@ -14,6 +14,9 @@ spec:
     - { name: clients, port: 9701 }
     - { name: brokers, port: 9801 }
     - { name: console, port: 9601 }
+    {{- with include "quire.kafkaPort" . }}
+    - { name: kafka, port: {{ . }} }
+    {{- end }}
 ---
 # The first address of clients, which then connect to the brokers by their own names.
 apiVersion: v1
@@ -29,3 +32,6 @@ spec:
   ports:
     - { name: clients, port: 9701 }
     - { name: console, port: 9601 }
+    {{- with include "quire.kafkaPort" . }}
+    - { name: kafka, port: {{ . }} }
+    {{- end }}

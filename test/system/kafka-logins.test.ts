@@ -1,0 +1,113 @@
+/** Kafka's clients on a cluster that requires TLS and logins. kafkajs is the independent implementation of SASL. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { after, before, test } from "node:test";
+import kafkajs, { type SASLOptions } from "kafkajs";
+import type { Quire } from "../../src/client/index.js";
+import { MetadataClient } from "../../src/kafka/client/generated/metadata.js";
+import { SaslAuthenticateClient } from "../../src/kafka/client/generated/sasl-authenticate.js";
+import { SaslHandshakeClient } from "../../src/kafka/client/generated/sasl-handshake.js";
+import { KafkaConnection } from "../../src/kafka/client/kafka-connection.js";
+import { ErrorCode } from "../../src/kafka/protocol/error-codes.js";
+import { SecuredCluster } from "../support/secured-cluster.js";
+import { until, WAIT_MS_MAX } from "../support/until.js";
+
+const PASSWORD = "a long password";
+let cluster: SecuredCluster;
+let admin: Quire;
+let address: string;
+let ca: Buffer;
+
+before(async () => {
+  cluster = await SecuredCluster.start(["--kafka-listen", "localhost:0", "--kafka-auto-create-topics=true"]);
+  admin = await cluster.connect({ tls: cluster.adminTls });
+  await cluster.untilComplete(admin);
+  address = String(cluster.logOf(2).find(({ msg }) => msg === "serving")?.["kafkaAddress"]);
+  ca = readFileSync(cluster.caFile);
+  for (const name of ["orders", "salaries"]) await admin.topic(name).create({ partitions: 1 });
+  await admin.security.changeRules({ add: [{ principal: "user:*", deny: false, operation: "read", resource: "topic", name: "orders*" }] });
+  for (const user of ["ada", "bob"]) await admin.security.createUser(user, { password: PASSWORD });
+  await until(async () => (await topicsFor({ mechanism: "plain", username: "ada", password: PASSWORD }).catch(() => [])).length > 0);
+});
+after(() => cluster[Symbol.asyncDispose]());
+
+async function topicsFor(sasl: SASLOptions): Promise<string[]> {
+  const timeouts = { connectionTimeout: WAIT_MS_MAX, authenticationTimeout: WAIT_MS_MAX };
+  const client = new kafkajs.Kafka({ brokers: [address], ssl: { ca }, sasl, ...timeouts, retry: { retries: 0 }, logLevel: kafkajs.logLevel.NOTHING }).admin();
+  try {
+    await client.connect();
+    return await client.listTopics();
+  } finally {
+    await client.disconnect();
+  }
+}
+
+const open = (tls = {}): Promise<KafkaConnection> => KafkaConnection.open(address, { tls: { ca, ...tls }, timeoutMs: WAIT_MS_MAX });
+
+async function logIn(connection: KafkaConnection, user: string, secret: string) {
+  await connection.send(SaslHandshakeClient, 1, { mechanism: "PLAIN" });
+  return await connection.send(SaslAuthenticateClient, 2, { authBytes: Buffer.from(`\0${user}\0${secret}`) });
+}
+
+const tokenOf = async (user: string, options = {}) => await admin.security.createToken({ user, ...options });
+
+test("a user logs in with each mechanism, and sees only the topics that its rules allow", async () => {
+  const { secret } = await tokenOf("ada");
+  const ada = { username: "ada", password: PASSWORD };
+  const mechanisms: SASLOptions[] = [
+    { mechanism: "scram-sha-256", ...ada },
+    { mechanism: "scram-sha-512", ...ada },
+    { mechanism: "plain", username: "token", password: secret },
+    { mechanism: "oauthbearer", oauthBearerProvider: async () => ({ value: secret }) },
+  ];
+  for (const sasl of mechanisms) assert.deepEqual(await topicsFor(sasl), ["orders"]);
+});
+
+test("both passwords of a rotation work with SCRAM", async () => {
+  await admin.security.createUser("cyd", { password: PASSWORD });
+  await admin.security.updateUser("cyd", { password: "another long password", keepOldPasswordMs: 600_000 });
+  for (const password of [PASSWORD, "another long password"]) await topicsFor({ mechanism: "scram-sha-512", username: "cyd", password });
+});
+
+test("a wrong password and an unknown user get the same answer, and are audited", async () => {
+  await assert.rejects(topicsFor({ mechanism: "scram-sha-256", username: "bob", password: "wrong" }), /the user or the password is wrong/);
+  await assert.rejects(topicsFor({ mechanism: "scram-sha-256", username: "nobody", password: PASSWORD }), /the user or the password is wrong/);
+  await until(() => cluster.audited().some(({ event, user }) => event === "login-refused" && user === "bob"));
+});
+
+test("nothing is served without TLS, without a login, or in the middle of one", async () => {
+  using plaintext = await KafkaConnection.open(address);
+  using anonymous = await open();
+  using halfway = await open();
+  await halfway.send(SaslHandshakeClient, 1, { mechanism: "PLAIN" });
+  for (const connection of [plaintext, anonymous, halfway])
+    await assert.rejects(connection.send(MetadataClient, 12, { topics: null }), { reason: "BROKER_UNREACHABLE" });
+});
+
+test("a certificate is a login", async () => {
+  using connection = await open({ cert: readFileSync(cluster.adminTls.certFile), key: readFileSync(cluster.adminTls.keyFile) });
+  assert.equal((await connection.send(MetadataClient, 12, { topics: null })).topics.length, 2);
+});
+
+test("a user can neither describe nor create a topic without a rule, whether it exists or not", async () => {
+  using connection = await open();
+  await logIn(connection, "ada", PASSWORD);
+  const { topics } = await connection.send(MetadataClient, 12, { topics: ["salaries", "missing", "orders-new"].map((name) => ({ name })) });
+  assert.deepEqual(new Set(topics.map(({ errorCode }) => errorCode)), new Set([ErrorCode.TOPIC_AUTHORIZATION_FAILED]));
+  await until(() => cluster.audited().some(({ event, method, name }) => event === "denied" && method === "kafka/Metadata" && name === "orders-new"));
+});
+
+test("a connection can renew its login but not change its user, and ends when its token is revoked", async () => {
+  const [expiring, lasting] = [await tokenOf("ada", { lifetimeMs: 3_600_000 }), await tokenOf("ada")];
+  using connection = await open();
+  const { sessionLifetimeMs } = await logIn(connection, "", expiring.secret);
+  assert.ok(sessionLifetimeMs > 0 && sessionLifetimeMs <= 3_700_000);
+  assert.equal((await logIn(connection, "", lasting.secret)).sessionLifetimeMs, 0);
+  await connection.send(MetadataClient, 12, { topics: null });
+  await admin.security.deleteToken(lasting.id, { user: "ada" });
+  assert.match((await connection.closed).message, /closed by the broker/);
+
+  using other = await open();
+  await logIn(other, "ada", PASSWORD);
+  assert.match((await logIn(other, "bob", PASSWORD)).errorMessage ?? "", /user of a connection cannot change/);
+});

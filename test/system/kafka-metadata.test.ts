@@ -1,0 +1,70 @@
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { ApiVersionsClient } from "../../src/kafka/client/generated/api-versions.js";
+import { DescribeClusterClient } from "../../src/kafka/client/generated/describe-cluster.js";
+import { MetadataClient } from "../../src/kafka/client/generated/metadata.js";
+import { ErrorCode } from "../../src/kafka/protocol/error-codes.js";
+import { KafkaCluster } from "../support/kafka-cluster.js";
+import { runQuire } from "../support/run-quire.js";
+import { until } from "../support/until.js";
+
+let cluster: KafkaCluster;
+before(async () => {
+  cluster = await KafkaCluster.start({ flags: ["--kafka-auto-create-topics=true"] });
+  await cluster.quire.topic("orders").create({ partitions: 3 });
+});
+after(() => cluster[Symbol.asyncDispose]());
+
+test("a client that is newer than the broker learns the versions of ApiVersions", async () => {
+  const connection = await cluster.connect();
+  const tooNew = { ...ApiVersionsClient, flexibleFrom: Number.POSITIVE_INFINITY, readResponse: (reader: never) => ApiVersionsClient.readResponse(reader, 0) };
+  const refused = await connection.send(tooNew, 99, {});
+  assert.equal(refused.errorCode, ErrorCode.UNSUPPORTED_VERSION);
+  assert.deepEqual(refused.apiKeys, [{ apiKey: 18, minVersion: 0, maxVersion: 4 }]);
+  const { apiKeys } = await connection.send(ApiVersionsClient, 4, {});
+  assert.ok(apiKeys.some(({ apiKey, maxVersion }) => apiKey === MetadataClient.key && maxVersion === 12));
+});
+
+test("each broker names all brokers with their Kafka addresses, as does the command line", async () => {
+  const { brokers } = await (await cluster.connect(2)).send(DescribeClusterClient, 2, {});
+  assert.deepEqual(
+    brokers.map(({ host, port }) => `${host}:${port}`),
+    cluster.addresses,
+  );
+  const { stdout } = await runQuire(["cluster", "status", "--brokers", cluster.brokers.addresses.join(",")]);
+  assert.match(stdout, new RegExp(`KAFKA.*${cluster.address(3)}`, "s"));
+});
+
+test("topics are found by name and by id, and missing ones are created only on request", async () => {
+  const connection = await cluster.connect(3);
+  const ask = async (topics: { name?: string | null; topicId?: string }[], allowAutoTopicCreation = false) =>
+    (await connection.send(MetadataClient, 12, { topics, allowAutoTopicCreation })).topics;
+  const [orders, missing, internal] = await ask([{ name: "orders" }, { name: "fresh" }, { name: "$transactions" }]);
+  assert.equal(orders?.partitions.length, 3);
+  assert.deepEqual([missing?.errorCode, internal?.errorCode], [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_TOPIC_EXCEPTION]);
+  const [byId, unknown] = await ask([orders?.topicId, "11111111-1111-1111-1111-111111111111"].map((topicId = "") => ({ name: null, topicId })));
+  assert.deepEqual([byId?.name, unknown?.errorCode], ["orders", ErrorCode.UNKNOWN_TOPIC_ID]);
+  assert.equal((await ask([{ name: "fresh" }], true))[0]?.partitions.length, 1);
+  const all = await connection.send(MetadataClient, 0, { topics: [] });
+  assert.deepEqual(
+    all.topics.map(({ name }) => name),
+    ["fresh", "orders"],
+  );
+});
+
+test("after a leader is killed, its successor has a higher epoch, and no answer names an unlisted leader", async () => {
+  const killed = await cluster.leaderOf("orders", 0);
+  const connection = await cluster.connect((killed % 3) + 1);
+  const look = async () => {
+    const { brokers, topics } = await connection.send(MetadataClient, 12, { topics: [{ name: "orders" }] });
+    const partitions = topics[0]?.partitions ?? [];
+    for (const { leaderId } of partitions) assert.ok(leaderId === -1 || brokers.some(({ nodeId }) => nodeId === leaderId));
+    return partitions[0] ?? assert.fail();
+  };
+  await until(async () => (await look()).leaderId === killed);
+  const { leaderEpoch } = await look();
+  await cluster.kill(killed);
+  await until(async () => ![killed, -1].includes((await look()).leaderId));
+  assert.ok((await look()).leaderEpoch > leaderEpoch);
+  await until(async () => (await look()).offlineReplicas.includes(killed));
+});
