@@ -21,9 +21,12 @@ export interface PasswordVerifiers {
   readonly sha512: string;
 }
 
-export interface StoredPassword extends PasswordVerifiers {
+/** Has at least one verifier. One is missing only after a change through `SetUser.verifiers`. */
+export interface StoredPassword extends Partial<PasswordVerifiers> {
   /** A later password has a higher id. */
   readonly id: number;
+  /** Present if the verifiers were set one by one, so that each may belong to another password. */
+  readonly isSeparate?: true;
 }
 
 export interface StoredToken {
@@ -64,6 +67,11 @@ export interface SetUser {
   readonly user: string;
   /** Absent: no change. Null: the user has no password. */
   readonly password?: PasswordVerifiers | null;
+  /**
+   * In place of `password`, from feature level 7 on: sets single verifiers, or removes them with null. Kafka's clients never send the password itself. A
+   * verifier that is not named stays, unless a new one replaces a password that was set as a whole.
+   */
+  readonly verifiers?: { readonly [Hash in keyof PasswordVerifiers]?: string | null };
   /** How long the present password stays valid beside the new one. Absent or 0: it is revoked. */
   readonly keepOldPasswordMs?: number;
   /** Absent: no change. */

@@ -166,8 +166,8 @@ export interface ClusterAdmin {
    * @throws QuireError INVALID_NAME, TOPIC_NOT_FOUND, INVALID_FIELD, INVALID_QUORUM, INVALID_SETTING, QUOTA_EXCEEDED, CONFLICT
    */
   updateTopic(name: string, change: TopicChange): Promise<TopicInfo>;
-  /** @throws QuireError INVALID_NAME, TOPIC_NOT_FOUND */
-  deleteTopic(name: string): Promise<void>;
+  /** With `topicId`, from feature level 7 on, another topic of that name counts as missing. @throws QuireError INVALID_NAME, TOPIC_NOT_FOUND */
+  deleteTopic(name: string, topicId?: string): Promise<void>;
   /** Moves the leadership of a partition to the broker `to`. Must be called on the partition's leader. */
   transferLeader(at: TopicPartition, to: NodeId): Promise<void>;
   /**
@@ -219,11 +219,15 @@ export interface TopicRequest {
   readonly writeQuorum?: number;
   readonly readQuorum?: number;
   readonly settings?: Partial<TopicSettings>;
+  /** The brokers of each partition's replicas, the preferred leader first, if the caller chooses them. */
+  readonly placements?: readonly (readonly NodeId[])[];
   /** Whether to check the request without creating the topic. */
   readonly validateOnly?: boolean;
 }
 export interface TopicChange {
   readonly partitions?: number;
+  /** The brokers of each new partition's replicas, the preferred leader first, if the caller chooses them. */
+  readonly placements?: readonly (readonly NodeId[])[];
   /** Another number of replicas starts a move of every partition. W and R then default to the majority. */
   readonly replicas?: number;
   readonly writeQuorum?: number;

@@ -1,5 +1,6 @@
 import type { CallContext } from "../base/call-context.js";
 import { usesCompaction } from "../base/cleanup.js";
+import { QuireError } from "../base/errors.js";
 import { OPERATIONS_LEVEL } from "../base/feature-level.js";
 import type { NodeId, Offset } from "../base/ids.js";
 import { compactionNotEnabled, metadataNotRead, topicNotFound } from "../base/refusals.js";
@@ -45,7 +46,7 @@ export async function createTopic(routing: Routing, request: TopicRequest, conte
     to: "controller",
     writes: true,
     local: async () => describeTopic(view, await admin.createTopic(request)),
-    remote: (broker) => broker.createTopic(request),
+    remote: (broker) => (request.placements === undefined ? broker.createTopic(request) : refuseToForward("chosen brokers")),
   });
   // Only the broker to which the client is connected waits, because the client most likely sends its next request there.
   if (request.validateOnly === true || context.forwarded) return created;
@@ -63,7 +64,7 @@ export async function updateTopic(routing: Routing, name: string, change: TopicC
     to: "controller",
     writes: true,
     local: async () => describeTopic(view, await admin.updateTopic(name, change)),
-    remote: (broker) => broker.updateTopic(name, change),
+    remote: (broker) => (change.placements === undefined ? broker.updateTopic(name, change) : refuseToForward("chosen brokers")),
   });
   if (context.forwarded) return updated;
   await awaitChange(routing, context, () => {
@@ -75,14 +76,14 @@ export async function updateTopic(routing: Routing, name: string, change: TopicC
 }
 
 /** Deletes a topic. Then waits for at most `VISIBLE_MS_MAX` until this broker's cluster view no longer shows the topic. */
-export async function deleteTopic(routing: Routing, name: string, context: CallContext): Promise<void> {
+export async function deleteTopic(routing: Routing, name: string, context: CallContext, onlyId?: string): Promise<void> {
   const { view, admin, forwarder } = routing;
   const topicId = view.topic(name)?.topicId;
   await forwarder.run(context, {
     to: "controller",
     writes: true,
-    local: () => admin.deleteTopic(name),
-    remote: (broker) => broker.deleteTopic(name),
+    local: () => admin.deleteTopic(name, onlyId),
+    remote: (broker) => (onlyId === undefined ? broker.deleteTopic(name) : refuseToForward("the id of a topic")),
   });
   if (context.forwarded) return;
   await awaitChange(routing, context, () => {
@@ -132,6 +133,10 @@ function checkControllerKnows(view: ClusterView, settings: TopicRequest["setting
   // A cluster view can be behind. If all brokers know the settings, the controller decides.
   if (view.brokers().some(({ nodeId }) => (view.featureLevelOf(nodeId) ?? 0) < OPERATIONS_LEVEL)) throw compactionNotEnabled(view.featureLevel);
 }
+
+/** Forwarded requests have no fields for what only Kafka's clients ask. These clients send their request to the controller themselves. */
+const refuseToForward = (what: string): Promise<never> =>
+  Promise.reject(new QuireError("UNSUPPORTED", `only the controller accepts a request with ${what}; send it there`));
 
 const hasLeaders = (view: ClusterView, partitions: readonly PartitionInfo[] | undefined): boolean =>
   partitions?.every(({ replicaSetId }) => view.leader(replicaSetId) !== undefined) ?? false;

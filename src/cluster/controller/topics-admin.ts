@@ -10,6 +10,7 @@ import { finalBrokers } from "../metadata/partition-move.js";
 import type { CreateTopic, StoredTopic } from "../metadata/topics.js";
 import { BrokerChooser } from "../moves/choose-brokers.js";
 import type { ClusterAdmin, TopicChange, TopicInfo, TopicRequest, TopicSpec } from "../view.js";
+import { checkChosenPlacements } from "./check-chosen-placements.js";
 import { checkTopicSettings, settingsAtLevel } from "./check-topic-settings.js";
 import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
@@ -20,10 +21,10 @@ type Options = Pick<ControllerOptions, "view" | "machine" | "topicDefaults" | "h
 export const topicsAdmin = (leader: MetadataLeader, options: Options): Pick<ClusterAdmin, "createTopic" | "updateTopic" | "deleteTopic"> => ({
   createTopic: (request) => leader.confirmRefusals(() => create(leader, options, request)),
   updateTopic: (name, change) => leader.confirmRefusals(() => update(leader, options, name, change)),
-  deleteTopic: (name) =>
+  deleteTopic: (name, onlyId) =>
     leader.confirmRefusals(async () => {
       const { topicId } = topicOf(options.view, name);
-      await leader.propose({ kind: "delete-topic", name });
+      await leader.propose({ kind: "delete-topic", name, ...(onlyId !== undefined && { topicId: onlyId }) });
       options.logger.info({ topic: name, topicId }, "topic deleted");
     }),
 });
@@ -31,7 +32,7 @@ export const topicsAdmin = (leader: MetadataLeader, options: Options): Pick<Clus
 async function create(leader: MetadataLeader, options: Options, request: TopicRequest): Promise<TopicInfo> {
   const { clock, random, logger } = options;
   const spec = specOf(request, options);
-  const placements = placePartitions(options, spec.partitions, spec.replicas);
+  const placements = placePartitions(options, spec.partitions, spec.replicas, request.placements);
   const command: CreateTopic = { kind: "create-topic", topicId: random.uuid(), createdMs: clock.wallMs(), spec, placements };
   if (request.validateOnly === true) return validate(command, options);
   const topic = await leader.propose(command);
@@ -62,7 +63,7 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
     name,
     topicId: topic.topicId,
     partitionsBefore: topic.partitions,
-    added: partitions === topic.partitions ? [] : placePartitions(options, partitions - topic.partitions, replicas),
+    added: partitions === topic.partitions ? [] : placePartitions(options, partitions - topic.partitions, replicas, change.placements),
     ...(isResized && { resize: { replicas, targets: resizedPlacements(options, topic, replicas) } }),
     ...(writeQuorum !== undefined && { writeQuorum }),
     ...(readQuorum !== undefined && { readQuorum }),
@@ -107,8 +108,11 @@ function specOf(request: TopicRequest, { view, topicDefaults }: Options): TopicS
   };
 }
 
-const placePartitions = ({ view, random }: Options, partitions: number, replicas: number): ReturnType<typeof place> =>
-  place({ partitions, replicas, candidates: candidatesFor(replicas, view), rotation: random.below(65_536) });
+function placePartitions({ view, random }: Options, partitions: number, replicas: number, chosen: TopicRequest["placements"]): CreateTopic["placements"] {
+  if (chosen === undefined) return place({ partitions, replicas, candidates: candidatesFor(replicas, view), rotation: random.below(65_536) });
+  checkChosenPlacements(chosen, { partitions, replicas }, view);
+  return chosen;
+}
 
 /** Returns the topic that the command would create, with placeholders for its ids. @throws QuireError the refusal of the command */
 function validate({ spec, placements, createdMs }: CreateTopic, { machine }: Options): TopicInfo {

@@ -44,6 +44,8 @@ interface UpdateTopic {
 interface DeleteTopic {
   readonly kind: "delete-topic";
   readonly name: string;
+  /** The command is refused if the topic `name` has another id. From feature level 7 on. */
+  readonly topicId?: string;
 }
 
 interface TopicRow extends Omit<StoredTopic, "assignments" | "partitions"> {
@@ -60,7 +62,7 @@ export class Topics implements MetadataSection {
   readonly commands = {
     "create-topic": (command: CreateTopic, context: ApplyContext): Applied<StoredTopic> => this.#create(command, context),
     "update-topic": (command: UpdateTopic, context: ApplyContext): Applied<StoredTopic> => this.#update(command, context),
-    "delete-topic": ({ name }: DeleteTopic, { sections }: ApplyContext): Applied<undefined> => this.#delete(name, sections),
+    "delete-topic": (command: DeleteTopic, { sections }: ApplyContext): Applied<undefined> => this.#delete(command, sections),
   };
 
   get all(): ReadonlyMap<string, StoredTopic> {
@@ -159,8 +161,9 @@ export class Topics implements MetadataSection {
   }
 
   /** Deletes a topic. Its name can be used again immediately. Its ids are never used again, so replicas that have not been removed from disk yet do no harm. */
-  #delete(name: string, { groups, queues }: MetadataSections): Applied<undefined> {
+  #delete({ name, topicId }: DeleteTopic, { groups, queues }: MetadataSections): Applied<undefined> {
     const topic = this.#get(name);
+    if (topicId !== undefined && topicId !== topic.topicId) throw topicNotFound(name);
     this.#topics.delete(name);
     const change = changeOf(topic);
     for (const id of change.replicaSets) {

@@ -34,16 +34,29 @@ export function userAfter(command: SetUser, known: StoredUser | undefined, occas
   };
 }
 
-function passwordsAfter({ password: given, keepOldPasswordMs = 0 }: SetUser, known: Passwords | undefined, { nextId, nowMs }: Occasion): Passwords {
+function passwordsAfter({ password: given, verifiers, keepOldPasswordMs = 0 }: SetUser, known: Passwords | undefined, { nextId, nowMs }: Occasion): Passwords {
   const before = known ?? { password: undefined, formerPassword: undefined, passwordIdMin: nextId };
+  if (verifiers !== undefined) return withVerifiers(before, verifiers, nextId);
   if (given === undefined) return before;
   const present = before.password;
   // The present password keeps its id when it is set again. Its streams then continue, and a repeated rotation does not displace the former password.
-  const isSame = given?.sha256 === present?.sha256;
+  const isSame = given?.sha256 === present?.sha256 && present?.isSeparate !== true;
   const password = isSame ? present : given === null ? undefined : { id: nextId, sha256: given.sha256, sha512: given.sha512 };
   if (keepOldPasswordMs === 0) return { password, formerPassword: undefined, passwordIdMin: password?.id ?? nextId };
   if (isSame || present === undefined) return { ...before, password };
   return { password, formerPassword: { ...present, untilMs: nowMs + keepOldPasswordMs }, passwordIdMin: before.passwordIdMin };
+}
+
+function withVerifiers(before: Passwords, changes: NonNullable<SetUser["verifiers"]>, nextId: number): Passwords {
+  const present = before.password;
+  // The other verifier of a whole password must not outlive its change, because the old password would still open the account.
+  const kept = present?.isSeparate === true || !(changes.sha256 || changes.sha512) ? present : undefined;
+  const { sha256 = kept?.sha256, sha512 = kept?.sha512 } = changes;
+  if (!sha256 && !sha512) return { password: undefined, formerPassword: undefined, passwordIdMin: nextId };
+  // A second mechanism revokes nothing, so the streams of the first continue.
+  const onlyAdds = kept !== undefined && (kept.sha256 ?? sha256) === sha256 && (kept.sha512 ?? sha512) === sha512;
+  const id = onlyAdds ? kept.id : nextId;
+  return { password: { id, ...(sha256 && { sha256 }), ...(sha512 && { sha512 }), isSeparate: true }, formerPassword: undefined, passwordIdMin: id };
 }
 
 /** Also deletes the user's expired tokens, so that they do not count towards the limit. */

@@ -96,7 +96,7 @@ export class PasswordLogins {
       signal.throwIfAborted();
       const user = this.#digestOf({ user: name, password: "" });
       await this.#throttle.delay(source, user);
-      const login = passwordLogin(this.#identities, name, (password) => proves(password[hash]));
+      const login = passwordLogin(this.#identities, name, (password) => password[hash] !== undefined && proves(password[hash]));
       if (login === undefined) this.#throttle.failed(source, user);
       return login;
     });
@@ -121,8 +121,10 @@ export class PasswordLogins {
 
   /** Returns the verifier of a correct password. The two passwords of a rotation usually have the same salt, and then need one derivation. */
   async #derive(credentials: PasswordCredentials): Promise<string | undefined> {
-    const stored = validPasswords(this.#identities, credentials.user).map(({ sha256 }) => parametersOf(sha256));
-    const bySalt = new Map((stored.length === 0 ? [this.#decoy] : stored).map((parameters) => [parameters.salt, parameters]));
+    const stored = validPasswords(this.#identities, credentials.user)
+      .flatMap(({ sha256, sha512, isSeparate }) => (isSeparate ? [sha256, sha512] : [sha256]))
+      .flatMap((verifier) => (verifier === undefined ? [] : parametersOf(verifier)));
+    const bySalt = new Map((stored.length === 0 ? [this.#decoy] : stored).map((parameters) => [JSON.stringify(parameters), parameters]));
     for (const parameters of bySalt.values()) {
       const verifier = await deriveVerifier(credentials.password, parameters);
       if (this.#loginOf(credentials, verifier) !== undefined) return verifier;
@@ -131,7 +133,8 @@ export class PasswordLogins {
   }
 
   #loginOf({ user }: PasswordCredentials, verifier: string | undefined): Login | undefined {
-    return verifier === undefined ? undefined : passwordLogin(this.#identities, user, ({ sha256 }) => isSameSecret(sha256, verifier));
+    if (verifier === undefined) return undefined;
+    return passwordLogin(this.#identities, user, ({ sha256 = "", sha512 = "" }) => isSameSecret(sha256, verifier) || isSameSecret(sha512, verifier));
   }
 
   /** The digest has a secret key, so the time of a lookup says nothing about a password. */

@@ -1,4 +1,4 @@
-import type { PasswordVerifiers } from "../../cluster/access-info.js";
+import type { PasswordVerifiers, StoredPassword } from "../../cluster/access-info.js";
 import { keyDerivations } from "./key-derivations.js";
 import { isSameSecret } from "./same-secret.js";
 import { deriveVerifier, newParameters, parametersOf } from "./scram.js";
@@ -7,7 +7,7 @@ import { sourceOf } from "./source-of.js";
 export interface PasswordChange {
   readonly password: string;
   /** The verifiers of the user's present password. */
-  readonly present: PasswordVerifiers | undefined;
+  readonly present: Omit<StoredPassword, "id"> | undefined;
   /** Whether the present password stays valid for a while. */
   readonly isRotation: boolean;
   /** The `host:port` of the caller. */
@@ -22,11 +22,14 @@ export interface PasswordChange {
  */
 export function verifiersFor({ password, present, isRotation, address }: PasswordChange): Promise<PasswordVerifiers> {
   return keyDerivations.run(sourceOf(address), async () => {
+    const derive = (hash: keyof PasswordVerifiers, saltedLike?: string): Promise<string> =>
+      deriveVerifier(password, saltedLike === undefined ? newParameters(hash) : parametersOf(saltedLike));
     if (present !== undefined) {
-      const sha256 = await deriveVerifier(password, parametersOf(present.sha256));
-      if (isSameSecret(sha256, present.sha256)) return { sha256, sha512: present.sha512 };
-      if (isRotation) return { sha256, sha512: await deriveVerifier(password, parametersOf(present.sha512)) };
+      const sha256 = await derive("sha256", present.sha256);
+      const isSame = present.isSeparate !== true && isSameSecret(sha256, present.sha256 ?? "");
+      if (isSame && present.sha512 !== undefined) return { sha256, sha512: present.sha512 };
+      if (isRotation) return { sha256, sha512: await derive("sha512", present.sha512) };
     }
-    return { sha256: await deriveVerifier(password, newParameters("sha256")), sha512: await deriveVerifier(password, newParameters("sha512")) };
+    return { sha256: await derive("sha256"), sha512: await derive("sha512") };
   });
 }

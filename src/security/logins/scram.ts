@@ -35,9 +35,14 @@ export function parametersOf(verifier: string): ScramParameters {
 }
 
 /** Occupies a thread of Node's pool for several milliseconds. Call it through `keyDerivations`. */
-export async function deriveVerifier(password: string, { hash, iterations, salt }: ScramParameters): Promise<string> {
-  const { name, keyBytes } = MECHANISMS[hash];
-  const salted = await promisify(pbkdf2)(password, Buffer.from(salt, "base64"), iterations, keyBytes, hash);
+export async function deriveVerifier(password: string, parameters: ScramParameters): Promise<string> {
+  const { hash, iterations, salt } = parameters;
+  return verifierOf(await promisify(pbkdf2)(password, Buffer.from(salt, "base64"), iterations, MECHANISMS[hash].keyBytes, hash), parameters);
+}
+
+/** @param salted the result of PBKDF2 for the password and the parameters */
+export function verifierOf(salted: Buffer, { hash, iterations, salt }: ScramParameters): string {
+  const { name } = MECHANISMS[hash];
   const storedKey = createHash(hash).update(createHmac(hash, salted).update("Client Key").digest()).digest("base64");
   const serverKey = createHmac(hash, salted).update("Server Key").digest("base64");
   return `${name}$${iterations}:${salt}$${storedKey}:${serverKey}`;
