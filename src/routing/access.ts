@@ -3,7 +3,7 @@ import type { CallContext } from "../base/call-context.js";
 import { SECURITY_LEVEL } from "../base/feature-level.js";
 import { usersNotEnabled } from "../base/refusals.js";
 import { checkRuleNamesAtLevel } from "../base/rule-names.js";
-import type { AccessChange, AccessCommand } from "../cluster/access-info.js";
+import type { AccessChange, AccessCommand, IdentityView } from "../cluster/access-info.js";
 import type { ClusterView } from "../cluster/view.js";
 import { awaitView } from "./await-view.js";
 import type { Routing } from "./routing.js";
@@ -32,4 +32,11 @@ export async function changeAccess(routing: Routing, command: AccessCommand, con
   const isVisible = (): boolean => view.access.version >= change.version;
   if (!isVisible()) await awaitView(routing, Math.min(VISIBLE_MS_MAX, context.remainingMs() * 0.9), context.signal, isVisible);
   return change;
+}
+
+/** Shows the changes that were made through other brokers. Without a controller, shows what this broker knows. */
+export async function newestAccess({ view, accessCatchUp }: Routing): Promise<IdentityView> {
+  checkReady(view);
+  if (view.controller !== undefined) await accessCatchUp.run();
+  return view.access;
 }

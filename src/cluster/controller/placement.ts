@@ -3,6 +3,7 @@ import type { NodeId } from "../../base/ids.js";
 import type { LocalView } from "../local-view.js";
 import { isLost } from "../lost-broker.js";
 import { finalBrokers } from "../metadata/partition-move.js";
+import type { ClusterView } from "../view.js";
 import { type Load, spreadLeaders, spreadReplicas } from "./spread.js";
 
 /** A broker that may get replicas, with its present load. */
@@ -13,6 +14,9 @@ export interface Candidate {
   readonly replicas: number;
   readonly preferredLeaders: number;
 }
+
+/** Three, or one on each broker of a smaller cluster. */
+export const defaultReplicas = (view: Pick<ClusterView, "brokers">): number => Math.min(3, view.brokers().filter(({ state }) => state !== "leaving").length);
 
 /** Returns the brokers that may get replicas of new partitions: the connected brokers, or all if fewer than `replicas` are connected. None of them is leaving. */
 export function candidatesFor(replicas: number, view: Pick<LocalView, "brokers" | "topics" | "isAlive">): Candidate[] {

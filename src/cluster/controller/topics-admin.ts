@@ -14,7 +14,7 @@ import { checkChosenPlacements } from "./check-chosen-placements.js";
 import { checkTopicSettings, settingsAtLevel } from "./check-topic-settings.js";
 import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
-import { candidatesFor, place } from "./placement.js";
+import { candidatesFor, defaultReplicas, place } from "./placement.js";
 
 type Options = Pick<ControllerOptions, "view" | "machine" | "topicDefaults" | "hasRoom" | "clock" | "random" | "logger">;
 
@@ -93,7 +93,7 @@ function resizedPlacements({ view, hasRoom }: Options, topic: TopicInfo, replica
 function specOf(request: TopicRequest, { view, topicDefaults }: Options): TopicSpec {
   if (!isInternalTopic(request.name)) checkTopicName(request.name);
   checkTopicNameAtLevel(request.name, view.featureLevel);
-  const { partitions = 1, replicas = Math.min(3, view.brokers().filter(({ state }) => state !== "leaving").length) } = request;
+  const { partitions = 1, replicas = defaultReplicas(view) } = request;
   checkPartitions(partitions);
   const { writeQuorum = majority(replicas), readQuorum = majority(replicas) } = request;
   checkQuorum({ n: replicas, w: writeQuorum, r: readQuorum });

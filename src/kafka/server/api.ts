@@ -1,8 +1,9 @@
 /** What the handlers of Kafka's APIs receive from the listener, and what they give to it. */
 import type { Operation, Resource } from "../../base/access.js";
 import type { CallContext } from "../../base/call-context.js";
-import type { NodeId } from "../../base/ids.js";
+import type { NodeId, ReplicaSetId } from "../../base/ids.js";
 import type { Logger, Metrics } from "../../base/ports.js";
+import type { TopicSettings } from "../../cluster/view.js";
 import type { ProducerIds } from "../../routing/producer-ids.js";
 import type { Routing } from "../../routing/routing.js";
 import type { Usage } from "../../security/quotas/meter.js";
@@ -16,6 +17,10 @@ export interface KafkaSettings {
   readonly batchBytesMax: number;
   /** Whether a Metadata request may create a topic. */
   readonly autoCreateTopics: boolean;
+  readonly topicDefaults: TopicSettings;
+  readonly dataFolder: string;
+  /** Whether a connection without TLS may set passwords. */
+  readonly allowPlaintext: boolean;
 }
 
 export interface KafkaAddress {
@@ -34,6 +39,8 @@ export interface KafkaEdge {
   readonly statistics: Pick<Statistics, "cluster" | "partitions" | "history">;
   /** Aborted when the listener stops. */
   readonly stopped: AbortSignal;
+  /** Returns the size of this broker's replica; undefined if it has none. */
+  logBytesOf(replicaSetId: ReplicaSetId): number | undefined;
   /** Returns the address at which Kafka's clients reach a broker; undefined if it has none, or is not connected. Metadata lists exactly these brokers. */
   addressOf(nodeId: NodeId): KafkaAddress | undefined;
 }
@@ -51,6 +58,7 @@ export interface KafkaCall extends CallContext {
   readonly connection: object;
   /** Empty if the client names none. */
   readonly clientId: string;
+  readonly isEncrypted: boolean;
   /**
    * Whether the caller has a permission. Asks the controller for new rules and writes the audit log before it says no. The name is empty for the cluster.
    * `permissions?.allows` is the check without either, for lists and for hot paths.

@@ -1,3 +1,4 @@
+import { adminApis } from "../admin/admin-apis.js";
 import { dataApis } from "../data/data-apis.js";
 import { groupApis } from "../groups/group-apis.js";
 import { transactionApis } from "../transactions/transaction-apis.js";
@@ -7,6 +8,7 @@ import { metadataApis } from "./metadata-apis.js";
 /** The listener itself answers ApiVersions and the requests of SASL. */
 export const servedApis = (edge: KafkaEdge): ServedApi[] => [
   // One line for each area.
+  ...adminApis(edge),
   ...dataApis(edge),
   ...groupApis(edge),
   ...metadataApis(edge),

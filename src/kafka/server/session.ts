@@ -61,6 +61,7 @@ interface Request {
 export class Session implements RequestHandler {
   readonly #parts: SessionParts;
   readonly #address: string;
+  readonly #isEncrypted: boolean;
   readonly #cancelled = new AbortController();
   readonly #login: ConnectionLogin;
   readonly #quota: ConnectionQuota;
@@ -69,6 +70,7 @@ export class Session implements RequestHandler {
   constructor(parts: SessionParts, { address, security, close }: SessionOptions) {
     this.#parts = parts;
     this.#address = address;
+    this.#isEncrypted = security.isEncrypted;
     this.#login = new ConnectionLogin(parts.loginPolicy, { address, security, signal: this.#cancelled.signal, close });
     this.#quota = new ConnectionQuota(parts.quotas, { address, whenClosed: (closed) => this.#whenClosed.push(closed) });
     setMaxListeners(0, this.#cancelled.signal);
@@ -158,6 +160,7 @@ export class Session implements RequestHandler {
       version: header.apiVersion,
       connection: this,
       clientId: header.clientId ?? "",
+      isEncrypted: this.#isEncrypted,
       may,
       charge: (usage) => {
         if (meter.isLimited) meter.charge(usage);

@@ -1,9 +1,9 @@
 /** The RPCs that list users, rules and quotas. */
 import type { CallContext } from "../../base/call-context.js";
 import { accessLimits } from "../../base/limits.js";
-import { describeUser, type IdentityView } from "../../cluster/access-info.js";
+import { describeUser } from "../../cluster/access-info.js";
 import { ruleKey } from "../../cluster/metadata/rule-table.js";
-import { checkReady } from "../../routing/topics.js";
+import { newestAccess } from "../../routing/access.js";
 import type * as messages from "../../wire/security-messages.js";
 import type { Edge } from "../edge.js";
 import { ListPage } from "../list-page.js";
@@ -40,13 +40,6 @@ export async function listQuotas(edge: Edge, request: messages.ListQuotasRequest
   const page = new ListPage(request, "");
   const { items, nextPageToken } = pageOf(page, [...(await newestAccess(edge)).quotas()], ({ user, clientId }) => `${user}\n${clientId}`);
   return { quotas: items, nextPageToken };
-}
-
-/** Shows the changes that were made through other brokers. Without a controller, shows what this broker knows. */
-async function newestAccess({ view, accessCatchUp }: Edge): Promise<IdentityView> {
-  checkReady(view);
-  if (view.controller !== undefined) await accessCatchUp.run();
-  return view.access;
 }
 
 function pageOf<Item>(page: ListPage, all: readonly Item[], keyOf: (item: Item) => string): { items: Item[]; nextPageToken: string } {

@@ -1,0 +1,47 @@
+import { updateTopic } from "../../../routing/topics.js";
+import type { AlterConfigsRequest, AlterConfigsResponse } from "../../protocol/generated/alter-configs.js";
+import type { IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse } from "../../protocol/generated/incremental-alter-configs.js";
+import type { KafkaCall, KafkaEdge } from "../../server/api.js";
+import { answerEach, audited, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
+import { outcomeOf, refuse, SUCCESS, shortened } from "../refusal.js";
+import { userTopic } from "../topics/user-topic.js";
+import { auditedConfigs, type ConfigEdit, changeOf, replacingEdits } from "./config-change.js";
+import { type ConfigResource, keyOfResource, kindOf } from "./config-resource.js";
+import { defaultState } from "./topic-configs.js";
+
+interface Alteration<Config> {
+  readonly resources: readonly (ConfigResource & { readonly configs: readonly Config[] })[];
+  readonly validateOnly: boolean;
+}
+
+export const alterConfigs = (edge: KafkaEdge, request: AlterConfigsRequest, call: KafkaCall): Promise<AlterConfigsResponse> =>
+  alter(edge, request, replacingEdits, call);
+
+export const incrementalAlterConfigs = (edge: KafkaEdge, request: IncrementalAlterConfigsRequest, call: KafkaCall): Promise<IncrementalAlterConfigsResponse> =>
+  alter(edge, request, (edits) => edits, call);
+
+async function alter<Config extends Omit<ConfigEdit, "configOperation">>(
+  { routing, settings }: KafkaEdge,
+  { resources, validateOnly }: Alteration<Config>,
+  editsOf: (configs: readonly Config[]) => readonly ConfigEdit[],
+  call: KafkaCall,
+): Promise<AlterConfigsResponse> {
+  checkCount(resources.length, "resources");
+  const responses = await answerEach(distinct(resources, keyOfResource), async ({ item: { configs, ...resource }, isRepeated }) => {
+    const { resourceName: name } = resource;
+    try {
+      if (isRepeated) refuseRepeated(name);
+      if (kindOf(resource) === "broker") refuse("INVALID_REQUEST", "a broker reads its settings when it starts; change its settings file, and restart it");
+      await need(call, "alter", "topic", name);
+      await audited(call, validateOnly ? undefined : { topic: { name: shortened(name), configs: auditedConfigs(configs) } }, async () => {
+        const topic = await userTopic(routing, name, call);
+        const change = changeOf(editsOf(configs), topic, defaultState({ replicas: topic.replicas, settings: settings.topicDefaults }));
+        if (!validateOnly && Object.keys(change).length > 0) await updateTopic(routing, name, change, call);
+      });
+      return { ...resource, ...SUCCESS };
+    } catch (thrown) {
+      return { ...resource, ...outcomeOf(thrown) };
+    }
+  });
+  return { responses };
+}
