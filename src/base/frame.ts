@@ -1,5 +1,6 @@
 import { EntryKind, type EntryKindCode } from "./entry-kind.js";
 import type { LogIndex, Offset, Term } from "./ids.js";
+import { KafkaCompression, kafkaCompressionOf } from "./kafka-batch.js";
 import { Compression, type RecordBatchHeader, type RecordIndex } from "./record-batch.js";
 
 /** The version of a frame's layout. Leaders write version 2 from feature level 2 on, because brokers of release 0.1.0 can read only version 1. */
@@ -47,6 +48,10 @@ export const bodyFormatOf = (kind: EntryKindCode): BodyFormatCode => (kind === E
 
 /** Whether the body is a `Records` message as it is, or has no records. */
 export const hasPlainBody = ({ bodyFormat, batch }: Frame): boolean => batch.compression === Compression.none && bodyFormat !== BodyFormat.kafkaBatch;
+
+/** Whether the records are compressed, in either format. */
+export const isCompressed = ({ bodyFormat, batch, body }: Frame): boolean =>
+  bodyFormat === BodyFormat.kafkaBatch ? kafkaCompressionOf(body) !== KafkaCompression.none : batch.compression !== Compression.none;
 
 /** Returns the offset after the frame's last record. */
 export const endOffsetOf = (frame: Pick<Frame, "baseOffset" | "offsetSpan">): Offset => (frame.baseOffset + frame.offsetSpan) as Offset;

@@ -6,6 +6,7 @@ import { EntryKind, type Replica } from "../replica/replica-ports.js";
 import type { ChunkCache } from "./compaction/chunk-cache.js";
 import { ChunkDirectory } from "./compaction/chunk-directory.js";
 import type { ReadTarget } from "./data-plane-port.js";
+import { type KafkaConversions, needsConversion } from "./kafka-conversions.js";
 import { findState } from "./partition-state.js";
 import type { TrafficCounters } from "./partition-traffic.js";
 import type { ReadMetrics } from "./read-metrics.js";
@@ -40,6 +41,7 @@ export interface CursorOptions {
   readonly reads: ReadMetrics;
   readonly traffic: TrafficCounters;
   readonly chunks: ChunkCache;
+  readonly conversions: KafkaConversions;
 }
 
 /**
@@ -53,6 +55,7 @@ export class Cursor {
   readonly #reads: ReadMetrics;
   readonly #traffic: TrafficCounters;
   readonly #chunks: ChunkCache;
+  readonly #conversions: KafkaConversions;
   #replica: Replica | undefined;
   /** The log index at which the next read begins, if known. */
   #index: LogIndex | undefined;
@@ -63,12 +66,13 @@ export class Cursor {
   /** Whether the last read has found that all readable records were read already. */
   #wasCaughtUp = false;
 
-  constructor({ partitions, pace, reads, traffic, chunks }: CursorOptions, at: ReadTarget, position: Offset) {
+  constructor({ partitions, pace, reads, traffic, chunks, conversions }: CursorOptions, at: ReadTarget, position: Offset) {
     this.#partitions = partitions;
     this.#pace = pace;
     this.#reads = reads;
     this.#traffic = traffic;
     this.#chunks = chunks;
+    this.#conversions = conversions;
     this.#at = at;
     this.#position = position;
   }
@@ -117,7 +121,7 @@ export class Cursor {
    * returned even if it is larger. The result is empty if there is no further readable batch, if the next one is too large, or if `isWanted` returned false
    * after a wait for the disk.
    *
-   * @throws QuireError as `check`, and LOG_CORRUPT
+   * @throws QuireError as `check` and `KafkaConversions.partsOf`, and LOG_CORRUPT
    */
   async read(bytesMax: number, atLeastOne: boolean, isWanted: () => boolean): Promise<Frame[]> {
     const disk: DiskTurn = { turn: undefined, bytes: 0 };
@@ -147,13 +151,46 @@ export class Cursor {
         this.#wasCaughtUp = true;
         return [];
       }
-      const isCompacted = this.#position < compactedOffset(replica);
+      const from = this.#position;
+      const isCompacted = from < compactedOffset(replica);
       const step = isCompacted ? this.#readChunk(replica, options, disk) : this.#readBatches(replica, options, disk);
-      const taken = step instanceof Promise ? await step : step;
+      let taken = step instanceof Promise ? await step : step;
+      if (taken?.some(this.#needsConversion)) taken = await this.#convert(taken, from, replica, options);
       if (taken === undefined) continue;
       if (taken.length > 0) this.#traffic.read(replica.replicaSetId, taken);
       return taken;
     }
+  }
+
+  readonly #needsConversion = (frame: Frame): boolean => needsConversion(frame, this.#at);
+
+  /** Replaces Kafka batches by their parts from the offset `from` on. The parts may be much larger, so the cursor moves back to the first one that does not fit. */
+  async #convert(frames: readonly Frame[], from: Offset, { replicaSetId }: Replica, { bytesMax, atLeastOne }: ReadOptions): Promise<Step> {
+    const seeks = this.#seeks;
+    const taken: Frame[] = [];
+    let bytes = 0;
+    const moveBackTo = ({ baseOffset, index }: Frame): Frame[] => {
+      this.#position = offset(Math.max(from, baseOffset));
+      // Within a chunk, the index is unknown, and the frame has that of the chunk.
+      if (this.#index !== undefined) this.#index = index;
+      return taken;
+    };
+    for (const frame of frames) {
+      const parts = this.#needsConversion(frame) ? await this.#conversions.partsOf(frame, replicaSetId, this.#at).catch(toError) : [frame];
+      if (seeks !== this.#seeks) return undefined;
+      if (parts instanceof Error) {
+        // The batches before an unreadable one are returned first.
+        if (moveBackTo(frame).length > 0) return taken;
+        throw parts;
+      }
+      for (const part of parts) {
+        if (endOffsetOf(part) <= from) continue;
+        bytes += frameBytes(part);
+        if (bytes > bytesMax && !(atLeastOne && taken.length === 0)) return moveBackTo(part);
+        taken.push(part);
+      }
+    }
+    return taken;
   }
 
   /** Returns no promise for batches in memory, which is the usual case. */
@@ -279,6 +316,8 @@ export class Cursor {
     return taken;
   }
 }
+
+const toError = (thrown: unknown): Error => (thrown instanceof Error ? thrown : new Error(String(thrown)));
 
 const bytesOf = (frames: readonly Frame[]): number => {
   let bytes = 0;

@@ -63,6 +63,13 @@ export interface ProduceResult {
 export interface ReadTarget extends TopicPartition {
   /** Whether the records of open and aborted transactions are read too. */
   readonly uncommitted?: boolean | undefined;
+  /**
+   * The Kafka batches that the reader understands, with the bit `1 << KafkaCompression[name]` for each compression. It gets the others in Quire's format.
+   * Undefined: it gets all batches as they are stored.
+   */
+  readonly kafkaCompressions?: number | undefined;
+  /** Whether the reader stores the batches elsewhere, which changes how Kafka batches are converted (`kafka-conversions.ts`). */
+  readonly isCopy?: boolean;
 }
 
 export interface FetchRequest extends ReadTarget {

@@ -27,6 +27,7 @@ import { type FetchOptions, fetch } from "./fetch.js";
 import type { CommittedOffset, CommittedOffsetQuery, OffsetCommit } from "./group-offsets/group-offsets-port.js";
 import { LocalGroupOffsets } from "./group-offsets/local-group-offsets.js";
 import { InflightBytes } from "./inflight-bytes.js";
+import { KafkaConversions } from "./kafka-conversions.js";
 import { defaultKafkaGroupSettings, type KafkaGroupSettings } from "./kafka-groups/kafka-groups-port.js";
 import { LocalKafkaGroups } from "./kafka-groups/local-kafka-groups.js";
 import { produceInTransaction } from "./kafka-transactions/produce-in-transaction.js";
@@ -104,10 +105,11 @@ export class LocalDataPlane implements DataPlane {
     const room = { hasRoom, hasRoomAt, isAlive: (broker: NodeId) => view.isAlive(broker) };
     const commitSeconds = metrics.histogram("quire_commit_duration_seconds", {});
     this.#produce = { ...shared, ...room, ...modules, inflight: this.#inflight, recordBytesMax, batchBytesMax, commitSeconds, records: options.records };
-    this.#fetch = { ...shared, reads: new ReadMetrics(options), chunks: new ChunkCache(options.records), waitersMax: fetchWaitersMax, waiters: 0 };
+    const caches = { chunks: new ChunkCache(options.records), conversions: new KafkaConversions(options.records, clock) };
+    this.#fetch = { ...shared, ...caches, reads: new ReadMetrics(options), waitersMax: fetchWaitersMax, waiters: 0 };
     this.#readCopy = { view, fetch: this.#fetch, records: options.records, queues: this.queues };
     this.#writeCopy = { ...this.#produce, view, queues: this.queues };
-    this.backup = new LocalBackup({ ...this.#fetch, view, groups, queues: this.queues });
+    this.backup = new LocalBackup({ ...this.#fetch, records: options.records, view, groups, queues: this.queues });
   }
 
   get inflightBytes(): number {

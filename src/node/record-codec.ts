@@ -4,6 +4,7 @@ import { murmur2 } from "../base/murmur2.js";
 import { keyHash, type RecordCodec, type RecordLayout } from "../broker/queues/record-codec.js";
 import { loadCodec } from "../wire/compression/codecs.js";
 import { uncompressBatch } from "../wire/compression/uncompress-batch.js";
+import { kafkaToRecords } from "../wire/kafka-to-records.js";
 import { RecordsCursor, RecordsEncoder } from "../wire/records-codec.js";
 
 const SLICE_BYTES = MIB;
@@ -11,6 +12,8 @@ const SLICE_BYTES = MIB;
 /** Lets queue groups, copies and compaction read records with the codecs of the protocol. */
 export const recordCodec: RecordCodec = {
   uncompress: ({ baseOffset, batch, body }) => uncompressBatch(`the batch at offset ${baseOffset}`, batch, body),
+
+  fromKafka: (batch, pause) => kafkaToRecords(`the batch at offset ${batch.baseOffset}`, batch, pause),
 
   gzip: async (body) => (await loadCodec("gzip")).compress(body),
 

@@ -1,5 +1,5 @@
 import type { CallContext } from "../base/call-context.js";
-import type { Frame } from "../base/frame.js";
+import { BodyFormat, type Frame } from "../base/frame.js";
 import type { FetchRequest, FetchResult, OfferedBatch } from "../broker/data-plane-port.js";
 import type { Routing } from "./routing.js";
 
@@ -7,6 +7,7 @@ import type { Routing } from "./routing.js";
 export interface FetchedBatch extends OfferedBatch {
   readonly baseOffset: number;
   readonly term: number;
+  readonly isKafkaBatch: boolean;
 }
 
 export interface FetchedRecords extends Omit<FetchResult, "frames"> {
@@ -17,7 +18,7 @@ export interface FetchedRecords extends Omit<FetchResult, "frames"> {
 /**
  * Returns the batch of a frame. Copies each field by name, because object spread would make V8 create a hidden class for every batch, which takes microseconds.
  */
-export const fetchedBatch = ({ batch, baseOffset, term, body }: Frame): FetchedBatch => ({
+export const fetchedBatch = ({ batch, baseOffset, term, bodyFormat, body }: Frame): FetchedBatch => ({
   baseOffset,
   term,
   baseTimestampMs: batch.baseTimestampMs,
@@ -31,6 +32,7 @@ export const fetchedBatch = ({ batch, baseOffset, term, body }: Frame): FetchedB
   priority: batch.priority,
   crc32: batch.crc32,
   body,
+  isKafkaBatch: bodyFormat === BodyFormat.kafkaBatch,
 });
 
 /** Reads batches of a partition through its leader. */

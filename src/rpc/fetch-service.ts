@@ -34,6 +34,7 @@ function parseFetch(request: FetchRequest): LocalFetchRequest {
     bytesMin,
     waitMsMax: integer(request.maxWaitMs, "max_wait_ms", 0, FETCH_WAIT_MS_MAX),
     uncommitted: request.uncommitted,
+    kafkaCompressions: request.kafkaCompressions,
   };
 }
 

@@ -1,6 +1,7 @@
 import type { CallContext } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
 import { type NodeId, type Offset, offset } from "../base/ids.js";
+import { ALL_KAFKA_COMPRESSIONS } from "../base/kafka-batch.js";
 import { Acks } from "../base/record-batch.js";
 import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../broker/copies/copies-port.js";
 import type { FetchRequest } from "../broker/data-plane-port.js";
@@ -125,8 +126,17 @@ export class GrpcRemoteBroker implements RemoteBroker {
     return this.#call(produceService.InitProducer, { count });
   }
 
-  async fetch({ topic, partition, offset: from, bytesMax, bytesMin, waitMsMax, uncommitted }: FetchRequest): Promise<FetchedRecords> {
-    const request = { topic, partition, offset: from, maxBytes: bytesMax, minBytes: bytesMin, maxWaitMs: waitMsMax, uncommitted };
+  async fetch({
+    topic,
+    partition,
+    offset: from,
+    bytesMax,
+    bytesMin,
+    waitMsMax,
+    uncommitted,
+    kafkaCompressions = ALL_KAFKA_COMPRESSIONS,
+  }: FetchRequest): Promise<FetchedRecords> {
+    const request = { topic, partition, offset: from, maxBytes: bytesMax, minBytes: bytesMin, maxWaitMs: waitMsMax, uncommitted, kafkaCompressions };
     const { batches, highWatermark, logStartOffset, nextOffset, leader } = await this.#call(fetchService.Fetch, request);
     return {
       batches,

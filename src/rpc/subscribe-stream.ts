@@ -138,9 +138,9 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
     }
   }
 
-  #add({ subscriptionId, topic, partition, position, uncommitted }: SubscribeAdd): void {
+  #add({ subscriptionId, topic, partition, position, uncommitted, kafkaCompressions }: SubscribeAdd): void {
     const id = integer(subscriptionId, "add.subscription_id", 1, Number.MAX_SAFE_INTEGER);
-    const at = { topic: topicName(topic, "add.topic"), partition: partitionNumber(partition, "add.partition"), uncommitted };
+    const at = { topic: topicName(topic, "add.topic"), partition: partitionNumber(partition, "add.partition"), uncommitted, kafkaCompressions };
     const start = positionField(position, "add.position");
     if (this.#subscriptions.has(id)) {
       throw new QuireError("SUBSCRIPTION_ALREADY_EXISTS", `subscription ${id} is on this stream already; give each subscription its own id`, {

@@ -18,6 +18,7 @@ const Batch = {
   priority: varintField(11),
   crc32: fixed32Field(12),
   records: bytesField(13),
+  isKafkaBatch: varintField(14),
 } as const;
 
 export function writeBatch(sink: Sink, batch: Init<RecordBatch>): void {
@@ -34,6 +35,7 @@ export function writeBatch(sink: Sink, batch: Init<RecordBatch>): void {
   sink.integer(Batch.priority, batch.priority);
   if (batch.crc32 !== undefined) sink.alwaysFixed32(Batch.crc32, batch.crc32);
   sink.bytes(Batch.records, batch.body);
+  sink.bool(Batch.isKafkaBatch, batch.isKafkaBatch);
 }
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
@@ -54,6 +56,7 @@ export function readBatch(reader: ProtoReader): RecordBatch {
     priority: 0,
     crc32: undefined,
     body: NO_BYTES,
+    isKafkaBatch: false,
   };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) readBatchField(reader, tag, batch);
   return batch;
@@ -99,6 +102,9 @@ function readBatchField(reader: ProtoReader, tag: number, batch: Mutable<RecordB
       return;
     case Batch.records:
       batch.body = reader.bytes();
+      return;
+    case Batch.isKafkaBatch:
+      batch.isKafkaBatch = reader.bool();
       return;
     default:
       reader.skip(tag);

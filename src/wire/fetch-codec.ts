@@ -13,6 +13,7 @@ const Request = {
   minBytes: varintField(5),
   maxWaitMs: varintField(6),
   uncommitted: varintField(7),
+  kafkaCompressions: varintField(8),
 } as const;
 const Response = {
   batches: bytesField(1),
@@ -29,7 +30,7 @@ export const fetchRequestCodec: Codec<FetchRequest> = {
   encode: (request) => encode(writeRequest, request),
   decode(bytes) {
     const reader = new ProtoReader(bytes);
-    const request = { topic: "", partition: 0, offset: 0, maxBytes: 0, minBytes: 0, maxWaitMs: 0, uncommitted: false };
+    const request = { topic: "", partition: 0, offset: 0, maxBytes: 0, minBytes: 0, maxWaitMs: 0, uncommitted: false, kafkaCompressions: 0 };
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
       if (tag === Request.topic) request.topic = reader.string();
       else if (tag === Request.partition) request.partition = reader.int32();
@@ -38,6 +39,7 @@ export const fetchRequestCodec: Codec<FetchRequest> = {
       else if (tag === Request.minBytes) request.minBytes = reader.int32();
       else if (tag === Request.maxWaitMs) request.maxWaitMs = reader.int32();
       else if (tag === Request.uncommitted) request.uncommitted = reader.bool();
+      else if (tag === Request.kafkaCompressions) request.kafkaCompressions = reader.int32();
       else reader.skip(tag);
     }
     return request;
@@ -52,6 +54,7 @@ function writeRequest(sink: Sink, request: Init<FetchRequest>): void {
   sink.integer(Request.minBytes, request.minBytes);
   sink.integer(Request.maxWaitMs, request.maxWaitMs);
   sink.bool(Request.uncommitted, request.uncommitted);
+  sink.integer(Request.kafkaCompressions, request.kafkaCompressions);
 }
 
 export const fetchResponseCodec: Codec<FetchResponse> = {

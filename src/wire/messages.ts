@@ -54,6 +54,7 @@ export interface RecordBatch {
   /** Undefined if the field was not sent. */
   readonly crc32: number | undefined;
   readonly body: Buffer;
+  readonly isKafkaBatch: boolean;
 }
 
 export interface Header {
@@ -119,6 +120,7 @@ export interface FetchRequest {
   readonly minBytes: number;
   readonly maxWaitMs: number;
   readonly uncommitted: boolean;
+  readonly kafkaCompressions: number;
 }
 export interface FetchResponse {
   readonly batches: readonly RecordBatch[];
@@ -140,6 +142,7 @@ export interface SubscribeAdd {
   readonly partition: number;
   readonly position: PositionMessage | null;
   readonly uncommitted: boolean;
+  readonly kafkaCompressions: number;
 }
 export interface SubscribeSeek {
   readonly subscriptionId: number;

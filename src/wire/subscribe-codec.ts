@@ -20,7 +20,14 @@ import { bytesField, varintField } from "./tags.js";
 import { readThrottle, writeThrottle } from "./throttle.js";
 
 const Request = { add: bytesField(1), seek: bytesField(2), remove: bytesField(3), credit: bytesField(4) } as const;
-const Add = { subscriptionId: varintField(1), topic: bytesField(2), partition: varintField(3), position: bytesField(4), uncommitted: varintField(5) } as const;
+const Add = {
+  subscriptionId: varintField(1),
+  topic: bytesField(2),
+  partition: varintField(3),
+  position: bytesField(4),
+  uncommitted: varintField(5),
+  kafkaCompressions: varintField(6),
+} as const;
 const Seek = { subscriptionId: varintField(1), position: bytesField(2) } as const;
 const Remove = { subscriptionId: varintField(1) } as const;
 const Credit = { totalBytes: varintField(1) } as const;
@@ -65,6 +72,7 @@ function writeRequest(sink: Sink, request: Init<SubscribeRequest>): void {
     sink.integer(Add.partition, request.add.partition);
     writePosition(sink, Add.position, request.add.position);
     sink.bool(Add.uncommitted, request.add.uncommitted);
+    sink.integer(Add.kafkaCompressions, request.add.kafkaCompressions);
     sink.end();
   } else if ("seek" in request && request.seek !== undefined) {
     sink.begin(Request.seek);
@@ -83,12 +91,13 @@ function writeRequest(sink: Sink, request: Init<SubscribeRequest>): void {
 }
 
 function readAdd(reader: ProtoReader): SubscribeAdd {
-  const add = { subscriptionId: 0, topic: "", partition: 0, position: null as PositionMessage | null, uncommitted: false };
+  const add = { subscriptionId: 0, topic: "", partition: 0, position: null as PositionMessage | null, uncommitted: false, kafkaCompressions: 0 };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Add.subscriptionId) add.subscriptionId = reader.integer();
     else if (tag === Add.topic) add.topic = reader.string();
     else if (tag === Add.partition) add.partition = reader.int32();
     else if (tag === Add.uncommitted) add.uncommitted = reader.bool();
+    else if (tag === Add.kafkaCompressions) add.kafkaCompressions = reader.int32();
     else if (tag === Add.position) add.position = readPosition(reader.message());
     else reader.skip(tag);
   }

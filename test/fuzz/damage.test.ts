@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MIB } from "../../src/base/limits.js";
 import { backupTargets } from "./backup-targets.js";
+import { kafkaBatchTargets } from "./kafka-batch-targets.js";
 import { kafkaTargets } from "./kafka-targets.js";
 import { logTargets } from "./log-targets.js";
 import { growthDuring } from "./memory.js";
@@ -24,7 +25,16 @@ async function check(target: Target, input: Buffer): Promise<void> {
   assert.ok(bytes <= bytesMax(target, input), `${input.length} bytes take ${bytes} bytes of memory`);
 }
 
-for (const target of [...wireTargets, ...logTargets, ...backupTargets, ...requestTargets, ...schemaTargets, ...testingTargets, ...kafkaTargets]) {
+for (const target of [
+  ...wireTargets,
+  ...logTargets,
+  ...backupTargets,
+  ...requestTargets,
+  ...schemaTargets,
+  ...testingTargets,
+  ...kafkaTargets,
+  ...kafkaBatchTargets,
+]) {
   test(`${target.name}: damaged bytes are parsed or refused with a known error, in bounded memory`, async () => {
     const valid = await target.valid();
     for (const bytes of valid) assert.notEqual(await target.parse(bytes), undefined);

@@ -28,6 +28,7 @@ export const batch = record({
   priority: int32,
   crc32: fc.option(fc.integer({ min: 0, max: 2 ** 32 - 1 }), { nil: undefined }),
   body: bytes,
+  isKafkaBatch: fc.boolean(),
 });
 const leader = record({ nodeId: int32, address: text, term: int64 });
 const position = fc.oneof(
@@ -80,6 +81,7 @@ export const fetchRequest = record({
   minBytes: int32,
   maxWaitMs: int32,
   uncommitted: fc.boolean(),
+  kafkaCompressions: int32,
 });
 export const fetchResponse = record({
   batches: fc.array(batch, { maxLength: 4 }),
@@ -91,7 +93,10 @@ export const fetchResponse = record({
 const step = <Name extends string, T>(name: Name, arbitrary: fc.Arbitrary<T>) =>
   arbitrary.map((value) => ({ step: name, [name]: value }) as { step: Name } & Record<Name, T>);
 export const subscribeRequest = fc.oneof(
-  step("add", record({ subscriptionId: int64, topic: text, partition: int32, position: orNull(position), uncommitted: fc.boolean() })),
+  step(
+    "add",
+    record({ subscriptionId: int64, topic: text, partition: int32, position: orNull(position), uncommitted: fc.boolean(), kafkaCompressions: int32 }),
+  ),
   step("seek", record({ subscriptionId: int64, position: orNull(position) })),
   step("remove", record({ subscriptionId: int64 })),
   step("credit", record({ totalBytes: int64 })),

@@ -1,20 +1,20 @@
 /** Reads the batches of a partition for a backup. */
 import type { CopiedBatch } from "../../base/copied-batch.js";
 import { QuireError } from "../../base/errors.js";
-import { endOffsetOf, type Frame } from "../../base/frame.js";
+import { endOffsetOf, type Frame, hasPlainBody } from "../../base/frame.js";
 import { logIndex, offset as toOffset } from "../../base/ids.js";
 import { backupLimits } from "../../base/limits.js";
 import { plainHeader } from "../../base/record-batch.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import { EntryKind, type Replica } from "../../replica/replica-ports.js";
 import { PassState } from "../compaction/pass-state.js";
-import { copiedBatch } from "../copies/read-copy.js";
+import { AS_COPY, copiedBatch, type RestOptions, restOf } from "../copies/read-copy.js";
 import { Cursor, type CursorOptions } from "../cursor.js";
 import { findState } from "../partition-state.js";
 import { type CarriedRecord, decodeCarriedRecords } from "../queues/state/carried-entry.js";
 import { encodeJobIndex } from "../queues/state/job-index.js";
 import { QueueState } from "../queues/state/queue-state.js";
-import { abortedOffsets, compactedOffset } from "../readable-range.js";
+import { abortedOffsets, compactedOffset, earliestOffset } from "../readable-range.js";
 
 export interface ExportRange {
   readonly offset: number;
@@ -37,8 +37,13 @@ export interface Exported {
 }
 
 /** Returns batches from the log, without waiting for open transactions. @throws QuireError as `Cursor.read` */
-export async function exportLog(options: CursorOptions, { topic, partition }: TopicPartition, range: ExportRange, signal: AbortSignal): Promise<Exported> {
-  const cursor = new Cursor(options, { topic, partition, uncommitted: true }, toOffset(range.offset));
+export async function exportLog(
+  options: CursorOptions & RestOptions,
+  { topic, partition }: TopicPartition,
+  range: ExportRange,
+  signal: AbortSignal,
+): Promise<Exported> {
+  const cursor = new Cursor(options, { topic, partition, uncommitted: true, ...AS_COPY }, toOffset(range.offset));
   const frames = await cursor.read(backupLimits.exportBytes, true, () => !signal.aborted);
   const nextOffset = Math.min(cursor.position, range.endOffset);
   // After a trim or a compaction during the read, the partition may have forgotten that a batch is aborted.
@@ -50,7 +55,13 @@ export async function exportLog(options: CursorOptions, { topic, partition }: To
   const wanted = frames.filter((frame) => frame.baseOffset < range.endOffset && !(frame.isTransactional && aborted.has(endOffsetOf(frame) - 1)));
   // A pass removes records long before the compacted offset reaches those that replace them.
   const replacingOffset = range.offset < compacted ? (findState(replica, PassState)?.recent.at(-1)?.offset ?? compacted) : 0;
-  return { batches: wanted.map(fromFrame), nextOffset, compactedOffset: compacted, replacingOffset };
+  const batches = wanted.map(fromFrame);
+  const [first] = wanted;
+  // The read before may have ended with a part of a Kafka batch, which compaction has divided differently since.
+  if (first !== undefined && first.baseOffset < range.offset && range.offset < compacted && range.offset > earliestOffset(replica) && hasPlainBody(first)) {
+    batches[0] = { ...fromFrame(first), batch: await restOf(options, first, range.offset) };
+  }
+  return { batches, nextOffset, compactedOffset: compacted, replacingOffset };
 }
 
 const moved = (by: string, offset: number): QuireError =>

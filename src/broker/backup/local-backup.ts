@@ -8,6 +8,7 @@ import { ChunkDirectory } from "../compaction/chunk-directory.js";
 import { type ConfirmOptions, confirm } from "../confirm-read.js";
 import { copiedPartition } from "../copies/copied-partition.js";
 import type { CopyTarget } from "../copies/copies-port.js";
+import type { RestOptions } from "../copies/read-copy.js";
 import type { CursorOptions } from "../cursor.js";
 import { GroupOffsetTable } from "../group-offsets/group-offset-table.js";
 import { isDeletedGroup } from "../group-offsets/group-owners.js";
@@ -20,7 +21,7 @@ import { OpenTransactions } from "../transactions/participant/open-transactions.
 import { type Exported, type ExportRange, exportCarried, exportLog } from "./export-batches.js";
 import { finishedJobs } from "./finished-jobs.js";
 
-export interface BackupOptions extends ConfirmOptions, CursorOptions {
+export interface BackupOptions extends ConfirmOptions, CursorOptions, RestOptions {
   readonly view: ClusterView;
   readonly groups: GroupsView;
   readonly queues: Pick<LocalQueues, "dispatcher">;

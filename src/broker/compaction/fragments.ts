@@ -9,6 +9,7 @@ import { crc32 } from "../../base/crc32.js";
 import { EntryKind } from "../../base/entry-kind.js";
 import { BodyFormat, type Frame } from "../../base/frame.js";
 import { logIndex, offset, term } from "../../base/ids.js";
+import { KafkaCompression, kafkaCompressionOf } from "../../base/kafka-batch.js";
 import { limits } from "../../base/limits.js";
 import { Compression, type CompressionCode } from "../../base/record-batch.js";
 import { ByteReader, ByteWriter } from "../queues/state/bytes.js";
@@ -25,13 +26,18 @@ export interface Fragment {
   readonly uncompressedBytes: number;
   /** Whether compaction has removed the records for consumers, and keeps them only for queue groups. */
   readonly isHidden: boolean;
+  /** Whether the body is a whole Kafka batch. A pass converts such a batch, so a chunk has one only if it is malformed. */
+  readonly isKafkaBatch?: boolean;
   readonly recordIndex: Buffer | undefined;
   readonly body: Buffer;
 }
 
 export const endOfFragment = ({ baseOffset, recordCount }: Fragment): number => baseOffset + recordCount;
 
-export const fragmentOfFrame = ({ baseOffset, batch, term: termOf, acceptedTimeMs, recordIndex, body }: Frame): Fragment => ({
+export const isCompressedFragment = ({ isKafkaBatch, compression, body }: Fragment): boolean =>
+  isKafkaBatch ? kafkaCompressionOf(body) !== KafkaCompression.none : compression !== Compression.none;
+
+export const fragmentOfFrame = ({ baseOffset, batch, term: termOf, acceptedTimeMs, bodyFormat, recordIndex, body }: Frame): Fragment => ({
   baseOffset,
   recordCount: batch.recordCount,
   term: termOf,
@@ -42,6 +48,7 @@ export const fragmentOfFrame = ({ baseOffset, batch, term: termOf, acceptedTimeM
   compression: batch.compression,
   uncompressedBytes: batch.uncompressedBytes,
   isHidden: false,
+  isKafkaBatch: bodyFormat === BodyFormat.kafkaBatch,
   recordIndex: recordIndex?.bytes,
   body,
 });
@@ -55,7 +62,7 @@ export const frameOfFragment = (fragment: Fragment, index: number): Frame => ({
   baseOffset: offset(fragment.baseOffset),
   offsetSpan: fragment.recordCount,
   acceptedTimeMs: fragment.acceptedMs,
-  bodyFormat: BodyFormat.quireRecords,
+  bodyFormat: fragment.isKafkaBatch ? BodyFormat.kafkaBatch : BodyFormat.quireRecords,
   isTransactional: false,
   batch: {
     recordCount: fragment.recordCount,
@@ -75,7 +82,7 @@ export const frameOfFragment = (fragment: Fragment, index: number): Frame => ({
 
 /** The lowest two bits of the flags are the compression. `isEarlier` is the sign of the difference of timestamps, which is too large for zigzag encoding. */
 const COMPRESSION = 3;
-const Flag = { isHidden: 4, isEarlier: 8, hasTerm: 16, hasPriority: 32, hasIndex: 64 } as const;
+const Flag = { isHidden: 4, isEarlier: 8, hasTerm: 16, hasPriority: 32, hasIndex: 64, isKafkaBatch: 128 } as const;
 
 type Previous = Pick<Fragment, "baseOffset" | "recordCount" | "term" | "acceptedMs" | "baseTimestampMs">;
 const NO_FRAGMENT: Previous = { baseOffset: 0, recordCount: 0, term: 0, acceptedMs: 0, baseTimestampMs: 0 };
@@ -98,7 +105,8 @@ export class FragmentTableWriter {
     const laterMs = fragment.baseTimestampMs - previous.baseTimestampMs;
     const present =
       (fragment.term === previous.term ? 0 : Flag.hasTerm) | (fragment.priority === 0 ? 0 : Flag.hasPriority) | (fragment.recordIndex ? Flag.hasIndex : 0);
-    writer.number(fragment.compression | (fragment.isHidden ? Flag.isHidden : 0) | (laterMs < 0 ? Flag.isEarlier : 0) | present);
+    const kind = (fragment.isHidden ? Flag.isHidden : 0) | (fragment.isKafkaBatch ? Flag.isKafkaBatch : 0);
+    writer.number(fragment.compression | kind | (laterMs < 0 ? Flag.isEarlier : 0) | present);
     writer.number(fragment.baseOffset - previous.baseOffset - previous.recordCount);
     writer.number(fragment.recordCount);
     writer.number(fragment.body.length);
@@ -140,7 +148,7 @@ function readFragment(reader: ByteReader, previous: Previous, takeBody: (bytes: 
   const baseTimestampMs = previous.baseTimestampMs + (flags & Flag.isEarlier ? -1 : 1) * reader.number();
   const maxTimestampMs = baseTimestampMs + reader.number();
   const compression = (flags & COMPRESSION) as CompressionCode;
-  return {
+  const fragment: Fragment = {
     baseOffset,
     recordCount,
     term: flags & Flag.hasTerm ? reader.number() : previous.term,
@@ -154,4 +162,5 @@ function readFragment(reader: ByteReader, previous: Previous, takeBody: (bytes: 
     recordIndex: flags & Flag.hasIndex ? reader.bytes() : undefined,
     body: takeBody(bytes),
   };
+  return flags & Flag.isKafkaBatch ? { ...fragment, isKafkaBatch: true } : fragment;
 }

@@ -1,13 +1,12 @@
 import { limits } from "../../base/limits.js";
 import type { Moment, Random } from "../../base/ports.js";
-import { Compression } from "../../base/record-batch.js";
 import type { PartitionState } from "../partition-state.js";
 import type { RecordCodec } from "../queues/record-codec.js";
 import { QueueState } from "../queues/state/queue-state.js";
 import { OpenTransactions } from "../transactions/participant/open-transactions.js";
 import { type Chunk, ChunkDirectory } from "./chunk-directory.js";
 import { CHUNK_BYTES, ChunkWriter } from "./chunk-writer.js";
-import { endOfFragment, type Fragment } from "./fragments.js";
+import { endOfFragment, type Fragment, isCompressedFragment } from "./fragments.js";
 import { HASH_WORDS, KeyHash } from "./key-hash.js";
 import { KeyMap, type KeyMemory } from "./key-map.js";
 import type { PassLog } from "./pass-log.js";
@@ -135,7 +134,7 @@ export class Pass {
   /** Replaces the batches before `to`, and ends the writer's last chunk. */
   async #rewriteBatches(to: number, writer: ChunkWriter): Promise<void> {
     for await (const batches of this.#options.log.batches(Math.max(this.#start, this.#directory.compactedTo), to)) {
-      for (const batch of batches) await this.#rewriteFragment(batch, writer, { isBatch: true, wasCompressed: batch.compression !== Compression.none });
+      for (const batch of batches) await this.#rewriteFragment(batch, writer, { isBatch: true, wasCompressed: isCompressedFragment(batch) });
     }
     writer.passed(to, 0);
     await writer.flush();

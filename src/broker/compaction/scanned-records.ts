@@ -13,7 +13,7 @@ export const SLICE_RECORDS = 16_384;
 
 /** The positions, keys and timestamps of the records in one fragment. Each scan reuses the arrays. */
 export class ScannedRecords {
-  /** The uncompressed records. */
+  /** The uncompressed records, in Quire's format. */
   body: Buffer = Buffer.alloc(0);
   /** The position after each record. */
   ends = new Int32Array(0);
@@ -33,10 +33,9 @@ export class ScannedRecords {
   /** Returns false if the fragment is malformed. @throws QuireError UNSUPPORTED if this broker lacks its compression */
   async scan(fragment: Fragment): Promise<boolean> {
     try {
-      this.body =
-        fragment.compression === Compression.none
-          ? fragment.body
-          : await this.#codec.uncompress({ baseOffset: fragment.baseOffset, batch: fragment, body: fragment.body });
+      if (fragment.isKafkaBatch) this.body = await this.#codec.fromKafka(fragment, this.#pause);
+      else if (fragment.compression === Compression.none) this.body = fragment.body;
+      else this.body = await this.#codec.uncompress({ baseOffset: fragment.baseOffset, batch: fragment, body: fragment.body });
       // A record takes at least two bytes.
       if (2 * fragment.recordCount > this.body.length) return false;
       this.#reserve(fragment.recordCount);

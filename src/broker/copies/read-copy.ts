@@ -3,6 +3,7 @@ import { crc32 } from "../../base/crc32.js";
 import { QuireError } from "../../base/errors.js";
 import { endOffsetOf, type Frame } from "../../base/frame.js";
 import { offset } from "../../base/ids.js";
+import type { Clock } from "../../base/ports.js";
 import { Compression } from "../../base/record-batch.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
@@ -25,6 +26,9 @@ export interface ReadCopyOptions {
   readonly queues: Pick<LocalQueues, "view">;
 }
 
+/** A copy has only batches of Quire's format, which every release can store and read. */
+export const AS_COPY = { kafkaCompressions: 0, isCopy: true } as const;
+
 const NO_JOBS = Buffer.alloc(0);
 
 /** Returns committed batches from exactly the requested offset on, or from the log start offset if that is higher. */
@@ -42,7 +46,7 @@ export async function readCopy(options: ReadCopyOptions, request: CopyRead, sign
   if (request.maxBytes === 0) return { ...state, batches: [], nextOffset: from };
   const [first] = fetched.frames;
   if (first === undefined || first.baseOffset >= from) return { ...state, batches: fetched.frames.map(copiedBatch), nextOffset: fetched.nextOffset };
-  const rest = await restOf(options, first, from);
+  const rest = await restOf({ records: options.records, clock: options.fetch.clock }, first, from);
   return { ...state, batches: [rest], nextOffset: from + rest.recordCount };
 }
 
@@ -68,6 +72,7 @@ async function fetchRetained(
       bytesMin: 1,
       waitMsMax: from > wanted ? 0 : maxWaitMs,
       endsWithProgress: true,
+      ...AS_COPY,
     };
     try {
       return { from, fetched: await fetch(options.fetch, request, signal) };
@@ -90,8 +95,13 @@ export const copiedBatch = ({ baseOffset, batch, body, recordIndex }: Frame): Co
   jobs: recordIndex?.bytes ?? NO_JOBS,
 });
 
+export interface RestOptions {
+  readonly records: RecordCodec;
+  readonly clock: Clock;
+}
+
 /** Returns the records of a batch from an offset on. If they are too large for one batch, the next read gets the others. */
-async function restOf({ records: codec, fetch: { clock } }: ReadCopyOptions, frame: Frame, from: number): Promise<CopiedBatch> {
+export async function restOf({ records: codec, clock }: RestOptions, frame: Frame, from: number): Promise<CopiedBatch> {
   const body = frame.batch.compression === Compression.none ? frame.body : await codec.uncompress(frame);
   const { ends } = await codec.layoutInSlices(body, frame.batch.recordCount, () => new Promise((resolve) => clock.soon(resolve)));
   const first = from - frame.baseOffset;

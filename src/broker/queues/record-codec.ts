@@ -33,10 +33,19 @@ export interface CompressedRecords {
   readonly body: Buffer;
 }
 
-/** The port through which queue groups, copies and compaction read the bodies of batches. Nothing else in a broker reads them. */
+export interface KafkaRecordBatch {
+  readonly baseOffset: number;
+  /** The base timestamp of the frame, from which the converted records count theirs. */
+  readonly baseTimestampMs: number;
+  readonly body: Buffer;
+}
+
+/** The port through which queue groups, copies, compaction and the conversion for readers read the bodies of batches. Nothing else in a broker reads them. */
 export interface RecordCodec {
   /** @throws QuireError CORRUPT_BATCH; UNSUPPORTED if this process lacks the compression */
   uncompress(records: CompressedRecords): Promise<Buffer>;
+  /** Returns the records of a Kafka batch, uncompressed and in Quire's format. Awaits `pause` now and then. @throws QuireError as `uncompress` */
+  fromKafka(batch: KafkaRecordBatch, pause: () => Promise<void>): Promise<Buffer>;
   gzip(body: Buffer): Promise<Buffer>;
   cursor(body: Buffer): RecordCursor;
   /** @throws QuireError CORRUPT_BATCH unless the body consists of `count` well-formed records */

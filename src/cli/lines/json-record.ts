@@ -1,7 +1,8 @@
 /** A record as one line of JSON: `quire consume --json` writes it, and `quire produce --records` reads it. */
 import { isUtf8 } from "node:buffer";
 import { QuireError } from "../../base/errors.js";
-import type { ReceivedRecord } from "../../client/index.js";
+import { NO_TIMESTAMP } from "../../base/kafka-batch.js";
+import type { ReceivedRecord, RecordHeader } from "../../client/index.js";
 import type { LineRecord } from "./parse-line.js";
 
 /**
@@ -14,10 +15,10 @@ export function formatJsonRecord({ partition, offset, timestampMs, keyBytes, val
   const record = {
     partition,
     offset,
-    timestamp: new Date(timestampMs).toISOString(),
+    timestamp: timestampMs === NO_TIMESTAMP ? null : new Date(timestampMs).toISOString(),
     ...bytesField("key", keyBytes),
     ...bytesField("value", valueBytes),
-    headers: headers.map((header) => ({ key: header.key, ...bytesField("value", header.value) })),
+    headers: headers.map((header) => ({ key: header.key, ...bytesField("value", header.isNull ? undefined : header.value) })),
   };
   return `${JSON.stringify(record)}\n`;
 }
@@ -35,14 +36,20 @@ export function parseJsonRecord(line: Buffer): LineRecord {
   const fields = objectOf(parsedJson(line));
   const { timestamp, headers = [] } = fields as { timestamp?: unknown; headers?: unknown };
   if (!Array.isArray(headers)) throw notRecord("its headers are not a list");
-  const timestampMs = timestamp === undefined ? undefined : Date.parse(String(timestamp));
+  const timestampMs = timestamp === undefined || timestamp === null ? undefined : Date.parse(String(timestamp));
   if (Number.isNaN(timestampMs)) throw notRecord("its timestamp is not a time");
   return {
     key: bytesIn(fields, "key") ?? undefined,
     value: bytesIn(fields, "value"),
-    headers: headers.map((header: unknown) => ({ key: String(objectOf(header)["key"]), value: bytesIn(objectOf(header), "value") ?? Buffer.alloc(0) })),
+    headers: headers.map((header: unknown) => headerOf(objectOf(header))),
     ...(timestampMs !== undefined && { timestampMs }),
   };
+}
+
+function headerOf(fields: Fields): RecordHeader {
+  const key = String(fields["key"]);
+  const value = bytesIn(fields, "value");
+  return value === null ? { key, value: Buffer.alloc(0), isNull: true } : { key, value };
 }
 
 function parsedJson(line: Buffer): unknown {

@@ -1,7 +1,10 @@
 import { crc32 } from "../../base/crc32.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
+import { KafkaCompression, kafkaCompressionOf, kafkaCompressionSet } from "../../base/kafka-batch.js";
 import { Compression } from "../../base/record-batch.js";
+import { hasNativeZstd } from "../../wire/compression/codecs.js";
 import { uncompressBatch } from "../../wire/compression/uncompress-batch.js";
+import { kafkaToRecords, plainKafkaToRecords } from "../../wire/kafka-to-records.js";
 import type { RecordBatch } from "../../wire/messages.js";
 
 /**
@@ -10,13 +13,19 @@ import type { RecordBatch } from "../../wire/messages.js";
  */
 export type BatchBody = Buffer | QuireError;
 
+/** The Kafka batches that this client converts itself: those that Node can uncompress without a package. Brokers convert the others. */
+export const KAFKA_COMPRESSIONS = kafkaCompressionSet([KafkaCompression.none, KafkaCompression.gzip, ...(hasNativeZstd ? [KafkaCompression.zstd] : [])]);
+
+const isCompressed = ({ isKafkaBatch, compression, body }: RecordBatch): boolean =>
+  isKafkaBatch ? kafkaCompressionOf(body) !== KafkaCompression.none : compression !== Compression.none;
+
 interface PartitionBatch {
   readonly partition: number;
   readonly batch: RecordBatch;
 }
 
 /**
- * Checks and uncompresses the bodies of received batches. Uncompresses the next batch while the program handles the current one. Each decompressor therefore
+ * Checks and uncompresses the bodies of received batches, and converts those of Kafka. Uncompresses the next batch while the program handles the current one. Each decompressor therefore
  * keeps at most two uncompressed bodies in memory, each of at most `limits.uncompressedBytes`.
  */
 export class BodyDecompressor {
@@ -34,8 +43,18 @@ export class BodyDecompressor {
    */
   body(of: PartitionBatch, next: PartitionBatch | undefined): BatchBody | Promise<BatchBody> {
     const prepared = this.#next?.batch === of.batch ? this.#next.body : undefined;
-    this.#next = next === undefined || next.batch.compression === Compression.none ? undefined : { batch: next.batch, body: this.#uncompress(next) };
-    return of.batch.compression === Compression.none ? this.#checkedBody(of) : (prepared ?? this.#uncompress(of));
+    this.#next = next === undefined || !isCompressed(next.batch) ? undefined : { batch: next.batch, body: this.#uncompress(next) };
+    return isCompressed(of.batch) ? (prepared ?? this.#uncompress(of)) : this.#plainBody(of);
+  }
+
+  #plainBody(of: PartitionBatch): BatchBody {
+    const body = this.#checkedBody(of);
+    if (!of.batch.isKafkaBatch || body instanceof QuireError) return body;
+    try {
+      return plainKafkaToRecords(this.#describe(of.partition, of.batch), of.batch);
+    } catch (thrown) {
+      return toQuireError(thrown);
+    }
   }
 
   #checkedBody({ partition, batch }: PartitionBatch): BatchBody {
@@ -45,9 +64,9 @@ export class BodyDecompressor {
 
   async #uncompress(of: PartitionBatch): Promise<BatchBody> {
     const compressed = this.#checkedBody(of);
-    return compressed instanceof QuireError
-      ? compressed
-      : await uncompressBatch(this.#describe(of.partition, of.batch), of.batch, compressed).catch(toQuireError);
+    if (compressed instanceof QuireError) return compressed;
+    const name = this.#describe(of.partition, of.batch);
+    return await (of.batch.isKafkaBatch ? kafkaToRecords(name, of.batch) : uncompressBatch(name, of.batch, compressed)).catch(toQuireError);
   }
 
   #describe(partition: number, { baseOffset }: RecordBatch): string {

@@ -10,7 +10,7 @@ import type { WriteRequest } from "./topic-writer.js";
 
 /** The key of a record. A string is written as UTF-8. */
 export type Key = string | Uint8Array;
-/** The headers of a record: an object with names and values, or a list, in which names can repeat. Strings are written as UTF-8. */
+/** The headers of a record: an object with names and values, or a list, in which names can repeat. Strings are written as UTF-8. In a list, an empty value with `isNull` is null for Kafka's clients. */
 export type Headers = Readonly<Record<string, string | Uint8Array>> | readonly HeaderContent[];
 
 export interface SendOptions extends SendJobOptions {

@@ -8,13 +8,15 @@ import type { Serializer } from "../serializers.js";
 export interface RecordHeader {
   readonly key: string;
   readonly value: Buffer;
+  /** Present only if the header has no value, which Kafka's clients call null. `value` is then empty. */
+  readonly isNull?: true;
 }
 
 export interface RecordPlace {
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
-  /** The timestamp of the record, in milliseconds since 1970. */
+  /** The timestamp of the record, in milliseconds since 1970. -1 if a Kafka client wrote the record without one. */
   readonly timestampMs: number;
 }
 
@@ -143,7 +145,15 @@ export class ReceivedRecord<Value> implements RecordPlace {
 
   toJSON(): object {
     const { topic, partition, offset, timestampMs, key, value, headers } = this;
-    return { topic, partition, offset, timestampMs, key, value, headers: headers.map((header) => ({ key: header.key, value: header.value.toString() })) };
+    return {
+      topic,
+      partition,
+      offset,
+      timestampMs,
+      key,
+      value,
+      headers: headers.map((header) => ({ key: header.key, value: header.isNull ? null : header.value.toString() })),
+    };
   }
 }
 
@@ -157,7 +167,9 @@ const NO_HEADERS: readonly RecordHeader[] = [];
 
 function copiedHeaders(cursor: RecordsCursor): readonly RecordHeader[] {
   const headers = cursor.headers();
-  return headers.length === 0 ? NO_HEADERS : headers.map(({ key, value }) => ({ key, value: Buffer.from(value) }));
+  return headers.length === 0
+    ? NO_HEADERS
+    : headers.map(({ key, value, isNull }) => (isNull ? { key, value: Buffer.from(value), isNull } : { key, value: Buffer.from(value) }));
 }
 
 /** Consecutive records of one partition. Each record is decoded when the iteration reaches it. */

@@ -5,6 +5,7 @@ import type { Init, SubscribeAdd, SubscribeBatches, SubscribeEnd, SubscribeReque
 import { fetchService } from "../../wire/services.js";
 import { fromGrpcError } from "../../wire/status.js";
 import type { ClientPorts } from "../client-ports.js";
+import { KAFKA_COMPRESSIONS } from "../compression/body-decompressor.js";
 import type { ClientOptions } from "../connect-options.js";
 import type { Connections } from "../connection/connections.js";
 import { retryDelayMs } from "../connection/retry.js";
@@ -84,10 +85,10 @@ export class SubscribeConnection<Subscriber> {
   }
 
   /** Subscribes to a partition and returns the id of the subscription. The stream must be open. */
-  subscribe(subscriber: Subscriber, add: Omit<SubscribeAdd, "subscriptionId">): number {
+  subscribe(subscriber: Subscriber, add: Omit<SubscribeAdd, "subscriptionId" | "kafkaCompressions">): number {
     const subscriptionId = this.#nextSubscriptionId++;
     this.#subscribers.set(subscriptionId, subscriber);
-    this.#call?.write({ step: "add", add: { subscriptionId, ...add } });
+    this.#call?.write({ step: "add", add: { subscriptionId, ...add, kafkaCompressions: KAFKA_COMPRESSIONS } });
     return subscriptionId;
   }
 

@@ -122,7 +122,7 @@ const ownBytes = <Content>(content: Content): Content | Buffer => (content insta
 const withOwnBytes = ({ key, value, headers, timestampMs, partition, job }: WriteRequest): WriteRequest => ({
   key: ownBytes(key),
   value: ownBytes(value),
-  headers: headers.length === 0 ? headers : headers.map((header) => ({ key: header.key, value: ownBytes(header.value) })),
+  headers: headers.length === 0 ? headers : headers.map((header) => ({ ...header, value: ownBytes(header.value) })),
   timestampMs,
   partition,
   job,

@@ -80,10 +80,10 @@ export function recordOf({ partition, offset, timestampMs, keyBytes, valueBytes,
 function headersOf(headers: ReceivedRecord<unknown>["headers"], previewBytes: number): FoundRecord["headers"] {
   const shown: { name: string; value: Data }[] = [];
   let roomBytes = previewBytes;
-  for (const { key, value } of headers) {
+  for (const { key, value, isNull } of headers) {
     roomBytes -= Buffer.byteLength(key);
     if (roomBytes < 0) break;
-    shown.push({ name: key, value: dataOf(value, roomBytes) });
+    shown.push({ name: key, value: dataOf(isNull ? undefined : value, roomBytes) });
     roomBytes = Math.max(0, roomBytes - value.length);
   }
   return shown;

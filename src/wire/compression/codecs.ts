@@ -6,6 +6,7 @@ import { Compression, type CompressionName } from "../../base/record-batch.js";
 import { importPackage } from "./import-package.js";
 import { lz4FrameBytes } from "./lz4-frame.js";
 import { zstdFrames } from "./zstd-frames.js";
+import { uncompressWithWasm } from "./zstd-wasm.js";
 
 export interface Codec {
   compress(body: Buffer): Promise<Buffer>;
@@ -105,23 +106,11 @@ async function uncompressZstd(body: Buffer, bytesMax: number): Promise<Buffer> {
   return parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts);
 }
 
-type ZstdWasm = typeof import("@bokuweb/zstd-wasm");
-let zstdWasm: Promise<ZstdWasm> | undefined;
-
-/** Without the zstd of Node, the reference decoder runs as WebAssembly. It blocks the main thread for some milliseconds for each MiB. */
-async function uncompressZstdFrame(frame: Buffer, bytesMax: number): Promise<Buffer> {
+function uncompressZstdFrame(frame: Buffer, bytesMax: number): Promise<Buffer> {
   const { zstdDecompress } = nativeZstd;
+  if (zstdDecompress === undefined) return uncompressWithWasm(frame, bytesMax);
   // Limits the memory for decompression, because a frame can demand a window that is much larger than its content.
-  const params = { [ZSTD_WINDOW_LOG_MAX]: Math.log2(limits.uncompressedBytes) };
-  if (zstdDecompress !== undefined) return zip(zstdDecompress, frame, { ...boundedBy(bytesMax), params });
-  zstdWasm ??= importPackage<ZstdWasm>("zstd", "@bokuweb/zstd-wasm").then((wasm) => wasm.init().then(() => wasm));
-  const { decompress } = await zstdWasm;
-  try {
-    const { buffer, byteOffset, byteLength } = decompress(frame, { defaultHeapSize: bytesMax });
-    return Buffer.from(buffer, byteOffset, byteLength);
-  } catch (cause) {
-    throw new Error(`a frame is damaged or contains more than ${bytesMax} bytes`, { cause });
-  }
+  return zip(zstdDecompress, frame, { ...boundedBy(bytesMax), params: { [ZSTD_WINDOW_LOG_MAX]: Math.log2(limits.uncompressedBytes) } });
 }
 
 let lz4: Promise<Codec> | undefined;

@@ -54,6 +54,7 @@ export class CompactedCluster {
 
   private constructor() {
     this.replicas.featureLevelOf = () => NEWEST_FEATURE_LEVEL;
+    this.#view.featureLevel = NEWEST_FEATURE_LEVEL;
     this.dataPlane = new LocalDataPlane({
       ...noQueues,
       view: this.#view,
@@ -83,6 +84,10 @@ export class CompactedCluster {
 
   get leader(): LocalReplica {
     return this.#leader as LocalReplica;
+  }
+
+  get topicId(): string {
+    return this.#topic.topicId;
   }
 
   configure(settings: Partial<TopicSettings>): void {
@@ -157,7 +162,10 @@ export class CompactedCluster {
   async read({ from = this.leader.logStartOffset as number, bytesMax = MIB } = {}): Promise<string[]> {
     const records: string[] = [];
     for (let next = from, end = from + 1; next < end; ) {
-      const fetched = await this.dataPlane.fetch({ ...AT, offset: offset(next), bytesMax, bytesMin: 0, waitMsMax: 0 }, new AbortController().signal);
+      const fetched = await this.dataPlane.fetch(
+        { ...AT, offset: offset(next), bytesMax, bytesMin: 0, waitMsMax: 0, kafkaCompressions: 0 },
+        new AbortController().signal,
+      );
       for (const frame of fetched.frames) {
         if (frame.baseOffset < next && next > from) throw new Error(`the batch at offset ${frame.baseOffset} overlaps the one before it`);
         const cursor = new RecordsCursor(frame.batch.compression === Compression.none ? frame.body : await recordCodec.uncompress(frame));

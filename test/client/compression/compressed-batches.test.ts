@@ -78,7 +78,7 @@ test("a damaged compressed batch is refused, and later ones can still be read", 
   const bomb = gzipSync(Buffer.alloc(80 * MIB));
   const stored = (change: Partial<RecordBatch>): RecordBatch => {
     const body = change.body ?? packed;
-    return { ...good, compression: Compression.gzip, uncompressedBytes: good.body.length, baseOffset: 0, term: 1, body, crc32: crc32(body), ...change };
+    return { ...good, compression: Compression.gzip, uncompressedBytes: good.body.length, baseOffset: 0, term: 1, body, isKafkaBatch: false, crc32: crc32(body), ...change };
   };
   const cases: readonly (readonly [string, Partial<RecordBatch>, RegExp])[] = [
     ["CORRUPT_BATCH", { body: bomb }, /is not \d+ bytes compressed with gzip/],
@@ -90,7 +90,7 @@ test("a damaged compressed batch is refused, and later ones can still be read", 
     ["CORRUPT_BATCH", { crc32: 1 }, /does not match the checksum/],
     ["CORRUPT_BATCH", { body: gzipSync(Buffer.from("no records at all")), uncompressedBytes: 17 }, /./],
     ["UNSUPPORTED", { compression: 9 }, /compression 9, which this version cannot read/],
-    ...("zstdCompress" in zlib ? [] : ([["UNSUPPORTED", { compression: Compression.zstd }, /has no zstd; use Node 22.15/]] as const)),
+    ["CORRUPT_BATCH", { compression: Compression.zstd }, /not a Zstandard frame/],
   ];
   for (const [at, [reason, change, message]] of cases.entries()) {
     cluster.createTopic(`t${at}`, 1);

@@ -13,7 +13,7 @@ function received(valueBytes: readonly number[]): { readonly body: Buffer; reado
   const body = encoder.take();
   const count = valueBytes.length;
   const about = { recordCount: count, baseTimestampMs: 0, maxTimestampMs: 0 };
-  const batch = { ...plainHeader(body, about), baseOffset: 0, term: 1, body };
+  const batch = { ...plainHeader(body, about), isKafkaBatch: false, baseOffset: 0, term: 1, body };
   return { body, records: [...new ReceivedBatch({ topic: "t", partition: 0, from: 0, to: count, highWatermark: count }, batch, body, bytes)] };
 }
 

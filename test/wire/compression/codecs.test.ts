@@ -5,7 +5,7 @@ import fc from "fast-check";
 import { compressFrameSync } from "lz4-napi";
 import { MIB } from "../../../src/base/limits.js";
 import { BatchCompressor } from "../../../src/client/compression/batch-compressor.js";
-import { type Codec, type CodecName, loadCodec } from "../../../src/wire/compression/codecs.js";
+import { type Codec, type CodecName, loadCodec, loadUncompress } from "../../../src/wire/compression/codecs.js";
 import { lz4FrameBytes } from "../../../src/wire/compression/lz4-frame.js";
 
 const hasZstd = "zstdCompress" in zlib;
@@ -64,8 +64,8 @@ test("frames of the reference programs of lz4 and zstd can be read", async () =>
   ];
   for (const frame of frames) assert.ok((await lz4.uncompress(Buffer.from(frame, "hex"), body.length)).equals(body));
   const zstdFrame = Buffer.from("28b52ffd045875000038616171756972650100272ac00245d2b0c0", "hex");
-  if (hasZstd) assert.ok((await (await loadCodec("zstd")).uncompress(zstdFrame, body.length)).equals(body));
-  else assert.throws(() => loadCodec("zstd"), { reason: "UNSUPPORTED" });
+  assert.ok((await (await loadUncompress("zstd"))(zstdFrame, body.length)).equals(body));
+  if (!hasZstd) assert.throws(() => loadCodec("zstd"), { reason: "UNSUPPORTED" });
 });
 
 test("property: the size of an LZ4 frame is never underestimated, and exact above the limit", () => {

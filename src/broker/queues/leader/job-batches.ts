@@ -1,8 +1,7 @@
 import { QuireError, toQuireError } from "../../../base/errors.js";
-import { endOffsetOf, type Frame } from "../../../base/frame.js";
+import { BodyFormat, endOffsetOf, type Frame, hasPlainBody, isCompressed } from "../../../base/frame.js";
 import { indexPlus, type LogIndex, logIndex, offset as toOffset } from "../../../base/ids.js";
 import { KIB } from "../../../base/limits.js";
-import { Compression } from "../../../base/record-batch.js";
 import { EntryKind, type Replica } from "../../../replica/replica-ports.js";
 import { compactedFrames } from "../../compaction/compacted-frames.js";
 import { compactedOffset } from "../../readable-range.js";
@@ -98,7 +97,7 @@ export class JobBatches {
     if (this.#tail.offset < compactedOffset(this.#replica)) return undefined;
     while (this.#tail.index > log.logStart.index && this.#tail.index <= appliedIndex) {
       const [frame] = log.readCached(this.#tail.index, appliedIndex, 0) ?? [];
-      if (frame === undefined || frame.batch.compression !== Compression.none) return undefined;
+      if (frame === undefined || !hasPlainBody(frame)) return undefined;
       this.#tail = { offset: endOffsetOf(frame), index: indexPlus(frame.index, 1) };
       if (frame.kind === EntryKind.records) return this.#keep(new AppendedBatch(frame, laidOut(frame.body, frame.batch.recordCount, this.#services.records)));
     }
@@ -114,7 +113,7 @@ export class JobBatches {
     const batch = await this.#decode(first);
     this.#passed(first);
     for (const frame of others) {
-      if (frame.batch.compression !== Compression.none) break;
+      if (isCompressed(frame)) break;
       this.#keep(await this.#decode(frame));
       this.#passed(frame);
     }
@@ -125,7 +124,7 @@ export class JobBatches {
   async #readChunk(offset: number): Promise<JobBatch | undefined> {
     const { frames, removed } = await compactedFrames(this.#replica, this.#services.records, { offset, framesMax: READ_BATCHES_MAX });
     const [first, ...others] = frames;
-    for (const frame of others) if (frame.batch.compression === Compression.none) this.#keep(await this.#decode(frame));
+    for (const frame of others) if (!isCompressed(frame)) this.#keep(await this.#decode(frame));
     const batch = first && this.#keep(await this.#decode(first));
     const offsets = removed.filter(({ from, to }) => this.#state.nextNeeded(from) < to).flatMap(({ from, to }) => [from, to]);
     if (offsets.length > 0) await this.#writer.write({ kind: "omit", offsets });
@@ -137,15 +136,19 @@ export class JobBatches {
   }
 
   async #decode(frame: Frame): Promise<JobBatch> {
-    if (frame.batch.compression !== Compression.none) return new AppendedBatch(frame, await this.#uncompress(frame).catch(toQuireError));
+    if (!hasPlainBody(frame)) return new AppendedBatch(frame, await this.#uncompress(frame).catch(toQuireError));
     // The body of a frame from disk may be a slice of a larger buffer.
     return new AppendedBatch(frame, laidOut(Buffer.from(frame.body), frame.batch.recordCount, this.#services.records));
   }
 
   async #uncompress(frame: Frame): Promise<LaidOut> {
     const { records, clock } = this.#services;
-    const body = await records.uncompress(frame);
-    return { body, layout: await records.layoutInSlices(body, frame.batch.recordCount, () => new Promise((resolve) => clock.soon(resolve))) };
+    const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
+    const { baseOffset, batch } = frame;
+    const body = await (frame.bodyFormat === BodyFormat.kafkaBatch
+      ? records.fromKafka({ baseOffset, baseTimestampMs: batch.baseTimestampMs, body: frame.body }, pause)
+      : records.uncompress(frame));
+    return { body, layout: await records.layoutInSlices(body, batch.recordCount, pause) };
   }
 
   async #readPiece(offset: number): Promise<JobBatch | undefined> {

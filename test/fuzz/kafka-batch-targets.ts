@@ -1,0 +1,40 @@
+/** The parsers of Kafka's record batches, and the conversion of Quire's records to them. */
+import { offerKafkaBatch } from "../../src/kafka/records/offer-kafka-batch.js";
+import { RecordsToKafka } from "../../src/kafka/records/records-to-kafka.js";
+import { kafkaToRecords, plainKafkaToRecords } from "../../src/wire/kafka-to-records.js";
+import { kafkaRecords } from "../kafka/records/record-arbitraries.js";
+import { kafkaBatch, type Packing, resealed } from "../support/kafka-records.js";
+import { samples, type Target } from "./target.js";
+
+const batches = (packing: Packing): Buffer[] => samples(kafkaRecords).map((records) => kafkaBatch(records, { packing }));
+
+/** The memory is a few times the highest compression of the format, because parts are joined and then converted. */
+const converted = (packing: Packing, growthMax: number): Target => ({
+  name: `the records of a Kafka batch with the compression ${packing}`,
+  valid: () => batches(packing),
+  parse: (body) => kafkaToRecords("it", { baseTimestampMs: 0, body }),
+  refusals: ["CORRUPT_BATCH"],
+  memoryPerByte: 8 * growthMax,
+});
+
+export const kafkaBatchTargets: readonly Target[] = [
+  {
+    name: "a Kafka batch of a producer",
+    valid: () => batches("none"),
+    parse: offerKafkaBatch,
+    refusals: ["CORRUPT_BATCH", "INVALID_FIELD", "UNSUPPORTED"],
+    reseal: resealed,
+  },
+  converted("none", 4),
+  converted("gzip", 1_032),
+  converted("xerial", 22),
+  converted("lz4", 255),
+  converted("zstd", 32_768),
+  {
+    name: "records for a Kafka consumer",
+    valid: () =>
+      samples(kafkaRecords.filter(({ length }) => length === 2)).map((records) => plainKafkaToRecords("it", { baseTimestampMs: 0, body: kafkaBatch(records) })),
+    parse: (body) => new RecordsToKafka({ recordCount: 2, baseTimestampMs: 0 }, body).advance(Number.POSITIVE_INFINITY),
+    refusals: ["CORRUPT_BATCH"],
+  },
+];
