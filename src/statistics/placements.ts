@@ -52,7 +52,7 @@ export class Placements {
     this.#view = view;
   }
 
-  /** Returns the placements by topic name, sorted by name. The internal topic of the coordinators comes last. */
+  /** Returns the placements by topic name, sorted by name. The internal topics come last. */
   *all(): Sliced<ReadonlyMap<string, Placement>> {
     const { version } = this.#view;
     if (version === this.#version) return this.#all;

@@ -1,4 +1,4 @@
-import { COORDINATOR_TOPIC, isInternalTopic } from "../base/coordinator-topic.js";
+import { COORDINATOR_TOPIC, isInternalTopic, KAFKA_GROUPS_TOPIC } from "../base/coordinator-topic.js";
 import type { NodeId } from "../base/ids.js";
 import type { Sliced } from "../broker/groups/sliced.js";
 import type { GroupInfo } from "../cluster/group-info.js";
@@ -58,6 +58,8 @@ export interface Snapshot {
   readonly topics: ReadonlyMap<string, TopicState>;
   /** The partitions that coordinate transactions, which are not in `topics`. Undefined before the first transaction. */
   readonly coordinators: Placement | undefined;
+  /** The same for Kafka's groups. */
+  readonly kafkaCoordinators: Placement | undefined;
   /** All consumer groups by name, sorted. */
   readonly groups: ReadonlyMap<string, GroupState>;
   /** All queue groups, sorted by topic and name. */
@@ -117,6 +119,7 @@ export function* combine({ measuredMs, self, controller, brokers, placements, gr
     brokers: states,
     topics,
     coordinators: placements.get(COORDINATOR_TOPIC),
+    kafkaCoordinators: placements.get(KAFKA_GROUPS_TOPIC),
     groups: groupStates,
     queues: yield* combineQueues(queues, states, placements),
     traffic: [...leaders].every((leader) => reported.has(leader)) ? sum(states.flatMap(({ traffic }) => traffic ?? [])) : undefined,

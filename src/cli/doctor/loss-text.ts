@@ -1,5 +1,5 @@
 /** The report of `quire doctor recover` for people. */
-import { isInternalTopic } from "../../base/coordinator-topic.js";
+import { isInternalTopic, KAFKA_GROUPS_TOPIC } from "../../base/coordinator-topic.js";
 import { brokersText, listed } from "../../doctor/finding.js";
 import type { LossReport, PartitionReport } from "../../doctor/recovery/loss-report.js";
 import { paragraph, plural, table } from "../output/print.js";
@@ -18,7 +18,7 @@ export function lossText(report: LossReport): string {
     `Cluster ${clusterId}. Surviving: ${brokersText(survivors)}. Lost: ${lost.length === 0 ? "none" : brokersText(lost)}.`,
     ...(partitions.length === 0 ? [] : [table(head, partitions.map(partitionRow))]),
     ...(groups.length === 0 ? [] : [table(["GROUP", "PARTITION", "CONTINUES AT"], groups)]),
-    ...[recordsNote(partitions, affected), ...metadataNotes(report), ...clientNotes(report), ...durabilityNotes(report)].map(paragraph),
+    ...[recordsNote(partitions, affected), ...metadataNotes(report), ...clientNotes(report), ...kafkaNotes(report), ...durabilityNotes(report)].map(paragraph),
   ].join("\n\n");
 }
 
@@ -73,6 +73,11 @@ function clientNotes({ partitions, hasQueues, transactions }: LossReport): strin
     ...(abortedInDoubt.length === 0 ? [] : [`Open, and will be aborted, although their commit may have been confirmed: ${listed(abortedInDoubt)}.`]),
   ];
   return [...notes, `Transactions: ${parts.join(" ")}`];
+}
+
+function kafkaNotes({ partitions }: LossReport): string[] {
+  if (!partitions.some(({ topic }) => topic === KAFKA_GROUPS_TOPIC) || partitions.every(({ loss }) => loss === "none")) return [];
+  return ["Kafka's groups: their newest commits may be lost, or lie beyond the kept records. Check their offsets before new records are written."];
 }
 
 function durabilityNotes({ partitions }: LossReport): string[] {

@@ -14,6 +14,8 @@ const TOPICS_NAMED = 3;
 /** The name of this condition in `Sightings`. */
 export const isDown = (nodeId: number): string => `broker ${nodeId} is down`;
 
+const KAFKA_GROUPS_STOP = "some of Kafka's groups cannot rebalance or commit";
+
 /** Finds brokers that are down. What a dead broker causes belongs to its own problem. */
 export function* brokersDown({ now, seen }: Findings): Iterable<Problem> {
   const self = now.brokers.find(({ info }) => info.nodeId === now.self);
@@ -21,10 +23,12 @@ export function* brokersDown({ now, seen }: Findings): Iterable<Problem> {
   const down = now.brokers.filter(({ isAlive }) => !isAlive);
   const isControlled = now.controller !== undefined || seen.lasting("no controller", ELECTION_MS) === undefined;
   for (const { info } of down) {
-    const stopsCommits = (now.coordinators?.losses.get(info.nodeId)?.stopped ?? 0) > 0 && seen.lasting("a coordinator is stopped", ELECTION_MS) !== undefined;
+    const stops = (coordinators: Snapshot["coordinators"]): boolean =>
+      (coordinators?.losses.get(info.nodeId)?.stopped ?? 0) > 0 && seen.lasting("a coordinator is stopped", ELECTION_MS) !== undefined;
     const effects = [
       effectOf(lossOf(now, info.nodeId)),
-      stopsCommits ? "some transactions cannot end" : "",
+      stops(now.coordinators) ? "some transactions cannot end" : "",
+      stops(now.kafkaCoordinators) ? KAFKA_GROUPS_STOP : "",
       isControlled ? "" : "the cluster has no controller",
     ];
     const effect = listOf(effects.filter((text) => text !== ""));
@@ -81,14 +85,19 @@ export function* controllerMissing({ now, seen }: Findings): Iterable<Problem> {
   };
 }
 
-/** Finds coordinators of transactions without a leader that no dead broker explains. */
+/** Finds internal partitions without a leader that no dead broker explains. */
 export function* coordinatorsLeaderless({ now, seen }: Findings): Iterable<Problem> {
-  const count = now.coordinators?.unexplained ?? 0;
-  const sinceMs = count > 0 ? seen.lasting("a coordinator has no leader", ELECTION_MS) : undefined;
+  const kinds = [
+    { name: "transaction coordinator", count: now.coordinators?.unexplained ?? 0, effect: "some transactions cannot end, and their readers wait" },
+    { name: "Kafka group coordinator", count: now.kafkaCoordinators?.unexplained ?? 0, effect: KAFKA_GROUPS_STOP },
+  ].filter(({ count }) => count > 0);
+  const sinceMs = kinds.length > 0 ? seen.lasting("a coordinator has no leader", ELECTION_MS) : undefined;
   if (sinceMs === undefined) return;
+  const names = kinds.map(({ name, count }) => plural(count, name)).join(" and ");
+  const verb = kinds.length === 1 && kinds[0]?.count === 1 ? "has" : "have";
   yield {
     kind: "PARTITIONS_LEADERLESS",
-    summary: `${plural(count, "transaction coordinator")} ${count === 1 ? "has" : "have"} no leader, although all brokers are up; some transactions cannot end, and their readers wait`,
+    summary: `${names} ${verb} no leader, although all brokers are up; ${kinds.map(({ effect }) => effect).join("; ")}`,
     remedy: "Run `quire cluster status`, and look for errors in the logs of the brokers that it names",
     sinceMs,
   };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COORDINATOR_TOPIC } from "../../../src/base/coordinator-topic.js";
+import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC } from "../../../src/base/coordinator-topic.js";
 import { ObservedCluster, sized } from "./observed-cluster.js";
 
 const GB = 1e9;
@@ -82,6 +82,11 @@ const cases: readonly Case[] = [
     name: "coordinators of transactions without a leader although all brokers are up",
     given: (cluster) => cluster.view.topic(COORDINATOR_TOPIC) ?? cluster.view.addTopic(COORDINATOR_TOPIC, 2),
     problems: [["PARTITIONS_LEADERLESS", /^2 transaction coordinators have no leader[^$]*quire cluster status/]],
+  },
+  {
+    name: "coordinators of Kafka's groups without a leader although all brokers are up",
+    given: (cluster) => cluster.view.topic(KAFKA_GROUPS_TOPIC) ?? cluster.view.addTopic(KAFKA_GROUPS_TOPIC, 1),
+    problems: [["PARTITIONS_LEADERLESS", /^1 Kafka group coordinator has no leader[^$]*cannot rebalance or commit/]],
   },
   {
     name: "a dead broker that stops a coordinator of transactions",

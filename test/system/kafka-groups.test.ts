@@ -1,0 +1,134 @@
+/** Kafka's classic groups on real brokers. The tests share a cluster, and the last one kills a broker. */
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import kafkajs, { type Consumer } from "kafkajs";
+import { MIB } from "../../src/base/limits.js";
+import { FindCoordinatorClient } from "../../src/kafka/client/generated/find-coordinator.js";
+import { HeartbeatClient } from "../../src/kafka/client/generated/heartbeat.js";
+import { JoinGroupClient } from "../../src/kafka/client/generated/join-group.js";
+import { OffsetCommitClient } from "../../src/kafka/client/generated/offset-commit.js";
+import { OffsetFetchClient } from "../../src/kafka/client/generated/offset-fetch.js";
+import { SyncGroupClient } from "../../src/kafka/client/generated/sync-group.js";
+import { KafkaConnection } from "../../src/kafka/client/kafka-connection.js";
+import { ErrorCode } from "../../src/kafka/protocol/error-codes.js";
+import { KafkaCluster } from "../support/kafka-cluster.js";
+import { until, WAIT_MS_MAX } from "../support/until.js";
+
+const TOPIC = "orders";
+const PARTITIONS = 4;
+const RETRIED: readonly number[] = [ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS];
+const retry = { retries: 200, initialRetryTime: 50, maxRetryTime: 200 };
+
+let cluster: KafkaCluster;
+let kafka: kafkajs.Kafka;
+
+before(async () => {
+  cluster = await KafkaCluster.start();
+  kafka = new kafkajs.Kafka({ brokers: cluster.addresses, retry, connectionTimeout: 10_000, logLevel: kafkajs.logLevel.NOTHING });
+  await cluster.quire.topic(TOPIC).create({ partitions: PARTITIONS });
+});
+after(() => cluster[Symbol.asyncDispose]());
+
+async function coordinatorOf(groupId: string): Promise<number> {
+  let nodeId = -1;
+  await until(async () => {
+    const running = cluster.brokers.brokers.filter(({ isRunning }) => isRunning).map((broker) => broker.nodeId);
+    using connection = await KafkaConnection.open(cluster.address(running[0] ?? 0));
+    ({ nodeId } = await connection.send(FindCoordinatorClient, 3, { key: groupId }));
+    return running.includes(nodeId);
+  }, `group ${groupId} has a coordinator`);
+  return nodeId;
+}
+
+/** Repeats a request until a broker answers as the coordinator. Leaders may move at any time. */
+async function ask<Answer extends { readonly errorCode: number }>(
+  groupId: string,
+  send: (to: KafkaConnection) => Promise<Answer | undefined>,
+): Promise<Answer> {
+  let answer: Answer | undefined;
+  await until(async () => {
+    using connection = await KafkaConnection.open(cluster.address(await coordinatorOf(groupId)), { timeoutMs: WAIT_MS_MAX });
+    answer = await send(connection);
+    return !RETRIED.includes(answer?.errorCode ?? 0);
+  }, `the coordinator of ${groupId} answers`);
+  return answer ?? assert.fail("the response has no partition");
+}
+
+test("the log of a coordinator is cut, so that commits take bounded disk", async () => {
+  // About 1 MiB for each commit, which leaves one offset.
+  const partitions = Array.from({ length: 256 }, () => ({ partitionIndex: 0, committedOffset: 1, committedMetadata: "x".repeat(4_000) }));
+  const request = { groupId: "busy", topics: [{ name: TOPIC, partitions }] };
+  for (let count = 0; count < 26; count++) {
+    assert.equal((await ask("busy", async (to) => (await to.send(OffsetCommitClient, 8, request)).topics[0]?.partitions[0])).errorCode, 0);
+  }
+  const segmentBytes = (folder: string): number =>
+    (fs.readdirSync(folder, { recursive: true }) as string[])
+      .filter((name) => /\d{20}\.log$/.test(name) && !name.startsWith("journal"))
+      .reduce((sum, name) => sum + (fs.statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0), 0);
+  await until(() => [1, 2, 3].every((nodeId) => segmentBytes(cluster.brokers.dataFolder(nodeId)) < 20 * MIB), "each broker has deleted segments");
+  assert.deepEqual(
+    (await cluster.quire.topics()).map(({ name }) => name),
+    [TOPIC],
+  );
+});
+
+test("consumers of kafkajs share a topic and survive the death of their coordinator, which a stable group does without a rebalance", async (t) => {
+  const groupId = "Billing team";
+  const producer = kafka.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner, retry });
+  const admin = kafka.admin({ retry });
+  const consumers: Consumer[] = [0, 1].map(() => kafka.consumer({ groupId, heartbeatInterval: 200, maxWaitTimeInMs: 100, retry }));
+  t.after(() => Promise.allSettled([producer, admin, ...consumers].map((client) => client.disconnect())));
+  const received = new Set<string>();
+  const shares = [0, 0];
+  await Promise.all(
+    consumers.map(async (consumer, at) => {
+      consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => {
+        shares[at] = payload.memberAssignment[TOPIC]?.length ?? 0;
+      });
+      await consumer.connect();
+      await consumer.subscribe({ topic: TOPIC, fromBeginning: true });
+      await consumer.run({ eachMessage: async ({ message }) => void received.add(String(message.value)) });
+    }),
+  );
+  await Promise.all([producer.connect(), admin.connect(), until(() => shares.every((count) => count === PARTITIONS / 2))]);
+  const sendAndCommit = async (round: number): Promise<void> => {
+    const messages = Array.from({ length: PARTITIONS }, (_, partition) => ({ partition, value: `${round}/${partition}` }));
+    await producer.send({ topic: TOPIC, messages });
+    await until(async () => {
+      const { topics } = await ask(groupId, (to) => to.send(OffsetFetchClient, 7, { groupId, topics: null }));
+      const committed = topics[0]?.partitions.filter(({ committedOffset }) => committedOffset >= round) ?? [];
+      return committed.length === PARTITIONS && received.size === round * PARTITIONS;
+    }, `round ${round} is consumed and committed`);
+  };
+  await sendAndCommit(1);
+
+  // kafkajs joins again after NOT_COORDINATOR, so a second group of the same coordinator shows that this is not needed.
+  const victim = await coordinatorOf(groupId);
+  let other = "";
+  for (let count = 0; other === "" || (await coordinatorOf(other)) !== victim; count++) other = `connect-${count}`;
+  const protocol = { protocolType: "connect", protocols: [{ name: "sessioned", metadata: Buffer.of(1) }] };
+  const member = { groupId: other, groupInstanceId: "worker", memberId: "", generationId: -1 };
+  await ask(other, async (to) => {
+    const joined = await to.send(JoinGroupClient, 9, {
+      groupId: other,
+      groupInstanceId: "worker",
+      sessionTimeoutMs: 600_000,
+      rebalanceTimeoutMs: 600_000,
+      ...protocol,
+    });
+    Object.assign(member, { memberId: joined.memberId, generationId: joined.generationId });
+    return joined.errorCode === 0 ? await to.send(SyncGroupClient, 5, { ...member, assignments: [{ ...member, assignment: Buffer.from("tasks") }] }) : joined;
+  });
+
+  await cluster.kill(victim);
+  assert.equal((await ask(other, (to) => to.send(HeartbeatClient, 4, member))).errorCode, ErrorCode.NONE);
+  assert.equal(String((await ask(other, (to) => to.send(SyncGroupClient, 5, member))).assignment), "tasks");
+  await sendAndCommit(2);
+
+  await Promise.all(consumers.map((consumer) => consumer.disconnect()));
+  await until(async () => (await admin.describeGroups([groupId])).groups[0]?.state === "Empty");
+  await admin.deleteGroups([groupId]);
+  assert.deepEqual((await ask(groupId, (to) => to.send(OffsetFetchClient, 7, { groupId, topics: null }))).topics, []);
+});
