@@ -5,15 +5,12 @@ import { ensureInternalTopic } from "../../routing/internal-topics.js";
 import { ErrorCode } from "../protocol/error-codes.js";
 import type { AddOffsetsToTxnRequest, AddOffsetsToTxnResponse } from "../protocol/generated/add-offsets-to-txn.js";
 import type { AddPartitionsToTxnRequest, AddPartitionsToTxnResponse } from "../protocol/generated/add-partitions-to-txn.js";
-import type { KafkaCall, KafkaEdge } from "../server/api.js";
+import type { KafkaCall } from "../server/api.js";
 import { lookUpPartitions } from "./look-up-partitions.js";
-import { localCoordinatorOf } from "./transaction-coordinator.js";
-import { transactionErrorCode } from "./transaction-error-code.js";
-
-const FENCED_FROM_VERSION = 2;
+import type { TransactionEdge } from "./transaction-edge.js";
 
 /** Adds all partitions or none. */
-export async function addPartitionsToTxn({ routing }: KafkaEdge, request: AddPartitionsToTxnRequest, call: KafkaCall): Promise<AddPartitionsToTxnResponse> {
+export function addPartitionsToTxn(edge: TransactionEdge, request: AddPartitionsToTxnRequest, call: KafkaCall): Promise<AddPartitionsToTxnResponse> {
   const { v3AndBelowTransactionalId: transactionalId, v3AndBelowProducerId: producerId, v3AndBelowProducerEpoch: producerEpoch } = request;
   const topics = request.v3AndBelowTopics;
   const answer = (codeOf: (topic: string, partition: number) => number): AddPartitionsToTxnResponse => ({
@@ -22,35 +19,29 @@ export async function addPartitionsToTxn({ routing }: KafkaEdge, request: AddPar
       resultsByPartition: partitions.map((partitionIndex) => ({ partitionIndex, partitionErrorCode: codeOf(name, partitionIndex) })),
     })),
   });
-  if (!(await call.may("write", "producer", transactionalId))) return answer(() => ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
-  try {
-    const find = await lookUpPartitions(routing, "write", topics, call);
+  const answerAll = (errorCode: number): AddPartitionsToTxnResponse => answer(() => errorCode);
+  return edge.withId(call, { transactionalId, fencedFrom: 2 }, answerAll, async (coordinator) => {
+    const find = await lookUpPartitions(edge.routing, "write", topics, call);
     const participants = topics.flatMap(({ name, partitions }) => partitions.map((partition) => find(name, partition).replicaSetId));
     if (!participants.every((id) => id !== undefined))
       return answer((topic, partition) => find(topic, partition).errorCode ?? ErrorCode.OPERATION_NOT_ATTEMPTED);
-    const coordinator = await localCoordinatorOf(routing, transactionalId, call);
     await coordinator.add({ transactionalId, producerId, producerEpoch }, [...new Set(participants)]);
-    return answer(() => ErrorCode.NONE);
-  } catch (thrown) {
-    const errorCode = transactionErrorCode(thrown, call, FENCED_FROM_VERSION);
-    return answer(() => errorCode);
-  }
+    return answerAll(ErrorCode.NONE);
+  });
 }
 
 /** The participant is the partition that coordinates the group. */
-export async function addOffsetsToTxn({ routing }: KafkaEdge, request: AddOffsetsToTxnRequest, call: KafkaCall): Promise<AddOffsetsToTxnResponse> {
+export function addOffsetsToTxn(edge: TransactionEdge, request: AddOffsetsToTxnRequest, call: KafkaCall): Promise<AddOffsetsToTxnResponse> {
   const { transactionalId, producerId, producerEpoch, groupId } = request;
-  if (!(await call.may("write", "producer", transactionalId))) return { errorCode: ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED };
-  if (!(await call.may("read", "group", groupId))) return { errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED };
-  try {
+  const { routing } = edge;
+  const refuse = (errorCode: number): AddOffsetsToTxnResponse => ({ errorCode });
+  return edge.withId(call, { transactionalId, fencedFrom: 2 }, refuse, async (coordinator) => {
+    if (!(await call.may("read", "group", groupId))) return refuse(ErrorCode.GROUP_AUTHORIZATION_FAILED);
     await ensureInternalTopic(routing, "create-group-coordinators", call);
     const at = kafkaCoordinatorOf(groupId);
     const participant = routing.view.partition(at)?.replicaSetId;
     if (participant === undefined) throw metadataBehind(routing.view.self, at.topic);
-    const coordinator = await localCoordinatorOf(routing, transactionalId, call);
     await coordinator.add({ transactionalId, producerId, producerEpoch }, [participant]);
     return {};
-  } catch (thrown) {
-    return { errorCode: transactionErrorCode(thrown, call, FENCED_FROM_VERSION) };
-  }
+  });
 }

@@ -3,7 +3,6 @@ import { COORDINATOR_PARTITIONS, COORDINATOR_TOPIC } from "../../base/coordinato
 import { QuireError } from "../../base/errors.js";
 import { transactionLimits } from "../../base/limits.js";
 import { partitionOfKey } from "../../base/murmur2.js";
-import type { KafkaCoordinator } from "../../broker/kafka-transactions/kafka-coordinator.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import type { Routing } from "../../routing/routing.js";
 import { ensureCoordinators } from "../../routing/transactions/coordinators.js";
@@ -20,7 +19,3 @@ export async function transactionCoordinatorOf(routing: Routing, transactionalId
   await ensureCoordinators(routing, context);
   return { topic: COORDINATOR_TOPIC, partition: partitionOfKey(key, COORDINATOR_PARTITIONS) };
 }
-
-/** @throws QuireError as `transactionCoordinatorOf`, and NOT_LEADER if another broker coordinates the id */
-export const localCoordinatorOf = async (routing: Routing, transactionalId: string, context: CallContext): Promise<KafkaCoordinator> =>
-  routing.transactions.kafkaCoordinator(await transactionCoordinatorOf(routing, transactionalId, context));
