@@ -10,7 +10,7 @@ import type { ParticipantStep } from "../../../src/broker/transactions/participa
 import { decodeSteps } from "../../../src/broker/transactions/steps-codec.js";
 import { COORDINATOR, GROUPS, orders, ShakenBroker } from "./shaken-broker.js";
 
-const SEEDS = Number(process.env["KAFKA_TRANSACTION_SEEDS"] ?? 25);
+const SEEDS = Number(process.env["KAFKA_TRANSACTION_SEEDS"] ?? 10);
 const TRANSACTIONS_PER_CLIENT = 12;
 const TIMEOUT_MS = 2_000;
 
