@@ -66,7 +66,12 @@ async function coordinatorOf(kind: "group" | "transaction", key: string): Promis
   return nodeId;
 }
 
-const PASSING: readonly number[] = [ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.CONCURRENT_TRANSACTIONS];
+const PASSING: readonly number[] = [
+  ErrorCode.NOT_COORDINATOR,
+  ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+  ErrorCode.COORDINATOR_NOT_AVAILABLE,
+  ErrorCode.CONCURRENT_TRANSACTIONS,
+];
 
 /** Returns the first lasting error code of a request to a coordinator. */
 async function ask(kind: "group" | "transaction", key: string, request: (connection: KafkaConnection) => Promise<number | undefined>): Promise<number> {
@@ -88,7 +93,10 @@ async function stableOffsetOf(groupId: string): Promise<[errorCode: number, offs
   return [code, offset];
 }
 
-const offsets = (consumerGroupId: string, offset: number) => ({ consumerGroupId, topics: [{ topic: "input", partitions: [{ partition: 0, offset: String(offset) }] }] });
+const offsets = (consumerGroupId: string, offset: number) => ({
+  consumerGroupId,
+  topics: [{ topic: "input", partitions: [{ partition: 0, offset: String(offset) }] }],
+});
 
 test("an idempotent producer gets an id and writes", async () => {
   const producer = await connect(undefined);
@@ -99,7 +107,13 @@ test("an idempotent producer gets an id and writes", async () => {
 test("readers of both protocols get the committed transactions of one producer, and not its aborted ones", async () => {
   const producer = await connect("Any text / \u00e9");
   for (const value of [1, 2, 3, 4, 5]) await (await begin(producer, "ends", value))[value % 2 === 1 ? "commit" : "abort"]();
-  assert.deepEqual([await read("ends"), await read("ends", { isolation: "uncommitted" })], [[1, 3, 5], [1, 2, 3, 4, 5]]);
+  assert.deepEqual(
+    [await read("ends"), await read("ends", { isolation: "uncommitted" })],
+    [
+      [1, 3, 5],
+      [1, 2, 3, 4, 5],
+    ],
+  );
   const consumer = kafka.consumer({ groupId: "readers", maxWaitTimeInMs: 100 });
   clients.push(consumer);
   const values: number[] = [];
@@ -139,7 +153,10 @@ test("an operator finds an open transaction by its transactional id, and aborts 
 
 test("an offset is unstable while a transaction holds it, and counts only after a commit", async () => {
   const producer = await connect("copier");
-  for (const [offset, ending] of [[7, "commit"], [9, "abort"]] as const) {
+  for (const [offset, ending] of [
+    [7, "commit"],
+    [9, "abort"],
+  ] as const) {
     const transaction = await producer.transaction();
     await transaction.sendOffsets(offsets("copiers", offset));
     assert.deepEqual(await stableOffsetOf("copiers"), [ErrorCode.UNSTABLE_OFFSET_COMMIT, -1]);
@@ -159,11 +176,13 @@ test("wrong requests get the codes that Kafka's clients expect", async () => {
       instance = { producerId, producerEpoch };
       return errorCode;
     });
-  const end = (change: object) => coordinator(async (connection) => (await connection.send(EndTxnClient, 3, { transactionalId, ...instance, committed: true, ...change })).errorCode);
+  const end = (change: object) =>
+    coordinator(async (connection) => (await connection.send(EndTxnClient, 3, { transactionalId, ...instance, committed: true, ...change })).errorCode);
   const hold = (change: object) =>
     ask("group", "raw", async (connection) => {
       const topics = [{ name: "input", partitions: [{ partitionIndex: 0, committedOffset: 1 }] }];
-      return (await connection.send(TxnOffsetCommitClient, 3, { transactionalId, groupId: "raw", ...instance, topics, ...change })).topics[0]?.partitions[0]?.errorCode;
+      return (await connection.send(TxnOffsetCommitClient, 3, { transactionalId, groupId: "raw", ...instance, topics, ...change })).topics[0]?.partitions[0]
+        ?.errorCode;
     });
   assert.deepEqual([await init(900_001), await init(MINUTES_MS)], [ErrorCode.INVALID_TRANSACTION_TIMEOUT, ErrorCode.NONE]);
   const added = await (await cluster.connect(await coordinatorOf("transaction", transactionalId))).send(AddPartitionsToTxnClient, 3, {

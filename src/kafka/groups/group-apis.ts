@@ -9,8 +9,9 @@ import { OffsetCommit } from "../protocol/generated/offset-commit.js";
 import { OffsetDelete } from "../protocol/generated/offset-delete.js";
 import { OffsetFetch } from "../protocol/generated/offset-fetch.js";
 import { SyncGroup } from "../protocol/generated/sync-group.js";
+import { TxnOffsetCommit } from "../protocol/generated/txn-offset-commit.js";
 import { type KafkaEdge, type ServedApi, serve } from "../server/api.js";
-import { offsetCommit, offsetDelete } from "./change-offsets.js";
+import { offsetCommit, offsetDelete, txnOffsetCommit } from "./change-offsets.js";
 import { heartbeat, joinGroup, leaveGroup, syncGroup } from "./classic-requests.js";
 import { findCoordinator } from "./find-coordinator.js";
 import { deleteGroups, describeGroups, listGroups } from "./group-admin.js";
@@ -26,6 +27,7 @@ export function groupApis(edge: KafkaEdge): ServedApi[] {
     serve(Heartbeat, (request, call) => heartbeat(groups, request, call)),
     serve(LeaveGroup, (request, call) => leaveGroup(groups, request, call)),
     serve(OffsetCommit, (request, call) => offsetCommit(groups, request, call)),
+    serve(TxnOffsetCommit, (request, call) => txnOffsetCommit(groups, request, call)),
     serve(OffsetFetch, (request, call) => offsetFetch(groups, request, call)),
     serve(OffsetDelete, (request, call) => offsetDelete(groups, request, call)),
     serve(DescribeGroups, (request, call) => describeGroups(groups, request, call)),

@@ -14,7 +14,7 @@ export async function initProducerId(edge: TransactionEdge, request: InitProduce
   const replaces = producerId < 0 ? undefined : { producerId, producerEpoch };
   if ((replaces === undefined) !== producerEpoch < 0) return refused(ErrorCode.INVALID_REQUEST);
   if (transactionalId === null) return await initIdempotent(edge);
-  return await edge.withId(call, { transactionalId, fencedFrom: 4 }, refused, async (coordinator, at) => {
+  return await edge.withId<InitProducerIdResponse>(call, { transactionalId, fencedFrom: 4 }, refused, async (coordinator, at) => {
     checkTimeout(timeoutMs);
     // Participants find the coordinator by the producer id.
     let spareId: number;
@@ -36,5 +36,6 @@ async function initIdempotent({ producerIds }: TransactionEdge): Promise<InitPro
 
 function checkTimeout(timeoutMs: number): void {
   const limit = transactionLimits.timeoutMsMax;
-  if (timeoutMs < 1 || timeoutMs > limit) throw new QuireError("INVALID_SETTING", `transaction.timeout.ms is ${timeoutMs}; set it to a value from 1 to ${limit}`);
+  if (timeoutMs < 1 || timeoutMs > limit)
+    throw new QuireError("INVALID_SETTING", `transaction.timeout.ms is ${timeoutMs}; set it to a value from 1 to ${limit}`);
 }

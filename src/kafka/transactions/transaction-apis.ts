@@ -2,11 +2,9 @@ import { AddOffsetsToTxn } from "../protocol/generated/add-offsets-to-txn.js";
 import { AddPartitionsToTxn } from "../protocol/generated/add-partitions-to-txn.js";
 import { EndTxn, type EndTxnRequest, type EndTxnResponse } from "../protocol/generated/end-txn.js";
 import { InitProducerId } from "../protocol/generated/init-producer-id.js";
-import { TxnOffsetCommit } from "../protocol/generated/txn-offset-commit.js";
 import { type KafkaCall, type KafkaEdge, type ServedApi, serve } from "../server/api.js";
 import { addOffsetsToTxn, addPartitionsToTxn } from "./add-to-transaction.js";
 import { initProducerId } from "./init-producer-id.js";
-import { txnOffsetCommit } from "./txn-offset-commit.js";
 import { TransactionEdge } from "./transaction-edge.js";
 
 export function transactionApis(kafkaEdge: KafkaEdge): ServedApi[] {
@@ -15,7 +13,6 @@ export function transactionApis(kafkaEdge: KafkaEdge): ServedApi[] {
     serve(InitProducerId, (request, call) => initProducerId(edge, request, call)),
     serve(AddPartitionsToTxn, (request, call) => addPartitionsToTxn(edge, request, call)),
     serve(AddOffsetsToTxn, (request, call) => addOffsetsToTxn(edge, request, call)),
-    serve(TxnOffsetCommit, (request, call) => txnOffsetCommit(kafkaEdge, request, call)),
     serve(EndTxn, (request, call) => endTxn(edge, request, call)),
   ];
 }
