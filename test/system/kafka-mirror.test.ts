@@ -1,0 +1,110 @@
+/** `quire mirror --source-kafka`. The Kafka listeners of a cluster with TLS and logins take the place of Kafka. */
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { systemClock } from "../../src/base/system-ports.js";
+import type { Quire } from "../../src/client/index.js";
+import { JoinGroupClient } from "../../src/kafka/client/generated/join-group.js";
+import { commitGroupOffsets, fetchGroupOffsets } from "../../src/kafka/client/group-offsets.js";
+import { KafkaCluster as KafkaClient } from "../../src/kafka/client/kafka-cluster.js";
+import { encodeSubscription } from "../../src/kafka/protocol/consumer-protocol.js";
+import { KafkaCluster } from "../support/kafka-cluster.js";
+import { type QuireResult, type RunQuireOptions, runQuire } from "../support/run-quire.js";
+import { SecuredCluster } from "../support/secured-cluster.js";
+import { until, WAIT_MS_MAX } from "../support/until.js";
+import { batchAt, offsetsOf, recordsOf } from "./copy-workload.js";
+
+const PASSWORD = "a long password";
+let old: SecuredCluster;
+let fresh: KafkaCluster;
+let source: Quire;
+let sourceAddress: string;
+let kafka: Record<"source" | "target", KafkaClient>;
+
+before(async () => {
+  [old, fresh] = await Promise.all([SecuredCluster.start(["--kafka-listen", "localhost:0"]), KafkaCluster.start({ brokers: 1 })]);
+  source = await old.connect({ tls: old.adminTls });
+  await old.untilComplete(source);
+  await source.security.createUser("mover", { password: PASSWORD });
+  const allowed = { principal: "user:mover", deny: false, operation: "all", name: "*" } as const;
+  await source.security.changeRules({ add: (["topic", "group"] as const).map((resource) => ({ ...allowed, resource })) });
+  sourceAddress = String(old.logOf(1).find(({ msg }) => msg === "serving")?.["kafkaAddress"]);
+  const access = { clientId: "test", timeoutMs: WAIT_MS_MAX, clock: systemClock, login: undefined };
+  kafka = {
+    source: new KafkaClient({ ...access, brokers: [sourceAddress], tls: old.adminTls }),
+    target: new KafkaClient({ ...access, brokers: fresh.addresses, tls: undefined }),
+  };
+});
+after(async () => {
+  for (const client of Object.values(kafka)) client.close();
+  await Promise.all([old, fresh].map((cluster) => cluster[Symbol.asyncDispose]()));
+});
+
+function mirror(line: string, { environment, ...options }: RunQuireOptions = {}): Promise<QuireResult> {
+  const sides = ["--source-kafka", sourceAddress, "--target-brokers", fresh.brokers.addresses.join(), "--target-kafka", fresh.address(1)];
+  const login = { QUIRE_SOURCE_CA_FILE: old.caFile, QUIRE_SOURCE_USER: "mover", QUIRE_SOURCE_PASSWORD: PASSWORD };
+  return runQuire([...`mirror ${line} --interval 200ms --timeout 1min`.split(" "), ...sides], { environment: { ...login, ...environment }, ...options });
+}
+
+test("a move keeps records, gaps, settings, and the offsets of Kafka's groups with their metadata", async () => {
+  const orders = source.topic<number>("shop.Orders");
+  await orders.create({ partitions: 2, settings: { retentionMs: 86_400_000 } });
+  await orders.sendAll([1, 2, 3, 4], { partition: 1, key: () => "k", headers: { h: "v" } });
+  await orders.trim(1, 1);
+  const gaps = await source.copier().writer({ topic: "shop.Orders", partition: 0 }, []);
+  await gaps.write({ batches: [batchAt(0, 2), batchAt(7)], nextOffset: 10 });
+  const position = { topic: "shop.Orders", partition: 1, offset: 3, metadata: "note" };
+  await commitGroupOffsets(kafka.source, "Billing App", [position]);
+
+  const { code, stdout, stderr } = await mirror("shop.* --once --source-sasl SCRAM-SHA-512");
+  assert.equal(code, 0, stderr);
+  assert.match(stdout, /Copied 6 records .* of 1 group/);
+  assert.deepEqual(await recordsOf(fresh.quire, "shop.Orders"), await recordsOf(source, "shop.Orders"));
+  const copy = fresh.quire.topic("shop.Orders");
+  assert.deepEqual([await copy.offsets("earliest"), await copy.offsets("latest")], [await orders.offsets("earliest"), await orders.offsets("latest")]);
+  assert.equal((await copy.describe()).settings.retentionMs, 86_400_000);
+  assert.deepEqual(await fetchGroupOffsets(kafka.target, "Billing App"), [position]);
+});
+
+test("a running mirror follows new topics and records past the death of a leader, and spares a group with members", async (context) => {
+  const stop = new AbortController();
+  let messages = "";
+  const ended = mirror("live.* --source-sasl SCRAM-SHA-256", {
+    onStart(child) {
+      stop.signal.addEventListener("abort", () => child.kill("SIGTERM"));
+      child.stderr?.on("data", (chunk: Buffer) => {
+        messages += chunk;
+      });
+    },
+  });
+  context.after(() => stop.abort());
+  const live = source.topic<number>("live.a");
+  await live.create({ partitions: 3 });
+  const sendToAll = (value: number) => Promise.all([0, 1, 2].map((partition) => live.send(value, { partition })));
+  const untilCopied = (count: number) => until(async () => (await offsetsOf(fresh.quire, "live.a").catch(() => [])).length === count, `${count} are copied`);
+  await sendToAll(0);
+  await untilCopied(3);
+
+  await fetchGroupOffsets(kafka.target, "busy");
+  const protocols = [{ name: "range", metadata: encodeSubscription({ topics: ["live.a"] }) }];
+  const join = { groupId: "busy", sessionTimeoutMs: 300_000, rebalanceTimeoutMs: 300_000, protocolType: "consumer", protocols };
+  assert.equal((await (await fresh.connect()).send(JoinGroupClient, 3, join)).errorCode, 0);
+  await commitGroupOffsets(kafka.source, "busy", [{ topic: "live.a", partition: 0, offset: 1 }]);
+  await until(() => messages.includes("group busy: has members in the target"), "the mirror tells of the group");
+  assert.deepEqual(await fetchGroupOffsets(kafka.target, "busy"), []);
+
+  await old.kill((await live.describe()).partitionStates.find(({ leader }) => leader !== 1)?.leader ?? 2);
+  await sendToAll(1);
+  await untilCopied(6);
+  stop.abort();
+  assert.equal((await ended).code, 0, messages);
+});
+
+test("a wrong password is reported, and PLAIN sends none without TLS", async () => {
+  const [wrong, open] = await Promise.all([
+    mirror("shop.* --once", { environment: { QUIRE_SOURCE_PASSWORD: "wrong" } }),
+    mirror("shop.* --once", { environment: { QUIRE_SOURCE_TLS: "false" } }),
+  ]);
+  assert.match(wrong.stderr, /source: the login at .* with PLAIN failed with SASL_AUTHENTICATION_FAILED/);
+  assert.match(open.stderr, /source: with SASL PLAIN the password would cross the network unencrypted/);
+  assert.ok(wrong.code !== 0 && open.code !== 0);
+});
