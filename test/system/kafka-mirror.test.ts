@@ -48,7 +48,7 @@ function mirror(line: string, { environment, ...options }: RunQuireOptions = {})
 test("a move keeps records, gaps, settings, and the offsets of Kafka's groups with their metadata", async () => {
   const orders = source.topic<number>("shop.Orders");
   await orders.create({ partitions: 2, settings: { retentionMs: 86_400_000 } });
-  await orders.sendAll([1, 2, 3, 4], { partition: 1, key: () => "k", headers: { h: "v" } });
+  await orders.sendAll([1, 2, 3, 4], { partition: 1, key: () => "k", headers: () => ({ h: "v" }) });
   await orders.trim(1, 1);
   const gaps = await source.copier().writer({ topic: "shop.Orders", partition: 0 }, []);
   await gaps.write({ batches: [batchAt(0, 2), batchAt(7)], nextOffset: 10 });
