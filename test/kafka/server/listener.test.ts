@@ -56,6 +56,7 @@ async function listen(t: TestContext, { featureLevel = KAFKA_LEVEL, quota, ...op
     ...shared,
     ...{ listen: address, advertise: address, tls: undefined, loginPolicy: undefined, audit() {}, statistics: {} as never, settings: {} as never },
     routing: { clock, view: { ready: true, featureLevel } } as never,
+    logBytesOf: () => undefined,
     quotas: new Quotas({ ...shared, access, clock, waitingCallsMax: 10 }),
     apis: () =>
       [PRODUCE, FETCH, HEARTBEAT].map((api) => serve(api, (_request, call) => new Promise<Answer | undefined>((answer) => started.push({ call, answer })))),
