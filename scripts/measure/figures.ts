@@ -26,3 +26,15 @@ function peakMiB(pid: number): number {
 
 /** Lists counts, each before its name. */
 export const list = (counts: ReadonlyMap<string, number>, between = " "): string => [...counts].map(([what, count]) => `${count}${between}${what}`).join(", ");
+
+export function printRounds<Round>(what: string, rounds: readonly Round[], of: (round: Round) => number): void {
+  const values = rounds.map(of).sort((a, b) => a - b);
+  const [low, high] = [0.25, 0.75].map((share) => values[Math.floor(values.length * share)]?.toFixed(2));
+  printFigure(what, `${median(values).toFixed(2)} (median of ${values.length} rounds; quartiles ${low} and ${high})`);
+}
+
+/** The processor time of processes since their start. Works on Linux only, where a tick has 10 ms. */
+export function cpuSeconds(pids: readonly number[]): number {
+  const fieldsOf = (pid: number): string[] => readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]?.split(" ") ?? [];
+  return pids.map(fieldsOf).reduce((sum, fields) => sum + (Number(fields[11]) + Number(fields[12])) / 100, 0);
+}

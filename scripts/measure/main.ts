@@ -13,6 +13,7 @@ import { measureFailover, measureFirstRecord, measureRestart } from "./failover.
 import { printFigure } from "./figures.js";
 import { measureGroup } from "./groups.js";
 import { measureGrow } from "./grow.js";
+import { measureKafkaLatency, measureKafkaThroughput, measureUnusedListener } from "./kafka.js";
 import { measureLoading } from "./loading.js";
 import { measureManyUsers } from "./many-users.js";
 import { measureMemory, measureMemoryOfPartitions } from "./memory.js";
@@ -57,6 +58,9 @@ const MEASUREMENTS: Readonly<Record<string, () => Promise<void>>> = {
   users: measureManyUsers,
   "test-clusters": () => measureTestClusters(tests),
   flood: measureConnectionFlood,
+  "kafka-throughput": measureKafkaThroughput,
+  "kafka-latency": measureKafkaLatency,
+  "kafka-unused": measureUnusedListener,
 };
 
 /** They run only if they are named, because they take as long as `--minutes` or `--kills` says. */

@@ -1,7 +1,7 @@
 /** Measures what TLS costs, and what logins and rules cost in addition. The three kinds of cluster take turns, and each figure compares those of one round. */
 import type { BenchResult } from "../../src/cli/bench/result.js";
 import { connect, type Quire } from "../../src/client/index.js";
-import { median, printFigure } from "./figures.js";
+import { median, printRounds } from "./figures.js";
 import { type Protection, runQuire, type SecuredCluster, withSecuredCluster } from "./secured-cluster.js";
 
 const PROTECTIONS: readonly Protection[] = ["none", "tls", "logins"];
@@ -14,17 +14,17 @@ type Round = Record<Protection, number>;
 
 export async function measureSecurityThroughput(): Promise<void> {
   const rounds = await inTurns(THROUGHPUT.rounds, (protection) => withSecuredCluster(protection, (secured) => megabytesPerSecond(protection, secured)));
-  print("no security: MB/s end to end at 1 KiB", rounds, ({ none }) => none);
-  print("TLS: share of that", rounds, ({ none, tls }) => tls / none);
-  print("logins and 1,000 rules: share of that with TLS", rounds, ({ tls, logins }) => logins / tls);
+  printRounds("no security: MB/s end to end at 1 KiB", rounds, ({ none }) => none);
+  printRounds("TLS: share of that", rounds, ({ none, tls }) => tls / none);
+  printRounds("logins and 1,000 rules: share of that with TLS", rounds, ({ tls, logins }) => logins / tls);
 }
 
 /** All three clusters run for the whole time. */
 export async function measureSecurityLatency(): Promise<void> {
   const rounds = await withClient("none", (none) => withClient("tls", (tls) => withClient("logins", (logins) => sendInTurns({ none, tls, logins }))));
-  print("no security: p50 of one 1 KiB record at a time, ms", rounds, ({ none }) => none);
-  print("TLS: added to that, ms", rounds, ({ none, tls }) => tls - none);
-  print("logins and 1,000 rules: added to that with TLS, ms", rounds, ({ tls, logins }) => logins - tls);
+  printRounds("no security: p50 of one 1 KiB record at a time, ms", rounds, ({ none }) => none);
+  printRounds("TLS: added to that, ms", rounds, ({ none, tls }) => tls - none);
+  printRounds("logins and 1,000 rules: added to that with TLS, ms", rounds, ({ tls, logins }) => logins - tls);
 }
 
 async function inTurns(count: number, measure: (protection: Protection) => Promise<number>): Promise<Round[]> {
@@ -35,12 +35,6 @@ async function inTurns(count: number, measure: (protection: Protection) => Promi
     rounds.push(round);
   }
   return rounds;
-}
-
-function print(what: string, rounds: readonly Round[], of: (round: Round) => number): void {
-  const values = rounds.map(of).sort((a, b) => a - b);
-  const [low, high] = [0.25, 0.75].map((share) => values[Math.floor(values.length * share)]?.toFixed(2));
-  printFigure(what, `${median(values).toFixed(2)} (median of ${values.length} rounds; quartiles ${low} and ${high})`);
 }
 
 async function megabytesPerSecond(protection: Protection, secured: SecuredCluster): Promise<number> {

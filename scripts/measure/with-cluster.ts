@@ -15,6 +15,7 @@ export interface MeasuredCluster {
 
 interface ClusterOptions {
   readonly http?: boolean;
+  readonly kafka?: boolean;
   /** Starts the brokers of another version. */
   readonly start?: typeof LocalCluster.start;
 }
@@ -22,10 +23,10 @@ interface ClusterOptions {
 /** Runs a measurement with a new cluster of three brokers, and removes the cluster afterwards. */
 export async function withCluster<Result>(
   run: (measured: MeasuredCluster) => Promise<Result>,
-  { http = false, start = LocalCluster.start }: ClusterOptions = {},
+  { http = false, kafka = false, start = LocalCluster.start }: ClusterOptions = {},
 ): Promise<Result> {
   const folder = mkdtempSync(join(tmpdir(), "quire-measure-"));
-  const cluster = await start({ folder, brokers: BROKERS, http });
+  const cluster = await start({ folder, brokers: BROKERS, http, ...(kafka && { kafkaPortBase: "free" }) });
   try {
     await untilComplete(cluster);
     const quire = await connect({ brokers: cluster.addresses, deliveryTimeoutMs: 60_000 });

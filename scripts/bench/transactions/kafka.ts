@@ -1,71 +1,34 @@
-/** Starts Kafka with three brokers on loopback, and its Java client in `KafkaLoad.java`. */
-import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
-import { randomUUID } from "node:crypto";
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { homedir, tmpdir } from "node:os";
+import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { freePorts } from "../../../src/cli/local/free-ports.js";
+import { KafkaPeer, startJava } from "../kafka-peer.js";
 import type { Figures } from "../queues/rows.js";
-import { LineProcess } from "./line-process.js";
+import type { LineProcess } from "./line-process.js";
 
-const VERSION = "4.4.0";
-const JAVA_VERSION_MIN = 17;
-const CACHE = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "quire");
-const JARS = join(CACHE, `kafka-${VERSION}`);
-const CLASS_PATH = ["-cp", join(JARS, "*")];
-const HEAP = ["-Xms1g", "-Xmx1g", "-XX:+UseG1GC"];
 const CLIENT = join("scripts", "bench", "transactions", "KafkaLoad.java");
-const NODE_IDS = [1, 2, 3];
 
-const POM = `<project><modelVersion>4.0.0</modelVersion><groupId>quire</groupId><artifactId>peer</artifactId><version>1</version><dependencies>
-<dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>${VERSION}</version></dependency>
-<dependency><groupId>org.slf4j</groupId><artifactId>slf4j-nop</artifactId><version>1.7.36</version></dependency>
-</dependencies></project>`;
-
-const SETTINGS = [
-  "process.roles=broker,controller",
-  "controller.listener.names=CONTROLLER",
-  "default.replication.factor=3",
-  "min.insync.replicas=2",
-  "offsets.topic.replication.factor=3",
-  "transaction.state.log.replication.factor=3",
-  "transaction.state.log.min.isr=2",
-  // The default of 50 partitions is meant for large clusters. Fewer ones make larger batches.
-  "offsets.topic.num.partitions=6",
-  "transaction.state.log.num.partitions=6",
-  // The files of a deleted topic must be gone before the next measurement.
-  "log.segment.delete.delay.ms=0",
-  "log.initial.task.delay.ms=0",
-];
-
-const run = promisify(execFile);
-
-/** Both modes use the same brokers, so one warm-up serves both, and the rounds of Quire and Kafka can alternate. */
+/** Kafka and its Java client. Both modes use the same brokers, so one warm-up serves both, and the rounds of Quire and Kafka can alternate. */
 export class Kafka implements AsyncDisposable {
-  readonly #folder = mkdtempSync(join(tmpdir(), "quire-peer-"));
-  readonly #brokers: ChildProcess[] = [];
-  #client: LineProcess | undefined;
+  readonly #peer: KafkaPeer;
+  readonly #client: LineProcess;
+
+  private constructor(peer: KafkaPeer) {
+    this.#peer = peer;
+    this.#client = startJava(CLIENT, [peer.addresses.join(",")]);
+  }
 
   /** Returns undefined, after a message, if Java or Maven is missing. */
   static async start(): Promise<Kafka | undefined> {
-    const missing = missingTool();
-    if (missing !== undefined) {
-      process.stderr.write(`Kafka is skipped: ${missing}\n`);
-      return undefined;
-    }
-    if (!existsSync(JARS)) await downloadJars();
-    const kafka = new Kafka();
-    // The brokers would outlive this process after a signal or an error.
-    process.once("exit", () => kafka.#remove());
-    await kafka.#start();
+    const peer = await KafkaPeer.start();
+    const kafka = peer && new Kafka(peer);
+    await kafka?.run("ready");
     return kafka;
   }
 
   /** Runs a command of `KafkaLoad.java`, and returns its rate. Afterwards, no write of Kafka is left that could slow down the next measurement. */
   async run(command: string): Promise<number> {
-    const rate = (await this.#client?.ask<number>(command)) ?? Number.NaN;
-    await run("sync");
+    const rate = await this.#client.ask<number>(command);
+    await promisify(execFile)("sync");
     return rate;
   }
 
@@ -79,55 +42,7 @@ export class Kafka implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#client?.[Symbol.asyncDispose]();
-    this.#remove();
-  }
-
-  async #start(): Promise<void> {
-    const [firstPort = 0] = await freePorts(2 * NODE_IDS.length);
-    const clientAddress = (nodeId: number): string => `127.0.0.1:${firstPort + nodeId - 1}`;
-    const controllerAddress = (nodeId: number): string => clientAddress(nodeId + NODE_IDS.length);
-    const clusterId = Buffer.from(randomUUID().replaceAll("-", ""), "hex").toString("base64url");
-    const startBroker = async (nodeId: number): Promise<void> => {
-      const file = join(this.#folder, `${nodeId}.properties`);
-      const own = [
-        `node.id=${nodeId}`,
-        `controller.quorum.voters=${NODE_IDS.map((voter) => `${voter}@${controllerAddress(voter)}`).join(",")}`,
-        `listeners=PLAINTEXT://${clientAddress(nodeId)},CONTROLLER://${controllerAddress(nodeId)}`,
-        `log.dirs=${join(this.#folder, String(nodeId))}`,
-      ];
-      writeFileSync(file, [...SETTINGS, ...own, ""].join("\n"));
-      await run("java", [...CLASS_PATH, "-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format", `--cluster-id=${clusterId}`, "--config", file]);
-      this.#brokers.push(spawn("java", [...HEAP, ...CLASS_PATH, "kafka.Kafka", file], { cwd: this.#folder, stdio: "ignore" }));
-    };
-    await Promise.all(NODE_IDS.map(startBroker));
-    this.#client = new LineProcess("java", [...HEAP, ...CLASS_PATH, CLIENT, NODE_IDS.map(clientAddress).join(",")]);
-    await this.run("ready");
-  }
-
-  #remove(): void {
-    for (const broker of this.#brokers) broker.kill("SIGKILL");
-    rmSync(this.#folder, { recursive: true, force: true, maxRetries: 5 });
-  }
-}
-
-function missingTool(): string | undefined {
-  const version = Number(/^javac (\d+)/.exec(spawnSync("javac", ["-version"], { encoding: "utf8" }).stdout ?? "")?.[1] ?? 0);
-  if (version < JAVA_VERSION_MIN) return `no JDK ${JAVA_VERSION_MIN} or later is installed`;
-  if (!existsSync(JARS) && spawnSync("mvn", ["-version"]).status !== 0) return "Maven is not installed, which downloads it";
-  return undefined;
-}
-
-/** The folder gets its name last, so that an interrupted download is not taken for a complete one. */
-async function downloadJars(): Promise<void> {
-  process.stderr.write(`Downloading Kafka ${VERSION} to ${JARS} (once) …\n`);
-  mkdirSync(CACHE, { recursive: true });
-  const folder = mkdtempSync(join(CACHE, "download-"));
-  try {
-    writeFileSync(join(folder, "pom.xml"), POM);
-    await run("mvn", ["-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=jars"], { cwd: folder });
-    renameSync(join(folder, "jars"), JARS);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
+    await this.#client[Symbol.asyncDispose]();
+    this.#peer[Symbol.dispose]();
   }
 }

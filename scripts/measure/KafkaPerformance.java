@@ -1,0 +1,85 @@
+import java.io.*;
+import java.lang.management.ManagementFactory;
+import java.util.*;
+import java.util.concurrent.*;
+import org.apache.kafka.clients.admin.*;
+import org.apache.kafka.clients.producer.*;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.apache.kafka.tools.*;
+
+/** The loads of kafka.ts. Answers each line of its input with one line of JSON. One process runs all of them, so that its compiled code stays in use. */
+public class KafkaPerformance {
+  static final int PARTITIONS = 6;
+  static int runs;
+  static Producer<byte[], byte[]> single;
+
+  public static void main(String[] args) throws Exception {
+    var answers = System.out;
+    var input = new BufferedReader(new InputStreamReader(System.in));
+    try {
+      for (String line; (line = input.readLine()) != null; ) {
+        var words = line.split(" ");
+        answers.println(switch (words[0]) {
+          case "stream" -> stream(words[1], Boolean.parseBoolean(words[2]), words[3], words[4]);
+          case "single" -> single(words[1], words[2], Integer.parseInt(words[3]));
+          default -> throw new IllegalArgumentException("there is no command " + words[0]);
+        });
+      }
+    } catch (Exception failure) {
+      failure.printStackTrace();
+    }
+    System.exit(1);
+  }
+
+  /** Runs Kafka's two tools at once. The time ends when the consumer has all records. */
+  static String stream(String brokers, boolean fsync, String recordBytes, String records) throws Exception {
+    var name = "load-" + runs++;
+    try (var admin = Admin.create(Map.of("bootstrap.servers", brokers, "default.api.timeout.ms", 180_000))) {
+      while (admin.describeCluster().nodes().get().size() < 3) Thread.sleep(200);
+      var settings = Map.of("min.insync.replicas", "2", "flush.messages", String.valueOf(fsync ? 1 : Long.MAX_VALUE));
+      admin.createTopics(List.of(new NewTopic(name, PARTITIONS, (short) 3).configs(settings))).all().get();
+      var printed = new ByteArrayOutputStream();
+      System.setOut(new PrintStream(printed));
+      var consumer = CompletableFuture.runAsync(() -> ConsumerPerformance.main(new String[] {
+        "--bootstrap-server", brokers, "--topic", name, "--num-records", records, "--timeout", "60000", "--group", name}));
+      untilAssigned(admin, name);
+      var system = (com.sun.management.OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
+      long cpuBegan = system.getProcessCpuTime(), began = System.nanoTime();
+      ProducerPerformance.main(new String[] {
+        "--bootstrap-server", brokers, "--topic", name, "--num-records", records, "--record-size", recordBytes, "--throughput", "-1",
+        "--command-property", "acks=all", "batch.size=262144", "linger.ms=5", "buffer.memory=67108864"});
+      consumer.get();
+      double seconds = (System.nanoTime() - began) / 1e9, cpuSeconds = (system.getProcessCpuTime() - cpuBegan) / 1e9;
+      if (!printed.toString().contains(", " + records + ", ")) throw new IllegalStateException("the consumer lacks records:\n" + printed);
+      admin.deleteTopics(List.of(name)).all().get();
+      return "{\"seconds\":" + seconds + ",\"cpuSeconds\":" + cpuSeconds + "}";
+    }
+  }
+
+  static void untilAssigned(Admin admin, String group) throws Exception {
+    for (int tries = 0; tries < 600; tries++) {
+      Thread.sleep(200);
+      try {
+        var members = admin.describeConsumerGroups(List.of(group)).all().get().get(group).members();
+        if (members.stream().anyMatch(member -> member.assignment().topicPartitions().size() == PARTITIONS)) return;
+      } catch (ExecutionException notYet) {
+        // The group does not exist before its member joins.
+      }
+    }
+    throw new TimeoutException("the consumer has got no partitions");
+  }
+
+  /** Returns the median time in milliseconds from sending a record of 1 KiB to its acknowledgement. */
+  static String single(String brokers, String topic, int count) throws Exception {
+    if (single == null) single = new KafkaProducer<>(Map.of("bootstrap.servers", brokers, "linger.ms", 0), new ByteArraySerializer(), new ByteArraySerializer());
+    var times = new double[count];
+    var value = new byte[1024];
+    for (int at = 0; at < count; at++) {
+      long began = System.nanoTime();
+      single.send(new ProducerRecord<>(topic, value)).get();
+      times[at] = (System.nanoTime() - began) / 1e6;
+    }
+    Arrays.sort(times);
+    return String.valueOf(times[count / 2]);
+  }
+}

@@ -1,0 +1,101 @@
+/** Measures the listener for Kafka's clients: beside Kafka itself, beside Quire's own client, and without a client. Each figure compares the runs of one round. */
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import type { BenchResult } from "../../src/cli/bench/result.js";
+import type { LocalCluster } from "../../src/cli/local/local-cluster.js";
+import { KafkaPeer, prepareJava, startJava } from "../bench/kafka-peer.js";
+import { cpuSeconds, median, peakMemory, printFigure, printRounds } from "./figures.js";
+import { runQuire } from "./secured-cluster.js";
+import { withCluster } from "./with-cluster.js";
+
+const PROGRAM = join("scripts", "measure", "KafkaPerformance.java");
+const STREAMS = [
+  { name: "100 B", recordBytes: 100, records: 2_000_000 },
+  { name: "1 KiB", recordBytes: 1_024, records: 400_000 },
+];
+const STREAM_ROUNDS = 3;
+/** The turns are short, because the speed of a machine can change by more than the measured difference within seconds. */
+const LATENCY = { warmUpRounds: 50, rounds: 50, sendsPerTurn: 100 };
+const UNUSED = { rounds: 4, bench: ["bench", "end-to-end", "--record-bytes", "1KiB", "--warm-up", "4s", "--duration", "5s", "--json"] };
+
+const pidsOf = ({ brokers }: LocalCluster): number[] => brokers.map(({ pid }) => pid);
+
+export async function measureKafkaThroughput(): Promise<void> {
+  using peer = await KafkaPeer.start();
+  if (peer === undefined) return;
+  await using java = startJava(PROGRAM);
+  await withCluster(
+    async ({ cluster }) => {
+      for (const { name, recordBytes, records } of STREAMS) {
+        const stream = async (addresses: readonly string[], pids: readonly number[], fsync: boolean) => {
+          const cpuBefore = cpuSeconds(pids);
+          const client = await java.ask<{ seconds: number; cpuSeconds: number }>(`stream ${addresses.join(",")} ${fsync} ${recordBytes} ${records}`);
+          // No write may be left that slows down the next run.
+          execFileSync("sync");
+          const gigabytes = (recordBytes * records) / 1e9;
+          return { rate: (1_000 * gigabytes) / client.seconds, cpu: (cpuSeconds(pids) - cpuBefore) / gigabytes, clientCpu: client.cpuSeconds / gigabytes };
+        };
+        const round = async () => ({
+          kafka: await stream(peer.addresses, peer.pids, false),
+          quire: await stream(cluster.kafkaAddresses, pidsOf(cluster), true),
+          kafkaFsync: await stream(peer.addresses, peer.pids, true),
+        });
+        const rounds = await repeat(1, STREAM_ROUNDS, round);
+        printRounds(`${name}: MB/s through Quire, with fsync`, rounds, ({ quire }) => quire.rate);
+        printRounds(`${name}: times Kafka with fsync`, rounds, ({ quire, kafkaFsync }) => quire.rate / kafkaFsync.rate);
+        printRounds(`${name}: times Kafka without fsync`, rounds, ({ quire, kafka }) => quire.rate / kafka.rate);
+        printRounds(`${name}: processor seconds per GB, Quire's brokers`, rounds, ({ quire }) => quire.cpu);
+        printRounds(`${name}: the same, Kafka's brokers with fsync`, rounds, ({ kafkaFsync }) => kafkaFsync.cpu);
+        printRounds(`${name}: the same, Kafka's brokers without fsync`, rounds, ({ kafka }) => kafka.cpu);
+        printRounds(`${name}: the same, the clients of Quire`, rounds, ({ quire }) => quire.clientCpu);
+      }
+      printFigure("peak memory of Quire's brokers", peakMemory(cluster));
+    },
+    { kafka: true },
+  );
+}
+
+export async function measureKafkaLatency(): Promise<void> {
+  if (!(await prepareJava())) return;
+  await using java = startJava(PROGRAM);
+  await withCluster(
+    async ({ cluster, quire }) => {
+      const topic = quire.topic<string>("load");
+      await topic.create({ partitions: 1, replicas: 3 });
+      const value = "x".repeat(1_024);
+      const send = async (): Promise<number> => {
+        const beganMs = performance.now();
+        await topic.send(value);
+        return performance.now() - beganMs;
+      };
+      const rounds = await repeat(LATENCY.warmUpRounds, LATENCY.rounds, async () => ({
+        own: median(await repeat(0, LATENCY.sendsPerTurn, send)),
+        kafka: await java.ask<number>(`single ${cluster.kafkaAddresses.join(",")} load ${LATENCY.sendsPerTurn}`),
+      }));
+      printRounds("Quire's client: p50 of one 1 KiB record at a time, ms", rounds, ({ own }) => own);
+      printRounds("Kafka's Java client: times that", rounds, ({ own, kafka }) => kafka / own);
+    },
+    { kafka: true },
+  );
+}
+
+export async function measureUnusedListener(): Promise<void> {
+  const rate = (kafka: boolean): Promise<number> =>
+    withCluster(
+      async ({ cluster }) => {
+        const { phases } = JSON.parse(await runQuire(UNUSED.bench, { QUIRE_BROKERS: cluster.addresses.join(",") })) as BenchResult;
+        return phases.find(({ name }) => name === "measured")?.consumed?.megabytesPerSecond ?? Number.NaN;
+      },
+      { kafka },
+    );
+  const rounds = await repeat(0, UNUSED.rounds, async (at) =>
+    at % 2 === 0 ? { on: await rate(true), off: await rate(false) } : { off: await rate(false), on: await rate(true) },
+  );
+  printRounds("Quire's client at 1 KiB: share of MB/s with an unused listener", rounds, ({ on, off }) => on / off);
+}
+
+async function repeat<Round>(warmUps: number, count: number, round: (at: number) => Promise<Round>): Promise<Round[]> {
+  const rounds: Round[] = [];
+  while (rounds.length < warmUps + count) rounds.push(await round(rounds.length));
+  return rounds.slice(warmUps);
+}
