@@ -1,0 +1,134 @@
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { KafkaBatchAt as At, KafkaAttribute, readInt64BE } from "../../../src/base/kafka-batch.js";
+import { FetchClient } from "../../../src/kafka/client/generated/fetch.js";
+import { ListOffsetsClient } from "../../../src/kafka/client/generated/list-offsets.js";
+import { MetadataClient } from "../../../src/kafka/client/generated/metadata.js";
+import { OffsetForLeaderEpochClient } from "../../../src/kafka/client/generated/offset-for-leader-epoch.js";
+import { ProduceClient } from "../../../src/kafka/client/generated/produce.js";
+import type { KafkaConnection } from "../../../src/kafka/client/kafka-connection.js";
+import { ErrorCode } from "../../../src/kafka/protocol/error-codes.js";
+import { writeBatchHeader } from "../../../src/kafka/records/batch-header.js";
+import { KafkaCluster } from "../../support/kafka-cluster.js";
+import { until } from "../../support/until.js";
+
+let cluster: KafkaCluster;
+before(async () => {
+  // Little memory for batches, so that some requests wait for it.
+  cluster = await KafkaCluster.start({ brokers: 1, flags: ["--produce-inflight-bytes-max=4MiB"] });
+});
+after(() => cluster[Symbol.asyncDispose]());
+
+/** A batch with one record for each timestamp. The timestamps differ by less than 64. */
+function batchAt(...timestamps: number[]): Buffer {
+  const [baseTimestampMs = 0] = timestamps;
+  const zigzag = (value: number) => (value << 1) ^ (value >> 31);
+  const records = timestamps.flatMap((timestamp, at) => [14, 0, zigzag(timestamp - baseTimestampMs), zigzag(at), 1, 2, 120, 0]);
+  const recordCount = timestamps.length;
+  const header = { baseOffset: 0, offsetSpan: recordCount, recordCount, leaderEpoch: -1, attributes: 0, baseTimestampMs };
+  return writeBatchHeader(Buffer.concat([Buffer.alloc(At.records), Buffer.from(records)]), { ...header, maxTimestampMs: Math.max(...timestamps) });
+}
+
+async function newTopic(name: string) {
+  await cluster.quire.topic(name).create({ partitions: 1 });
+  const connection = await cluster.connect();
+  await until(async () => (await offsetAt(connection, name, -1)).errorCode === 0, "the partition is served");
+  return connection;
+}
+
+async function produce(connection: KafkaConnection, name: string, records: Buffer | null, { version = 11, acks = -1 } = {}) {
+  const { responses } = await connection.send(ProduceClient, version, { acks, timeoutMs: 60_000, topicData: [{ name, partitionData: [{ index: 0, records }] }] });
+  return responses[0]?.partitionResponses[0] ?? assert.fail("no result");
+}
+
+async function fetch(connection: KafkaConnection, topic: string, fetchOffset: number, { version = 12, isolationLevel = 0, maxWaitMs = 0 } = {}) {
+  const topics = [{ ...(version < 13 ? { topic } : { topicId: topic }), partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 1_000_000 }] }];
+  const { responses } = await connection.send(FetchClient, version, { maxWaitMs, minBytes: 1, isolationLevel, topics });
+  return responses[0]?.partitions[0] ?? assert.fail("no result");
+}
+
+async function offsetAt(connection: KafkaConnection, name: string, timestamp: number, isolationLevel = 0) {
+  const { topics } = await connection.send(ListOffsetsClient, 7, { isolationLevel, topics: [{ name, partitions: [{ partitionIndex: 0, timestamp }] }] });
+  return topics[0]?.partitions[0] ?? assert.fail("no result");
+}
+
+test("every version of Fetch returns the bytes that every version of Produce has written, with their offset", async () => {
+  const connection = await newTopic("versions");
+  const topicId = (await connection.send(MetadataClient, 12, { topics: [{ name: "versions" }] })).topics[0]?.topicId ?? "";
+  for (let version = 4; version <= 13; version++) {
+    const batch = batchAt(version, version);
+    const { baseOffset, errorCode } = await produce(connection, "versions", batch, { version: Math.min(version - 1, 11) });
+    assert.deepEqual([baseOffset, errorCode], [2 * (version - 4), 0]);
+    const { records, highWatermark, lastStableOffset } = await fetch(connection, version < 13 ? "versions" : topicId, baseOffset + 1, { version });
+    assert.ok(records);
+    assert.deepEqual([readInt64BE(records, At.baseOffset), highWatermark, lastStableOffset], [baseOffset, baseOffset + 2, baseOffset + 2]);
+    assert.deepEqual(records.subarray(At.magic), batch.subarray(At.magic));
+  }
+});
+
+test("a refused batch gets Kafka's code and a reason, and is not written", async () => {
+  const connection = await newTopic("refusals");
+  const damaged = batchAt(1);
+  damaged[damaged.length - 2] = 0;
+  const refused = await produce(connection, "refusals", damaged);
+  assert.equal(refused.errorCode, ErrorCode.CORRUPT_MESSAGE);
+  assert.match(refused.errorMessage ?? "", /CRC-32C/);
+  assert.equal((await produce(connection, "refusals", null)).errorCode, ErrorCode.INVALID_RECORD);
+  assert.equal((await produce(connection, "refusals", Buffer.concat([batchAt(1), batchAt(2)]))).errorCode, ErrorCode.INVALID_RECORD);
+  assert.equal((await produce(connection, "refusals", batchAt(1), { acks: 2 })).errorCode, ErrorCode.INVALID_REQUIRED_ACKS);
+  assert.equal((await produce(connection, "missing", batchAt(1))).errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  assert.equal((await produce(connection, "$transactions", batchAt(1))).errorCode, ErrorCode.INVALID_TOPIC_EXCEPTION);
+  assert.equal((await offsetAt(connection, "refusals", -1)).offset, 0);
+  assert.equal((await fetch(connection, "refusals", 1)).errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
+  assert.equal((await fetch(connection, "missing", 0, { maxWaitMs: 600_000 })).errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  assert.equal((await fetch(connection, "11111111-1111-1111-1111-111111111111", 0, { version: 13 })).errorCode, ErrorCode.UNKNOWN_TOPIC_ID);
+});
+
+test("batches keep their order while they wait for memory", async () => {
+  const connection = await newTopic("order");
+  const large = Buffer.concat([batchAt(1).subarray(0, At.records), Buffer.alloc(900_000)]);
+  // The broker does not unpack a compressed batch.
+  writeBatchHeader(large, { baseOffset: 0, offsetSpan: 1, recordCount: 1, leaderEpoch: -1, attributes: 1, baseTimestampMs: 1, maxTimestampMs: 1 });
+  const results = await Promise.all(Array.from({ length: 40 }, (_, at) => produce(connection, "order", at % 2 === 0 ? large : batchAt(1))));
+  assert.deepEqual(
+    results.map(({ baseOffset }) => baseOffset),
+    [...results.keys()],
+  );
+});
+
+test("an offset by time names the exact record, also after a trim within its batch", async () => {
+  const connection = await newTopic("times");
+  const at = async (timestamp: number) => {
+    const found = await offsetAt(connection, "times", timestamp);
+    return [found.offset, found.timestamp];
+  };
+  assert.deepEqual(await at(-3), [-1, -1]);
+  for (const batch of [batchAt(100, 160, 110), batchAt(120, 150, 150), batchAt(130)]) await produce(connection, "times", batch);
+  assert.deepEqual(await at(105), [1, 160]);
+  assert.deepEqual(await at(-3), [1, 160]);
+  assert.deepEqual(await at(161), [-1, -1]);
+  await cluster.quire.topic("times").trim(0, 2);
+  assert.deepEqual(await at(125), [4, 150]);
+  assert.deepEqual(await at(-3), [4, 150]);
+  assert.deepEqual([await at(-2), await at(-1)].flat(), [2, -1, 7, -1]);
+  const { topics } = await connection.send(OffsetForLeaderEpochClient, 4, { topics: [{ topic: "times", partitions: [{ partition: 0, leaderEpoch: 0 }] }] });
+  assert.deepEqual(topics[0]?.partitions, [{ errorCode: 0, partition: 0, leaderEpoch: 0, endOffset: 7 }]);
+});
+
+test("a consumer of committed records waits for an open transaction, and a marker takes it over the aborted records", async () => {
+  const connection = await newTopic("aborted");
+  const topic = cluster.quire.topic<string>("aborted");
+  let waiting: ReturnType<typeof fetch> | undefined;
+  const aborted = cluster.quire.transaction(async (transaction) => {
+    for (const value of ["a", "b"]) transaction.send(topic, value);
+    await until(async () => (await offsetAt(connection, "aborted", -1)).offset === 2, "the records are written");
+    assert.equal((await offsetAt(connection, "aborted", -1, 1)).offset, 0);
+    assert.ok((await fetch(connection, "aborted", 0)).records?.length);
+    waiting = fetch(connection, "aborted", 0, { isolationLevel: 1, maxWaitMs: 30_000 });
+    throw new Error("abort");
+  });
+  await assert.rejects(aborted, { message: "abort" });
+  const { records } = (await waiting) ?? {};
+  assert.ok(records);
+  assert.deepEqual([readInt64BE(records, At.baseOffset), records.readInt16BE(At.attributes) & KafkaAttribute.control], [1, KafkaAttribute.control]);
+});
