@@ -168,8 +168,6 @@ export interface DataPlane extends GroupOffsets, Copies {
   multiFetcher(): MultiFetcher;
   /** Returns the offsets of a partition. The answer is linearizable. */
   confirmedRange(at: TopicPartition): Promise<OffsetRange & { readonly term: Term }>;
-  /** Returns the largest timestamp of the readable batches; undefined if there are none. */
-  largestTimestamp(at: TopicPartition): Promise<number | undefined>;
   /** @throws QuireError if this broker cannot read the partition at `start` */
   reader(at: ReadTarget, start: Offset): PartitionReader;
   /** Returns the offset of a position. For `latest` and for timestamps, the answer is linearizable: R replicas first confirm that this broker still leads. */

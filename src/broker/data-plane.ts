@@ -31,7 +31,7 @@ import { KafkaConversions } from "./kafka-conversions.js";
 import { defaultKafkaGroupSettings, type KafkaGroupSettings } from "./kafka-groups/kafka-groups-port.js";
 import { LocalKafkaGroups } from "./kafka-groups/local-kafka-groups.js";
 import { produceInTransaction } from "./kafka-transactions/produce-in-transaction.js";
-import { confirmedRange, type ListedOffset, largestTimestamp, listOffset } from "./list-offsets.js";
+import { confirmedRange, type ListedOffset, listOffset } from "./list-offsets.js";
 import { LocalReader } from "./local-reader.js";
 import { ModuleLeaderships } from "./module-leaderships.js";
 import { LocalMultiFetcher } from "./multi-fetcher.js";
@@ -142,10 +142,6 @@ export class LocalDataPlane implements DataPlane {
 
   confirmedRange(at: TopicPartition): Promise<OffsetRange & { readonly term: Term }> {
     return confirmedRange(this.#confirm, at);
-  }
-
-  largestTimestamp(at: TopicPartition): Promise<number | undefined> {
-    return largestTimestamp(this.#confirm, at);
   }
 
   readCopy(request: CopyRead, signal: AbortSignal): Promise<CopyReadResult> {

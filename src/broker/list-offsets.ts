@@ -49,20 +49,6 @@ export async function confirmedRange(options: ConfirmOptions, at: TopicPartition
   return { ...offsetRange(replica), term: replica.term };
 }
 
-/** Searches by bisection, because the largest timestamp of a segment may belong to a batch that is trimmed or not readable yet. */
-export async function largestTimestamp(options: ConfirmOptions, at: TopicPartition): Promise<number | undefined> {
-  const { replica } = options.partitions.serving(at);
-  await confirm(options, at, replica);
-  let largest = (await atTimestamp(replica, 0)).timestampMs;
-  for (let ceiling = Number.MAX_SAFE_INTEGER; largest !== undefined && largest < ceiling; ) {
-    const middle = largest + Math.ceil((ceiling - largest) / 2);
-    const found = (await atTimestamp(replica, middle)).timestampMs;
-    if (found === undefined) ceiling = middle - 1;
-    else largest = found;
-  }
-  return largest;
-}
-
 function checkExists(at: TopicPartition, replica: Replica, requested: Offset): Offset {
   const earliest = earliestOffset(replica);
   const latest = replica.highWatermark;

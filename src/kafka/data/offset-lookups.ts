@@ -1,11 +1,11 @@
 import { QuireError } from "../../base/errors.js";
-import { MIB } from "../../base/limits.js";
+import { limits, MIB } from "../../base/limits.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import { mapSome } from "../../routing/map-some.js";
 import type { Routing } from "../../routing/routing.js";
 import { ErrorCode } from "../protocol/error-codes.js";
 import { READ_COMMITTED } from "../protocol/fetch.js";
-import type { ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse } from "../protocol/generated/list-offsets.js";
+import type { ListOffsetsRequest, ListOffsetsResponse } from "../protocol/generated/list-offsets.js";
 import type { OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse } from "../protocol/generated/offset-for-leader-epoch.js";
 import { findTimestamp } from "../records/find-timestamp.js";
 import type { KafkaCall } from "../server/api.js";
@@ -18,7 +18,12 @@ const LARGEST_TIMESTAMP = -3;
 /** The number of lookups of one request that run at the same time. A search by time holds a batch in memory. */
 const LOOKUPS_MAX = 32;
 
-type Found = Pick<ListOffsetsPartitionResponse, "offset" | "timestamp" | "leaderEpoch">;
+interface Found {
+  readonly offset: number;
+  readonly timestamp: number;
+  readonly leaderEpoch: number;
+}
+
 const NOT_FOUND: Found = { offset: -1, timestamp: -1, leaderEpoch: -1 };
 
 export async function listOffsets(routing: Routing, request: ListOffsetsRequest, call: KafkaCall): Promise<ListOffsetsResponse> {
@@ -34,8 +39,8 @@ export async function listOffsets(routing: Routing, request: ListOffsetsRequest,
       const { highWatermark, readableOffset, term } = await dataPlane.confirmedRange(at);
       return { offset: uncommitted ? highWatermark : readableOffset, leaderEpoch: term };
     }
-    const timestampMs = timestamp === LARGEST_TIMESTAMP ? await dataPlane.largestTimestamp(at) : timestamp;
-    return timestampMs === undefined ? NOT_FOUND : await firstRecordFrom(routing, at, Math.max(0, timestampMs), call);
+    const search = (timestampMs: number): Promise<Found> => firstRecordFrom(routing, at, timestampMs, call);
+    return await (timestamp === LARGEST_TIMESTAMP ? recordWithLargestTimestamp(search) : search(Math.max(0, timestamp)));
   });
   return {
     topics: topics.map(({ name, partitions }) => ({
@@ -83,6 +88,18 @@ async function firstRecordFrom(
     from = nextOffset;
   }
   throw new QuireError("DEADLINE", `the search for the time ${timestampMs} in ${at.topic}/${at.partition} took too long; ask for a later time`);
+}
+
+/** Searches by bisection. The largest timestamp of a segment or a batch may belong to a record that is trimmed, aborted or not committed. */
+async function recordWithLargestTimestamp(search: (timestampMs: number) => Promise<Found>): Promise<Found> {
+  let largest = await search(0);
+  for (let ceiling: number = limits.timestampMsMax; largest !== NOT_FOUND && largest.timestamp < ceiling; ) {
+    const middle = largest.timestamp + Math.ceil((ceiling - largest.timestamp) / 2);
+    const found = await search(middle);
+    if (found === NOT_FOUND) ceiling = middle - 1;
+    else largest = found;
+  }
+  return largest;
 }
 
 interface Answer<Asked, Result> {

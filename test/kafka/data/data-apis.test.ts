@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import kafkajs from "kafkajs";
 import { KafkaBatchAt as At, KafkaAttribute, readInt64BE } from "../../../src/base/kafka-batch.js";
 import { FetchClient } from "../../../src/kafka/client/generated/fetch.js";
 import { ListOffsetsClient } from "../../../src/kafka/client/generated/list-offsets.js";
@@ -11,6 +12,8 @@ import { ErrorCode } from "../../../src/kafka/protocol/error-codes.js";
 import { writeBatchHeader } from "../../../src/kafka/records/batch-header.js";
 import { KafkaCluster } from "../../support/kafka-cluster.js";
 import { until } from "../../support/until.js";
+
+const { Kafka, logLevel } = kafkajs;
 
 let cluster: KafkaCluster;
 before(async () => {
@@ -37,7 +40,11 @@ async function newTopic(name: string) {
 }
 
 async function produce(connection: KafkaConnection, name: string, records: Buffer | null, { version = 11, acks = -1 } = {}) {
-  const { responses } = await connection.send(ProduceClient, version, { acks, timeoutMs: 60_000, topicData: [{ name, partitionData: [{ index: 0, records }] }] });
+  const { responses } = await connection.send(ProduceClient, version, {
+    acks,
+    timeoutMs: 60_000,
+    topicData: [{ name, partitionData: [{ index: 0, records }] }],
+  });
   return responses[0]?.partitionResponses[0] ?? assert.fail("no result");
 }
 
@@ -115,20 +122,18 @@ test("an offset by time names the exact record, also after a trim within its bat
   assert.deepEqual(topics[0]?.partitions, [{ errorCode: 0, partition: 0, leaderEpoch: 0, endOffset: 7 }]);
 });
 
-test("a consumer of committed records waits for an open transaction, and a marker takes it over the aborted records", async () => {
+test("a consumer of committed records waits for an open transaction, and a marker takes it over the aborted records", async (context) => {
   const connection = await newTopic("aborted");
-  const topic = cluster.quire.topic<string>("aborted");
-  let waiting: ReturnType<typeof fetch> | undefined;
-  const aborted = cluster.quire.transaction(async (transaction) => {
-    for (const value of ["a", "b"]) transaction.send(topic, value);
-    await until(async () => (await offsetAt(connection, "aborted", -1)).offset === 2, "the records are written");
-    assert.equal((await offsetAt(connection, "aborted", -1, 1)).offset, 0);
-    assert.ok((await fetch(connection, "aborted", 0)).records?.length);
-    waiting = fetch(connection, "aborted", 0, { isolationLevel: 1, maxWaitMs: 30_000 });
-    throw new Error("abort");
-  });
-  await assert.rejects(aborted, { message: "abort" });
-  const { records } = (await waiting) ?? {};
+  const producer = new Kafka({ brokers: cluster.addresses, logLevel: logLevel.NOTHING }).producer({ transactionalId: "aborter" });
+  context.after(() => producer.disconnect());
+  await producer.connect();
+  const transaction = await producer.transaction();
+  await transaction.send({ topic: "aborted", messages: [{ value: "a" }, { value: "b" }] });
+  assert.deepEqual([(await offsetAt(connection, "aborted", -1)).offset, (await offsetAt(connection, "aborted", -1, 1)).offset], [2, 0]);
+  assert.ok((await fetch(connection, "aborted", 0)).records?.length);
+  const waiting = fetch(connection, "aborted", 0, { isolationLevel: 1, maxWaitMs: 30_000 });
+  await transaction.abort();
+  const { records } = await waiting;
   assert.ok(records);
   assert.deepEqual([readInt64BE(records, At.baseOffset), records.readInt16BE(At.attributes) & KafkaAttribute.control], [1, KafkaAttribute.control]);
 });
