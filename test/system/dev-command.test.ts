@@ -172,4 +172,6 @@ test("quire dev names a port that is in use, and how to choose others", async (t
   const { code, stderr } = await runQuire(["dev", "--port-base", String(Math.min(port, 65_400)), "--data", join(tmpdir(), "quire-never")]);
   assert.equal(code, 2);
   assert.match(stderr, /port \d+ is in use; is a cluster running here already\? To start another one, choose other ports: --port-base/);
+  const forKafka = await runQuire(["dev", "--kafka-port-base", String(Math.min(port, 65_400)), "--data", join(tmpdir(), "quire-never")]);
+  assert.match(forKafka.stderr, /port \d+ is in use; .* --kafka-port-base/);
 });

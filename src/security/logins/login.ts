@@ -12,7 +12,7 @@ export interface ScramCredentials {
   readonly kind: "password";
   readonly user: string;
   readonly hash: "sha256" | "sha512";
-  /** Whether the client's proof fits a stored verifier. It is not called again after it has returned true. */
+  /** Whether the client's proof fits a stored verifier. */
   proves(verifier: string): boolean;
 }
 

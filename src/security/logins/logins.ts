@@ -90,7 +90,8 @@ export class Logins {
   #known(credentials: Credentials, connection: LoginConnection): Login | undefined {
     switch (credentials.kind) {
       case "password":
-        return this.#options.view.ready && "password" in credentials ? this.#passwords.cached(credentials, connection) : undefined;
+        if (!this.#options.view.ready) return undefined;
+        return "proves" in credentials ? this.#passwords.provenAtOnce(credentials, connection) : this.#passwords.cached(credentials, connection);
       case "certificate":
         return certificateLogin(this.#identities, credentials);
       case "token":

@@ -90,14 +90,24 @@ export class PasswordLogins {
     return verifier ? parametersOf(verifier) : newParameters(hash, madeUp);
   }
 
+  /** Like `cached`, for a SCRAM proof. Without it, a guesser anywhere would make each connection of the user wait. */
+  provenAtOnce(credentials: ScramCredentials, { address }: LoginConnection): Login | undefined {
+    const pair = `${sourceOf(address)} ${credentials.user}`;
+    if (this.#pairs.get(pair) === undefined || this.#pairMisses.delayMs(pair) > 0) return undefined;
+    const login = this.#provenLogin(credentials);
+    if (login === undefined) this.#pairMisses.add(pair);
+    return login;
+  }
+
   /** Like `attempt`, for a SCRAM proof. It is cheap to check, but it is a guess like any other, and takes the same turns. */
-  prove({ user: name, hash, proves }: ScramCredentials, source: string, signal: AbortSignal): Promise<Login | undefined> {
+  prove(credentials: ScramCredentials, source: string, signal: AbortSignal): Promise<Login | undefined> {
     return this.#turns.run(source, async () => {
       signal.throwIfAborted();
-      const user = this.#digestOf({ user: name, password: "" });
+      const user = this.#digestOf({ user: credentials.user, password: "" });
       await this.#throttle.delay(source, user);
-      const login = passwordLogin(this.#identities, name, (password) => password[hash] !== undefined && proves(password[hash]));
+      const login = this.#provenLogin(credentials);
       if (login === undefined) this.#throttle.failed(source, user);
+      else this.#pairs.set(`${source} ${credentials.user}`, true);
       return login;
     });
   }
@@ -130,6 +140,10 @@ export class PasswordLogins {
       if (this.#loginOf(credentials, verifier) !== undefined) return verifier;
     }
     return undefined;
+  }
+
+  #provenLogin({ user, hash, proves }: ScramCredentials): Login | undefined {
+    return passwordLogin(this.#identities, user, (password) => password[hash] !== undefined && proves(password[hash]));
   }
 
   #loginOf({ user }: PasswordCredentials, verifier: string | undefined): Login | undefined {

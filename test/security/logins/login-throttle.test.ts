@@ -78,3 +78,22 @@ test("a slowed address can keep only a few calls waiting, and cancelled ones cos
   assert.deepEqual(reasons, ["CREDENTIALS_REFUSED", ...Array(99).fill("CANCELLED")]);
   assert.equal(await delayOf(fixture, right, "10.0.0.9"), 1_000);
 });
+
+test("SCRAM proofs are slowed down like passwords, except from an address that has proved the password and then guessed little", async () => {
+  const fixture = await withAlice();
+  const proof = (isRight: boolean): Credentials => ({ kind: "password", user: "alice", hash: "sha512", proves: () => isRight });
+  await fixture.logIn(proof(true), connection("10.0.0.1:1"));
+  for (const [at, delayMs] of GROWING_DELAYS_MS.entries()) assert.equal(await delayOf(fixture, proof(false), `10.1.0.${at}`), delayMs);
+  assert.equal(await delayOf(fixture, proof(true), "10.0.0.1"), 0);
+  assert.equal(await delayOf(fixture, proof(true), "10.0.0.2"), 1_000);
+  for (const _ of GROWING_DELAYS_MS) await delayOf(fixture, proof(false), "10.0.0.1");
+  assert.equal(await delayOf(fixture, proof(true), "10.0.0.1"), 1_000);
+});
+
+test("a name without a password gets a salt of the usual form, which does not change", async () => {
+  const { logins } = await withAlice();
+  const [alice, nobody, again, other] = await Promise.all(["alice", "nobody", "nobody", "other"].map((user) => logins.scramParameters(user, "sha256")));
+  assert.equal(nobody?.salt.length, alice?.salt.length);
+  assert.deepEqual(again, nobody);
+  assert.notDeepEqual(other, nobody);
+});
