@@ -240,11 +240,11 @@ groups:
     interval: 5s
     rules:
       - record: group:quire_group_lag_records:sum
-        expr: sum by (cluster, group, topic) (quire_group_lag_records)
+        expr: sum by (cluster, group, topic) (quire_group_lag_records) or label_replace(sum by (cluster, group, topic) (quire_kafka_group_lag_records), "kind", "kafka", "", "")
       - record: group:quire_group_lag_seconds:max
-        expr: max by (cluster, group, topic) (quire_group_lag_seconds)
+        expr: max by (cluster, group, topic) (quire_group_lag_seconds) or label_replace(max by (cluster, group, topic) (quire_kafka_group_lag_seconds), "kind", "kafka", "", "")
       - record: group:quire_group_stalled_seconds:max
-        expr: max by (cluster, group, topic) (quire_group_stalled_seconds)
+        expr: max by (cluster, group, topic) (quire_group_stalled_seconds) or label_replace(max by (cluster, group, topic) (quire_kafka_group_stalled_seconds), "kind", "kafka", "", "")
 
       # Records wait for minutes, and the group processes less than 95 % of what arrives.
       - alert: QuireGroupFallsBehind

@@ -63,6 +63,12 @@ export const settings = {
     max: 60 * SECOND_MS,
     doc: "The first rebalance of an empty Kafka group waits this long for each further member, so that members that start together share it.",
   }),
+  "kafka.sessionTimeoutMs": duration({
+    default: 45_000,
+    min: 1_000,
+    max: 1_800_000,
+    doc: "A Kafka consumer with group.protocol=consumer leaves its group after this time without a heartbeat. Classic consumers choose their own.",
+  }),
 
   "tls.certFile": file("PEM file with this broker's certificate. With it, all ports use TLS. The files are reloaded when they change."),
   "tls.keyFile": file("PEM file with the private key of `tls.certFile`."),

@@ -10,7 +10,8 @@ import type { KafkaListener } from "../kafka/server/listener.js";
 import { LinkCalls } from "../links/link-calls.js";
 import { queueCluster } from "../routing/queues/queue-cluster.js";
 import type { Routing } from "../routing/routing.js";
-import { answerEach, type Outcome, ownAskLeaders } from "../routing/transactions/peer-requests.js";
+import type { Outcome } from "../routing/transactions/outcome.js";
+import { answerEach, ownAskLeaders } from "../routing/transactions/peer-requests.js";
 import type { PublicServer } from "../rpc/server.js";
 import type { LogSettings } from "../storage/log.js";
 import { announceDiskRoom } from "./announce-disk-room.js";
@@ -62,7 +63,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   const groupsLogger = logger.child({ part: "groups" });
   const coordinator = new GroupCoordinator({ view, groups: view, admin: controlPlane.groups, clock, time: disk.time, logger: groupsLogger, metrics });
   const routing = createRequestRouting(context, { view, controlPlane, dataPlane, coordinator });
-  const statistics = createStatistics(context, { view, replicas, dataPlane, clientServer: () => clientServer });
+  const statistics = createStatistics(context, { view, replicas, dataPlane, routing, clientServer: () => clientServer });
   const guards = createClientGuards(context, routing);
   const clientServer: PublicServer = createClientServer(context, { routing, controlPlane, statistics, ...guards });
   addPartitionGauges(metrics, { view, replicas });

@@ -1,3 +1,7 @@
+import { countdown, ownCall } from "../base/call-context.js";
+import { askEach, type CommittedAt } from "../routing/kafka-groups/group-requests.js";
+import type { Routing } from "../routing/routing.js";
+import { KafkaGroupLags, type KafkaGroupLagsOptions } from "../statistics/kafka-group-lags.js";
 import { QuireError } from "../base/errors.js";
 import type { NodeId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
@@ -26,6 +30,7 @@ interface StatisticsParts {
   readonly view: LocalView;
   readonly replicas: LocalReplicaManager;
   readonly dataPlane: LocalDataPlane;
+  readonly routing: Routing;
   /** A function, because the server for clients depends on the statistics and is created after them. */
   readonly clientServer: () => PublicServer;
 }
@@ -44,8 +49,10 @@ export interface BrokerStatistics {
 
 /** The time limit for the report of another broker. A healthy broker answers in a few milliseconds. */
 const REPORT_MS_MAX = 1_000;
+/** The time limit for the answers of the leaders about the lag of Kafka's groups. */
+const LAGS_MS_MAX = 2_000;
 
-export function createStatistics(context: BrokerContext, { view, replicas, dataPlane, clientServer }: StatisticsParts): BrokerStatistics {
+export function createStatistics(context: BrokerContext, { view, replicas, dataPlane, routing, clientServer }: StatisticsParts): BrokerStatistics {
   const { config, disk, ports, peerClient, httpAddress, durations } = context;
   const { clock, processUsage } = ports;
   const all = (): ReturnType<LocalReplicaManager["all"]> => replicas.all();
@@ -56,6 +63,7 @@ export function createStatistics(context: BrokerContext, { view, replicas, dataP
     replicas,
     rates: new TrafficRates({ counters: dataPlane.traffic, view, clock }),
     lags: new GroupLags({ replicas: all, view, groups: view, leaderships: dataPlane.leaderships, clock }),
+    kafkaLags: new KafkaGroupLags({ groups: dataPlane.kafkaGroups, view, lagsAt: (offsets) => lagsAt(routing, offsets), clock }),
     queues: new QueueMeter({ queues: () => dataPlane.queues.all, count: reportOf, clock }),
     incomplete: new IncompleteReplicas(view, clock),
     followerDelays: durations.followerDelays,
@@ -98,6 +106,11 @@ export function createStatistics(context: BrokerContext, { view, replicas, dataP
       clock,
     });
   return { own, cluster, forPeers, resources, startRecorder };
+}
+
+function lagsAt(routing: Routing, offsets: readonly CommittedAt[]): ReturnType<KafkaGroupLagsOptions["lagsAt"]> {
+  const requests = offsets.map(({ topic, partition, offset }) => ({ kind: "lag", topic, partition, offset }) as const);
+  return askEach<"lag">(routing, requests, ownCall(countdown(routing.clock, LAGS_MS_MAX)));
 }
 
 /** Limits the time for this broker's own report like that of the others, because a disk that hangs would otherwise delay the statistics of the cluster forever. */

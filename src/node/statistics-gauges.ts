@@ -14,7 +14,8 @@ interface StatisticsGaugesParts {
   readonly clock: Clock;
 }
 
-type Lag = Pick<MadeReport["lags"]["partitions"][number], "group" | "topic" | "lagRecords"> & {
+type Lags = Pick<MadeReport["lags"], "groups" | "partitions">;
+type Lag = Pick<Lags["partitions"][number], "group" | "topic" | "lagRecords"> & {
   readonly lagMs?: number | undefined;
   readonly partition: string;
 };
@@ -28,23 +29,8 @@ export function addStatisticsGauges(metrics: Metrics, { view, traffic, statistic
   addTopicMetrics(metrics, { view, traffic, report });
   addDiskGauges(metrics, report);
   addQueueMetrics(metrics, () => statistics.own.latest()?.queues ?? []);
-  const lags = (): readonly Lag[] => lagsOf(statistics.own.latest());
-  metrics.gauge("quire_group_lag_records", (each) => {
-    const sorted = lags().toSorted((a, b) => b.lagRecords - a.lagRecords);
-    for (const { group, topic, partition, lagRecords } of sorted) each(lagRecords, { group, topic, partition });
-  });
-  metrics.gauge("quire_group_lag_seconds", (each) => {
-    const sorted = lags().toSorted((a, b) => (b.lagMs ?? 0) - (a.lagMs ?? 0));
-    for (const { group, topic, partition, lagMs } of sorted) if (lagMs !== undefined) each(lagMs / 1_000, { group, topic, partition });
-  });
-  metrics.gauge("quire_group_stalled_seconds", (each) => {
-    const nowMs = clock.wallMs();
-    const stalled = (statistics.own.latest()?.lags.groups ?? []).map(({ group, topic, stalledPartition, stalledSinceMs }) => ({
-      ...{ group, topic },
-      seconds: stalledPartition === undefined ? 0 : Math.max(0, nowMs - stalledSinceMs) / 1_000,
-    }));
-    for (const { group, topic, seconds } of stalled.sort((a, b) => b.seconds - a.seconds)) each(seconds, { group, topic });
-  });
+  addLagGauges(metrics, "quire_group", () => statistics.own.latest()?.lags, clock);
+  addLagGauges(metrics, "quire_kafka_group", () => kafkaLagsOf(statistics.own.latest()), clock);
   metrics.gauge("quire_problems", (each) => {
     // A broker that starts is not connected yet, and would report all others as down.
     if (!view.ready || (view.controller !== undefined && view.controller !== view.self)) return;
@@ -54,10 +40,37 @@ export function addStatisticsGauges(metrics: Metrics, { view, traffic, statistic
   });
 }
 
+function addLagGauges(metrics: Metrics, prefix: "quire_group" | "quire_kafka_group", measured: () => Lags | undefined, clock: Clock): void {
+  const lags = (): readonly Lag[] => lagsOf(measured());
+  metrics.gauge(`${prefix}_lag_records`, (each) => {
+    const sorted = lags().toSorted((a, b) => b.lagRecords - a.lagRecords);
+    for (const { group, topic, partition, lagRecords } of sorted) each(lagRecords, { group, topic, partition });
+  });
+  metrics.gauge(`${prefix}_lag_seconds`, (each) => {
+    const sorted = lags().toSorted((a, b) => (b.lagMs ?? 0) - (a.lagMs ?? 0));
+    for (const { group, topic, partition, lagMs } of sorted) if (lagMs !== undefined) each(lagMs / 1_000, { group, topic, partition });
+  });
+  metrics.gauge(`${prefix}_stalled_seconds`, (each) => {
+    const nowMs = clock.wallMs();
+    const stalled = (measured()?.groups ?? []).map(({ group, topic, stalledPartition, stalledSinceMs }) => ({
+      ...{ group, topic },
+      seconds: stalledPartition === undefined ? 0 : Math.max(0, nowMs - stalledSinceMs) / 1_000,
+    }));
+    for (const { group, topic, seconds } of stalled.sort((a, b) => b.seconds - a.seconds)) each(seconds, { group, topic });
+  });
+}
+
+/** Leaves out the sums of groups whose lag is unknown in a partition, because they would be too low. */
+const kafkaLagsOf = (made: MadeReport | undefined): Lags | undefined =>
+  made?.kafkaLags && {
+    partitions: made.kafkaLags.partitions,
+    groups: made.kafkaLags.groups.flatMap(({ group, topics, isComplete }) => (isComplete ? topics.map((topic) => ({ ...topic, group })) : [])),
+  };
+
 /** Returns the lag in single partitions, or in topics if there are too many partitions. */
-function lagsOf(made: MadeReport | undefined): readonly Lag[] {
-  if (made === undefined) return [];
-  const { groups, partitions } = made.lags;
+function lagsOf(lags: Lags | undefined): readonly Lag[] {
+  if (lags === undefined) return [];
+  const { groups, partitions } = lags;
   return partitions.length > 0 ? partitions.map((lag) => ({ ...lag, partition: String(lag.partition) })) : groups.map((lag) => ({ ...lag, partition: "" }));
 }
 

@@ -23,7 +23,10 @@ export interface GroupSummary {
   readonly topics: readonly string[];
   /** Undefined for a group without members. */
   readonly coordinator: NodeId | undefined;
-  readonly strategy: AssignmentStrategy;
+  /** Undefined for a Kafka group. */
+  readonly strategy: AssignmentStrategy | undefined;
+  /** Present for a group of Kafka's clients. `KafkaGroup` in group.proto describes the fields. */
+  readonly kafka?: { readonly protocol: string; readonly protocolType: string; readonly assignor: string };
 }
 
 export interface DescribedMember extends GroupMemberInfo {
@@ -32,6 +35,8 @@ export interface DescribedMember extends GroupMemberInfo {
   /** The time since the member's last message; 0 if it is unknown. */
   readonly silentMs: number;
   readonly partitions: number;
+  /** Replaces the member id in a `GroupPlace`, if that id can be any text. */
+  readonly place?: string;
 }
 
 export interface DescribedPartition extends TopicPartition {

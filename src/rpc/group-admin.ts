@@ -1,13 +1,14 @@
 /** Lists and deletes consumer groups, and resets their offsets. */
 
 import { type CallContext, maySee } from "../base/call-context.js";
-import { limits, MIB } from "../base/limits.js";
+import { kafkaGroupLimits, limits, MIB } from "../base/limits.js";
 import { partitionNotFound, topicNotFound } from "../base/refusals.js";
 import type { Position } from "../broker/data-plane-port.js";
 import type { GroupInfo } from "../cluster/group-info.js";
 import type { ClusterView, TopicPartition } from "../cluster/view.js";
 import * as routing from "../routing/change-group.js";
 import { topicsOf, visibleSummary } from "../routing/describe-group.js";
+import { deleteKafkaGroup, listKafkaGroups, resetKafkaOffsets } from "../routing/kafka-groups/kafka-group-admin.js";
 import { summarizeGroups } from "../routing/list-groups.js";
 import { type ResetResult, resetOffsets as resetEach } from "../routing/reset-offsets.js";
 import { checkReady } from "../routing/topics.js";
@@ -15,10 +16,10 @@ import type { DeleteGroupRequest, ListGroupsRequest, ListGroupsResponse, ResetOf
 import type { Empty, Init } from "../wire/messages.js";
 import { toStatus } from "../wire/status.js";
 import { type Edge, partRefused } from "./edge.js";
-import { bytesOfName, listedTopics, summaryMessage } from "./group-messages.js";
+import { bytesOfName, listedTopics, namedGroup, summaryMessage } from "./group-messages.js";
 import { decodePageToken, encodePageToken } from "./page-token.js";
 import { fitErrors, fitting, responseBytesMax } from "./response-size.js";
-import { count, groupName, integerOr, offsetField, partitionNumber, positionField, refuseField, required, topicName } from "./validate.js";
+import { count, integerOr, offsetField, partitionNumber, positionField, refuseField, required, topicName } from "./validate.js";
 
 const TOPICS_MAX = 1_000;
 const PAGE_BYTES_MAX = 2 * MIB;
@@ -30,9 +31,14 @@ const RESET_BYTES = 30;
 export async function listGroups(edge: Edge, request: ListGroupsRequest, context: CallContext): Promise<Init<ListGroupsResponse>> {
   const pageSize = integerOr(request.pageSize, "page_size", 1, limits.pageSize, limits.pageSize);
   const prefix = request.namePrefix;
-  if (prefix.length > limits.topicNameLength) refuseField("name_prefix", `is ${prefix.length} characters long`, `the limit is ${limits.topicNameLength}`);
+  const lengthMax = request.kafka ? kafkaGroupLimits.idBytes : limits.topicNameLength;
+  if (prefix.length > lengthMax) refuseField("name_prefix", `is ${prefix.length} characters long`, `the limit is ${lengthMax}`);
   const after = decodePageToken(request.pageToken, prefix)?.after;
   checkReady(edge.view);
+  if (request.kafka) {
+    const { groups, hasMore } = await listKafkaGroups(edge, { prefix, after, countMax: pageSize }, context);
+    return { groups: groups.map(summaryMessage), nextPageToken: hasMore ? encodePageToken({ after: groups.at(-1)?.name ?? "", prefix }) : "" };
+  }
   const found = edge.groups.groups().filter(({ name }) => name.startsWith(prefix) && (after === undefined || name > after) && maySee(context, "group", name));
   const selected = found.slice(0, pageSize);
   const page = selected.slice(0, fitting(selected, PAGE_BYTES_MAX, bytesOfSummary));
@@ -47,18 +53,20 @@ export async function listGroups(edge: Edge, request: ListGroupsRequest, context
 const bytesOfSummary = (group: GroupInfo): number => listedTopics(topicsOf(group)).reduce((sum, topic) => sum + bytesOfName(topic), group.name.length + 30);
 
 export async function deleteGroup(edge: Edge, request: DeleteGroupRequest, context: CallContext): Promise<Empty> {
-  await routing.deleteGroup(edge, groupName(request.group, "group"), context);
+  const remove = request.kafkaGroup === undefined ? routing.deleteGroup : deleteKafkaGroup;
+  await remove(edge, namedGroup(request), context);
   return {};
 }
 
 export async function resetOffsets(edge: Edge, request: ResetOffsetsRequest, context: CallContext): Promise<Init<ResetOffsetsResponse>> {
-  const group = groupName(request.group, "group");
+  const group = namedGroup(request);
   count(request.topics, "topics", 1, TOPICS_MAX);
   const positionOf = parsePositions(request);
   checkReady(edge.view);
   const topics = request.topics.map(({ topic }, i) => topicName(topic, `topics[${i}].topic`));
   const partitions = await edge.topicLookup.withNewest(topics, context, () => partitionsOf(edge.view, request));
-  return { answers: answersOf(edge, await resetEach(edge, { group, partitions, positionOf, validateOnly: request.validateOnly }, context)) };
+  const reset = request.kafkaGroup === undefined ? resetEach : resetKafkaOffsets;
+  return { answers: answersOf(edge, await reset(edge, { group, partitions, positionOf, validateOnly: request.validateOnly }, context)) };
 }
 
 /** Returns the function that finds the new position of a partition: its own offset, or else the position of the request. */

@@ -1,7 +1,7 @@
 /** Converts descriptions of consumer groups to messages and back. */
 import { QuireError } from "../base/errors.js";
 import { nodeId } from "../base/ids.js";
-import { MIB } from "../base/limits.js";
+import { kafkaGroupLimits, MIB } from "../base/limits.js";
 import type { AssignmentStrategy } from "../cluster/group-info.js";
 import {
   type DescribedPartition,
@@ -19,6 +19,7 @@ import type { Edge } from "./edge.js";
 import { groupOffsetFrom, groupOffsetMessage } from "./offset-messages.js";
 import { decodePageToken, encodePageToken } from "./page-token.js";
 import { fitting } from "./response-size.js";
+import { groupName, refuseField } from "./validate.js";
 
 export const strategyCode = (strategy: AssignmentStrategy): number => AssignmentStrategyCode[strategy];
 
@@ -38,14 +39,24 @@ export const bytesOfName = (name: string): number => name.length + 3;
 /** Returns the first topics, as many as fit into one summary. */
 export const listedTopics = (topics: readonly string[]): readonly string[] => topics.slice(0, fitting(topics, TOPICS_BYTES_MAX, bytesOfName));
 
-export const summaryMessage = ({ name, state, members, topics, coordinator, strategy }: GroupSummary): GroupSummaryMessage => ({
+export const summaryMessage = ({ name, state, members, topics, coordinator, strategy, kafka }: GroupSummary): GroupSummaryMessage => ({
   name,
   state: state === undefined ? GroupStateCode.unspecified : GroupStateCode[state],
   members,
   topics: listedTopics(topics),
   coordinatorNodeId: coordinator ?? 0,
-  strategy: strategyCode(strategy),
+  strategy: strategy === undefined ? AssignmentStrategyCode.unspecified : strategyCode(strategy),
+  kafka: kafka ?? null,
 });
+
+/** Returns the name of the Quire group or the id of the Kafka group that a request names. @throws QuireError INVALID_NAME, INVALID_FIELD */
+export function namedGroup({ group, kafkaGroup }: { readonly group: string; readonly kafkaGroup?: string | undefined }): string {
+  if (kafkaGroup === undefined) return groupName(group, "group");
+  if (group !== "") refuseField("group", "is set together with kafka_group", "set only one of them");
+  const bytes = Buffer.byteLength(kafkaGroup);
+  if (bytes > kafkaGroupLimits.idBytes) refuseField("kafka_group", `has ${bytes} bytes`, `the limit is ${kafkaGroupLimits.idBytes}`);
+  return kafkaGroup;
+}
 
 const strategies = ["range", "uniform", "sticky"] as const satisfies readonly AssignmentStrategy[];
 

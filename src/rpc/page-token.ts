@@ -1,5 +1,5 @@
 import { QuireError } from "../base/errors.js";
-import { limits } from "../base/limits.js";
+import { kafkaGroupLimits } from "../base/limits.js";
 
 /** The position in a sorted list at which the next page begins. */
 export interface PageToken {
@@ -11,8 +11,8 @@ export interface PageToken {
 
 export const encodePageToken = ({ after, prefix }: PageToken): string => Buffer.from(JSON.stringify([1, after, prefix])).toString("base64url");
 
-/** The maximum length: of the position and two further texts, each as long as a topic name. */
-const LENGTH_MAX = 6 * limits.topicNameLength;
+/** The maximum length: of the position and a further text, each as long as the id of a Kafka group. A character can take eight, as JSON in Base64. */
+const LENGTH_MAX = 20 * kafkaGroupLimits.idBytes;
 
 /** @param selectedBy the fields that `prefix` contains @throws QuireError INVALID_PAGE_TOKEN */
 export function decodePageToken(token: string, prefix: string, selectedBy = "name_prefix"): PageToken | undefined {

@@ -28,7 +28,7 @@ export function brokerMessage({ info, isAlive, report, traffic }: BrokerState): 
   const { nodeId, address } = info;
   const state = brokerStateNumber(info.state ?? "active");
   if (report === undefined) return { nodeId, address, state, alive: isAlive };
-  const { topics: _topics, groups: _groups, queues: _queues, followers: _followers, refusesRecords: _refuses, ...rest } = report;
+  const { topics: _topics, groups: _groups, kafkaGroups: _kafka, queues: _queues, followers: _followers, refusesRecords: _refuses, ...rest } = report;
   // Clients get these as problems.
   const { lacksTls: _tls, lacksLogins: _logins, certificates: _certificates, ...reported } = rest;
   return { ...reported, nodeId, address, state, alive: isAlive, reported: true, traffic };
@@ -71,6 +71,7 @@ export function groupMessage({ view, statistics }: Pick<Edge, "view" | "statisti
   const isWhole = group.reports.every(({ topic }) => topics.includes(topic));
   return {
     group: group.info.name,
+    kafka: group.info.kafka !== undefined,
     members: group.info.members.size,
     topics: listedTopics(progress),
     lagRecords,

@@ -1,8 +1,9 @@
 /** Answers the requests of `StatisticsService`. Every broker answers for the whole cluster. */
 import { type CallContext, maySee } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
-import { limits } from "../base/limits.js";
+import { kafkaGroupLimits, limits } from "../base/limits.js";
 import { checkReady, findTopic } from "../routing/topics.js";
+import { groupKeyOf, KAFKA_BEGUN_AFTER } from "../statistics/group-facts.js";
 import type { GroupProgress } from "../statistics/group-progress.js";
 import { brokerSubject, clusterSubject, groupSubject, queueSubject, type Subject, topicSubject } from "../statistics/history/subjects.js";
 import type { QueueProgress } from "../statistics/queue-progress.js";
@@ -95,11 +96,18 @@ export async function listGroupStatistics(edge: Edge, request: ListGroupStatisti
   checkReady(edge.view);
   const { sorted } = await edge.statistics.cluster();
   const all = topic === undefined ? sorted.groups(order) : sorted.groupsOf(topic, order);
-  const found = all.filter(({ group }) => group.info.name.toLowerCase().includes(contains) && maySee(context, "group", group.info.name));
-  const nameOf = ({ group }: GroupProgress): string => group.info.name;
-  const bytesOf = (group: GroupProgress): number => listedTopics(group).reduce((sum, listed) => sum + listed.length + 3, GROUP_BYTES + nameOf(group).length);
+  const found = all
+    .filter(({ group }) => request.withKafka || group.info.kafka === undefined)
+    .filter(({ group }) => group.info.name.toLowerCase().includes(contains) && maySee(context, "group", group.info.name));
+  const nameOf = ({ group }: GroupProgress): string => groupKeyOf(group.info);
+  const bytesOf = (group: GroupProgress): number => listedTopics(group).reduce((sum, listed) => sum + listed.length + 3, GROUP_BYTES + bytesOfTexts(group));
   const { items, nextPageToken } = order === "name" ? page.ofNames(found, nameOf, bytesOf) : page.ofItems(found, bytesOf);
   return { groups: items.map((group) => withVisibleTopics(groupMessage(edge, group), context)), nextPageToken, total: found.length };
+}
+
+/** The names in a Kafka group can be long. */
+function bytesOfTexts({ group: { info }, stalled }: GroupProgress): number {
+  return Buffer.byteLength(info.name) + (info.kafka !== undefined && stalled !== undefined ? 4 * kafkaGroupLimits.idBytes : 0);
 }
 
 function withVisibleTopics(group: Init<GroupStatisticsMessage>, context: CallContext): Init<GroupStatisticsMessage> {
@@ -146,6 +154,8 @@ function subjectOf({ view, groups, queues }: Edge, request: GetHistoryRequest): 
       const group = groups.group(groupName(request.group, "group"));
       return group && groupSubject(group);
     }
+    case "kafkaGroup":
+      return groupSubject({ name: request.kafkaGroup, begunAfter: KAFKA_BEGUN_AFTER });
     case "queue": {
       const { topic, group } = required(request.queue, "queue");
       const name = groupName(group, "queue.group");

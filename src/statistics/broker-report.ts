@@ -50,6 +50,8 @@ export interface BrokerReport extends ResourceReport, SecurityReport {
   readonly refusesRecords: boolean;
   readonly topics: readonly TopicReport[];
   readonly groups: readonly GroupReport[];
+  /** The groups of Kafka's clients that the broker coordinates. */
+  readonly kafkaGroups?: readonly KafkaGroupReport[];
   readonly queues: readonly QueueGroupReport[];
   /** All other brokers, as the replication to them shows. */
   readonly followers: readonly FollowerReport[];
@@ -92,6 +94,18 @@ export interface GroupReport {
   readonly stalledPartition?: number | undefined;
   readonly stalledOffset: number;
   readonly stalledSinceMs: number;
+}
+
+/** A group of Kafka's clients, as its coordinator sees it. */
+export interface KafkaGroupReport {
+  readonly group: string;
+  readonly members: number;
+  /** The progress in each topic with committed offsets. Their field `group` is empty. */
+  readonly topics: readonly GroupReport[];
+  /** Whether the lag is known in all partitions. */
+  readonly isComplete: boolean;
+  /** The members that own the stalled partitions of `topics`. */
+  readonly stalledOwners: readonly { readonly topic: string; readonly partition: number; readonly memberId: string; readonly clientId: string }[];
 }
 
 /** A queue group in the partitions that a broker leads. `QueueStatus` in queue.proto describes the numbers of jobs. */

@@ -10,6 +10,7 @@ import type { BrokerReport, FollowerReport, PartitionReport, PartitionsQuery, Se
 import type { FollowerDelays } from "./follower-delays.js";
 import type { GroupLags, MeasuredLags } from "./group-lags.js";
 import type { IncompleteReplicas } from "./incomplete-replicas.js";
+import { type KafkaGroupLags, type MeasuredKafkaLags, NO_KAFKA_LAGS } from "./kafka-group-lags.js";
 import type { MeasuredQueue, QueueMeter } from "./queue-meter.js";
 import type { ResourceMeter } from "./resource-meter.js";
 import { TrafficSum } from "./traffic.js";
@@ -20,6 +21,7 @@ export interface BrokerReporterOptions {
   readonly replicas: Pick<ReplicaManager, "all" | "get">;
   readonly rates: TrafficRates;
   readonly lags: GroupLags;
+  readonly kafkaLags?: KafkaGroupLags;
   readonly queues: QueueMeter;
   readonly incomplete: IncompleteReplicas;
   readonly followerDelays: FollowerDelays;
@@ -43,6 +45,7 @@ const SHARE_MAX = 0.1;
 export interface MadeReport {
   readonly report: BrokerReport;
   readonly lags: MeasuredLags;
+  readonly kafkaLags?: MeasuredKafkaLags;
   readonly queues: readonly MeasuredQueue[];
 }
 
@@ -121,7 +124,7 @@ export class BrokerReporter {
     rates.update();
     followerDelays.update();
     const { topics, followers, count } = await runSliced(clock, this.#replicas());
-    const [measured, queues] = await Promise.all([lags.measure(), this.#options.queues.measure()]);
+    const [measured, queues, kafkaLags = NO_KAFKA_LAGS] = await Promise.all([lags.measure(), this.#options.queues.measure(), this.#options.kafkaLags?.measure()]);
     const sum = (key: "leaders" | "logBytes"): number => topics.reduce((total, topic) => total + topic[key], 0);
     const report: BrokerReport = {
       ...(await resources.report()),
@@ -137,10 +140,11 @@ export class BrokerReporter {
       // The coordinators count in the sums above, but metrics and advice must not name their topic, which no command accepts.
       topics: topics.filter(({ topic }) => !isInternalTopic(topic)),
       groups: measured.reported,
+      kafkaGroups: kafkaLags.groups,
       queues: queues.map((queue) => queue.report),
       followers,
     };
-    this.#latest = { report, lags: measured, queues };
+    this.#latest = { report, lags: measured, kafkaLags, queues };
     return this.#latest;
   }
 

@@ -39,9 +39,9 @@ export interface MeasuredLags {
   readonly partitions: readonly PartitionLag[];
 }
 
-const PARTITION_LAGS_MAX = 1_000;
+export const PARTITION_LAGS_MAX = 1_000;
 /** A group that has waited longer than this at the same record makes no progress. Consumers that process records commit at least every few seconds. */
-const STALLED_MS = 10_000;
+export const STALLED_MS = 10_000;
 /**
  * The maximum number of times that are read from the logs for one measurement, and the time after which no further read begins. A slow disk must not delay the
  * report, because the broker would seem to hang. The other groups keep the time of a record that they have processed since.

@@ -59,7 +59,7 @@ function combine(group: GroupState, snapshot: Pick<Snapshot, "topics">, topic?: 
   // A leader that does not report may be the only one that knows the group's offsets in a topic.
   const read = topic === undefined ? [...topics, ...group.info.topics] : [topic];
   const isSummedUp = topic !== undefined && group.reports.some((report) => report.topic === OTHER_TOPICS);
-  const isKnown = !isSummedUp && read.every((name) => snapshot.topics.get(name)?.isReported !== false);
+  const isKnown = !isSummedUp && group.info.kafka?.isComplete !== false && read.every((name) => snapshot.topics.get(name)?.isReported !== false);
   return {
     group,
     topics,

@@ -5,6 +5,7 @@ import type { GroupInfo } from "../cluster/group-info.js";
 import type { QueueGroupInfo } from "../cluster/queue-info.js";
 import type { BrokerInfo } from "../cluster/view.js";
 import type { BrokerReport, GroupReport, QueueGroupReport, TopicReport } from "./broker-report.js";
+import { type GroupFacts, groupKeyOf, kafkaGroupFacts } from "./group-facts.js";
 import { progressOf } from "./group-progress.js";
 import type { Placement } from "./placements.js";
 import { type QueueProgress, queueProgressOf } from "./queue-progress.js";
@@ -41,7 +42,7 @@ export interface TopicState extends Placement {
 
 /** A consumer group with the reports on its progress, one for each topic and reporting broker. */
 export interface GroupState {
-  readonly info: GroupInfo;
+  readonly info: GroupFacts;
   readonly reports: readonly GroupReport[];
 }
 
@@ -60,7 +61,7 @@ export interface Snapshot {
   readonly coordinators: Placement | undefined;
   /** The same for Kafka's groups. */
   readonly kafkaCoordinators: Placement | undefined;
-  /** All consumer groups by name, sorted. */
+  /** All consumer groups by `groupKeyOf`, sorted. */
   readonly groups: ReadonlyMap<string, GroupState>;
   /** All queue groups, sorted by topic and name. */
   readonly queues: readonly QueueProgress[];
@@ -105,9 +106,9 @@ export function* combine({ measuredMs, self, controller, brokers, placements, gr
     }
   }
   const groupStates = new Map<string, GroupState>();
-  for (const info of groups) {
-    const state = { info, reports: progress.get(info.name) ?? [] };
-    groupStates.set(info.name, state);
+  const own = groups.map((info): GroupState => ({ info, reports: progress.get(info.name) ?? [] }));
+  for (const state of withKafkaGroups(own, states, placements)) {
+    groupStates.set(groupKeyOf(state.info), state);
     // Computed here, where other work can run in between, because the problems and lists need the progress of all groups at once.
     progressOf(state, { topics });
     yield;
@@ -124,6 +125,13 @@ export function* combine({ measuredMs, self, controller, brokers, placements, gr
     queues: yield* combineQueues(queues, states, placements),
     traffic: [...leaders].every((leader) => reported.has(leader)) ? sum(states.flatMap(({ traffic }) => traffic ?? [])) : undefined,
   };
+}
+
+function withKafkaGroups(own: readonly GroupState[], brokers: readonly BrokerState[], placements: SnapshotParts["placements"]): readonly GroupState[] {
+  const reports = brokers.flatMap(({ report }) => report?.kafkaGroups ?? []);
+  if (reports.length === 0) return own;
+  const others = reports.map((report): GroupState => ({ info: kafkaGroupFacts(report, placements), reports: report.topics }));
+  return [...own, ...others].sort((a, b) => (groupKeyOf(a.info) < groupKeyOf(b.info) ? -1 : 1));
 }
 
 function* combineQueues(queues: readonly QueueGroupInfo[], brokers: readonly BrokerState[], placements: SnapshotParts["placements"]): Sliced<QueueProgress[]> {

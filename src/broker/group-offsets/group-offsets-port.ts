@@ -22,6 +22,8 @@ export interface CommittedOffsetQuery extends TopicPartition {
   readonly group: string;
   /** The member that owns the partition and begins to read it. Undefined for a query that only returns the offset. */
   readonly owner: { readonly memberId: string; readonly generation: number } | undefined;
+  /** For a group that stores its offsets elsewhere: returns the lag at this offset, and ignores `group`. Such a query is not linearizable. */
+  readonly assumedOffset?: Offset;
 }
 
 /** The position of a consumer group in a partition. */

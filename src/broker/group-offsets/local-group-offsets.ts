@@ -1,4 +1,5 @@
 import { QuireError } from "../../base/errors.js";
+import type { BatchTime } from "./batch-times.js";
 import type { GroupOffsetChange } from "../../base/group-offsets-entry.js";
 import { type Offset, offset } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
@@ -63,6 +64,7 @@ export class LocalGroupOffsets implements GroupOffsets {
   async committedOffset(query: CommittedOffsetQuery): Promise<CommittedOffset> {
     const { replica } = this.#options.partitions.serving(query);
     const led = { replica, writer: this.#options.leaderships.of(replica, GroupOffsetWriter) };
+    if (query.assumedOffset !== undefined) return this.#answer("", led, { offset: query.assumedOffset, generation: 0, committedMs: 0 }, "acceptedMs");
     if (query.owner !== undefined) return this.#answer(query.group, led, await this.#claimed(query, query.owner, led));
     await confirm(this.#options, query, replica);
     // A transaction that was committed before this call usually ends here within milliseconds. A query without an owner does not fail because of a slow one.
@@ -115,7 +117,8 @@ export class LocalGroupOffsets implements GroupOffsets {
     return untilOffsetFree(this.#options.deadlines, replica, { topic, partition, group, waitMs });
   }
 
-  async #answer(group: string, { replica, writer }: Led, known: GroupOffset | undefined): Promise<CommittedOffset> {
+  /** @param time the time of a batch from which its age counts */
+  async #answer(group: string, { replica, writer }: Led, known: Pick<GroupOffset, "offset" | "generation" | "committedMs"> | undefined, time: keyof BatchTime = "timestampMs"): Promise<CommittedOffset> {
     const { term } = replica;
     const end = readableOffset(replica);
     const logStartOffset = earliestOffset(replica);
@@ -129,7 +132,7 @@ export class LocalGroupOffsets implements GroupOffsets {
       logStartOffset,
       readableOffset: end,
       abortedRecords: first < end ? countAbsent(replica, first, end) : 0,
-      lagMs: oldest === undefined ? 0 : Math.max(0, this.#options.clock.wallMs() - oldest.timestampMs),
+      lagMs: oldest === undefined ? 0 : Math.max(0, this.#options.clock.wallMs() - oldest[time]),
       recordsPerSecond: writer.rateOf(group),
       term,
     };

@@ -15,9 +15,11 @@ export interface KafkaGroupSettings {
   readonly initialRebalanceDelayMs: number;
   /** The time after which the offsets of an empty group expire, and those of topics to which no member subscribes. */
   readonly offsetsRetentionMs: number;
+  /** The session timeout in groups of type `consumer`, whose members name none. */
+  readonly sessionTimeoutMs: number;
 }
 
-export const defaultKafkaGroupSettings: KafkaGroupSettings = { initialRebalanceDelayMs: 300, offsetsRetentionMs: 7 * 86_400_000 };
+export const defaultKafkaGroupSettings: KafkaGroupSettings = { initialRebalanceDelayMs: 300, offsetsRetentionMs: 7 * 86_400_000, sessionTimeoutMs: 45_000 };
 
 /** The protocol by which members join: JoinGroup and SyncGroup, or ConsumerGroupHeartbeat. */
 export type GroupType = "classic" | "consumer";
@@ -49,6 +51,7 @@ export interface Refusal {
     | "REBALANCE_IN_PROGRESS"
     | "STALE_MEMBER_EPOCH"
     | "UNKNOWN_MEMBER_ID"
+    | "UNRELEASED_INSTANCE_ID"
     | "UNSUPPORTED_VERSION";
   /** Present if the name does not say enough, for example for a limit. */
   readonly message?: string;
@@ -108,4 +111,7 @@ export interface KafkaMemberDescription {
   /** The subscribed topics and the assigned partitions. Both are empty unless the protocol type is `consumer`. */
   readonly topics: readonly string[];
   readonly partitions: readonly TopicPartition[];
+  readonly sessionTimeoutMs?: number;
+  /** The time since the member's last heartbeat. */
+  readonly silentMs?: number;
 }

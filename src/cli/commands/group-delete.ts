@@ -1,6 +1,8 @@
 import { command } from "../command-line/command.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { groupArgument, jsonOption, yesOption } from "../options/shared-options.js";
+import { printable } from "../output/fit-text.js";
+import { kafkaOption, noteKafkaGroup } from "../status/kafka-group.js";
 import { print, printJson } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
 import { rethrowWithQueueHint } from "../queues/find-queue.js";
@@ -9,18 +11,20 @@ export const groupDeleteCommand = command({
   usage: "group delete <group>",
   summary: "Delete a consumer group that has no members, and its committed offsets",
   positionals: groupArgument,
-  options: { ...yesOption, ...jsonOption, ...connectionOptions },
+  options: { ...kafkaOption, ...yesOption, ...jsonOption, ...connectionOptions },
   examples: [["$0 group delete billing --yes", "without confirmation"]],
   async run(args) {
-    const question = `This deletes group ${args.group} and its committed offsets.`;
+    const name = printable(args.group);
+    const question = `This deletes ${args.kafka ? "Kafka group" : "group"} ${name} and its committed offsets.`;
     if (!(await isConfirmed({ question, word: args.group, yes: args.yes }))) return;
-    await withQuire(args, (quire) =>
-      quire
+    await withQuire(args, async (quire) => {
+      await noteKafkaGroup(quire, args);
+      await quire
         .groups()
-        .delete(args.group)
-        .catch((thrown: unknown) => rethrowWithQueueHint(quire, thrown, { group: args.group, command: "delete" })),
-    );
+        .delete(args.group, { kafka: args.kafka })
+        .catch((thrown: unknown) => rethrowWithQueueHint(quire, thrown, { group: args.group, command: "delete" }));
+    });
     if (args.json) return printJson({ deleted: args.group });
-    print(`Group ${args.group} and its committed offsets are deleted.`);
+    print(`${args.kafka ? "Kafka group" : "Group"} ${name} and its committed offsets are deleted.`);
   },
 });

@@ -1,5 +1,7 @@
+import { QuireError } from "../../base/errors.js";
+import { hasKafkaGroup, kafkaOption, kindOf, strategyOf } from "../status/kafka-group.js";
 import { systemClock } from "../../base/system-ports.js";
-import type { GroupDescription, GroupMemberDescription, GroupPartitionDescription } from "../../client/index.js";
+import type { GroupDescription, GroupMemberDescription, GroupPartitionDescription, Quire } from "../../client/index.js";
 import { formatAbout, formatClock, formatDuration } from "../../console/web/model/format.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
@@ -17,23 +19,31 @@ export const groupDescribeCommand = command({
   usage: "group describe <group>",
   summary: "Show the members of a consumer group, their partitions, and the lag",
   positionals: groupArgument,
-  options: { ...watchOption, ...jsonOption, ...connectionOptions },
+  options: { ...kafkaOption, ...watchOption, ...jsonOption, ...connectionOptions },
   examples: [
     ["$0 group describe billing", "LAG: records that wait. BEHIND: age of the oldest one.\n# CATCHES UP IN: time to process them at the present rate."],
     ["$0 group describe billing --watch", "see whether a slow consumer catches up"],
   ],
   run: (args) =>
     showReport(args, {
-      title: `quire group describe ${args.group}`,
-      get: (quire) =>
-        quire
-          .groups()
-          .describe(args.group)
-          .catch((thrown: unknown) => rethrowWithQueueHint(quire, thrown, { group: args.group, command: "describe" })),
+      title: `quire group describe ${printable(args.group)}`,
+      get: (quire) => describe(quire, args),
       json: jsonOf,
       text: textOf,
     }),
 });
+
+/** Without `--kafka`, a Kafka group is shown if no Quire group has the name. */
+async function describe(quire: Quire, { group, kafka }: { readonly group: string; readonly kafka: boolean }): Promise<GroupDescription> {
+  try {
+    return await quire.groups().describe(group, { kafka });
+  } catch (thrown) {
+    if (kafka) throw thrown;
+    const mayBeKafka = thrown instanceof QuireError && (thrown.reason === "GROUP_NOT_FOUND" || thrown.reason === "INVALID_NAME");
+    if (mayBeKafka && (await hasKafkaGroup(quire, group))) return await quire.groups().describe(group, { kafka: true });
+    return await rethrowWithQueueHint(quire, thrown, { group, command: "describe" });
+  }
+}
 
 function textOf(group: GroupDescription): string {
   return [
@@ -62,15 +72,17 @@ function jsonOf(group: GroupDescription): object {
   return { ...group, partitions };
 }
 
-function summaryOf({ name, state, strategy, coordinator, partitions }: GroupDescription): string {
+function summaryOf(group: GroupDescription): string {
+  const { name, state, kafka, coordinator, partitions } = group;
   const known = partitions.filter(({ lag }) => lag !== undefined);
   const total = known.reduce((sum, { lag = 0 }) => sum + lag, 0);
   const oldestMs = known.reduce((most, { lagMs = 0 }) => Math.max(most, lagMs), 0);
   const rate = known.reduce((sum, { recordsPerSecond = 0 }) => sum + recordsPerSecond, 0);
   return properties([
-    ["group", name],
+    ["group", printable(name)],
+    ...(kafka === undefined ? [] : [["kind", kindOf(group)] as const]),
     ["state", state],
-    ["strategy", strategy ?? "-"],
+    ["strategy", printable(strategyOf(group))],
     ["coordinator", coordinator === undefined ? "none" : `broker ${coordinator}`],
     ["lag", total === 0 ? "none" : `${plural(total, "record")}, the oldest is ${formatDuration(oldestMs)} old`],
     ["rate", `${formatAbout(rate)} records/s`],

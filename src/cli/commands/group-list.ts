@@ -4,6 +4,7 @@ import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";
 import { jsonOption, prefixOption } from "../options/shared-options.js";
 import { table } from "../output/print.js";
+import { kindOf, strategyOf } from "../status/kafka-group.js";
 
 export const groupListCommand = command({
   usage: "group list",
@@ -13,7 +14,7 @@ export const groupListCommand = command({
   run: (args) =>
     showReport(args, {
       title: "quire group list",
-      get: (quire) => quire.groups().list({ prefix: args.prefix }),
+      get: (quire) => quire.groups().list({ prefix: args.prefix, withKafka: true }),
       json: (groups) => groups,
       text: textOf,
     }),
@@ -21,8 +22,13 @@ export const groupListCommand = command({
 
 function textOf(groups: readonly GroupSummary[]): string {
   if (groups.length === 0) return "No consumer groups. To create one: quire consume TOPIC --group NAME";
+  const hasKafka = groups.some(({ kafka }) => kafka !== undefined);
+  const ifMixed = (cell: string): string[] => (hasKafka ? [cell] : []);
   return table(
-    ["GROUP", "STATE", "MEMBERS", "STRATEGY", "COORDINATOR", "TOPICS"],
-    groups.map(({ name, state, members, strategy, coordinator, topics }) => [name, state, members, strategy ?? "-", coordinator ?? "none", topics.join(",")]),
+    ["GROUP", ...ifMixed("KIND"), "STATE", "MEMBERS", "STRATEGY", "COORDINATOR", "TOPICS"],
+    groups.map((group) => {
+      const { name, state, members, coordinator, topics } = group;
+      return [name, ...ifMixed(kindOf(group)), state, members, strategyOf(group), coordinator ?? "none", topics.join(",")];
+    }),
   );
 }

@@ -7,6 +7,7 @@ import { connectionOptions, withQuire } from "../options/connection.js";
 import { OFFSET_VALUES, parseOffsetOption } from "../options/offset-option.js";
 import { dryRunOption, jsonOption } from "../options/shared-options.js";
 import { print, printJson, table } from "../output/print.js";
+import { kafkaOption, noteKafkaGroup } from "../status/kafka-group.js";
 
 export const groupResetCommand = command({
   usage: "group reset <group>",
@@ -21,6 +22,7 @@ export const groupResetCommand = command({
       describe: "A topic, or some of its partitions: orders:0,3; can be given several times",
     },
     to: { type: "string", requiresArg: true, demandOption: true, describe: `First record to process: ${OFFSET_VALUES}` },
+    ...kafkaOption,
     ...dryRunOption,
     ...jsonOption,
     ...connectionOptions,
@@ -33,7 +35,10 @@ export const groupResetCommand = command({
   async run(args) {
     const to = parseOffsetOption("to", args.to, systemClock.wallMs());
     const topics = parseTopics(args.topic);
-    const answers = await withQuire(args, (quire) => quire.groups().reset(args.group, { topics, to, validateOnly: args["dry-run"] }));
+    const answers = await withQuire(args, async (quire) => {
+      await noteKafkaGroup(quire, args);
+      return await quire.groups().reset(args.group, { topics, to, kafka: args.kafka, validateOnly: args["dry-run"] });
+    });
     if (answers.some(({ error }) => error !== undefined)) process.exitCode = ExitCode.failed;
     const results = answers.map(({ error, ...answer }) => ({
       ...answer,

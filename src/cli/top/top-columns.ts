@@ -41,7 +41,7 @@ export const topicColumns: readonly Column<TopicStatistics>[] = [
 ];
 
 export const groupColumns = (nowMs: number): readonly Column<GroupStatistics>[] => [
-  { head: "CONSUMER GROUP", importance: 10, widthMin: 16, cell: ({ group }) => group },
+  { head: "CONSUMER GROUP", importance: 10, widthMin: 16, cell: ({ group, kafka }) => (kafka ? `${group} (Kafka)` : group) },
   { head: "BEHIND", align: "right", importance: 9, widthUsual: "up to date".length, cell: ({ lagMs }) => (lagMs === 0 ? "up to date" : formatDuration(lagMs)) },
   { head: "LAG", align: "right", importance: 6, cell: ({ lagRecords }) => formatCount(lagRecords) },
   { head: "TREND", importance: 7, widthUsual: "↓ done in 10 min".length, cell: (group) => trendCell(group, nowMs) },

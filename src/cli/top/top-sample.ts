@@ -34,7 +34,7 @@ export async function takeSample(
     return { cluster, list: { view: "topics", rows: items }, total };
   }
   if (state.view === "groups") {
-    const [cluster, { items, total }] = await Promise.all([source.cluster(limits), source.groups({ ...page, order: state.orders.groups })]);
+    const [cluster, { items, total }] = await Promise.all([source.cluster(limits), source.groups({ ...page, withKafka: true, order: state.orders.groups })]);
     return { cluster, list: { view: "groups", rows: items }, total };
   }
   if (state.view === "queues") {

@@ -29,6 +29,17 @@ export interface GroupSummary {
   /** The node id of the group coordinator. Undefined if there is none. */
   readonly coordinator: number | undefined;
   readonly strategy: Strategy | undefined;
+  /** Present for a group of Kafka's clients. A Quire group can have the same name. */
+  readonly kafka?: KafkaGroupDetails;
+}
+
+export interface KafkaGroupDetails {
+  /** How members join, by the value of Kafka's setting `group.protocol`: `classic` or `consumer`. */
+  readonly protocol: string;
+  /** What the members share, for example `consumer` or `connect`. Empty if the group only has offsets. */
+  readonly protocolType: string;
+  /** The name of the assignment strategy. Empty if none is chosen. */
+  readonly assignor: string;
 }
 
 export interface GroupMemberDescription {
@@ -65,7 +76,10 @@ export interface GroupPartitionDescription {
   readonly earliest: number | undefined;
   /** The high watermark. */
   readonly latest: number | undefined;
-  /** The number of records from the committed offset to the high watermark. Without a committed offset, the number of all records in the partition. */
+  /**
+   * The number of records from the committed offset to the high watermark.
+   * Without a committed offset, the number of all records in the partition; undefined in a Kafka group, whose consumers then choose where they begin.
+   */
   readonly lag: number | undefined;
   /** The approximate age in milliseconds of the oldest record that `lag` counts, according to its timestamp. 0 if `lag` is 0. */
   readonly lagMs: number | undefined;
@@ -85,7 +99,7 @@ function nameOf<Name extends string>(codes: Readonly<Record<Name, number>>, code
 }
 
 /** @internal */
-export function groupSummary({ name, state, members, topics, coordinatorNodeId, strategy }: GroupSummaryMessage): GroupSummary {
+export function groupSummary({ name, state, members, topics, coordinatorNodeId, strategy, kafka }: GroupSummaryMessage): GroupSummary {
   const stateName = nameOf(GroupStateCode, state) ?? "unspecified";
   const strategyName = nameOf(AssignmentStrategyCode, strategy) ?? "unspecified";
   return {
@@ -95,6 +109,7 @@ export function groupSummary({ name, state, members, topics, coordinatorNodeId, 
     topics,
     coordinator: coordinatorNodeId === 0 ? undefined : coordinatorNodeId,
     strategy: strategyName === "unspecified" ? undefined : strategyName,
+    ...(kafka !== null && { kafka: { protocol: kafka.protocol, protocolType: kafka.protocolType, assignor: kafka.assignor } }),
   };
 }
 
@@ -123,6 +138,12 @@ export function partitionDescription({ topic, partition, memberId, nextMemberId,
     recordsPerSecond: known?.recordsPerSecond,
     error: progress?.error == null ? undefined : fromStatus(progress.error),
   };
+}
+
+/** @internal */
+export function kafkaPartitionDescription(message: GroupPartitionMessage): GroupPartitionDescription {
+  const described = partitionDescription(message);
+  return described.committed === undefined ? { ...described, lag: undefined, lagMs: undefined } : described;
 }
 
 const lagOf = ({ offset, logStartOffset, highWatermark, abortedRecords }: OffsetFetchAnswer): number =>

@@ -7,9 +7,14 @@ import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, refuse } from "../option-checks.js";
 import { type TopicPosition, toPositionMessage } from "../read/topic-position.js";
-import { type GroupDescription, type GroupSummary, groupSummary, memberDescription, partitionDescription } from "./group-description.js";
+import { type GroupDescription, type GroupSummary, groupSummary, kafkaPartitionDescription, memberDescription, partitionDescription } from "./group-description.js";
 
-export interface ResetGroupOptions extends CallLimits {
+export interface GroupOptions extends CallLimits {
+  /** Whether the name is the id of a group of Kafka's clients. Default: false. */
+  readonly kafka?: boolean;
+}
+
+export interface ResetGroupOptions extends GroupOptions {
   /**
    * The topics whose offsets are reset: a list of names, or an object with the partition numbers of each topic. An empty list of numbers means all partitions.
    */
@@ -31,7 +36,7 @@ export interface ResetPartition {
 }
 
 const PAGE_SIZE = 1_000;
-const RESET_NAMES = ["topics", "to", "validateOnly", "timeoutMs", "signal"];
+const RESET_NAMES = ["topics", "to", "validateOnly", "kafka", "timeoutMs", "signal"];
 
 /** Administers consumer groups. `Quire.groups` returns this object. */
 export class Groups {
@@ -44,11 +49,20 @@ export class Groups {
     this.#adminTimeoutMs = adminTimeoutMs;
   }
 
-  /** Returns all groups whose names begin with `prefix`, sorted by name. Default: all groups. */
-  async list({ prefix = "", ...limits }: CallLimits & { readonly prefix?: string } = {}): Promise<readonly GroupSummary[]> {
+  /** Returns all groups whose names begin with `prefix`, sorted by name. Default: all groups. `withKafka` adds the groups of Kafka's clients. */
+  async list(options: CallLimits & { readonly prefix?: string; readonly withKafka?: boolean } = {}): Promise<readonly GroupSummary[]> {
+    const { prefix = "", withKafka = false, ...limits } = options;
+    const own = await this.#list({ namePrefix: prefix, kafka: false }, limits);
+    if (!withKafka) return own;
+    // A broker of an older release lists its own groups again.
+    const others = (await this.#list({ namePrefix: prefix, kafka: true }, limits)).filter(({ kafka }) => kafka !== undefined);
+    return [...own, ...others].sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
+  }
+
+  async #list(selection: { readonly namePrefix: string; readonly kafka: boolean }, limits: CallLimits): Promise<readonly GroupSummary[]> {
     const groups: GroupSummary[] = [];
     for (let pageToken = ""; ; ) {
-      const page = await this.#metadata.calls.call(groupService.ListGroups, { pageSize: PAGE_SIZE, pageToken, namePrefix: prefix }, limits);
+      const page = await this.#metadata.calls.call(groupService.ListGroups, { pageSize: PAGE_SIZE, pageToken, ...selection }, limits);
       groups.push(...page.groups.map(groupSummary));
       if (page.nextPageToken === "") return groups;
       pageToken = page.nextPageToken;
@@ -56,18 +70,18 @@ export class Groups {
   }
 
   /** Returns the members of a group, and its partitions with their owners, offsets and lag. @throws QuireError GROUP_NOT_FOUND, INVALID_NAME */
-  async describe(group: string, limits: CallLimits = {}): Promise<GroupDescription> {
-    checkGroupName(group);
+  async describe(group: string, { kafka = false, ...limits }: GroupOptions = {}): Promise<GroupDescription> {
+    const named = nameFields(group, kafka);
     const members: GroupMemberMessage[] = [];
     const partitions: GroupPartitionMessage[] = [];
     let page: DescribeGroupResponse | undefined;
     while (page === undefined || page.nextPageToken !== "") {
-      page = await this.#metadata.calls.call(groupService.DescribeGroup, { group, pageToken: page?.nextPageToken ?? "" }, limits);
+      page = await this.#metadata.calls.call(groupService.DescribeGroup, { ...named, pageToken: page?.nextPageToken ?? "" }, limits);
       members.push(...page.members);
       partitions.push(...page.partitions);
     }
     if (page.summary === null) throw new QuireError("INTERNAL", "the broker's answer lacks the group");
-    return { ...groupSummary(page.summary), memberList: members.map(memberDescription), partitions: partitions.map(partitionDescription) };
+    return { ...groupSummary(page.summary), memberList: members.map(memberDescription), partitions: partitions.map(kafka ? kafkaPartitionDescription : partitionDescription) };
   }
 
   /**
@@ -76,13 +90,13 @@ export class Groups {
    * @throws QuireError GROUP_NOT_EMPTY, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, INVALID_FIELD, INVALID_NAME, INVALID_SETTING, QUOTA_EXCEEDED, CONFLICT
    */
   async reset(group: string, options: ResetGroupOptions): Promise<readonly ResetPartition[]> {
-    checkGroupName(group);
     checkNames("reset", options, RESET_NAMES);
-    const { topics, to, validateOnly = false, ...limits } = options;
+    const { topics, to, validateOnly = false, kafka = false, ...limits } = options;
+    const named = nameFields(group, kafka);
     const list = Array.isArray(topics) ? topics.map((topic: string) => [topic, []] as const) : Object.entries(topics as Record<string, readonly number[]>);
     if (list.length === 0) refuse("topics", "topics is empty; name at least one topic");
     const request = {
-      group,
+      ...named,
       topics: list.map(([topic, partitions]) => ({ topic, partitions })),
       position: toPositionMessage("to", to, ["timestampMs", "offset"]),
       validateOnly,
@@ -92,17 +106,24 @@ export class Groups {
   }
 
   /** Deletes a group, which must have no members, and its committed offsets. @throws QuireError GROUP_NOT_FOUND, GROUP_NOT_EMPTY, INVALID_NAME */
-  async delete(group: string, limits: CallLimits = {}): Promise<void> {
-    checkGroupName(group);
+  async delete(group: string, { kafka = false, ...limits }: GroupOptions = {}): Promise<void> {
+    const named = nameFields(group, kafka);
     let mayBeDeleted = false;
     try {
-      await this.#metadata.calls.call(groupService.DeleteGroup, { group }, { timeoutMs: this.#adminTimeoutMs, ...limits }, () => {
+      await this.#metadata.calls.call(groupService.DeleteGroup, named, { timeoutMs: this.#adminTimeoutMs, ...limits }, () => {
         mayBeDeleted = true;
       });
     } catch (error) {
       if (!(mayBeDeleted && error instanceof QuireError && error.reason === "GROUP_NOT_FOUND")) throw error;
     }
   }
+}
+
+/** A Kafka group has a field of its own, so that a broker of an older release refuses the request instead of changing the Quire group with that name. */
+function nameFields(group: string, isKafka: boolean): { readonly group: string } | { readonly kafkaGroup: string } {
+  if (isKafka) return { kafkaGroup: group };
+  checkGroupName(group);
+  return { group };
 }
 
 function resetPartition({ topic, partition, offset, error, offsetBefore }: ResetAnswer): ResetPartition {

@@ -84,6 +84,8 @@ export interface Problem {
   readonly topic: string | undefined;
   /** A queue group if `kind` begins with `QUEUE_`, otherwise a consumer group. */
   readonly group: string | undefined;
+  /** Present if `group` is a group of Kafka's clients. */
+  readonly kafka?: true;
 }
 
 export interface ClusterStatistics {
@@ -101,7 +103,7 @@ export interface ClusterStatistics {
   readonly partitions: number;
   /** The number of partitions that move to other brokers. */
   readonly movingPartitions: number;
-  /** The number of consumer groups. */
+  /** The number of consumer groups, including those of Kafka's clients. */
   readonly groups: number;
   /** The number of queue groups. */
   readonly queues: number;
@@ -163,6 +165,8 @@ export interface StalledPartition {
 
 export interface GroupStatistics {
   readonly group: string;
+  /** Present for a group of Kafka's clients. A Quire group can have the same name. */
+  readonly kafka?: true;
   /** The number of members. */
   readonly members: number;
   /** The names of the topics in which the group has committed offsets: at most 100. */
@@ -215,6 +219,8 @@ export interface ListTopicStatisticsOptions extends PageOptions {
 export interface ListGroupStatisticsOptions extends PageOptions {
   /** Selects the groups that read this topic, with their lag in this topic alone. Default: all groups. */
   readonly topic?: string;
+  /** Whether the list also contains the groups of Kafka's clients. Default: false. */
+  readonly withKafka?: boolean;
   /** `lagTime`: longest behind first. `lagRecords`: most unprocessed records first. Default: `name`. */
   readonly order?: "name" | "lagTime" | "lagRecords";
 }
@@ -232,6 +238,7 @@ export type HistorySubject =
   | { readonly nodeId: number }
   | { readonly topic: string }
   | { readonly group: string }
+  | { readonly kafkaGroup: string }
   | { readonly topic: string; readonly queue: string };
 
 /** A history that ends at present. */
@@ -285,8 +292,9 @@ function brokerStatistics(message: BrokerStatisticsMessage): BrokerStatistics {
   };
 }
 
-const problemOf = ({ severity, nodeId, topic, group, ...rest }: ProblemMessage): Problem => ({
+const problemOf = ({ severity, nodeId, topic, group, kafka, ...rest }: ProblemMessage): Problem => ({
   ...rest,
+  ...(kafka && { kafka }),
   severity: severity === ProblemSeverityCode.critical ? "critical" : "warning",
   nodeId: nodeId === 0 ? undefined : nodeId,
   topic: orUndefined(topic),
@@ -318,8 +326,9 @@ export function partitionStatistics(message: PartitionStatisticsMessage): Partit
 }
 
 /** @internal */
-export function groupStatistics({ group, members, topics, lagRecords, lagMs, lagGrowth, recordsPerSecond, stalled }: GroupStatisticsMessage): GroupStatistics {
-  return { group, members, topics, lagRecords, lagMs, lagGrowth, recordsPerSecond, stalled: stalled === null ? undefined : stalledPartition(stalled) };
+export function groupStatistics(message: GroupStatisticsMessage): GroupStatistics {
+  const { group, kafka, members, topics, lagRecords, lagMs, lagGrowth, recordsPerSecond, stalled } = message;
+  return { group, ...(kafka && { kafka }), members, topics, lagRecords, lagMs, lagGrowth, recordsPerSecond, stalled: stalled === null ? undefined : stalledPartition(stalled) };
 }
 
 /** @internal */

@@ -67,10 +67,10 @@ export class Statistics {
 
   /** Returns a page of consumer groups with their lag. @throws QuireError INVALID_SETTING, INVALID_NAME */
   async groups(options: ListGroupStatisticsOptions = {}): Promise<StatisticsPage<GroupStatistics>> {
-    checkNames("groups", options, [...PAGE_NAMES, "topic"]);
-    const { order = "name", contains = "", topic = "", pageSize = PAGE_SIZE.value, after = "", ...limits } = options;
+    checkNames("groups", options, [...PAGE_NAMES, "topic", "withKafka"]);
+    const { order = "name", contains = "", topic = "", withKafka = false, pageSize = PAGE_SIZE.value, after = "", ...limits } = options;
     if (topic !== "") checkTopicName(topic);
-    const request = { contains, topic, pageSize: checkNumber("pageSize", pageSize, PAGE_SIZE), pageToken: after, order: codeOf(GroupOrderCode, order) };
+    const request = { contains, topic, withKafka, pageSize: checkNumber("pageSize", pageSize, PAGE_SIZE), pageToken: after, order: codeOf(GroupOrderCode, order) };
     const { groups, total, nextPageToken } = await this.#metadata.calls.callUpgraded(statisticsService.ListGroupStatistics, request, limits);
     return { items: groups.map(groupStatistics), total, next: nextPageToken === "" ? undefined : nextPageToken };
   }
@@ -99,6 +99,7 @@ export class Statistics {
 function subjectOf(subject: HistorySubject): Init<GetHistoryRequest> {
   if (subject === "cluster") return { subject: "cluster", cluster: true };
   if ("nodeId" in subject) return { subject: "nodeId", nodeId: subject.nodeId };
+  if ("kafkaGroup" in subject) return { subject: "kafkaGroup", kafkaGroup: subject.kafkaGroup };
   if ("queue" in subject) {
     checkTopicName(subject.topic);
     checkGroupName(subject.queue);

@@ -3,7 +3,8 @@ import { NUMBER_SETTINGS } from "../../base/number-settings.js";
 import type { CreateTopicOptions, Quire, ResetGroupOptions, ResetPartition, TopicSettings, UpdateTopicOptions } from "../../client/index.js";
 import { Fields, given } from "./fields.js";
 import type { ResetAnswer } from "./messages.js";
-import type { ApiRequest, Route } from "./routes.js";
+import { kafkaGroupOf } from "./read-routes.js";
+import type { Route } from "./routes.js";
 
 const UPDATE_FIELDS = ["partitions", "writeQuorum", "readQuorum", "settings"] as const;
 const CREATE_FIELDS = [...UPDATE_FIELDS, "name", "replicas", "validateOnly", "ifNotExists"] as const;
@@ -43,7 +44,16 @@ export const changeRoutes: readonly Route[] = [
       return quire.topic(topic).transferLeader(fields.required("partition", partition), fields.required("nodeId", nodeId));
     },
   },
-  { kind: "change", path: "/groups/:group/reset", run: resetGroup },
+  { kind: "change", path: "/groups/:group/reset", run: (quire, { group, body }) => resetGroup(quire, { group, kafka: false }, body) },
+  { kind: "change", path: "/kafka-group/reset", run: (quire, { query, body }) => resetGroup(quire, { group: kafkaGroupOf(query), kafka: true }, body) },
+  {
+    kind: "change",
+    path: "/kafka-group/delete",
+    run(quire, { query, body }) {
+      Fields.ofBody(body, []);
+      return quire.groups().delete(kafkaGroupOf(query), { kafka: true });
+    },
+  },
   {
     kind: "change",
     path: "/groups/:group/delete",
@@ -71,7 +81,7 @@ function settingsOf(fields: Fields | undefined): TopicSettings | undefined {
   return given({ ...numbers, flush: fields.oneOf("flush", ["batch", "interval"]), cleanup: fields.oneOf("cleanup", CLEANUPS) });
 }
 
-async function resetGroup(quire: Quire, { group, body }: ApiRequest): Promise<ResetAnswer> {
+async function resetGroup(quire: Quire, { group, kafka }: { readonly group: string; readonly kafka: boolean }, body: unknown): Promise<ResetAnswer> {
   const fields = Fields.ofBody(body, ["topics", "partition", "to", "preview"]);
   const names = fields.required("topics", fields.list("topics", TOPICS_PER_RESET));
   const [first] = names;
@@ -81,9 +91,9 @@ async function resetGroup(quire: Quire, { group, body }: ApiRequest): Promise<Re
   const topics = partition === undefined ? names : { [first]: [partition] };
   const isPreview = fields.required("preview", fields.flag("preview"));
   const to = resetPosition(fields);
-  const preview = await quire.groups().reset(group, { topics, to, validateOnly: true });
+  const preview = await quire.groups().reset(group, { topics, to, kafka, validateOnly: true });
   const starts = await startOffsets(quire, preview);
-  const partitions = isPreview ? preview : await quire.groups().reset(group, { topics, to });
+  const partitions = isPreview ? preview : await quire.groups().reset(group, { topics, to, kafka });
   let [again, skipped] = [0, 0];
   for (const { topic, partition, before, offset } of partitions) {
     if (offset === undefined) continue;

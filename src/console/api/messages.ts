@@ -9,7 +9,7 @@
  * | `GET /topics?contains=&order=&after=&pageSize=` | `StatisticsPage<TopicStatistics>` |
  * | `GET /topics/:topic` | `TopicAnswer` |
  * | `GET /groups?contains=&order=&after=&pageSize=&topic=` | `StatisticsPage<GroupStatistics>` |
- * | `GET /groups/:group` | `GroupDescription` of the client |
+ * | `GET /groups/:group`, `GET /kafka-group?name=` | `GroupDescription` of the client |
  * | `GET /queues?contains=&order=&after=&pageSize=&topic=` | `StatisticsPage<QueueStatistics>` |
  * | `GET /queues/:topic/:group` | `QueueDescription` of the client |
  * | `GET /queues/:topic/:group/jobs?state=&limit=` | `JobsAnswer` |
@@ -23,8 +23,8 @@
  * | `POST /topics` with `CreateTopicOptions` and `name` | `TopicDescription` of the client |
  * | `POST /topics/:topic/update` with `UpdateTopicOptions` | `TopicDescription` |
  * | `POST /topics/:topic/delete`, `POST /topics/:topic/trim` with `{ partition, beforeOffset }`, `POST /topics/:topic/move-leader` with `{ partition, nodeId }` | `{}` |
- * | `POST /groups/:group/reset` with `ResetRequest` | `ResetAnswer` |
- * | `POST /groups/:group/delete` | `{}` |
+ * | `POST /groups/:group/reset`, `POST /kafka-group/reset?name=` with `ResetRequest` | `ResetAnswer` |
+ * | `POST /groups/:group/delete`, `POST /kafka-group/delete?name=` | `{}` |
  * | `POST /queues/:topic/:group/pause` (also `/resume`, `/delete`), `POST /topics/:topic/schedules/:schedule/delete` | `{}` |
  * | `POST /queues/:topic/:group/drain` | `CountAnswer` |
  * | `POST /queues/:topic/:group/cancel` with `{ job }`: a job id, or `{ partition, offset }` | `CancelAnswer` |

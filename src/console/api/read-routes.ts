@@ -6,9 +6,12 @@ import type { Route } from "./routes.js";
 const PAGE_FIELDS = ["contains", "order", "after", "pageSize"];
 /** After this time without an answer of any broker, the page can say so. */
 const CLUSTER_TIMEOUT_MS = 4_000;
-const SUBJECTS = ["cluster", "nodeId", "topic", "group"];
+const SUBJECTS = ["cluster", "nodeId", "topic", "group", "kafkaGroup"];
 
 const pageOf = (fields: Fields) => given({ contains: fields.text("contains"), after: fields.text("after"), pageSize: fields.wholeNumber("pageSize") });
+
+/** The name of a Kafka group is a parameter, because it can be any text. */
+export const kafkaGroupOf = (query: URLSearchParams): string => Fields.ofQuery(query, ["name"]).text("name") ?? "";
 
 function subjectOf(fields: Fields): HistorySubject {
   const named = SUBJECTS.filter((name) => fields.has(name));
@@ -19,6 +22,7 @@ function subjectOf(fields: Fields): HistorySubject {
   if (nodeId !== undefined) return { nodeId };
   if (topic !== undefined) return { topic };
   if (group !== undefined) return { group };
+  if (fields.has("kafkaGroup")) return { kafkaGroup: fields.text("kafkaGroup") ?? "" };
   return fields.flag("cluster") === true ? "cluster" : fields.refuse("cluster", "use true");
 }
 
@@ -56,7 +60,7 @@ export function readRoutes(console: Pick<ClusterAnswer, "playground">): readonly
       async run(quire, { query }) {
         const fields = Fields.ofQuery(query, [...PAGE_FIELDS, "topic"]);
         const order = fields.oneOf("order", ["name", "lagTime", "lagRecords"]);
-        return await quire.statistics().groups({ ...pageOf(fields), ...given({ order, topic: fields.text("topic") }) });
+        return await quire.statistics().groups({ withKafka: true, ...pageOf(fields), ...given({ order, topic: fields.text("topic") }) });
       },
     },
     {
@@ -67,6 +71,7 @@ export function readRoutes(console: Pick<ClusterAnswer, "playground">): readonly
         return await quire.groups().describe(group);
       },
     },
+    { kind: "read", path: "/kafka-group", run: (quire, { query }) => quire.groups().describe(kafkaGroupOf(query), { kafka: true }) },
     {
       kind: "read",
       path: "/queues",

@@ -2,6 +2,7 @@ import { adminApis } from "../admin/admin-apis.js";
 import { dataApis } from "../data/data-apis.js";
 import { groupApis } from "../groups/group-apis.js";
 import { transactionApis } from "../transactions/transaction-apis.js";
+import { consumerGroupApis } from "../consumer-groups/consumer-group-apis.js";
 import type { KafkaEdge, ServedApi } from "./api.js";
 import { metadataApis } from "./metadata-apis.js";
 
@@ -9,6 +10,7 @@ import { metadataApis } from "./metadata-apis.js";
 export const servedApis = (edge: KafkaEdge): ServedApi[] => [
   // One line for each area.
   ...adminApis(edge),
+  ...consumerGroupApis(edge),
   ...dataApis(edge),
   ...groupApis(edge),
   ...metadataApis(edge),

@@ -1,11 +1,13 @@
 /** Brings requests about transactions to the broker in charge. Between brokers, they travel as JSON. */
 import { unreachable } from "../../base/assert.js";
 import type { CallContext } from "../../base/call-context.js";
-import { QuireError, type Reason, toQuireError } from "../../base/errors.js";
+import { QuireError, toQuireError } from "../../base/errors.js";
 import type { NodeId } from "../../base/ids.js";
 import { leaderUnknown } from "../../base/refusals.js";
 import type { AskLeaders, RequestKind, TransactionAnswer, TransactionReport, TransactionRequest } from "../../broker/transactions/transactions-port.js";
 import { createInternalTopic } from "../internal-topics.js";
+import { answerKafkaGroupPeer, type KafkaGroupRequest } from "../kafka-groups/group-requests.js";
+import { fromOutcome, type Outcome, toOutcome, toRefusal } from "./outcome.js";
 import type { Routing } from "../routing.js";
 
 export type TransactionPeerRequest =
@@ -15,12 +17,10 @@ export type TransactionPeerRequest =
   | { readonly kind: "create-coordinators" }
   /** For the controller. Requires feature level 7. */
   | { readonly kind: "create-group-coordinators" }
+  /** For the leader of these partitions. Requires feature level 7. The answer has an `Outcome` for each. */
+  | { readonly kind: "kafka-groups"; readonly requests: readonly KafkaGroupRequest[] }
   /** For any broker, about the partitions that it leads. */
   | { readonly kind: "report" };
-
-export type Outcome =
-  | { readonly answer: unknown }
-  | { readonly error: { readonly reason: Reason; readonly message: string; readonly details: QuireError["details"] } };
 
 type Asked<Kind extends RequestKind> = TransactionRequest<Kind> & { readonly kind: Kind };
 type Answers<Kind extends RequestKind> = Promise<TransactionAnswer<Kind> | QuireError>[];
@@ -38,6 +38,8 @@ export async function answerTransactionPeer(routing: Routing, request: Transacti
     case "create-coordinators":
     case "create-group-coordinators":
       return await createInternalTopic(routing, request.kind);
+    case "kafka-groups":
+      return await answerKafkaGroupPeer(routing, request.requests);
     case "report":
       return routing.transactions.report();
     default:
@@ -106,16 +108,3 @@ function askThrough<Kind extends RequestKind>(
   }
   return answers as Answers<Kind>;
 }
-
-function toRefusal(thrown: unknown): QuireError {
-  if (thrown instanceof QuireError) return thrown;
-  throw thrown;
-}
-
-function toOutcome(thrown: unknown): Outcome {
-  const { reason, message, details } = toRefusal(thrown);
-  return { error: { reason, message, details } };
-}
-
-const fromOutcome = (outcome: Outcome): unknown =>
-  "error" in outcome ? new QuireError(outcome.error.reason, outcome.error.message, outcome.error) : outcome.answer;

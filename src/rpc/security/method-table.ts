@@ -77,12 +77,12 @@ const GroupService = {
     needs: ({ group, memberId, fetches }) => fetches.flatMap(({ topic }) => onQueue(memberId === "" ? "describe" : "read", { topic, group })),
   },
   ListGroups: filtered,
-  DescribeGroup: { needs: ({ group }) => [onGroup("describe", group)] },
+  DescribeGroup: { needs: ({ group, kafkaGroup }) => [onGroup("describe", kafkaGroup ?? group)] },
   ResetOffsets: {
-    needs: ({ group, topics }) => [onGroup("read", group), ...topics.map(({ topic }) => onTopic("read", topic))],
+    needs: ({ group, kafkaGroup, topics }) => [onGroup("read", kafkaGroup ?? group), ...topics.map(({ topic }) => onTopic("read", topic))],
     change: (request) => (request.validateOnly ? undefined : request),
   },
-  DeleteGroup: { needs: ({ group }) => [onGroup("delete", group)], change: whole },
+  DeleteGroup: { needs: ({ group, kafkaGroup }) => [onGroup("delete", kafkaGroup ?? group)], change: whole },
 } satisfies ServiceRows<services.GroupService>;
 
 const TransactionService = {
@@ -229,6 +229,7 @@ function toEnter({ group, topics, pattern }: JoinEnter): Permission[] {
 function toGetHistory(request: GetHistoryRequest): Permission[] {
   if (request.subject === "topic") return [onTopic("describe", request.topic)];
   if (request.subject === "group") return [onGroup("describe", request.group)];
+  if (request.subject === "kafkaGroup") return [onGroup("describe", request.kafkaGroup)];
   return request.subject === "queue" ? onQueue("describe", request.queue) : [onCluster("describe")];
 }
 

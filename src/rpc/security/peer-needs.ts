@@ -7,12 +7,14 @@ import type { PartitionRequest } from "../../broker/queues/queues-port.js";
 import type { TransactionRequest } from "../../broker/transactions/transactions-port.js";
 import type { AccessCommand } from "../../cluster/access-info.js";
 import type { QueueCommand } from "../../cluster/queue-info.js";
+import type { KafkaGroupRequest } from "../../routing/kafka-groups/group-requests.js";
 import type { PeerRequest } from "../../routing/queues/peer-requests.js";
 import type { TransactionPeerRequest } from "../../routing/transactions/peer-requests.js";
 import {
   asProducer,
   type Lookup,
   onCluster,
+  onGroup,
   onQueue,
   onTopic,
   queueOf,
@@ -70,6 +72,8 @@ export function toAskTransactions(request: TransactionPeerRequest, lookup: Looku
   switch (request.kind) {
     case "partitions":
       return request.requests.flatMap((each) => toAskLeader(each, lookup));
+    case "kafka-groups":
+      return request.requests.flatMap(toAskKafkaGroups);
     case "report":
       return [onCluster("describe")];
     case "create-coordinators":
@@ -78,6 +82,14 @@ export function toAskTransactions(request: TransactionPeerRequest, lookup: Looku
     default:
       return unreachable(request);
   }
+}
+
+function toAskKafkaGroups(request: KafkaGroupRequest): Permission[] {
+  // The broker that asks leaves out the groups that its caller may not see.
+  if (request.kind === "list") return [];
+  if (request.kind === "lag") return [onTopic("describe", request.topic)];
+  if (request.kind === "reset") return [onGroup("read", request.group), ...request.offsets.map(({ topic }) => onTopic("read", topic))];
+  return [onGroup(request.kind, request.group)];
 }
 
 function toAskLeader(request: TransactionRequest, lookup: Lookup): Permission[] {

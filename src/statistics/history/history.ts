@@ -1,10 +1,9 @@
 import type { Sliced } from "../../broker/groups/sliced.js";
-import type { GroupInfo } from "../../cluster/group-info.js";
 import { type GroupProgress, progressOf } from "../group-progress.js";
 import type { Snapshot } from "../snapshot.js";
 import { HistoryTable } from "./history-table.js";
 import { COARSE, FINE, type Resolution, stepsUntil } from "./subject-history.js";
-import { groupSubject, type Subject, subjectKinds } from "./subjects.js";
+import { type GroupName, groupSubject, type Subject, subjectKinds } from "./subjects.js";
 
 /** Selects steps of all subjects. Large selections are read in pages. */
 export interface HistoryQuery {
@@ -84,7 +83,7 @@ export class History {
   }
 
   /** Returns the records per second by which the lag of a group has grown in the last minute, or since the group is known. Undefined if it is unknown. */
-  lagGrowth(group: GroupInfo): number | undefined {
+  lagGrowth(group: GroupName): number | undefined {
     const lags =
       this.#tables.group
         .get(groupSubject(group).key)

@@ -26,12 +26,14 @@ export interface SubjectKind<State> {
   readonly rankOf: (state: State) => number;
 }
 
+export type GroupName = Pick<GroupInfo, "name" | "begunAfter">;
+
 const TRAFFIC = ["records_in", "bytes_in", "records_out", "bytes_out"];
 const UNKNOWN_TRAFFIC: Traffic = { recordsIn: Number.NaN, bytesIn: Number.NaN, recordsOut: Number.NaN, bytesOut: Number.NaN };
 
 const trafficValues = ({ recordsIn, bytesIn, recordsOut, bytesOut } = UNKNOWN_TRAFFIC): readonly number[] => [recordsIn, bytesIn, recordsOut, bytesOut];
 const topicKey = ({ topicId }: TopicInfo): string => topicId;
-const groupKey = ({ name, begunAfter }: GroupInfo): string => `${begunAfter} ${name}`;
+const groupKey = ({ name, begunAfter }: GroupName): string => `${begunAfter} ${name}`;
 
 const cluster: SubjectKind<Snapshot> = {
   max: 1,
@@ -91,5 +93,5 @@ export interface Subject {
 export const clusterSubject: Subject = { kind: "cluster", key: "" };
 export const brokerSubject = (nodeId: NodeId): Subject => ({ kind: "broker", key: String(nodeId) });
 export const topicSubject = (info: TopicInfo): Subject => ({ kind: "topic", key: topicKey(info) });
-export const groupSubject = (info: GroupInfo): Subject => ({ kind: "group", key: groupKey(info) });
+export const groupSubject = (info: GroupName): Subject => ({ kind: "group", key: groupKey(info) });
 export const queueSubject = ({ id }: QueueGroupInfo): Subject => ({ kind: "queue", key: String(id) });

@@ -1,4 +1,6 @@
 import { formatCount, formatDuration, plural } from "../../base/format.js";
+import { shellWord } from "../../base/shell-word.js";
+import { groupKeyOf } from "../group-facts.js";
 import { type GroupProgress, isUnread, longestStalled, ownerOf, progressOf, type StalledAt } from "../group-progress.js";
 import type { GroupState, Snapshot } from "../snapshot.js";
 import type { Findings } from "./findings.js";
@@ -26,8 +28,15 @@ export function* groupProblems(findings: Findings): Iterable<Problem> {
       progress.stalled === undefined ? behind(progress, findings) : stuck(group, progress.stalled, findings),
       unread && unconsumed(group, unread, findings),
     ];
-    for (const problem of problems) if (problem !== undefined) yield { ...problem, group: group.info.name };
+    for (const problem of problems) if (problem !== undefined) yield { ...problem, group: group.info.name, ...(group.info.kafka && { kafka: true }) };
   }
+}
+
+/** Returns the names of a group: at the beginning of a sentence, in a snapshot, and in a command. */
+function namesOf({ info }: GroupState): { title: string; key: string; argument: string } {
+  const { name, kafka } = info;
+  const key = groupKeyOf(info);
+  return kafka ? { title: `Kafka group ${name}`, key, argument: `--kafka ${shellWord(name)}` } : { title: `Consumer group ${name}`, key, argument: name };
 }
 
 /** Returns the progress of a group without the records that no consumer reads. */
@@ -37,14 +46,15 @@ function progressOfConsumers(group: GroupState, snapshot: Snapshot): GroupProgre
 }
 
 function stuck(group: GroupState, stalled: StalledAt, { now, seen }: Findings): Problem | undefined {
-  const { name, members } = group.info;
+  const { members } = group.info;
+  const { title, key } = namesOf(group);
   const { topic, partition, offset, sinceMs } = stalled;
   const owner = ownerOf(group, stalled, now);
-  if (owner === undefined || seen.lasting(`group ${name} is stuck`, RESUME_MS) === undefined || now.measuredMs - sinceMs < STUCK_MS) return undefined;
+  if (owner === undefined || seen.lasting(`group ${key} is stuck`, RESUME_MS) === undefined || now.measuredMs - sinceMs < STUCK_MS) return undefined;
   const clientId = members.get(owner)?.clientId ?? "";
   return {
     kind: "GROUP_STUCK",
-    summary: `Consumer group ${name} is stuck at record ${formatCount(offset)} of topic ${topic}, partition ${partition}: consumer ${clientId === "" ? owner : `${clientId} (${owner})`} does not finish it`,
+    summary: `${title} is stuck at record ${formatCount(offset)} of topic ${topic}, partition ${partition}: consumer ${clientId === "" ? owner : `${clientId} (${owner})`} does not finish it`,
     remedy: `Look at the log of this consumer, and read the record with \`quire consume ${topic} --partition ${partition} --from ${offset} --count 1\``,
     sinceMs,
     topic,
@@ -52,36 +62,38 @@ function stuck(group: GroupState, stalled: StalledAt, { now, seen }: Findings): 
 }
 
 function unconsumed(group: GroupState, { topic, partition, sinceMs }: StalledAt, { now, seen }: Findings): Problem | undefined {
-  const { name, members } = group.info;
+  const { members } = group.info;
+  const { title, key, argument } = namesOf(group);
   // While a group assigns its partitions anew, some of them have no owner for a moment.
-  if (seen.lasting(`group ${name} has no owner of a partition`, RESUME_MS) === undefined || now.measuredMs - sinceMs < UNCONSUMED_MS) return undefined;
+  if (seen.lasting(`group ${key} has no owner of a partition`, RESUME_MS) === undefined || now.measuredMs - sinceMs < UNCONSUMED_MS) return undefined;
   const waiting = group.reports.reduce((sum, report) => sum + (report.topic === topic ? report.lagRecords : 0), 0);
   const wait = `${plural(waiting, "record")} ${waiting === 1 ? "waits" : "wait"}`;
   return members.size === 0
     ? {
         kind: "GROUP_UNCONSUMED",
-        summary: `Consumer group ${name} has no consumers, and ${wait} in topic ${topic}`,
-        remedy: `Start its consumers, or run \`quire group delete ${name}\` if nobody needs it any more`,
+        summary: `${title} has no consumers, and ${wait} in topic ${topic}`,
+        remedy: `Start its consumers, or run \`quire group delete ${argument}\` if nobody needs it any more`,
         sinceMs,
         topic,
       }
     : {
         kind: "GROUP_UNCONSUMED",
-        summary: `No consumer of group ${name} reads partition ${partition} of topic ${topic}, where records wait`,
-        remedy: `Run \`quire group describe ${name}\`, and check which topics its consumers subscribe to`,
+        summary: `No consumer of group ${group.info.name} reads partition ${partition} of topic ${topic}, where records wait`,
+        remedy: `Run \`quire group describe ${argument}\`, and check which topics its consumers subscribe to`,
         sinceMs,
         topic,
       };
 }
 
 function behind({ group, lagMs, lagRecords = 0, topics }: GroupProgress, { now, earlier, seen }: Findings): Problem | undefined {
-  const { name, members } = group.info;
+  const { members } = group.info;
+  const { title, key } = namesOf(group);
   if (lagMs === undefined || lagMs < BEHIND_MS || members.size === 0) return undefined;
-  const before = earlier.groups.get(name);
+  const before = earlier.groups.get(key);
   const lagMsBefore = before && progressOfConsumers(before, earlier).lagMs;
   const elapsedMs = now.measuredMs - earlier.measuredMs;
   if (lagMsBefore === undefined || elapsedMs < GROWTH_MS_MIN) return undefined;
-  const condition = `group ${name} falls behind`;
+  const condition = `group ${key} falls behind`;
   if (lagMs - lagMsBefore < (seen.wasSeen(condition) ? 0 : GROWTH * elapsedMs)) return undefined;
   const sinceMs = seen.lasting(condition, RESUME_MS);
   if (sinceMs === undefined) return undefined;
@@ -89,7 +101,7 @@ function behind({ group, lagMs, lagRecords = 0, topics }: GroupProgress, { now, 
   // One consumer processes a record of each of its partitions at the same time. If its handler only waits, another consumer adds nothing.
   return {
     kind: "GROUP_BEHIND",
-    summary: `Consumer group ${name} falls further and further behind: ${plural(lagRecords, "record")} wait, the oldest for ${formatDuration(lagMs)}`,
+    summary: `${title} falls further and further behind: ${plural(lagRecords, "record")} wait, the oldest for ${formatDuration(lagMs)}`,
     remedy:
       members.size < partitions
         ? `If the consumers use their whole processor, start more: the group has ${members.size}, and ${partitions} can share its partitions. If they wait, for example for a database, shorten the wait or add partitions with \`quire topic update\``

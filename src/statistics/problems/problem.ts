@@ -38,4 +38,6 @@ export interface Problem {
   readonly nodeId?: number;
   readonly topic?: string;
   readonly group?: string;
+  /** Present if `group` is a group of Kafka's clients. */
+  readonly kafka?: true;
 }

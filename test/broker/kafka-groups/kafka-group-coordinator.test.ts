@@ -19,7 +19,7 @@ const subscription = [{ name: "range", metadata: encodeSubscription({ topics: ["
 /** A broker that coordinates the group `g`, and knows the topics `orders` and `payments`. */
 function coordinating() {
   const deleted = new Set<ReplicaSetId>();
-  const kafkaGroupSettings = { initialRebalanceDelayMs: 0, offsetsRetentionMs: RETENTION_MS };
+  const kafkaGroupSettings = { initialRebalanceDelayMs: 0, offsetsRetentionMs: RETENTION_MS, sessionTimeoutMs: 45_000 };
   const { clock, view, replicas, dataPlane } = fixture({ kafkaGroupSettings, isDeleted: (id) => deleted.has(id) });
   const idOf = (topic: string, partition = 0): ReplicaSetId => view.partition({ topic, partition })?.replicaSetId ?? assert.fail(topic);
   view.addTopic("payments");

@@ -105,9 +105,10 @@ export class ClassicMembership implements Membership {
     const { protocol, generation, roster } = this.#group;
     const hasPartitions = this.protocolType === "consumer" && this.state === "Stable";
     const members = roster.all().map((member) => {
-      const { memberId, instanceId, clientId, clientHost } = member.profile;
+      const { memberId, instanceId, clientId, clientHost, sessionTimeoutMs } = member.profile;
+      const silentMs = Math.max(0, sessionTimeoutMs - (member.expiresMs - this.#nowMs()));
       const partitions = hasPartitions ? assignedPartitions(member.assignment) : undefined;
-      return { memberId, instanceId, clientId, clientHost, topics: this.#topicsOf(member) ?? [], partitions: partitions ?? [] };
+      return { memberId, instanceId, clientId, clientHost, topics: this.#topicsOf(member) ?? [], partitions: partitions ?? [], sessionTimeoutMs, silentMs };
     });
     return { protocol, generation, members };
   }

@@ -12,7 +12,8 @@ export const memberName = ({ instance, clientId, address, memberId }: GroupMembe
 
 export function MemberName({ member }: { readonly member: GroupMemberDescription }) {
   const name = memberName(member);
-  const id = member.memberId.slice(0, ID_LENGTH);
+  // The members of Kafka's classic groups have ids that begin with their names.
+  const id = member.memberId.replace(`${name}-`, "").slice(0, ID_LENGTH);
   return (
     <span class="member" title={member.memberId}>
       {name} {name !== id && <small>{id}</small>}

@@ -4,6 +4,8 @@ import type {
   GroupMemberDescription,
   GroupPartitionDescription,
   GroupStatistics,
+  KafkaGroupDetails,
+  Problem,
   StalledPartition,
   StatisticsPage,
 } from "../../../client/index.js";
@@ -20,24 +22,28 @@ import { type Column, Table } from "../parts/table.js";
 import { cluster, measuredMs } from "../shell/cluster.js";
 import { usePolled } from "../shell/polled.js";
 import { zone } from "../shell/preferences.js";
-import { pathOf, post, withQuery } from "../shell/requests.js";
+import { post, withQuery } from "../shell/requests.js";
 import { lacks, offersChanges, onGroup, onTopic } from "../shell/rights.js";
 import { links, navigate } from "../shell/route.js";
 import { Trend } from "./group-columns.js";
 import { MemberName, Members, memberName } from "./group-members.js";
+import { groupPath, KafkaTag } from "./group-name.js";
 import { resetGroup } from "./reset-group.js";
 
 const POLL_MS = 2_000;
 const PAGE = 100;
+const FILTER_LENGTH_MAX = 200;
 const DELAY = [{ name: "Behind", series: "lag_ms" }];
 const LAG = [{ name: "Unprocessed", series: "lag_records" }];
 
-export function GroupPage({ name }: { readonly name: string }) {
-  const description = usePolled<GroupDescription>(pathOf("groups", name), POLL_MS);
+export function GroupPage({ name, kafka = false }: { readonly name: string; readonly kafka?: boolean }) {
+  const description = usePolled<GroupDescription>(groupPath({ group: name, kafka }), POLL_MS);
   // The list has the trend and the stalled partition. Its filter selects by a part of the name.
-  const list = usePolled<StatisticsPage<GroupStatistics>>(withQuery("/groups", { contains: name, pageSize: 1000 }), POLL_MS);
-  const statistics = list.answer?.items.find(({ group }) => group === name);
-  const problems = cluster.value.answer?.problems.filter(({ group }) => group === name) ?? [];
+  const list = usePolled<StatisticsPage<GroupStatistics>>(withQuery("/groups", { contains: name.slice(0, FILTER_LENGTH_MAX), pageSize: 1000 }), POLL_MS);
+  const isThis = (other: Pick<Problem, "group" | "kafka">): boolean => other.group === name && (other.kafka ?? false) === kafka;
+  const statistics = list.answer?.items.find(isThis);
+  const problems = cluster.value.answer?.problems.filter(isThis) ?? [];
+  const subject = kafka ? { kafkaGroup: name } : { group: name };
   const { answer } = description;
   return (
     <Page
@@ -45,14 +51,15 @@ export function GroupPage({ name }: { readonly name: string }) {
       above={{ href: "/groups", text: "Consumer groups" }}
       actions={offersChanges() && answer !== undefined && <Actions group={answer} stalled={statistics?.stalled} />}
     >
+      {answer?.kafka !== undefined && <KafkaDetails {...answer.kafka} />}
       {statistics?.stalled !== undefined && <Stalled stalled={statistics.stalled} members={answer?.memberList ?? []} />}
       {statistics?.stalled === undefined && <Problems problems={problems} isLinked={false} />}
       <Loaded polled={list} rows={2}>
         {() => statistics !== undefined && <GroupFigures group={statistics} />}
       </Loaded>
       <div class="columns">
-        <HistoryChart title="Time behind" subject={{ group: name }} lines={DELAY} format={formatDuration} height={160} least={1_000} hasRange={false} />
-        <HistoryChart title="Unprocessed records" subject={{ group: name }} lines={LAG} format={formatAbout} height={160} least={10} />
+        <HistoryChart title="Time behind" subject={subject} lines={DELAY} format={formatDuration} height={160} least={1_000} hasRange={false} />
+        <HistoryChart title="Unprocessed records" subject={subject} lines={LAG} format={formatAbout} height={160} least={10} />
       </div>
       <Loaded polled={description}>
         {({ partitions, memberList }) => (
@@ -65,6 +72,14 @@ export function GroupPage({ name }: { readonly name: string }) {
     </Page>
   );
 }
+
+const KafkaDetails = ({ protocol, protocolType, assignor }: KafkaGroupDetails) => (
+  <p class="muted">
+    <KafkaTag /> Protocol {protocol}
+    {protocolType !== "" && protocolType !== "consumer" && `, type ${protocolType}`}
+    {assignor !== "" && `, assignor ${assignor}`}
+  </p>
+);
 
 /** Where the group is stuck: since when, on which record, and whose work it is. */
 function Stalled({
@@ -138,7 +153,7 @@ function Actions({ group, stalled }: { readonly group: GroupDescription; readonl
             action: "Delete the group",
             isDangerous: true,
             run: async () => {
-              await post(`${pathOf("groups", name)}/delete`);
+              await post(groupPath({ group: name, kafka: group.kafka !== undefined }, "delete"));
               navigate("/groups");
             },
           })
@@ -169,7 +184,7 @@ function Partitions({
     { title: "Partition", cell: ({ topic, partition }) => `${topic} / ${partition}` },
     { title: "Behind", numeric: true, main: true, cell: ({ lag, lagMs }) => (lag === 0 ? "up to date" : formatDuration(lagMs)) },
     { title: "Unprocessed", numeric: true, cell: ({ lag }) => formatCount(lag) },
-    { title: "Next offset", numeric: true, cell: ({ committed, error }) => committed ?? (error === undefined ? "start" : UNKNOWN) },
+    { title: "Next offset", numeric: true, cell: ({ committed, lag }) => committed ?? (lag === undefined ? UNKNOWN : "start") },
     { title: "Last commit", numeric: true, cell: ({ committedMs }) => (committedMs === undefined ? UNKNOWN : `${formatDuration(now - committedMs)} ago`) },
     { title: "Member", cell: ({ owner }) => <Owner member={owner === undefined ? undefined : owners.get(owner)} /> },
   ];

@@ -4,9 +4,10 @@ import { PagedTable } from "../parts/paged-table.js";
 import type { Column } from "../parts/table.js";
 import { links } from "../shell/route.js";
 import { behindColumn, lagColumn, membersColumn, processedColumn, trendColumn } from "./group-columns.js";
+import { GroupName, groupKey } from "./group-name.js";
 
 const COLUMNS: readonly Column<GroupStatistics>[] = [
-  { title: "Consumer group", order: "name", cell: ({ group }) => group },
+  { title: "Consumer group", order: "name", cell: (group) => <GroupName {...group} /> },
   { ...behindColumn, main: true },
   lagColumn,
   trendColumn,
@@ -30,8 +31,8 @@ export const Groups = () => (
       path="/groups"
       thing="consumer group"
       columns={COLUMNS}
-      keyOf={({ group }) => group}
-      href={({ group }) => links.group(group)}
+      keyOf={groupKey}
+      href={links.group}
       orderDefault="lagTime"
       empty={
         <div class="empty">

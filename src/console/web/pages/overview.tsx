@@ -14,6 +14,7 @@ import { usePolled } from "../shell/polled.js";
 import { DESCRIBE_CLUSTER, lacks, reasonOf } from "../shell/rights.js";
 import { links } from "../shell/route.js";
 import { behindColumn, trendColumn } from "./group-columns.js";
+import { GroupName, groupKey } from "./group-name.js";
 import { NoTopics } from "./topics.js";
 
 const POLL_MS = 2_000;
@@ -121,16 +122,16 @@ const BUSIEST: readonly Column<TopicStatistics>[] = [
   { title: "In and out", numeric: true, main: true, cell: ({ traffic }) => formatByteRate(traffic && traffic.bytesIn + traffic.bytesOut) },
 ];
 const LARGEST: readonly Column<TopicStatistics>[] = [TOPIC, { title: "Size", numeric: true, main: true, cell: ({ logBytes }) => formatBytes(logBytes) }];
-const SLOWEST: readonly Column<GroupStatistics>[] = [{ title: "Group", cell: ({ group }) => group }, { ...behindColumn, main: true }, trendColumn];
+const SLOWEST: readonly Column<GroupStatistics>[] = [{ title: "Group", cell: (group) => <GroupName {...group} /> }, { ...behindColumn, main: true }, trendColumn];
 
 const topicName = ({ topic }: TopicStatistics): string => topic;
-const groupName = ({ group }: GroupStatistics): string => group;
+const topicLink = ({ topic }: TopicStatistics): string => links.topic(topic);
 
 const Lists = () => (
   <div class="columns lists">
-    <First title="Slowest consumer groups" all="/groups?order=lagTime" columns={SLOWEST} nameOf={groupName} linkOf={links.group} />
-    <First title="Busiest topics" all="/topics?order=traffic" columns={BUSIEST} nameOf={topicName} linkOf={links.topic} />
-    <First title="Largest topics" all="/topics?order=size" columns={LARGEST} nameOf={topicName} linkOf={links.topic} />
+    <First title="Slowest consumer groups" all="/groups?order=lagTime" columns={SLOWEST} nameOf={groupKey} linkOf={links.group} />
+    <First title="Busiest topics" all="/topics?order=traffic" columns={BUSIEST} nameOf={topicName} linkOf={topicLink} />
+    <First title="Largest topics" all="/topics?order=size" columns={LARGEST} nameOf={topicName} linkOf={topicLink} />
   </div>
 );
 
@@ -140,7 +141,7 @@ interface FirstProps<Item> {
   readonly all: string;
   readonly columns: readonly Column<Item>[];
   readonly nameOf: (item: Item) => string;
-  readonly linkOf: (name: string) => string;
+  readonly linkOf: (item: Item) => string;
 }
 
 /** The first rows of a longer list. */
@@ -157,7 +158,7 @@ function First<Item>({ title, all, columns, nameOf, linkOf }: FirstProps<Item>) 
           items.length === 0 ? (
             <p class="empty">None yet</p>
           ) : (
-            <Table label={title} rows={items} keyOf={nameOf} href={(item) => linkOf(nameOf(item))} columns={columns} />
+            <Table label={title} rows={items} keyOf={nameOf} href={linkOf} columns={columns} />
           )
         }
       </Loaded>

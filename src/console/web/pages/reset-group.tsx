@@ -6,9 +6,10 @@ import { ActionRow } from "../parts/confirm.js";
 import { Dialog, openDialog } from "../parts/dialog.js";
 import { Table } from "../parts/table.js";
 import { toast } from "../parts/toast.js";
-import { messageOf, pathOf, post } from "../shell/requests.js";
+import { messageOf, post } from "../shell/requests.js";
 import { lacks, onTopic } from "../shell/rights.js";
 import { MemberName } from "./group-members.js";
+import { groupPath } from "./group-name.js";
 
 type Target = "earliest" | "latest" | "time" | "offset" | "skip";
 
@@ -59,14 +60,14 @@ function positionOf(target: Target | undefined, at: string): ResetRequest["to"] 
 }
 
 /** Moves the offsets of a group. Nothing is selected at first, and a preview must be seen before the change. */
-function ResetGroup({ group: { name, partitions }, stalled }: { readonly group: GroupDescription; readonly stalled: StalledPartition | undefined }) {
+function ResetGroup({ group: { name, kafka, partitions }, stalled }: { readonly group: GroupDescription; readonly stalled: StalledPartition | undefined }) {
   const all = [...new Set(partitions.map(({ topic }) => topic))].filter((topic) => !lacks(onTopic("read", topic)));
   const topics = useSignal<readonly string[]>(all.length === 1 ? all : []);
   const target = useSignal<Target | undefined>(undefined);
   const at = useSignal("");
   const preview = useSignal<ResetAnswer | undefined>(undefined);
   const error = useSignal<string | undefined>(undefined);
-  const path = `${pathOf("groups", name)}/reset`;
+  const path = groupPath({ group: name, kafka: kafka !== undefined }, "reset");
   const to = positionOf(target.value, at.value);
   const isSkip = target.value === "skip" && stalled !== undefined;
   const reset = isSkip ? { topics: [stalled.topic], partition: stalled.partition, to: { offset: stalled.offset + 1 } } : { topics: topics.value, to };

@@ -15,6 +15,7 @@ import { pathOf, post, withQuery } from "../shell/requests.js";
 import { lacks, onTopic } from "../shell/rights.js";
 import { links, navigate } from "../shell/route.js";
 import { behindColumn, lagColumn, membersColumn, processedColumn, trendColumn } from "./group-columns.js";
+import { GroupName, groupKey } from "./group-name.js";
 import { Partitions } from "./partitions.js";
 import { QueuesOfTopic } from "./queues.js";
 import { Schedules } from "./schedules.js";
@@ -133,10 +134,10 @@ function Readers({ topic }: { readonly topic: string }) {
               <Table
                 label="Consumer groups that read the topic"
                 rows={items}
-                keyOf={({ group }) => group}
-                href={({ group }) => links.group(group)}
+                keyOf={groupKey}
+                href={links.group}
                 columns={[
-                  { title: "Consumer group", cell: ({ group }) => group },
+                  { title: "Consumer group", cell: (group) => <GroupName {...group} /> },
                   { ...behindColumn, main: true },
                   lagColumn,
                   trendColumn,

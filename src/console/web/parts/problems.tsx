@@ -5,9 +5,9 @@ import { zone } from "../shell/preferences.js";
 import { links } from "../shell/route.js";
 import { Mark } from "./mark.js";
 
-function linkOf({ kind, group, topic, nodeId }: Problem): string {
+function linkOf({ kind, group, kafka, topic, nodeId }: Problem): string {
   if (kind.startsWith("QUEUE_") && topic !== undefined && group !== undefined) return links.queue(topic, group);
-  if (group !== undefined) return links.group(group);
+  if (group !== undefined) return links.group({ group, kafka });
   if (topic !== undefined) return links.topic(topic);
   return nodeId === undefined ? "/brokers" : links.broker(nodeId);
 }
@@ -16,7 +16,7 @@ function linkOf({ kind, group, topic, nodeId }: Problem): string {
 export const Problems = ({ problems, isLinked = true }: { readonly problems: readonly Problem[]; readonly isLinked?: boolean }) => (
   <ul class="problems">
     {problems.map((problem) => (
-      <li key={`${problem.kind} ${problem.nodeId} ${problem.topic} ${problem.group}`}>
+      <li key={`${problem.kind} ${problem.nodeId} ${problem.topic} ${problem.kafka} ${problem.group}`}>
         {isLinked ? (
           <a href={linkOf(problem)} data-row="">
             <Body problem={problem} />

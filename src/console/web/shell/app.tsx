@@ -70,8 +70,9 @@ function needsOf([view = "", name, part]: Route["segments"]): readonly Permissio
   return view === "transactions" || view === "brokers" ? [DESCRIBE_CLUSTER] : [];
 }
 
-function View({ route: { segments } }: { readonly route: Route }) {
+function View({ route: { segments, query } }: { readonly route: Route }) {
   const [view = "", name, part] = segments;
+  const kafkaGroup = query.get("kafka");
   const missing = needsOf(segments).find(lacks);
   if (missing !== undefined) {
     return (
@@ -85,7 +86,7 @@ function View({ route: { segments } }: { readonly route: Route }) {
   if (view === "queues" && name !== undefined && part !== undefined) return <QueuePage key={`${name} ${part}`} topic={name} group={part} />;
   if (view === "" || view === "login") return <Overview />;
   if (view === "topics") return <Topics />;
-  if (view === "groups") return <Groups />;
+  if (view === "groups") return kafkaGroup === null ? <Groups /> : <GroupPage key={`kafka ${kafkaGroup}`} name={kafkaGroup} kafka />;
   if (view === "queues") return <Queues />;
   if (view === "transactions") return <Transactions />;
   if (view === "brokers") return <Brokers />;

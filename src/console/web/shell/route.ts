@@ -41,7 +41,9 @@ export const links = {
   records: (topic: string): string => pathOf("topics", topic, "records"),
   record: (topic: string, partition: number, offset: number): string =>
     withQuery(pathOf("topics", topic, "records"), { partition, from: `offset:${offset}`, open: `${partition}:${offset}` }),
-  group: (group: string): string => pathOf("groups", group),
+  /** The name of a Kafka group is a parameter, because it can be `..` or empty. */
+  group: ({ group, kafka }: { readonly group: string; readonly kafka?: boolean | undefined }): string =>
+    kafka ? `/groups?${new URLSearchParams({ kafka: group })}` : pathOf("groups", group),
   queue: (topic: string, group: string): string => pathOf("queues", topic, group),
   broker: (nodeId: number): string => withQuery("/brokers", { broker: nodeId }),
 };

@@ -1,7 +1,7 @@
-import type { ReplicaSetId } from "../../base/ids.js";
-import type { PartitionInfo } from "../../cluster/view.js";
-import { assign, type MemberClass } from "../groups/assignment.js";
-import type { Sliced } from "../groups/sliced.js";
+import type { ReplicaSetId } from "../../../base/ids.js";
+import type { PartitionInfo } from "../../../cluster/view.js";
+import { assign, type MemberClass } from "../../groups/assignment.js";
+import type { Sliced } from "../../groups/sliced.js";
 import { type Assignor, AWAY, type ConsumerGroup, type Member, matchKey, subscriptionOf, type TopicShape } from "./consumer-group.js";
 import { intersection, isSameSet, isSubset, type PartitionSet, partitionSet } from "./partition-set.js";
 

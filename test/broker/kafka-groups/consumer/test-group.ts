@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
-import { replicaSetId } from "../../../src/base/ids.js";
-import type { Sliced } from "../../../src/broker/groups/sliced.js";
-import { applyChange, type ConsumerChange, changeBetween } from "../../../src/broker/kafka-consumers/consumer-change.js";
-import { type ConsumerGroup, EMPTY_GROUP, type Profile } from "../../../src/broker/kafka-consumers/consumer-group.js";
-import { type Accepted, heartbeat, type Refusal, removeMembers } from "../../../src/broker/kafka-consumers/heartbeat.js";
-import type { PartitionSet } from "../../../src/broker/kafka-consumers/partition-set.js";
-import type { AssignedTopic } from "../../../src/broker/kafka-consumers/retarget.js";
+import { replicaSetId } from "../../../../src/base/ids.js";
+import type { Sliced } from "../../../../src/broker/groups/sliced.js";
+import { changeOf, groupFrom } from "../../../../src/broker/kafka-groups/consumer/stored-form.js";
+import type { Refusal } from "../../../../src/broker/kafka-groups/kafka-groups-port.js";
+import { StoredGroups } from "../../../../src/broker/kafka-groups/stored-groups.js";
+import { type ConsumerGroup, EMPTY_GROUP, type Profile } from "../../../../src/broker/kafka-groups/consumer/consumer-group.js";
+import { type Accepted, heartbeat, removeMembers } from "../../../../src/broker/kafka-groups/consumer/heartbeat.js";
+import type { PartitionSet } from "../../../../src/broker/kafka-groups/consumer/partition-set.js";
+import type { AssignedTopic } from "../../../../src/broker/kafka-groups/consumer/retarget.js";
 
 export function finish<T>(sliced: Sliced<T>): T {
   for (;;) {
@@ -18,13 +20,12 @@ export interface Beat extends Partial<Profile> {
   readonly owned?: PartitionSet | undefined;
 }
 
-const stored = (change: ConsumerChange): ConsumerChange => JSON.parse(JSON.stringify(change)) as ConsumerChange;
-
-/** A group whose every change passes through its stored form. A pattern is a prefix here, and only `root` sees topics that begin with `secret`. */
+/** A group that stores every change. A pattern is a prefix here, and only `root` sees topics that begin with `secret`. */
 export class TestGroup {
   state: ConsumerGroup = EMPTY_GROUP;
   readonly topics = new Map<string, AssignedTopic>();
   readonly #view = { topic: (name: string) => this.topics.get(name) };
+  readonly #stored = new StoredGroups();
   #ids = 0;
 
   /** Creates or grows a topic. */
@@ -59,21 +60,23 @@ export class TestGroup {
 
   refusal(memberId: string, epoch: number, beat: Beat = {}): string | undefined {
     const outcome = this.send(memberId, epoch, beat);
-    return "refused" in outcome ? outcome.refused : undefined;
+    return "refusal" in outcome ? outcome.refusal : undefined;
   }
 
   remove(memberId: string): void {
     this.#store(finish(removeMembers(this.state, [memberId], this.#view)));
   }
 
-  /** Replaces the state with its snapshot. */
+  /** Continues with the stored state, like a new coordinator. */
   restart(): void {
-    this.state = applyChange(EMPTY_GROUP, stored(changeBetween(EMPTY_GROUP, this.state)));
+    const membership = this.#stored.groups.get("g")?.membership;
+    const loaded = membership === undefined ? EMPTY_GROUP : groupFrom(membership);
+    assert.deepEqual(loaded, this.state);
+    this.state = loaded;
   }
 
   #store(next: ConsumerGroup): void {
-    if (next === this.state) return;
-    this.state = applyChange(this.state, stored(changeBetween(this.state, next)));
-    assert.deepEqual(this.state, next);
+    if (next !== this.state) this.#stored.step({ kind: "members", group: "g", type: "consumer", nowMs: 0, ...changeOf(this.state, next) }, 1);
+    this.state = next;
   }
 }

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AWAY, LEAVE, NO_HOLDING } from "../../../src/broker/kafka-consumers/consumer-group.js";
-import { type Accepted, mayCommit } from "../../../src/broker/kafka-consumers/heartbeat.js";
-import { MemberDeadlines } from "../../../src/broker/kafka-consumers/member-deadlines.js";
+import { AWAY, LEAVE, NO_HOLDING } from "../../../../src/broker/kafka-groups/consumer/consumer-group.js";
+import { type Accepted, mayCommit } from "../../../../src/broker/kafka-groups/consumer/heartbeat.js";
+import { MemberDeadlines } from "../../../../src/broker/kafka-groups/consumer/member-deadlines.js";
 import { TestGroup } from "./test-group.js";
 
 const answer = ({ epoch, assigned }: Accepted): unknown[] => [epoch, assigned];
@@ -39,20 +39,20 @@ test("a member that missed answers continues with its former epoch, unless it cl
   group.join("c", { topics: [] });
   assert.deepEqual(answer(group.beat("a", 1, { owned: { t: [0] } })), [3, { t: [0] }]);
   assert.deepEqual(answer(group.beat("a", 1, { owned: { t: [0] } })), [3, { t: [0] }]);
-  assert.equal(group.refusal("a", 1, { owned: { t: [0, 1] } }), "fencedEpoch");
-  assert.equal(group.refusal("a", 1), "fencedEpoch");
-  assert.equal(group.refusal("a", 4, { owned: {} }), "fencedEpoch");
-  assert.equal(group.refusal("stranger", 3), "unknownMember");
+  assert.equal(group.refusal("a", 1, { owned: { t: [0, 1] } }), "FENCED_MEMBER_EPOCH");
+  assert.equal(group.refusal("a", 1), "FENCED_MEMBER_EPOCH");
+  assert.equal(group.refusal("a", 4, { owned: {} }), "FENCED_MEMBER_EPOCH");
+  assert.equal(group.refusal("stranger", 3), "UNKNOWN_MEMBER_ID");
 });
 
 test("a static member returns to its partitions without a new epoch, and fences its former instance", () => {
   const group = new TestGroup().setTopic("t", 2);
   group.join("a", { instanceId: "i" });
-  assert.equal(group.refusal("a2", 0, { instanceId: "i", owned: {} }), "unreleasedInstance");
+  assert.equal(group.refusal("a2", 0, { instanceId: "i", owned: {} }), "UNRELEASED_INSTANCE_ID");
   assert.deepEqual(answer(group.beat("a", AWAY, { instanceId: "i" })), [AWAY, undefined]);
   assert.deepEqual(answer(group.join("a2", { instanceId: "i" })), [1, { t: [0, 1] }]);
-  assert.equal(group.refusal("a", 1, { instanceId: "i" }), "fencedInstance");
-  assert.equal(group.refusal("a", LEAVE, { instanceId: "i" }), "fencedInstance");
+  assert.equal(group.refusal("a", 1, { instanceId: "i" }), "FENCED_INSTANCE_ID");
+  assert.equal(group.refusal("a", LEAVE, { instanceId: "i" }), "FENCED_INSTANCE_ID");
   assert.deepEqual([...group.state.members.keys()], ["a2"]);
 });
 

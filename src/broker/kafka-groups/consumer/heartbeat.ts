@@ -1,6 +1,7 @@
 /** Decides what a heartbeat does to a group. The functions here change nothing: they return the next state. */
-import { limits } from "../../base/limits.js";
-import type { Sliced } from "../groups/sliced.js";
+import { kafkaGroupLimits } from "../../../base/limits.js";
+import type { Sliced } from "../../groups/sliced.js";
+import type { Refusal } from "../kafka-groups-port.js";
 import {
   AWAY,
   type ConsumerGroup,
@@ -28,11 +29,6 @@ export interface Heartbeat extends Claim {
   match(pattern: string): Sliced<readonly string[]>;
 }
 
-export interface Refusal {
-  readonly refused: "unknownMember" | "fencedEpoch" | "fencedInstance" | "unreleasedInstance" | "groupFull" | "invalid";
-  readonly message: string;
-}
-
 export interface Accepted {
   /** The same object as before if the heartbeat changes nothing. */
   readonly group: ConsumerGroup;
@@ -58,7 +54,7 @@ const NO_PROFILE: Profile = {
 export function* heartbeat(before: ConsumerGroup, request: Heartbeat, view: Topics): Sliced<Accepted | Refusal> {
   const { memberId, epoch } = request;
   const admitted = epoch === JOIN ? join(before, request) : recognize(before, request);
-  if ("refused" in admitted) return admitted;
+  if ("refusal" in admitted) return admitted;
   if (epoch === LEAVE || epoch === AWAY) return { group: yield* leave(before, request, view), epoch, assigned: undefined, isWaiting: false };
   const subscribed = yield* subscribe(admitted, request);
   const isOutdated = subscribed.isChanged || !admitted.members.has(memberId) || hasChangedTopics(subscribed.group, memberId, view);
@@ -97,16 +93,16 @@ function instanceOf({ members }: ConsumerGroup, instanceId: string): readonly [m
 function join(group: ConsumerGroup, { memberId, profile: { instanceId = "" } }: Heartbeat): ConsumerGroup | Refusal {
   const known = group.members.get(memberId);
   if (known !== undefined && known.profile.instanceId !== instanceId)
-    return { refused: "invalid", message: `member ${memberId} has joined with another instance id; use a new member id` };
+    return { refusal: "INVALID_REQUEST", message: `member ${memberId} has joined with another instance id; use a new member id` };
   const [formerId, former] = instanceOf(group, instanceId) ?? [];
   if (formerId === undefined || former === undefined) {
-    if (known !== undefined || group.members.size < limits.membersPerGroup) return group;
-    return { refused: "groupFull", message: `the group has ${group.members.size} members, which is the limit; use several groups` };
+    if (known !== undefined || group.members.size < kafkaGroupLimits.membersPerGroup) return group;
+    return { refusal: "GROUP_MAX_SIZE_REACHED", message: `the group has ${group.members.size} members, which is the limit; use several groups` };
   }
   if (former.holding.epoch === AWAY) return withMember(withoutMembers(group, [formerId]), memberId, former);
   if (formerId === memberId) return group;
   return {
-    refused: "unreleasedInstance",
+    refusal: "UNRELEASED_INSTANCE_ID",
     message: `instance id ${instanceId} belongs to member ${formerId}; close that consumer, or wait until its session has expired`,
   };
 }
@@ -116,14 +112,14 @@ function recognize(group: ConsumerGroup, { memberId, epoch, owned, profile: { in
   const member = group.members.get(memberId);
   if (member === undefined || (instanceId !== "" && member.profile.instanceId !== instanceId)) {
     const [otherId] = instanceOf(group, instanceId) ?? [];
-    if (otherId !== undefined) return { refused: "fencedInstance", message: `instance id ${instanceId} now belongs to member ${otherId}` };
-    return { refused: "unknownMember", message: `${memberId} is not a member of the group; join again` };
+    if (otherId !== undefined) return { refusal: "FENCED_INSTANCE_ID", message: `instance id ${instanceId} now belongs to member ${otherId}` };
+    return { refusal: "UNKNOWN_MEMBER_ID", message: `${memberId} is not a member of the group; join again` };
   }
   const { holding } = member;
   if (epoch === LEAVE || epoch === AWAY || epoch === holding.epoch) return group;
   const hasMissedAnswer = epoch === holding.previousEpoch && owned !== undefined && isSubset(owned, union([holding.assigned, holding.revoked]));
   if (hasMissedAnswer) return group;
-  return { refused: "fencedEpoch", message: `the member's epoch is ${holding.epoch}, not ${epoch}; give up all partitions and join again` };
+  return { refusal: "FENCED_MEMBER_EPOCH", message: `the member's epoch is ${holding.epoch}, not ${epoch}; give up all partitions and join again` };
 }
 
 function* leave(group: ConsumerGroup, { memberId, epoch }: Heartbeat, view: Topics): Sliced<ConsumerGroup> {

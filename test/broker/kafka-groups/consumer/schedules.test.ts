@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { AWAY, LEAVE, type Profile } from "../../../src/broker/kafka-consumers/consumer-group.js";
+import { AWAY, LEAVE, type Profile } from "../../../../src/broker/kafka-groups/consumer/consumer-group.js";
 import {
   difference,
   intersection,
@@ -12,7 +12,7 @@ import {
   type PartitionSet,
   partitionSet,
   union,
-} from "../../../src/broker/kafka-consumers/partition-set.js";
+} from "../../../../src/broker/kafka-groups/consumer/partition-set.js";
 import { TestGroup } from "./test-group.js";
 
 const TOPICS = ["ta", "tb", "u"];
@@ -46,7 +46,7 @@ class Consumer {
     const outcome = this.#group.send(this.memberId, this.#epoch, { ...(sendsAll && this.profile), owned: sendsAll || this.#hasNews ? this.owned : undefined });
     this.#hasNews = false;
     this.#sendsAll = isAnswerLost;
-    if ("refused" in outcome) assert.fail(outcome.message);
+    if ("refusal" in outcome) assert.fail(outcome.message);
     if (isAnswerLost) return;
     this.#epoch = outcome.epoch;
     if (outcome.assigned === undefined || isSameSet(outcome.assigned, this.#told)) return;

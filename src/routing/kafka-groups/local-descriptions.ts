@@ -1,0 +1,103 @@
+/** What the coordinator of Kafka's groups tells operators, in the shapes of Quire's own groups. */
+import { QuireError } from "../../base/errors.js";
+import { KIB } from "../../base/limits.js";
+import { type InspectedGroup, inspectGroup, type OffsetProgress, ownersOf, partitionKey } from "../../broker/kafka-groups/inspect-group.js";
+import type { KafkaGroupCoordinator } from "../../broker/kafka-groups/kafka-group-coordinator.js";
+import type { KafkaMemberDescription } from "../../broker/kafka-groups/kafka-groups-port.js";
+import type { TopicPartition } from "../../cluster/view.js";
+import { type DescribedMember, type GroupPlace, type GroupSummary, lastPlace } from "../describe-group.js";
+import type { Routing } from "../routing.js";
+
+export interface ListedGroups {
+  /** Sorted by name. */
+  readonly groups: readonly GroupSummary[];
+  readonly hasMore: boolean;
+}
+
+/** A part of a group's description, without the lag. */
+export interface CoordinatedPart {
+  readonly summary: GroupSummary;
+  readonly members: readonly DescribedMember[];
+  readonly partitions: readonly (TopicPartition & { readonly memberId: string | undefined; readonly progress: OffsetProgress | undefined })[];
+  readonly generation: number;
+  readonly next: GroupPlace;
+}
+
+/** The lists of all coordinators fit into one message, and so does a part of a description, even if its texts are as long as possible. */
+const LIST_LENGTH_MAX = 64 * KIB;
+const PARTITIONS_MAX = 1_000;
+const TOPICS_LISTED_MAX = 100;
+
+export const kafkaGroupNotFound = (group: string): QuireError =>
+  new QuireError("GROUP_NOT_FOUND", `there is no Kafka group ${JSON.stringify(group)}; "quire group list" shows the existing ones`, { details: { group } });
+
+export function listLocally(routing: Routing, request: TopicPartition & { readonly prefix: string; readonly after: string | undefined }): ListedGroups {
+  const { prefix, after } = request;
+  const coordinator = routing.dataPlane.kafkaGroups.at(request);
+  const ids = coordinator.list().flatMap(({ groupId }) => (groupId.startsWith(prefix) && (after === undefined || groupId > after) ? [groupId] : []));
+  const groups: GroupSummary[] = [];
+  let length = 0;
+  for (const groupId of ids.sort()) {
+    if (length > LIST_LENGTH_MAX) break;
+    const summary = summarize(routing, inspect(routing, coordinator, groupId));
+    const listed = { ...summary, topics: summary.topics.slice(0, TOPICS_LISTED_MAX) };
+    groups.push(listed);
+    length += JSON.stringify(listed).length;
+  }
+  return { groups, hasMore: groups.length < ids.length };
+}
+
+export function describeLocally(routing: Routing, { group: groupId, after }: { readonly group: string; readonly after: GroupPlace }): CoordinatedPart {
+  const group = inspect(routing, routing.dataPlane.kafkaGroups.of(groupId), groupId);
+  const summary = summarize(routing, group);
+  const members = group.members.toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1)).map(describeMember);
+  const all = summary.topics
+    .filter((topic) => topic >= after.topic)
+    .flatMap((topic) => routing.view.topic(topic)?.assignments.map(({ partition }) => ({ topic, partition })) ?? [])
+    .filter(({ topic, partition }) => topic !== after.topic || partition > after.partition);
+  const owners = ownersOf(group);
+  const offsets = new Map(group.offsets.map((offset) => [partitionKey(offset), offset]));
+  const partitions = all
+    .slice(0, PARTITIONS_MAX)
+    .map((at) => ({ ...at, memberId: owners.get(partitionKey(at))?.memberId, progress: offsets.get(partitionKey(at)) }));
+  const last = all.length > PARTITIONS_MAX ? all[PARTITIONS_MAX - 1] : undefined;
+  return {
+    summary,
+    members: members.filter(({ place = "" }) => place > after.memberId),
+    partitions,
+    generation: group.generation,
+    next: { ...lastPlace, ...last },
+  };
+}
+
+function inspect({ view, clock }: Routing, coordinator: KafkaGroupCoordinator, groupId: string): InspectedGroup {
+  const group = inspectGroup(coordinator, groupId, { view, nowMs: clock.monotonicMs() });
+  if (group === undefined) throw kafkaGroupNotFound(groupId);
+  return group;
+}
+
+function summarize({ view }: Routing, { groupId, state, type, protocolType, protocol, members, offsets }: InspectedGroup): GroupSummary {
+  const partitions = [...offsets, ...members.flatMap((member) => member.partitions)];
+  return {
+    name: groupId,
+    state: state === "Empty" ? "empty" : state === "Stable" ? "stable" : "reconciling",
+    members: members.length,
+    topics: [...new Set([...members.flatMap(({ topics }) => topics), ...partitions.map(({ topic }) => topic)])].sort(),
+    coordinator: view.self,
+    strategy: undefined,
+    kafka: { protocol: type, protocolType, assignor: protocol },
+  };
+}
+
+function describeMember(member: KafkaMemberDescription, at: number): DescribedMember {
+  const { memberId, instanceId, clientId, clientHost, topics, partitions, sessionTimeoutMs = 0, silentMs = 0 } = member;
+  return {
+    ...{ memberId, clientId, topics, sessionTimeoutMs },
+    place: String(at).padStart(6, "0"),
+    instanceId: instanceId ?? "",
+    address: clientHost,
+    pattern: "",
+    silentMs: Math.round(silentMs),
+    partitions: partitions.length,
+  };
+}
