@@ -15,6 +15,7 @@ const PRIMITIVES = {
   int16: ["int16", "number", "0"],
   int32: ["int32", "number", "0"],
   int64: ["int64", "number", "0"],
+  float64: ["float64", "number", "0"],
   uuid: ["uuid", "string", "ZERO_UUID"],
   string: ["string", "string", '""'],
   bytes: ["bytes", "Buffer", "NO_BYTES"],

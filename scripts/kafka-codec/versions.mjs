@@ -40,6 +40,7 @@ export const API_VERSIONS = {
   DeleteGroups: [0, 2],
   IncrementalAlterConfigs: [0, 1],
   OffsetDelete: [0, 0],
+  DescribeClientQuotas: [0, 1],
   DescribeUserScramCredentials: [0, 0],
   AlterUserScramCredentials: [0, 0],
   DescribeCluster: [0, 2],

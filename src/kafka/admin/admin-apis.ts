@@ -7,12 +7,14 @@ import { DeleteAcls } from "../protocol/generated/delete-acls.js";
 import { DeleteRecords } from "../protocol/generated/delete-records.js";
 import { DeleteTopics } from "../protocol/generated/delete-topics.js";
 import { DescribeAcls } from "../protocol/generated/describe-acls.js";
+import { DescribeClientQuotas } from "../protocol/generated/describe-client-quotas.js";
 import { DescribeConfigs } from "../protocol/generated/describe-configs.js";
 import { DescribeLogDirs } from "../protocol/generated/describe-log-dirs.js";
 import { DescribeUserScramCredentials } from "../protocol/generated/describe-user-scram-credentials.js";
 import { IncrementalAlterConfigs } from "../protocol/generated/incremental-alter-configs.js";
 import { type KafkaEdge, type ServedApi, serve } from "../server/api.js";
 import { createAcls, deleteAcls, describeAcls } from "./access/acl-requests.js";
+import { describeQuotas } from "./access/describe-quotas.js";
 import { alterScramCredentials, describeScramCredentials } from "./access/scram-requests.js";
 import { alterConfigs, incrementalAlterConfigs } from "./configs/alter-configs.js";
 import { describeConfigs } from "./configs/describe-configs.js";
@@ -35,5 +37,6 @@ export const adminApis = (edge: KafkaEdge): ServedApi[] => [
   serve(DeleteAcls, (request, call) => deleteAcls(edge, request, call)),
   serve(DescribeUserScramCredentials, (request, call) => describeScramCredentials(edge, request, call)),
   serve(AlterUserScramCredentials, (request, call) => alterScramCredentials(edge, request, call)),
+  serve(DescribeClientQuotas, (request, call) => describeQuotas(edge, request, call)),
   serve(DescribeLogDirs, (request, call) => describeLogDirs(edge, request, call)),
 ];

@@ -58,6 +58,10 @@ export class KafkaReader {
     return high === 0 ? low : Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, high * 2 ** 32 + low));
   }
 
+  float64(): number {
+    return this.#bytes.readDoubleBE(this.#take(8));
+  }
+
   /** Reads an unsigned integer of variable length, below 2^32. */
   uvarint(): number {
     let value = 0;

@@ -61,6 +61,10 @@ export class KafkaWriter {
     this.#at = chunk.writeUInt32BE(Math.floor(value - high * 2 ** 32), this.#at + 4);
   }
 
+  float64(value: number): void {
+    this.#at = this.#room(8).writeDoubleBE(value, this.#at);
+  }
+
   uvarint(value: number): void {
     const chunk = this.#room(5);
     let rest = value;

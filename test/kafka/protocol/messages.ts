@@ -26,6 +26,7 @@ const PRIMITIVES: Readonly<Record<string, fc.Arbitrary<unknown>>> = {
   int16: integer(16),
   int32: integer(32),
   int64: fc.maxSafeInteger(),
+  float64: fc.double({ noNaN: true }),
   uuid: fc.uuid(),
   string: fc.constantFrom("", "a", "orders", "größe 📦", "x".repeat(127)),
   bytes,

@@ -72,6 +72,8 @@ import { IncrementalAlterConfigs } from "../../../../src/kafka/protocol/generate
 import { IncrementalAlterConfigsClient } from "../../../../src/kafka/client/generated/incremental-alter-configs.js";
 import { OffsetDelete } from "../../../../src/kafka/protocol/generated/offset-delete.js";
 import { OffsetDeleteClient } from "../../../../src/kafka/client/generated/offset-delete.js";
+import { DescribeClientQuotas } from "../../../../src/kafka/protocol/generated/describe-client-quotas.js";
+import { DescribeClientQuotasClient } from "../../../../src/kafka/client/generated/describe-client-quotas.js";
 import { DescribeUserScramCredentials } from "../../../../src/kafka/protocol/generated/describe-user-scram-credentials.js";
 import { DescribeUserScramCredentialsClient } from "../../../../src/kafka/client/generated/describe-user-scram-credentials.js";
 import { AlterUserScramCredentials } from "../../../../src/kafka/protocol/generated/alter-user-scram-credentials.js";
@@ -119,6 +121,7 @@ export const ALL_CODECS: readonly { broker: ApiCodec<object, object>; client: Cl
   { broker: DeleteGroups, client: DeleteGroupsClient },
   { broker: IncrementalAlterConfigs, client: IncrementalAlterConfigsClient },
   { broker: OffsetDelete, client: OffsetDeleteClient },
+  { broker: DescribeClientQuotas, client: DescribeClientQuotasClient },
   { broker: DescribeUserScramCredentials, client: DescribeUserScramCredentialsClient },
   { broker: AlterUserScramCredentials, client: AlterUserScramCredentialsClient },
   { broker: DescribeCluster, client: DescribeClusterClient },
