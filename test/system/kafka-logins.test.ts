@@ -4,6 +4,8 @@ import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import kafkajs, { type SASLOptions } from "kafkajs";
 import type { Quire } from "../../src/client/index.js";
+import { EndTxnClient } from "../../src/kafka/client/generated/end-txn.js";
+import { InitProducerIdClient } from "../../src/kafka/client/generated/init-producer-id.js";
 import { MetadataClient } from "../../src/kafka/client/generated/metadata.js";
 import { SaslAuthenticateClient } from "../../src/kafka/client/generated/sasl-authenticate.js";
 import { SaslHandshakeClient } from "../../src/kafka/client/generated/sasl-handshake.js";
@@ -61,6 +63,19 @@ test("a user logs in with each mechanism, and sees only the topics that its rule
     { mechanism: "oauthbearer", oauthBearerProvider: async () => ({ value: secret }) },
   ];
   for (const sasl of mechanisms) assert.deepEqual(await topicsFor(sasl), ["orders"]);
+});
+
+test("a transactional id needs the permission to write on the producer of that name, and idempotence needs none", async () => {
+  using connection = await open();
+  await logIn(connection, "ada", PASSWORD);
+  const init = async (transactionalId: string | null) =>
+    (await connection.send(InitProducerIdClient, 4, { transactionalId, transactionTimeoutMs: 1_000 })).errorCode;
+  const ended = await connection.send(EndTxnClient, 3, { transactionalId: "Payroll", producerId: 1, producerEpoch: 0, committed: true });
+  const denied = ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+  assert.deepEqual([await init("Payroll"), ended.errorCode], [denied, denied]);
+  await until(async () => (await init(null)) === ErrorCode.NONE);
+  await admin.security.changeRules({ add: [{ principal: "user:ada", deny: false, operation: "write", resource: "producer", name: "Pay*" }] });
+  await until(async () => (await init("Payroll")) !== denied);
 });
 
 test("both passwords of a rotation work with SCRAM", async () => {
