@@ -78,21 +78,33 @@ test("consumers of kafkajs share a topic and survive the death of their coordina
   const groupId = "Billing team";
   const producer = kafka.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner, retry });
   const admin = kafka.admin({ retry });
-  const consumers: Consumer[] = [0, 1].map(() => kafka.consumer({ groupId, heartbeatInterval: 200, maxWaitTimeInMs: 100, retry }));
-  t.after(() => Promise.allSettled([producer, admin, ...consumers].map((client) => client.disconnect())));
+  // kafkajs looks for another coordinator only when its retries are used up. It then restarts as a new member, even while it is being stopped.
+  let isRunning = true;
+  const restarting = { ...retry, retries: 2, restartOnFailure: async () => isRunning };
+  const options = { groupId, sessionTimeout: 2_000, heartbeatInterval: 200, maxWaitTimeInMs: 100, retry: restarting };
+  const consumers: Consumer[] = [kafka.consumer(options), kafka.consumer(options)];
+  const stop = (clients: readonly { disconnect(): Promise<void> }[]): Promise<unknown> => {
+    isRunning = false;
+    return Promise.allSettled(clients.map((client) => client.disconnect()));
+  };
+  t.after(() => stop([producer, admin, ...consumers]));
   const received = new Set<string>();
   const shares = [0, 0];
+  const isShared = (): boolean => shares.every((count) => count === PARTITIONS / 2);
   await Promise.all(
     consumers.map(async (consumer, at) => {
       consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => {
         shares[at] = payload.memberAssignment[TOPIC]?.length ?? 0;
+      });
+      consumer.on(consumer.events.STOP, () => {
+        shares[at] = 0;
       });
       await consumer.connect();
       await consumer.subscribe({ topic: TOPIC, fromBeginning: true });
       await consumer.run({ eachMessage: async ({ message }) => void received.add(String(message.value)) });
     }),
   );
-  await Promise.all([producer.connect(), admin.connect(), until(() => shares.every((count) => count === PARTITIONS / 2))]);
+  await Promise.all([producer.connect(), admin.connect(), until(isShared)]);
   const sendAndCommit = async (round: number): Promise<void> => {
     const messages = Array.from({ length: PARTITIONS }, (_, partition) => ({ partition, value: `${round}/${partition}` }));
     await producer.send({ topic: TOPIC, messages });
@@ -127,7 +139,8 @@ test("consumers of kafkajs share a topic and survive the death of their coordina
   assert.equal(String((await ask(other, (to) => to.send(SyncGroupClient, 5, member))).assignment), "tasks");
   await sendAndCommit(2);
 
-  await Promise.all(consumers.map((consumer) => consumer.disconnect()));
+  await until(isShared);
+  await stop(consumers);
   await until(async () => (await admin.describeGroups([groupId])).groups[0]?.state === "Empty");
   await admin.deleteGroups([groupId]);
   assert.deepEqual((await ask(groupId, (to) => to.send(OffsetFetchClient, 7, { groupId, topics: null }))).topics, []);

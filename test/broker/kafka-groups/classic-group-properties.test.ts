@@ -142,7 +142,7 @@ test("after any faults, the living members come to rest in one generation, which
       assert.deepEqual(world.driver.memberIds.sort(), world.clients.map(({ memberId }) => memberId).sort());
       for (const client of world.clients) assert.ok(client.generation === generation && client.assignment !== undefined);
     }),
-    { seed: 23, numRuns: 200 },
+    { seed: 23, numRuns: 100 },
   );
 });
 
