@@ -88,8 +88,19 @@ async function consumeWithKafka(topic: string, count: number): Promise<Plain[]> 
 }
 
 const MANY_HEADERS = Array.from({ length: 150 }, (_, at) => [`h${at}`, `${at}`] as const);
+/** kafkajs cannot write a header whose value is null. */
 const samplesFrom = (offset: number): Plain[] => [
-  [offset, "key", "value", 5_000, [["twice", "1"], ["twice", ""], ["größe", null]]],
+  [
+    offset,
+    "key",
+    "value",
+    5_000,
+    [
+      ["twice", "1"],
+      ["twice", ""],
+      ["größe", "3"],
+    ],
+  ],
   [offset + 1, null, "", 4_000, []],
   [offset + 2, "", null, -1, MANY_HEADERS],
 ];
@@ -99,7 +110,7 @@ function sendWithKafka(topic: string, records: readonly Plain[], compression: nu
     key,
     value,
     timestamp: `${timestampMs}`,
-    headers: Object.fromEntries(headers.map(([name]) => [name, headers.filter(([other]) => other === name).map(([, each]) => each as string)])),
+    headers: Object.fromEntries(headers.map(([name]) => [name, headers.filter(([other]) => other === name).map(([, each]) => each ?? "")])),
   }));
   return producer.send({ topic, messages, compression });
 }
@@ -147,14 +158,16 @@ test("a Kafka consumer reads the records of both kinds of client, also compresse
 });
 
 const released = releasedVersion();
-test("the released client reads a Kafka batch that is much larger than a message when it is uncompressed", { skip: typeof released === "string" && released }, async () => {
+test("the released client reads a Kafka batch that is much larger than a message when it is uncompressed", {
+  skip: typeof released === "string" && released,
+}, async () => {
   const topic = await create("released");
   const value = "x".repeat(MIB / 4);
   await producer.send({ topic: topic.name, compression: CompressionTypes.ZSTD, messages: Array.from({ length: 40 }, (_, at) => ({ key: `${at}`, value })) });
   const client = await import(pathToFileURL((released as { client: string }).client).href);
   await using quire = await client.connect({ brokers: [cluster.brokers.broker(1).address] });
   let next = 3;
-  for await (const record of quire.topic(topic.name, { serializer: client.text }).read({ from: next, to: "latest" })) {
+  for await (const record of quire.topic(topic.name, { serializer: client.text }).read({ from: { offset: next }, to: "latest" })) {
     assert.ok(record.offset === next && record.key === `${next++}` && record.value === value);
   }
   assert.equal(next, 40);

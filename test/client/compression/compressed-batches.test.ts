@@ -78,7 +78,17 @@ test("a damaged compressed batch is refused, and later ones can still be read", 
   const bomb = gzipSync(Buffer.alloc(80 * MIB));
   const stored = (change: Partial<RecordBatch>): RecordBatch => {
     const body = change.body ?? packed;
-    return { ...good, compression: Compression.gzip, uncompressedBytes: good.body.length, baseOffset: 0, term: 1, body, isKafkaBatch: false, crc32: crc32(body), ...change };
+    return {
+      ...good,
+      compression: Compression.gzip,
+      uncompressedBytes: good.body.length,
+      baseOffset: 0,
+      term: 1,
+      body,
+      isKafkaBatch: false,
+      crc32: crc32(body),
+      ...change,
+    };
   };
   const cases: readonly (readonly [string, Partial<RecordBatch>, RegExp])[] = [
     ["CORRUPT_BATCH", { body: bomb }, /is not \d+ bytes compressed with gzip/],
