@@ -140,7 +140,7 @@ test("any cut and any garbage is refused with one kind of error", () => {
 test("a header of a newer release is told from damage: a later version, an unknown body format, an unknown flag", () => {
   const [frame] = fc.sample(version2, 1);
   assert.ok(frame);
-  for (const [place, value] of [[4, 3] as const, [116, 2] as const, [117, 2] as const]) {
+  for (const [place, value] of [[4, 3] as const, [116, 3] as const, [117, 2] as const]) {
     const bytes = encodeFrames([frame]);
     bytes[place] = value;
     assert.equal(readFrameHeader(bytes, 0), "checksum");
