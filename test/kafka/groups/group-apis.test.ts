@@ -41,7 +41,9 @@ const rule = (operation: AccessRule["operation"], resource: AccessRule["resource
 
 /** The handlers of a broker that coordinates all groups, and knows the topics `orders` and `payments`. Requests and responses pass the codecs. */
 function broker() {
-  const { clock, view, replicas, dataPlane } = fixture({ kafkaGroupSettings: { initialRebalanceDelayMs: 0, offsetsRetentionMs: 60_000, sessionTimeoutMs: 45_000 } });
+  const { clock, view, replicas, dataPlane } = fixture({
+    kafkaGroupSettings: { initialRebalanceDelayMs: 0, offsetsRetentionMs: 60_000, sessionTimeoutMs: 45_000 },
+  });
   view.addTopic("payments");
   for (const { partition, replicaSetId } of view.addTopic(KAFKA_GROUPS_TOPIC, KAFKA_GROUPS_PARTITIONS).assignments) {
     replicas.set(replicaSetId, new FakeReplica(replicaSetId));
