@@ -8,7 +8,14 @@ export type { CreateTokenOptions, CreateUserOptions, RuleOptions, Security, Upda
 export type { Caller, CreatedToken, TokenDescription, UserDescription } from "./access/security-description.js";
 export type { Secret, SecurityOptions, TlsOptions } from "./access/security-options.js";
 export type { ClusterDescription, IncompleteReplica, ReplicaDescription } from "./admin/cluster-description.js";
-export type { GroupDescription, GroupMemberDescription, GroupPartitionDescription, GroupState, GroupSummary, KafkaGroupDetails } from "./admin/group-description.js";
+export type {
+  GroupDescription,
+  GroupMemberDescription,
+  GroupPartitionDescription,
+  GroupState,
+  GroupSummary,
+  KafkaGroupDetails,
+} from "./admin/group-description.js";
 export type { GroupOptions, Groups, ResetGroupOptions, ResetPartition } from "./admin/groups.js";
 export type { BrokerLoad, BrokerProgress, MoveDescription, MoveList, MovePlan, MoveTotals, PartitionTarget, PlannedMove } from "./admin/move-description.js";
 export type { MoveSelection, Operations, PlanOptions, SuccessorOption, WaitOptions } from "./admin/operations.js";

@@ -43,6 +43,10 @@ export function createDataPlane({ config, disk, ports, metrics, logger }: Broker
     logger: logger.child({ part: "queues" }),
     metrics,
     settings: config,
-    kafkaGroupSettings: { initialRebalanceDelayMs: config.kafka.initialRebalanceDelayMs, offsetsRetentionMs: config.groups.expireMs, sessionTimeoutMs: config.kafka.sessionTimeoutMs },
+    kafkaGroupSettings: {
+      initialRebalanceDelayMs: config.kafka.initialRebalanceDelayMs,
+      offsetsRetentionMs: config.groups.expireMs,
+      sessionTimeoutMs: config.kafka.sessionTimeoutMs,
+    },
   });
 }

@@ -124,7 +124,11 @@ export class BrokerReporter {
     rates.update();
     followerDelays.update();
     const { topics, followers, count } = await runSliced(clock, this.#replicas());
-    const [measured, queues, kafkaLags = NO_KAFKA_LAGS] = await Promise.all([lags.measure(), this.#options.queues.measure(), this.#options.kafkaLags?.measure()]);
+    const [measured, queues, kafkaLags = NO_KAFKA_LAGS] = await Promise.all([
+      lags.measure(),
+      this.#options.queues.measure(),
+      this.#options.kafkaLags?.measure(),
+    ]);
     const sum = (key: "leaders" | "logBytes"): number => topics.reduce((total, topic) => total + topic[key], 0);
     const report: BrokerReport = {
       ...(await resources.report()),

@@ -1,5 +1,4 @@
 import { QuireError } from "../../base/errors.js";
-import type { BatchTime } from "./batch-times.js";
 import type { GroupOffsetChange } from "../../base/group-offsets-entry.js";
 import { type Offset, offset } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
@@ -10,6 +9,7 @@ import { type ConfirmOptions, confirm } from "../confirm-read.js";
 import type { ModuleLeaderships } from "../module-leaderships.js";
 import { abortedOffsets, countAbsent, earliestOffset, readableOffset } from "../readable-range.js";
 import { untilOffsetFree } from "../transactions/participant/until-offset-free.js";
+import type { BatchTime } from "./batch-times.js";
 import type { GroupOffset } from "./group-offset-table.js";
 import { GroupOffsetWriter, type WrittenGroupOffset } from "./group-offset-writer.js";
 import type { CommittedOffset, CommittedOffsetQuery, GroupOffsets, OffsetCommit } from "./group-offsets-port.js";
@@ -118,7 +118,12 @@ export class LocalGroupOffsets implements GroupOffsets {
   }
 
   /** @param time the time of a batch from which its age counts */
-  async #answer(group: string, { replica, writer }: Led, known: Pick<GroupOffset, "offset" | "generation" | "committedMs"> | undefined, time: keyof BatchTime = "timestampMs"): Promise<CommittedOffset> {
+  async #answer(
+    group: string,
+    { replica, writer }: Led,
+    known: Pick<GroupOffset, "offset" | "generation" | "committedMs"> | undefined,
+    time: keyof BatchTime = "timestampMs",
+  ): Promise<CommittedOffset> {
     const { term } = replica;
     const end = readableOffset(replica);
     const logStartOffset = earliestOffset(replica);

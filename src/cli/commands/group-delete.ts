@@ -2,10 +2,10 @@ import { command } from "../command-line/command.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { groupArgument, jsonOption, yesOption } from "../options/shared-options.js";
 import { printable } from "../output/fit-text.js";
-import { kafkaOption, noteKafkaGroup } from "../status/kafka-group.js";
 import { print, printJson } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
 import { rethrowWithQueueHint } from "../queues/find-queue.js";
+import { kafkaOption, noteKafkaGroup } from "../status/kafka-group.js";
 
 export const groupDeleteCommand = command({
   usage: "group delete <group>",

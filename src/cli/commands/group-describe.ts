@@ -1,5 +1,4 @@
 import { QuireError } from "../../base/errors.js";
-import { hasKafkaGroup, kafkaOption, kindOf, strategyOf } from "../status/kafka-group.js";
 import { systemClock } from "../../base/system-ports.js";
 import type { GroupDescription, GroupMemberDescription, GroupPartitionDescription, Quire } from "../../client/index.js";
 import { formatAbout, formatClock, formatDuration } from "../../console/web/model/format.js";
@@ -11,6 +10,7 @@ import { printable } from "../output/fit-text.js";
 import { plural, properties, table } from "../output/print.js";
 import { rethrowWithQueueHint } from "../queues/find-queue.js";
 import { catchUpMs, catchUpText, isStuck, waitingSinceMs } from "../status/group-lag.js";
+import { hasKafkaGroup, kafkaOption, kindOf, strategyOf } from "../status/kafka-group.js";
 
 const PLACES_SHOWN_MAX = 5;
 const ERRORS_SHOWN_MAX = 10;

@@ -7,7 +7,14 @@ import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, refuse } from "../option-checks.js";
 import { type TopicPosition, toPositionMessage } from "../read/topic-position.js";
-import { type GroupDescription, type GroupSummary, groupSummary, kafkaPartitionDescription, memberDescription, partitionDescription } from "./group-description.js";
+import {
+  type GroupDescription,
+  type GroupSummary,
+  groupSummary,
+  kafkaPartitionDescription,
+  memberDescription,
+  partitionDescription,
+} from "./group-description.js";
 
 export interface GroupOptions extends CallLimits {
   /** Whether the name is the id of a group of Kafka's clients. Default: false. */
@@ -81,7 +88,11 @@ export class Groups {
       partitions.push(...page.partitions);
     }
     if (page.summary === null) throw new QuireError("INTERNAL", "the broker's answer lacks the group");
-    return { ...groupSummary(page.summary), memberList: members.map(memberDescription), partitions: partitions.map(kafka ? kafkaPartitionDescription : partitionDescription) };
+    return {
+      ...groupSummary(page.summary),
+      memberList: members.map(memberDescription),
+      partitions: partitions.map(kafka ? kafkaPartitionDescription : partitionDescription),
+    };
   }
 
   /**

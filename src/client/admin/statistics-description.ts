@@ -328,7 +328,17 @@ export function partitionStatistics(message: PartitionStatisticsMessage): Partit
 /** @internal */
 export function groupStatistics(message: GroupStatisticsMessage): GroupStatistics {
   const { group, kafka, members, topics, lagRecords, lagMs, lagGrowth, recordsPerSecond, stalled } = message;
-  return { group, ...(kafka && { kafka }), members, topics, lagRecords, lagMs, lagGrowth, recordsPerSecond, stalled: stalled === null ? undefined : stalledPartition(stalled) };
+  return {
+    group,
+    ...(kafka && { kafka }),
+    members,
+    topics,
+    lagRecords,
+    lagMs,
+    lagGrowth,
+    recordsPerSecond,
+    stalled: stalled === null ? undefined : stalledPartition(stalled),
+  };
 }
 
 /** @internal */

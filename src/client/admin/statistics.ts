@@ -70,7 +70,14 @@ export class Statistics {
     checkNames("groups", options, [...PAGE_NAMES, "topic", "withKafka"]);
     const { order = "name", contains = "", topic = "", withKafka = false, pageSize = PAGE_SIZE.value, after = "", ...limits } = options;
     if (topic !== "") checkTopicName(topic);
-    const request = { contains, topic, withKafka, pageSize: checkNumber("pageSize", pageSize, PAGE_SIZE), pageToken: after, order: codeOf(GroupOrderCode, order) };
+    const request = {
+      contains,
+      topic,
+      withKafka,
+      pageSize: checkNumber("pageSize", pageSize, PAGE_SIZE),
+      pageToken: after,
+      order: codeOf(GroupOrderCode, order),
+    };
     const { groups, total, nextPageToken } = await this.#metadata.calls.callUpgraded(statisticsService.ListGroupStatistics, request, limits);
     return { items: groups.map(groupStatistics), total, next: nextPageToken === "" ? undefined : nextPageToken };
   }

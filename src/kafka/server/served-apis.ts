@@ -1,8 +1,8 @@
 import { adminApis } from "../admin/admin-apis.js";
+import { consumerGroupApis } from "../consumer-groups/consumer-group-apis.js";
 import { dataApis } from "../data/data-apis.js";
 import { groupApis } from "../groups/group-apis.js";
 import { transactionApis } from "../transactions/transaction-apis.js";
-import { consumerGroupApis } from "../consumer-groups/consumer-group-apis.js";
 import type { KafkaEdge, ServedApi } from "./api.js";
 import { metadataApis } from "./metadata-apis.js";
 

@@ -11,8 +11,8 @@ import type { TopicPartition } from "../../cluster/view.js";
 import type { GroupPlace } from "../describe-group.js";
 import type { GroupOffset } from "../group-offsets.js";
 import { mapSome } from "../map-some.js";
+import { fromOutcome, type Outcome, toOutcome } from "../peer-outcome.js";
 import type { Routing } from "../routing.js";
-import { fromOutcome, type Outcome, toOutcome } from "../transactions/outcome.js";
 import { type CoordinatedPart, describeLocally, kafkaGroupNotFound, type ListedGroups, listLocally } from "./local-descriptions.js";
 
 export interface CommittedAt extends TopicPartition {

@@ -47,11 +47,17 @@ export async function describeKafkaGroup(routing: Routing, group: string, after:
   const isVisible = (topic: string): boolean => maySee(context, "topic", topic);
   const visible = part.partitions.filter(({ topic }) => isVisible(topic));
   // Without a committed offset, the answer is needed only for the range of the partition.
-  const requests = visible.map(({ topic, partition, progress }) => ({ kind: "lag", topic, partition, offset: progress?.offset ?? Number.MAX_SAFE_INTEGER }) as const);
+  const requests = visible.map(
+    ({ topic, partition, progress }) => ({ kind: "lag", topic, partition, offset: progress?.offset ?? Number.MAX_SAFE_INTEGER }) as const,
+  );
   const lags = await askEach<"lag">(routing, requests, context);
   const partitions = visible.map(({ topic, partition, memberId, progress }, at): DescribedPartition => {
     const lag = lags[at] as GroupOffset | QuireError;
-    const committed = { offset: progress?.offset as Offset | undefined, committedMs: progress?.movedMs ?? 0, recordsPerSecond: progress?.recordsPerSecond ?? 0 };
+    const committed = {
+      offset: progress?.offset as Offset | undefined,
+      committedMs: progress?.movedMs ?? 0,
+      recordsPerSecond: progress?.recordsPerSecond ?? 0,
+    };
     const owner = memberId === undefined ? undefined : { memberId, generation: part.generation };
     return { topic, partition, owner, nextMemberId: undefined, committed: lag instanceof QuireError ? lag : { ...lag, ...committed } };
   });
@@ -83,7 +89,9 @@ export async function resetKafkaOffsets(routing: Routing, reset: OffsetReset, co
   });
   const offsets = results.flatMap(({ topic, partition, offset }) => (offset === undefined ? [] : { topic, partition, offset }));
   const before = (await ask<"reset">(routing, { kind: "reset", ...kafkaCoordinatorOf(group), group, offsets, validateOnly }, context)).values();
-  return results.map((result) => (result.offset === undefined ? result : { ...result, offsetBefore: (before.next().value ?? undefined) as Offset | undefined }));
+  return results.map((result) =>
+    result.offset === undefined ? result : { ...result, offsetBefore: (before.next().value ?? undefined) as Offset | undefined },
+  );
 }
 
 /** The topic of the coordinators exists only from feature level 7 on, so no older broker gets a request. */

@@ -7,7 +7,7 @@ import { leaderUnknown } from "../../base/refusals.js";
 import type { AskLeaders, RequestKind, TransactionAnswer, TransactionReport, TransactionRequest } from "../../broker/transactions/transactions-port.js";
 import { createInternalTopic } from "../internal-topics.js";
 import { answerKafkaGroupPeer, type KafkaGroupRequest } from "../kafka-groups/group-requests.js";
-import { fromOutcome, type Outcome, toOutcome, toRefusal } from "./outcome.js";
+import { fromOutcome, type Outcome, toOutcome, toRefusal } from "../peer-outcome.js";
 import type { Routing } from "../routing.js";
 
 export type TransactionPeerRequest =

@@ -65,7 +65,9 @@ export class ConsumerMembership implements Membership {
   get state(): KafkaGroupState {
     const { members, epoch } = this.#group;
     if (members.size === 0) return "Empty";
-    const isSettled = [...members.values()].every(({ holding, target }) => holding.epoch === AWAY || (holding.epoch === epoch && isSameSet(holding.assigned, target)));
+    const isSettled = [...members.values()].every(
+      ({ holding, target }) => holding.epoch === AWAY || (holding.epoch === epoch && isSameSet(holding.assigned, target)),
+    );
     return isSettled ? "Stable" : "Reconciling";
   }
 

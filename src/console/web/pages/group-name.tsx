@@ -1,4 +1,4 @@
-import { withQuery, pathOf } from "../shell/requests.js";
+import { pathOf, withQuery } from "../shell/requests.js";
 
 /** A Quire group and a Kafka group can have the same name. */
 export interface GroupId {
@@ -14,11 +14,9 @@ export const groupPath = ({ group, kafka }: GroupId, ...action: readonly string[
 
 export const KafkaTag = () => <span class="tag">Kafka</span>;
 
-export const GroupName = ({ group, kafka }: GroupId) =>
-  kafka ? (
-    <>
-      <bdi>{group}</bdi> <KafkaTag />
-    </>
-  ) : (
-    <>{group}</>
-  );
+export const GroupName = ({ group, kafka }: GroupId) => (
+  <>
+    {kafka ? <bdi>{group} </bdi> : group}
+    {kafka && <KafkaTag />}
+  </>
+);

@@ -122,7 +122,11 @@ const BUSIEST: readonly Column<TopicStatistics>[] = [
   { title: "In and out", numeric: true, main: true, cell: ({ traffic }) => formatByteRate(traffic && traffic.bytesIn + traffic.bytesOut) },
 ];
 const LARGEST: readonly Column<TopicStatistics>[] = [TOPIC, { title: "Size", numeric: true, main: true, cell: ({ logBytes }) => formatBytes(logBytes) }];
-const SLOWEST: readonly Column<GroupStatistics>[] = [{ title: "Group", cell: (group) => <GroupName {...group} /> }, { ...behindColumn, main: true }, trendColumn];
+const SLOWEST: readonly Column<GroupStatistics>[] = [
+  { title: "Group", cell: (group) => <GroupName {...group} /> },
+  { ...behindColumn, main: true },
+  trendColumn,
+];
 
 const topicName = ({ topic }: TopicStatistics): string => topic;
 const topicLink = ({ topic }: TopicStatistics): string => links.topic(topic);
@@ -155,11 +159,7 @@ function First<Item>({ title, all, columns, nameOf, linkOf }: FirstProps<Item>) 
       </header>
       <Loaded polled={polled}>
         {({ items }) =>
-          items.length === 0 ? (
-            <p class="empty">None yet</p>
-          ) : (
-            <Table label={title} rows={items} keyOf={nameOf} href={linkOf} columns={columns} />
-          )
+          items.length === 0 ? <p class="empty">None yet</p> : <Table label={title} rows={items} keyOf={nameOf} href={linkOf} columns={columns} />
         }
       </Loaded>
     </section>

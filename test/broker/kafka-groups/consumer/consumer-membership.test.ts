@@ -28,7 +28,13 @@ function setUp() {
   const load = (): ConsumerMembership => new ConsumerMembership(host, stored.groups.get("g")?.membership);
   const membership = load();
   const beat = (memberId: string, epoch: number): ReturnType<ConsumerMembership["heartbeat"]> =>
-    membership.heartbeat({ memberId, epoch, owned: epoch === 0 ? {} : undefined, profile: { topics: ["t"], rebalanceTimeoutMs: 600_000 }, match: () => assert.fail() });
+    membership.heartbeat({
+      memberId,
+      epoch,
+      owned: epoch === 0 ? {} : undefined,
+      profile: { topics: ["t"], rebalanceTimeoutMs: 600_000 },
+      match: () => assert.fail(),
+    });
   return { clock, disk, load, membership, beat };
 }
 

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { replicaSetId } from "../../../../src/base/ids.js";
 import type { Sliced } from "../../../../src/broker/groups/sliced.js";
-import { changeOf, groupFrom } from "../../../../src/broker/kafka-groups/consumer/stored-form.js";
-import type { Refusal } from "../../../../src/broker/kafka-groups/kafka-groups-port.js";
-import { StoredGroups } from "../../../../src/broker/kafka-groups/stored-groups.js";
 import { type ConsumerGroup, EMPTY_GROUP, type Profile } from "../../../../src/broker/kafka-groups/consumer/consumer-group.js";
 import { type Accepted, heartbeat, removeMembers } from "../../../../src/broker/kafka-groups/consumer/heartbeat.js";
 import type { PartitionSet } from "../../../../src/broker/kafka-groups/consumer/partition-set.js";
 import type { AssignedTopic } from "../../../../src/broker/kafka-groups/consumer/retarget.js";
+import { changeOf, groupFrom } from "../../../../src/broker/kafka-groups/consumer/stored-form.js";
+import type { Refusal } from "../../../../src/broker/kafka-groups/kafka-groups-port.js";
+import { StoredGroups } from "../../../../src/broker/kafka-groups/stored-groups.js";
 
 export function finish<T>(sliced: Sliced<T>): T {
   for (;;) {

@@ -1,5 +1,5 @@
 /** An answer or a refusal, as JSON between brokers. */
-import { QuireError, type Reason } from "../../base/errors.js";
+import { QuireError, type Reason } from "../base/errors.js";
 
 export type Outcome =
   | { readonly answer: unknown }
