@@ -6,6 +6,7 @@ import type { Config } from "../../config/settings.js";
 import type { ClusterReport } from "../../doctor/examine.js";
 import { type Finding, ok, problem, warning } from "../../doctor/finding.js";
 import { type ConnectionArgs, withQuire } from "../options/connection.js";
+import { printable } from "../output/fit-text.js";
 import { isComplete, missingInCluster } from "../status/incomplete-replicas.js";
 
 export async function askCluster({ advertise, listen, tls }: Config, args: ConnectionArgs): Promise<ClusterReport> {
@@ -49,4 +50,7 @@ async function report(quire: Quire): Promise<ClusterReport> {
 }
 
 const findingOf = ({ kind, severity, summary, remedy }: Problem): Finding =>
-  (severity === "critical" ? problem : warning)("cluster", summary, { meaning: `The cluster reports this as ${kind}.`, remedy: `${remedy}.` });
+  (severity === "critical" ? problem : warning)("cluster", printable(summary), {
+    meaning: `The cluster reports this as ${kind}.`,
+    remedy: `${printable(remedy)}.`,
+  });

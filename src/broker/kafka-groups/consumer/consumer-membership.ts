@@ -24,7 +24,7 @@ const HEARTBEATS_PER_SESSION = 9;
 const INTERVAL_MS_MAX = 5_000;
 /** A member that waits for partitions asks more often, because nobody reads them once they are released. */
 const WAITING_INTERVAL_MS = 500;
-const CHECK_MS = 500;
+const CHECK_MS = 1_000;
 
 const CLOSED: Refusal = { refusal: "NOT_COORDINATOR" };
 

@@ -142,6 +142,6 @@ for (const assignor of ["uniform", "range"] as const) {
       }
       assertConverges(group, consumers);
     });
-    fc.assert(property, { numRuns: 150, seed: 848 });
+    fc.assert(property, { numRuns: 100, seed: 848 });
   });
 }

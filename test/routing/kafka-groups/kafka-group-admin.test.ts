@@ -1,0 +1,41 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type CallContext, ownCall } from "../../../src/base/call-context.js";
+import type { TopicPartition } from "../../../src/cluster/view.js";
+import { listKafkaGroups } from "../../../src/routing/kafka-groups/kafka-group-admin.js";
+import type { Routing } from "../../../src/routing/routing.js";
+import { FakeClock } from "../../support/fake-clock.js";
+
+/** The names are so long that the list of each coordinator has several parts. */
+const NAMES = Array.from({ length: 400 }, (_, at) => String(at).padStart(3, "0").padEnd(1_000, "."));
+
+function coordinator({ partition }: TopicPartition): unknown {
+  const own = NAMES.filter((_, at) => Number(at % 3 === 0) === partition);
+  const describe = (groupId: string): unknown => ({ groupId, state: "Empty", members: [] });
+  return { list: () => own.map(describe), describe, stored: { groups: new Map() } };
+}
+
+const routing = {
+  clock: new FakeClock(),
+  view: { topic: () => ({ assignments: [{ partition: 0 }, { partition: 1 }] }) },
+  dataPlane: { kafkaGroups: { at: coordinator } },
+  forwarder: { runEach: (_: unknown, { items, local }: { items: unknown[]; local(item: unknown): unknown }) => Promise.all(items.map(local)) },
+} as unknown as Routing;
+
+async function listAll(context: CallContext): Promise<string[]> {
+  const names: string[] = [];
+  for (;;) {
+    const { groups, hasMore } = await listKafkaGroups(routing, { prefix: "", after: names.at(-1), countMax: 70 }, context);
+    names.push(...groups.map(({ name }) => name));
+    if (!hasMore) return names;
+  }
+}
+
+test("the pages of Kafka's groups contain each group once, in order", async () => {
+  assert.deepEqual(await listAll(ownCall(() => 1_000)), NAMES);
+});
+
+test("the pages of Kafka's groups skip those that the caller may not see", async () => {
+  const permissions = { allows: ({ name }: { name: string }) => name.startsWith("39") };
+  assert.deepEqual(await listAll({ ...ownCall(() => 1_000), permissions } as unknown as CallContext), NAMES.slice(390));
+});

@@ -1,0 +1,48 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { QuireError } from "../../src/base/errors.js";
+import { offset } from "../../src/base/ids.js";
+import type { KafkaGroupCoordinator } from "../../src/broker/kafka-groups/kafka-group-coordinator.js";
+import { StoredGroups } from "../../src/broker/kafka-groups/stored-groups.js";
+import { KafkaGroupLags } from "../../src/statistics/kafka-group-lags.js";
+import { FakeClock } from "../support/fake-clock.js";
+import { FakeView } from "../support/fake-view.js";
+
+/** A group whose member owns `orders/0`. That partition ends at offset 10, and its records are an hour old. */
+function setUp() {
+  const [view, clock, stored] = [new FakeView(1), new FakeClock(), new StoredGroups()];
+  const at = { topic: "orders", partition: 0 };
+  view.addTopic("orders", 1);
+  const replicaSetId = view.partition(at)?.replicaSetId ?? assert.fail();
+  const group = { groupId: "App", members: [{ memberId: "m", clientId: "c", partitions: [at] }] };
+  const coordinator = { stored, list: () => [group], describe: () => group } as unknown as KafkaGroupCoordinator;
+  const leader = { isDown: false };
+  const lag = { logStartOffset: offset(0), readableOffset: offset(10), abortedRecords: 1, lagMs: 3_600_000 };
+  const lagsAt = async () => [leader.isDown ? new QuireError("LEADER_UNKNOWN", "no leader") : lag];
+  const lags = new KafkaGroupLags({ groups: { coordinators: () => [coordinator] }, view, clock, lagsAt });
+  const commit = (committed: number): unknown =>
+    stored.step({ kind: "commit", group: "App", nowMs: clock.wallMs(), offsets: [{ replicaSetId, offset: committed, leaderEpoch: -1, metadata: "" }] }, 1);
+  return { clock, leader, commit, report: async () => (await lags.measure()).groups[0] ?? assert.fail() };
+}
+
+test("a Kafka group that commits the same offset again and again is stalled until the offset moves", async () => {
+  const { clock, commit, report } = setUp();
+  commit(3);
+  assert.deepEqual((await report()).stalledOwners, []);
+  clock.advance(20_000);
+  commit(3);
+  const { topics, stalledOwners } = await report();
+  assert.deepEqual([topics[0]?.lagRecords, topics[0]?.stalledOffset], [6, 3]);
+  assert.deepEqual(stalledOwners, [{ topic: "orders", partition: 0, memberId: "m", clientId: "c" }]);
+  commit(5);
+  const moved = await report();
+  assert.deepEqual([moved.stalledOwners, moved.topics[0]?.recordsPerSecond], [[], 0.1]);
+});
+
+test("the lag of a Kafka group is unknown while a leader does not answer", async () => {
+  const { leader, commit, report } = setUp();
+  commit(3);
+  assert.equal((await report()).isComplete, true);
+  leader.isDown = true;
+  assert.equal((await report()).isComplete, false);
+});
