@@ -65,6 +65,20 @@ test("a move keeps records, gaps, settings, and the offsets of Kafka's groups wi
   assert.deepEqual(await fetchGroupOffsets(kafka.target, "Billing App"), [position]);
 });
 
+test("the token of a secured target serves its Kafka listener too", async () => {
+  const topic = fresh.quire.topic<number>("back");
+  await topic.create();
+  await topic.send(1);
+  const position = { topic: "back", partition: 0, offset: 1, metadata: "" };
+  await commitGroupOffsets(kafka.target, "returning", [position]);
+  const { secret } = await source.security.createToken({ user: "mover" });
+  const sides = ["--source-kafka", fresh.address(1), "--target-brokers", old.addresses.join(), "--target-kafka", sourceAddress];
+  const environment = { QUIRE_TARGET_CA_FILE: old.caFile, QUIRE_TARGET_TOKEN: secret };
+  const { code, stderr } = await runQuire([..."mirror back --once --prefix in. --timeout 1min".split(" "), ...sides], { environment });
+  assert.equal(code, 0, stderr);
+  assert.deepEqual(await fetchGroupOffsets(kafka.source, "returning"), [{ ...position, topic: "in.back" }]);
+});
+
 test("a running mirror follows new topics and records past the death of a leader, and spares a group with members", async (context) => {
   const stop = new AbortController();
   let messages = "";
