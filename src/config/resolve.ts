@@ -6,10 +6,27 @@ import { isServiceVariable } from "./service-variables.js";
 import { type Config, flagOf, isSettingName, type Resolved, type SettingName, settingNames, settings, variableOf } from "./settings.js";
 
 /** The variables that tell a command its cluster. `quire mirror` has them once for each of its two clusters. */
-const CONNECTION_VARIABLES = ["BROKERS", "PROFILE", "TLS", "CA_FILE", "CERT_FILE", "KEY_FILE", "SERVER_NAME", "ALLOW_PLAINTEXT", "USER", "PASSWORD", "TOKEN", "JWT", "CLIENT_ID"];
+const CONNECTION_VARIABLES = [
+  "BROKERS",
+  "PROFILE",
+  "TLS",
+  "CA_FILE",
+  "CERT_FILE",
+  "KEY_FILE",
+  "SERVER_NAME",
+  "ALLOW_PLAINTEXT",
+  "USER",
+  "PASSWORD",
+  "TOKEN",
+  "JWT",
+  "CLIENT_ID",
+];
 
 /** Environment variables that begin with `QUIRE_` and are not settings. */
-const OTHER_VARIABLES = ["QUIRE_CONFIG", ...["QUIRE_", "QUIRE_SOURCE_", "QUIRE_TARGET_"].flatMap((prefix) => CONNECTION_VARIABLES.map((name) => prefix + name))];
+const OTHER_VARIABLES = [
+  "QUIRE_CONFIG",
+  ...["QUIRE_", "QUIRE_SOURCE_", "QUIRE_TARGET_"].flatMap((prefix) => CONNECTION_VARIABLES.map((name) => prefix + name)),
+];
 
 export interface Sources {
   /**
