@@ -28,7 +28,9 @@ export function quotaEntries({ components, strict }: DescribeClientQuotasRequest
       name === "" ? [] : { entityType, entityName: name === "*" ? null : name },
     );
     const isSelected = components.every(({ entityType, matchType, match }) =>
-      entity.some((part) => part.entityType === entityType && (matchType === MatchType.any || part.entityName === (matchType === MatchType.exact ? match : null))),
+      entity.some(
+        (part) => part.entityType === entityType && (matchType === MatchType.any || part.entityName === (matchType === MatchType.exact ? match : null)),
+      ),
     );
     const values = Object.entries({ producer_byte_rate: bytesInPerSecond, consumer_byte_rate: bytesOutPerSecond }).flatMap(([key, value]) =>
       value === 0 ? [] : { key, value },
