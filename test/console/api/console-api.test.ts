@@ -64,7 +64,7 @@ test("a wrong request is refused with the field and the remedy", async (context)
   assert.deepEqual(await message("/topics?pageSize=-7"), [400, 'pageSize is "-7"; use a whole number of 0 or more']);
   assert.deepEqual(await message("/topics?order=time"), [400, 'order is "time"; use name, traffic, size, health']);
   assert.deepEqual(await message("/topics?after=a&after=b"), [400, 'after is ["a","b"]; name it once']);
-  assert.deepEqual(await message("/history?topic=t&group=g"), [400, 'the query is ["topic","group"]; name one of cluster, nodeId, topic, group']);
+  assert.deepEqual(await message("/history?topic=t&group=g"), [400, 'the query is ["topic","group"]; name one of cluster, nodeId, topic, group, kafkaGroup']);
   assert.deepEqual(await message("/topics/a%2Fb"), [400, '"a/b" in the path contains a slash; no name can have one']);
   assert.deepEqual(await message("/topics/%ff"), [400, 'the path has the invalid encoding "%ff"']);
   assert.deepEqual(await message("/nothing"), [404, "the console has no such address"]);
