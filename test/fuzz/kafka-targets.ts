@@ -1,11 +1,14 @@
 /** The parsers of Kafka's protocol. */
 import fc from "fast-check";
 import { assignedPartitions, subscribedTopics } from "../../src/broker/kafka-groups/classic/consumer-bytes.js";
+import { committedBatches } from "../../src/kafka/client/committed-batches.js";
+import { toCopiedBatches } from "../../src/kafka/client/to-copied-batches.js";
 import { decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription } from "../../src/kafka/protocol/consumer-protocol.js";
 import { encodeRequest, encodeResponse, LENGTH_BYTES, readRequestBody, readRequestHeader, readResponseBody } from "../../src/kafka/protocol/headers.js";
 import { KafkaReader } from "../../src/kafka/protocol/reader.js";
 import { ALL_CODECS } from "../kafka/protocol/generated/all-codecs.js";
 import { messageOf, versionsOf } from "../kafka/protocol/messages.js";
+import { kafkaBatch, kafkaRecord, resealed } from "../support/kafka-records.js";
 import { samples, type Target } from "./target.js";
 
 const VERSIONS = ALL_CODECS.flatMap((codecs) => versionsOf(codecs.broker).map((apiVersion) => ({ ...codecs, apiVersion })));
@@ -43,6 +46,18 @@ export const kafkaTargets: readonly Target[] = [
       return known && readResponseBody(known.client, reader, known.apiVersion);
     },
     refusals: ["INVALID_FIELD"],
+  },
+  {
+    name: "the batches that a mirror fetches from Kafka",
+    // Plain, transactional, and a marker.
+    valid: () => [0, 16, 48].map((attributes) => kafkaBatch([kafkaRecord("\0\0\0\0", "a"), kafkaRecord(null, null, -1)], { attributes, producer: [1, 0, 0] })),
+    async parse(bytes) {
+      const batches = [...committedBatches(bytes, [{ producerId: 2, firstOffset: 0 }])];
+      for (const batch of batches) if (batch.bytes !== undefined) await toCopiedBatches(batch.bytes, 0);
+      return batches;
+    },
+    reseal: resealed,
+    refusals: ["CORRUPT_BATCH", "UNSUPPORTED"],
   },
   {
     name: "the subscription and the assignment of a Kafka consumer",
