@@ -10,6 +10,8 @@
 import assert from "node:assert/strict";
 import type { ReceivedRecord } from "../../src/client/index.js";
 import { FetchClient } from "../../src/kafka/client/generated/fetch.js";
+import { OffsetFetchClient } from "../../src/kafka/client/generated/offset-fetch.js";
+import type { ClientCodec } from "../../src/kafka/protocol/api-codec.js";
 import { KafkaConnection } from "../../src/kafka/client/kafka-connection.js";
 import type { Program } from "./program.js";
 import { PARTITIONS, type Stage } from "./stage.js";
@@ -90,7 +92,7 @@ export function untilShared(stage: Stage, members: readonly Program[]): Promise<
 
 /** Checks that the topic Output has each record of the input once and in order, and returns its records. */
 export async function checkCopy(stage: Stage, input: readonly ReceivedRecord<string>[]): Promise<ReceivedRecord<string>[]> {
-  await stage.until("no transaction is open", async () => (await stage.read("Output")).length >= input.length);
+  await stage.until("the output is complete", async () => (await stage.read("Output")).length >= input.length);
   const output = await stage.read("Output");
   const valuesOf = (records: typeof input): string[] => records.map(({ partition, value }) => `${partition} ${value}`);
   assertSame("copied and original records", valuesOf(output), valuesOf(input));
@@ -108,10 +110,20 @@ export async function checkGroup(stage: Stage, group: string, members: readonly 
 
 function untilCommitted(stage: Stage, group: string, records: readonly ReceivedRecord<string>[]): Promise<void> {
   const lastOffsets = [...new Map(records.map(({ partition, offset }) => [partition, offset]))];
+  const request = { groupId: group, topics: [{ name: records[0]?.topic ?? "", partitionIndexes: PARTITIONS }], requireStable: true };
   return stage.until(`${group} has committed all records`, async () => {
-    const { partitions } = await stage.quire.groups().describe(group);
-    return lastOffsets.every(([partition, offset]) => (partitions.find((one) => one.partition === partition)?.committed ?? 0) > offset);
+    // Only the coordinator answers with offsets.
+    const partitions = (await askEachBroker(stage, OffsetFetchClient, 7, request)).flatMap(({ topics }) => topics.flatMap((topic) => topic.partitions));
+    return lastOffsets.every(([partition, offset]) => partitions.some((one) => one.partitionIndex === partition && one.committedOffset > offset));
   });
+}
+
+function askEachBroker<Request, Response>(stage: Stage, api: ClientCodec<Request, Response>, version: number, request: NoInfer<Request>): Promise<Response[]> {
+  const ask = async (address: string): Promise<Response> => {
+    using connection = await KafkaConnection.open(address);
+    return await connection.send(api, version, request);
+  };
+  return Promise.all(stage.brokers.split(",").map(ask));
 }
 
 /** Like `assert.deepEqual`, with a short message for long lists. */
@@ -133,15 +145,12 @@ export async function storedCompressions(stage: Stage, topic: string): Promise<S
   const found = new Set<string | undefined>();
   const missing = new Set(PARTITIONS);
   await stage.until(`the leaders of ${topic} answer`, async () => {
-    for (const address of stage.brokers.split(",")) {
-      using connection = await KafkaConnection.open(address);
-      const partitions = PARTITIONS.map((partition) => ({ partition, fetchOffset: 0, partitionMaxBytes: 1_000_000 }));
-      const { responses } = await connection.send(FetchClient, 12, { maxWaitMs: 0, minBytes: 0, topics: [{ topic, partitions }] });
-      for (const { partitionIndex, errorCode, records } of responses.flatMap((response) => response.partitions)) {
-        if (errorCode === 0) missing.delete(partitionIndex);
-        for (let at = 0; records !== null && at < records.length; at += 12 + records.readInt32BE(at + 8))
-          found.add(COMPRESSIONS[records.readInt16BE(at + 21) & 7]);
-      }
+    const partitions = PARTITIONS.map((partition) => ({ partition, fetchOffset: 0, partitionMaxBytes: 1_000_000 }));
+    const answers = await askEachBroker(stage, FetchClient, 12, { maxWaitMs: 0, minBytes: 0, topics: [{ topic, partitions }] });
+    for (const { partitionIndex, errorCode, records } of answers.flatMap(({ responses }) => responses[0]?.partitions ?? [])) {
+      if (errorCode === 0) missing.delete(partitionIndex);
+      // A batch has its length at byte 8, and its attributes at byte 21.
+      for (let at = 0; records !== null && at < records.length; at += 12 + records.readInt32BE(at + 8)) found.add(COMPRESSIONS[records.readInt16BE(at + 21) & 7]);
     }
     return missing.size === 0;
   });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
@@ -89,6 +89,7 @@ export class Stage {
 
   /** Waits for a condition, and fails at once if a client has crashed. */
   until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
+    if (process.env["KEEP_LOGS"] === "true") appendFileSync(join(this.folder, "waits.log"), `${new Date().toISOString()} ${what}\n`);
     return until(async () => {
       for (const program of this.#programs) program.assertNotCrashed();
       // Clients and brokers need the processor more than the condition does.
