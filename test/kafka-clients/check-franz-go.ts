@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { CLIENT_FOLDER, type Stage, stageTest } from "./stage.js";
 
+const TESTS_MS_MAX = 480_000;
+
 const SHORT_TESTS = `
   TestUnknownGroupOffsetFetchPinned TestPing TestIssue1034 TestIssue325 TestConsumeTopicRetrieval TestConsumeTopicRetrieval_Many TestConsumeRegex
   Test848RegexBrokerResolves TestIssue337 TestDirectPartitionPurge TestIssue434 TestAddRemovePartitions TestPauseIssue489 TestPauseIssueOct2023
@@ -25,18 +27,13 @@ async function runTests(stage: Stage, names: readonly string[]): Promise<void> {
     KGO_TEST_MAX_TOPIC_PARTS: "7",
     KGO_LOG_LEVEL: process.env["KEEP_LOGS"] === "true" ? "info" : "none",
   };
-  const program = stage.start("kgo", [join(CLIENT_FOLDER, "program"), "-test.v", "-test.parallel=4", `-test.run=^(${names.join("|")})$`], { env });
-  await program.finish().finally(() => {
-    const verdicts = program.lines.filter((line) => /^\s*--- /.test(line));
-    assert.deepEqual(
-      verdicts.filter((line) => !line.includes("--- PASS")),
-      [],
-    );
-  });
-  assert.deepEqual(
-    names.filter((name) => !program.lines.some((line) => line.startsWith(`--- PASS: ${name} `))),
-    [],
-  );
+  const program = stage.start("kgo", [join(CLIENT_FOLDER, "program"), "-test.v", "-test.parallel=8", `-test.timeout=${TESTS_MS_MAX}ms`, `-test.run=^(${names.join("|")})$`], { env });
+  // The program has a time limit of its own, after which it prints what each test is waiting for.
+  const code = await program.ended();
+  const verdicts = program.lines.flatMap((line) => /^\s*--- (\w+: \S+)/.exec(line)?.[1] ?? []);
+  assert.deepEqual(verdicts.filter((verdict) => !verdict.startsWith("PASS")), []);
+  assert.deepEqual(names.filter((name) => !verdicts.includes(`PASS: ${name}`)), []);
+  assert.equal(code, 0);
 }
 
 stageTest("the tests of producers, consumers and requests pass", (stage) => runTests(stage, SHORT_TESTS.trim().split(/\s+/)));

@@ -16,11 +16,6 @@ const GROUP_COMMAND = "consumer.group.ConsumerGroupCommand";
 
 stageTest("ClientCompatibilityTest passes, and the command line tools administer topics, settings, records and groups", async (stage) => {
   const tool = startTools(stage);
-  await tool("TopicCommand", "--create --topic Compatibility --partitions 1 --replication-factor 3");
-  const supported = ["offsets-for-times", "cluster-id", "create-topics", "describe-acls", "describe-configs", "idempotent-producer"];
-  const expectations = `${supported.map((feature) => `--${feature}-supported true`).join(" ")} --expect-record-too-large-exception false`;
-  assert.match(await tool("ClientCompatibilityTest", `--topic Compatibility --num-cluster-nodes 3 ${expectations}`), /SUCCESS/);
-
   await tool("TopicCommand", "--create --topic Orders --partitions 1 --replication-factor 3 --config retention.ms=3600000");
   await checkRecordsAndGroups(stage, tool);
   await tool("TopicCommand", "--alter --topic Orders --partitions 2");
@@ -38,8 +33,28 @@ stageTest("ClientCompatibilityTest passes, and the command line tools administer
   );
   assert.match(await tool("LogDirsCommand", "--describe --topic-list Orders"), /"partition":"Orders-0","size":\d+/);
   await tool("TopicCommand", "--delete --topic Orders");
-  await shows("TopicCommand", "--list --exclude-internal", /^Compatibility\nnewtopic$/);
+  await shows("TopicCommand", "--list --exclude-internal", /^$/);
+  await checkCompatibility(stage, tool);
 });
+
+/** The tool gives itself 10 seconds in all, which a busy machine can exceed. It is repeated in that case only. */
+async function checkCompatibility(stage: Stage, tool: RunTool): Promise<void> {
+  const supported = ["offsets-for-times", "cluster-id", "create-topics", "describe-acls", "describe-configs", "idempotent-producer"];
+  const expectations = `${supported.map((feature) => `--${feature}-supported true`).join(" ")} --expect-record-too-large-exception false`;
+  let attempts = 0;
+  await stage.until("ClientCompatibilityTest passes", async () => {
+    const topic = `Compatibility-${++attempts}`;
+    await stage.quire.topic(topic).create({ partitions: 1 });
+    try {
+      assert.match(await tool("ClientCompatibilityTest", `--topic ${topic} --num-cluster-nodes 3 ${expectations}`), /SUCCESS/);
+      return true;
+    } catch (error) {
+      if (!String(error).includes("Timed out after 10000 ms")) throw error;
+      await stage.quire.topic("newtopic").delete();
+      return false;
+    }
+  });
+}
 
 async function checkRecordsAndGroups(stage: Stage, tool: RunTool): Promise<void> {
   for (const codec of ["gzip", "snappy", "lz4", "zstd"]) await tool(CONSOLE_PRODUCER, `--topic Orders --compression-codec ${codec}`, { input: codec });

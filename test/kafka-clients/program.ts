@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { once } from "node:events";
 import { appendFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { until } from "../support/until.js";
@@ -13,7 +14,7 @@ export interface ProgramOptions {
   readonly stoppedCode?: number;
 }
 
-const LAST_LINES_MAX = 25;
+const LAST_LINES_MAX = 15;
 
 /** A client that runs as a child process. */
 export class Program {
@@ -51,6 +52,13 @@ export class Program {
   /** Returns the numbers of each line that starts with this word. */
   events(word: string): number[][] {
     return this.lines.filter((line) => line.startsWith(word)).map((line) => line.match(/\d+/g)?.map(Number) ?? []);
+  }
+
+  /** Waits without a time limit, and returns the exit code. */
+  async ended(): Promise<number | string | undefined> {
+    this.#isEndExpected = true;
+    if (this.#end === undefined) await once(this.#child, "close");
+    return this.#end;
   }
 
   write(text: string): void {

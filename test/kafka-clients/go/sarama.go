@@ -10,6 +10,7 @@ import (
 	"os/signal"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -108,12 +109,12 @@ func (handle handler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sa
 }
 
 // Sarama ends a session at each rebalance and error, and expects the program to start the next one.
-func runSessions(running context.Context, config *sarama.Config, handle handler) {
+func runSessions(running context.Context, config *sarama.Config, runSession func(sarama.ConsumerGroup) error) {
 	group, err := sarama.NewConsumerGroup(brokers(), task.Group, config)
 	check(err)
 	defer group.Close()
 	for running.Err() == nil {
-		if err := group.Consume(running, []string{task.Topic}, handle); err != nil {
+		if err := runSession(group); err != nil {
 			fmt.Println("retry", err)
 			time.Sleep(200 * time.Millisecond)
 		}
@@ -121,40 +122,55 @@ func runSessions(running context.Context, config *sarama.Config, handle handler)
 }
 
 func consume(running context.Context) {
-	runSessions(running, newConfig(), func(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
-		for message := range claim.Messages() {
-			fmt.Println("read", message.Partition, message.Offset, string(message.Value))
-			session.MarkMessage(message, "")
-		}
-		return nil
+	runSessions(running, newConfig(), func(group sarama.ConsumerGroup) error {
+		return group.Consume(running, []string{task.Topic}, handler(func(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+			for message := range claim.Messages() {
+				fmt.Println("read", message.Partition, message.Offset, string(message.Value))
+				session.MarkMessage(message, "")
+			}
+			return nil
+		}))
 	})
 }
 
-// Each partition has a transactional id of its own. The next session resumes at the committed offsets.
+// Writes the waiting records twice, and aborts the first transaction.
 func copyRecords(running context.Context) {
 	config := newConfig()
 	config.Consumer.Offsets.AutoCommit.Enable = false
-	runSessions(running, config, func(_ sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+	runSessions(running, config, func(group sarama.ConsumerGroup) error {
 		config := newConfig()
-		config.Producer.Transaction.ID = fmt.Sprint(task.Group, "-", claim.Partition())
+		config.Producer.Transaction.ID = task.Group
+		// This ends the transaction of the previous session before the group's offsets are read.
 		producer, err := sarama.NewSyncProducer(brokers(), config)
 		if err != nil {
 			return err
 		}
 		defer producer.Close()
-		for first := range claim.Messages() {
-			messages := []*sarama.ConsumerMessage{first}
-			for len(claim.Messages()) > 0 {
-				messages = append(messages, <-claim.Messages())
-			}
+		var turn sync.Mutex
+		var failure error
+		copyOnce := func(messages []*sarama.ConsumerMessage) error {
+			turn.Lock()
+			defer turn.Unlock()
 			for _, end := range []func() error{producer.AbortTxn, producer.CommitTxn} {
-				if err := transact(producer, messages, end); err != nil {
-					return err
+				if failure == nil {
+					failure = transact(producer, messages, end)
 				}
 			}
-			fmt.Println("copied")
+			return failure
 		}
-		return nil
+		return group.Consume(running, []string{task.Topic}, handler(func(_ sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+			for first := range claim.Messages() {
+				messages := []*sarama.ConsumerMessage{first}
+				for len(claim.Messages()) > 0 {
+					messages = append(messages, <-claim.Messages())
+				}
+				if err := copyOnce(messages); err != nil {
+					return err
+				}
+				fmt.Println("copied")
+			}
+			return nil
+		}))
 	})
 }
 

@@ -1,7 +1,7 @@
 /** The commands of pipeline.ts for kafkajs. */
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import kafkajs, { type Consumer, type EachBatchPayload, type Producer } from "kafkajs";
+import kafkajs, { type EachBatchPayload } from "kafkajs";
 import type { Task } from "../pipeline.js";
 
 const [command, json = ""] = process.argv.slice(2);
@@ -26,13 +26,19 @@ async function produce(): Promise<void> {
   await producer.disconnect();
 }
 
-async function runMember(autoCommit: boolean, eachBatch: (payload: EachBatchPayload, consumer: Consumer) => Promise<void>): Promise<void> {
-  const consumer = kafka.consumer({ groupId, heartbeatInterval: 500, maxWaitTimeInMs: 200, retry });
+/** Runs until SIGTERM or until the consumer crashes, which kafkajs leaves to the program. */
+async function runMember(autoCommit: boolean, eachBatch: (payload: EachBatchPayload) => Promise<void>): Promise<void> {
+  // kafkajs repeats some requests to a coordinator that is gone, instead of looking for the next one.
+  const consumer = kafka.consumer({ groupId, heartbeatInterval: 500, maxWaitTimeInMs: 200, retry: { ...retry, retries: 3, restartOnFailure: async () => false } });
   consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => console.log(["assigned", ...(payload.memberAssignment[topic] ?? [])].join(" ")));
-  await consumer.subscribe({ topic, fromBeginning: true });
-  await consumer.run({ autoCommit, eachBatch: (payload) => eachBatch(payload, consumer) });
-  await stopped;
-  await consumer.disconnect();
+  const crashed = new Promise((resolve) => consumer.on(consumer.events.CRASH, resolve));
+  try {
+    await consumer.subscribe({ topic, fromBeginning: true });
+    await consumer.run({ autoCommit, eachBatch });
+    await Promise.race([stopped, crashed]);
+  } finally {
+    await consumer.disconnect();
+  }
 }
 
 function consume(): Promise<void> {
@@ -43,23 +49,31 @@ function consume(): Promise<void> {
 
 /** Writes each batch twice, and aborts the first transaction. */
 async function copy(): Promise<void> {
-  let producer: Producer | undefined;
-  await runMember(false, async ({ batch }) => {
-    const { partition } = batch;
-    const offsets = { consumerGroupId: groupId, topics: [{ topic, partitions: [{ partition, offset: String(Number(batch.lastOffset()) + 1) }] }] };
-    if (producer === undefined) {
-      producer = kafka.producer({ transactionalId: groupId, idempotent: true, maxInFlightRequests: 1, createPartitioner, retry });
-      await producer.connect();
-    }
-    for (const end of ["abort", "commit"] as const) {
-      const transaction = await producer.transaction();
-      await transaction.send({ topic: output, messages: batch.messages.map(({ value }) => ({ partition, value })) });
-      await transaction.sendOffsets(offsets);
-      await transaction[end]();
-    }
-    console.log("copied");
-  });
-  await producer?.disconnect();
+  const producer = kafka.producer({ transactionalId: groupId, idempotent: true, maxInFlightRequests: 1, createPartitioner, retry });
+  await producer.connect();
+  try {
+    // This ends the transaction of the previous producer before the consumer asks for the group's offsets.
+    await (await producer.transaction()).abort();
+    await runMember(false, async ({ batch }) => {
+      const { partition } = batch;
+      const offsets = { consumerGroupId: groupId, topics: [{ topic, partitions: [{ partition, offset: String(Number(batch.lastOffset()) + 1) }] }] };
+      try {
+        for (const end of ["abort", "commit"] as const) {
+          const transaction = await producer.transaction();
+          await transaction.send({ topic: output, messages: batch.messages.map(({ value }) => ({ partition, value })) });
+          await transaction.sendOffsets(offsets);
+          await transaction[end]();
+        }
+      } catch (error) {
+        // kafkajs would otherwise repeat a batch that may have been committed.
+        throw Object.assign(new Error(String(error)), { retriable: false });
+      }
+      console.log("copied");
+    });
+  } finally {
+    await producer.disconnect();
+  }
 }
 
-await (command === "produce" ? produce() : command === "consume" ? consume() : copy());
+if (command === "produce") await produce();
+while (isRunning) await (command === "consume" ? consume() : copy()).catch((error) => console.log(`retry ${error}`));

@@ -25,26 +25,23 @@ async function produce() {
   await producer.close();
 }
 
-/** The library ends a stream at errors that it does not retry. A new consumer then resumes at the committed offsets. */
+/** Runs until SIGTERM, or until an error that the library does not retry. */
 async function runMember(autocommit, readStream) {
-  while (isRunning) {
-    const consumer = new Consumer({ ...common, groupId, deserializers: stringDeserializers, maxWaitTime: 200, isolationLevel: 1, ...settings });
-    let assigned;
-    // No event reports the assignments of the new protocol.
-    const watch = setInterval(() => {
-      const line = ["assigned", ...(consumer.assignments?.[0]?.partitions ?? [])].join(" ");
-      if (line !== assigned) console.log(line);
-      assigned = line;
-    }, 50);
-    try {
-      const stream = await consumer.consume({ topics: [topic], mode: "committed", fallbackMode: "earliest", autocommit });
-      await Promise.race([readStream(stream, consumer), stopped]);
-    } catch (error) {
-      console.log(`retry ${error.message}`);
-      console.error(error);
-    }
+  const consumer = new Consumer({ ...common, groupId, deserializers: stringDeserializers, maxWaitTime: 200, isolationLevel: 1, ...settings, retries: 5 });
+  let assigned;
+  // No event reports the assignments of the new protocol.
+  const watch = setInterval(() => {
+    const line = ["assigned", ...(consumer.assignments?.[0]?.partitions ?? [])].join(" ");
+    if (line !== assigned) console.log(line);
+    assigned = line;
+  }, 50);
+  try {
+    const failed = new Promise((_, reject) => consumer.on("error", reject));
+    const stream = await Promise.race([consumer.consume({ topics: [topic], mode: "committed", fallbackMode: "earliest", autocommit }), failed]);
+    await Promise.race([readStream(stream, consumer), failed, stopped]);
+  } finally {
     clearInterval(watch);
-    await consumer.close(true).catch((error) => console.log(`retry ${error.message}`));
+    await consumer.close(true);
   }
 }
 
@@ -55,10 +52,12 @@ function consume() {
 }
 
 /** Writes the waiting records twice, and aborts the first transaction. */
-function copy() {
-  return runMember(false, async (stream, consumer) => {
-    const producer = new Producer({ ...common, serializers: stringSerializers, idempotent: true, transactionalId: groupId });
-    try {
+async function copy() {
+  const producer = new Producer({ ...common, serializers: stringSerializers, idempotent: true, transactionalId: groupId, retries: 5 });
+  try {
+    // This ends the transaction of the previous producer before the consumer asks for the group's offsets.
+    await (await producer.beginTransaction()).cancel();
+    await runMember(false, async (stream, consumer) => {
       let waiting = [];
       for await (const message of stream) {
         waiting.push(message);
@@ -73,11 +72,19 @@ function copy() {
         waiting = [];
         console.log("copied");
       }
-    } finally {
-      await producer.close();
-    }
-  });
+    });
+  } finally {
+    await producer.close(true);
+  }
 }
 
-await { produce, consume, copy }[command]();
+function pause(error) {
+  console.log(`retry ${messagesOf(error).join(" ")}`);
+  return sleep(200);
+}
+
+const messagesOf = (error) => [error.message, ...(error.errors ?? []).slice(-1).flatMap(messagesOf)];
+
+if (command === "produce") await produce();
+while (isRunning) await (command === "consume" ? consume() : copy()).catch((error) => pause(error));
 process.exit(0);
