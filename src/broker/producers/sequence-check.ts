@@ -6,7 +6,7 @@ import type { RecordBatchHeader } from "../../base/record-batch.js";
 import { type Committed, EntryKind } from "../../replica/replica-ports.js";
 import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition-module.js";
 import { AbortedOffsets } from "../transactions/participant/aborted-offsets.js";
-import { isAtOrBefore, kafkaSequenceAfter } from "./kafka-sequences.js";
+import { kafkaSequenceAfter } from "./kafka-sequences.js";
 import { type ProducerState, ProducerTable, sequenceAfter, type WrittenBatch } from "./producer-table.js";
 
 type Outcome = Committed | Error;
@@ -192,17 +192,18 @@ export class SequenceCheck implements ModuleLeadership {
     throw this.#different(batch);
   }
 
-  /** Kafka's clients treat DUPLICATE_SEQUENCE as a success, so only a batch that was written gets it. */
+  /**
+   * Never throws DUPLICATE_SEQUENCE, which Kafka's clients treat as a success. An unknown producer may begin at any sequence, so a batch before the remembered
+   * ones may be one that a former leader has lost.
+   */
   #repeatedInKafka(batch: RecordBatchHeader, firstEpoch: number, next: number): Admission {
     const known = this.#table.get(batch.producerId);
     const written = known !== undefined && known.epoch >= firstEpoch ? known.batches : [];
     const pending = this.#pending.get(batch.producerId)?.find((other) => other.epoch === batch.producerEpoch && hasSameSequences(other, batch));
     if (pending !== undefined) return { kind: "pending", original: pending };
     const original = written.find((other) => hasSameSequences(other, batch));
-    const oldest = written.length === limits.producerBatchesKept ? written[0] : undefined;
     // A client may use the sequences of an aborted batch again if it got no answer for it. The offset of the original would hide the loss of the new records.
     if (original !== undefined && this.#partition.states.find(AbortedOffsets)?.has(original.baseOffset) !== true) return { kind: "written", original };
-    if (oldest !== undefined && isAtOrBefore(kafkaSequenceAfter(batch), oldest.baseSequence)) throw this.#forgotten(batch, oldest.baseSequence);
     throw this.#gap(batch, next);
   }
 

@@ -109,10 +109,9 @@ test("an unknown idempotent producer begins at any sequence, continues at 0 afte
   const last = 2 ** 31 - 1;
   assert.deepEqual([await write(0, last - 1), await write(0, last), await write(0, 0), await write(0, last)], [0, 1, 2, 1]);
   await refusal("OUT_OF_ORDER_SEQUENCE", () => write(0, 2));
+  for (const sequence of [1, 2, 3]) await write(0, sequence);
   // That batch was never written, and a client would take DUPLICATE_SEQUENCE for a success.
   await refusal("OUT_OF_ORDER_SEQUENCE", () => write(0, last - 2));
-  for (const sequence of [1, 2, 3]) await write(0, sequence);
-  await refusal("DUPLICATE_SEQUENCE", () => write(0, last - 1));
   await refusal("OUT_OF_ORDER_SEQUENCE", () => write(1, 4));
   await write(1, 0);
   await refusal("PRODUCER_FENCED", () => write(0, 4));
