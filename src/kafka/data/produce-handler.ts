@@ -7,8 +7,8 @@ import { ErrorCode } from "../protocol/error-codes.js";
 import { type PartitionResult, PRODUCE_VERSION_MIN, type ProduceRequest, type ProduceResponse } from "../protocol/produce.js";
 import { type OfferedKafkaBatch, offerKafkaBatch } from "../records/offer-kafka-batch.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
-import { toErrorCode } from "../server/to-error-code.js";
 import { produceTransactional } from "../transactions/produce-transactional.js";
+import { produceErrorCode } from "./produce-error-code.js";
 import { topicRefusal } from "./topic-refusal.js";
 
 const ACKS: Readonly<Record<number, AcksName>> = { [-1]: "quorum", 0: "none", 1: "leader" };
@@ -115,7 +115,7 @@ export class ProduceHandler {
   #refuse(result: PartitionResult, error: Error): QuireError {
     if (!(error instanceof QuireError)) throw error;
     this.#metrics.refused(error);
-    result.errorCode = errorCodeOf(error);
+    result.errorCode = produceErrorCode(error);
     result.errorMessage = error.message;
     return error;
   }
@@ -135,13 +135,4 @@ interface Written {
 function requestRefusal({ acks }: ProduceRequest, { version }: KafkaCall): number {
   if (version < PRODUCE_VERSION_MIN) return ErrorCode.UNSUPPORTED_VERSION;
   return ACKS[acks] === undefined ? ErrorCode.INVALID_REQUIRED_ACKS : ErrorCode.NONE;
-}
-
-function errorCodeOf(error: QuireError): number {
-  const { reason, details } = error;
-  if (reason === "INVALID_FIELD") return details["field"] === "timestamp" ? ErrorCode.INVALID_TIMESTAMP : ErrorCode.INVALID_RECORD;
-  // Clients retry CORRUPT_MESSAGE, which helps only if the batch was damaged on its way.
-  if (reason === "CORRUPT_BATCH" && details["stated"] === undefined) return ErrorCode.INVALID_RECORD;
-  if (reason === "UNSUPPORTED") return details["field"] === "compression" ? ErrorCode.UNSUPPORTED_COMPRESSION_TYPE : ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT;
-  return toErrorCode(error);
 }
