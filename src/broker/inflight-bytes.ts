@@ -38,6 +38,11 @@ export class InflightBytes {
     this.#bytes += bytes;
   }
 
+  /** Like `take`, for a batch that was admitted earlier and has waited since. The limit does not apply again. */
+  takeAgain(bytes: number): void {
+    this.#bytes += bytes;
+  }
+
   give(bytes: number): void {
     this.#bytes -= bytes;
     assert(this.#bytes >= 0, "no more bytes are returned than were taken");

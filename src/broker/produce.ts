@@ -93,8 +93,8 @@ export function produce(options: ProduceOptions, request: ProduceRequest, answer
     done(request.acks === "none" ? unconfirmed(term) : withDuplicates({ baseOffset, term, replicasOnDisk: configuration.w }, duplicates));
     return term;
   }
-  if (options.inflight.bytes >= options.inflight.max) noteRefusal(options, request);
-  options.inflight.take(request.batch.body.length);
+  if (transaction === undefined) takeMemory(options, request);
+  else options.inflight.takeAgain(request.batch.body.length);
   if (admission.kind === "refused") {
     refuse(options, request, { replica, why: admission.why }, done);
     return undefined;
@@ -120,6 +120,12 @@ function refuse(options: ProduceOptions, request: ProduceRequest, { replica, why
     () => answer(why),
     (thrown: unknown) => answer(toQuireError(thrown)),
   );
+}
+
+/** @throws QuireError THROTTLED */
+function takeMemory(options: ProduceOptions, request: ProduceRequest): void {
+  if (options.inflight.bytes >= options.inflight.max) noteRefusal(options, request);
+  options.inflight.take(request.batch.body.length);
 }
 
 function noteRefusal({ refusedBatches }: ProduceOptions, request: ProduceRequest): void {

@@ -6,6 +6,9 @@ import type { KafkaProducer } from "./id-steps.js";
 /** The answer holds only until the callback returns, so the callback must propose its entry at once. */
 export type Admit = (outcome: AdmittedTransaction | QuireError) => void;
 
+/** The most writes of one producer that wait for an answer. After a refusal they ask one by one, so the work grows with the square of their number. */
+const WAITING_MAX = 1_000;
+
 interface Waiter {
   readonly producer: KafkaProducer;
   readonly admit: Admit;
@@ -36,7 +39,8 @@ export class Admissions {
   admit(producer: KafkaProducer, admit: Admit): void {
     const question = this.#questions.get(producer.producerId);
     const open = this.#open.get(producer.producerId);
-    if (question !== undefined) question.waiting.push({ producer, admit });
+    if (question !== undefined && question.waiting.length >= WAITING_MAX) admit(tooManyWaiting());
+    else if (question !== undefined) question.waiting.push({ producer, admit });
     else if (open !== undefined && isSame(open.producer, producer)) admit(open.transaction);
     else void this.#inquire({ producer, admit });
   }
@@ -69,5 +73,11 @@ export class Admissions {
 
 /** Only the coordinator knows whether the producer was fenced, and tells it at its next attempt. */
 const hasEnded = (): QuireError => new QuireError("NOT_READY", "the transaction has ended while the write waited for its coordinator", { retryAfterMs: 20 });
+
+const tooManyWaiting = (): QuireError =>
+  new QuireError("THROTTLED", `${WAITING_MAX} writes of this producer wait for its coordinator, which is the limit; try again in a moment`, {
+    details: { limit: WAITING_MAX },
+    retryAfterMs: 100,
+  });
 
 const isSame = (a: KafkaProducer, b: KafkaProducer): boolean => a.producerEpoch === b.producerEpoch && a.transactionalId === b.transactionalId;

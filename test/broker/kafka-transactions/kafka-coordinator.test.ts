@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { MIB } from "../../../src/base/limits.js";
 import { transactionModules } from "../../../src/broker/transactions/transaction-modules.js";
 import { refusal } from "../../support/refusals.js";
 import { COORDINATOR, GROUPS, orders, ShakenBroker } from "./shaken-broker.js";
@@ -44,6 +45,19 @@ test("a batch is refused outside a transaction, in a partition that was not adde
   await refusal("INVALID_TRANSACTION", () => broker.until(broker.write(producer, AT, 1, "late")));
   await broker.until(broker.add(producer, AT));
   await refusal("OUT_OF_ORDER_SEQUENCE", () => broker.until(broker.write(producer, AT, 0, "other records")));
+});
+
+test("a batch that has waited for its coordinator is not refused because a later one has filled the memory", async () => {
+  const { broker, producer } = await begun();
+  await broker.until(broker.add(producer, orders(1)));
+  await broker.until(Promise.all([broker.write(producer, orders(1), 0, "small"), broker.write(producer, orders(1), 1, "x".repeat(MIB))]));
+  assert.deepEqual([broker.texts(orders(1)).length, broker.dataPlane.inflightBytes], [2, 0]);
+});
+
+test("only a limited number of batches of one producer wait for its coordinator", async () => {
+  const { broker, producer } = await begun();
+  for (let sequence = 0; sequence <= 1_000; sequence++) broker.write(producer, orders(1), sequence, "waits").catch(() => {});
+  await refusal("THROTTLED", () => broker.write(producer, orders(1), 1_001, "too many"));
 });
 
 test("a new instance aborts the open transaction before it gets its answer, and the old one can neither write nor commit", async () => {
