@@ -3,9 +3,15 @@ import { QuireError } from "../../base/errors.js";
 import { transactionLimits } from "../../base/limits.js";
 import type { IdRefusal } from "./id-steps.js";
 
+const SHOWN_LENGTH = 100;
+
+/** Returns the words for an id in a message. A long id is cut, because one request can cause thousands of errors. */
+export const describeId = (transactionalId: string): string =>
+  `transactional id ${JSON.stringify(transactionalId.slice(0, SHOWN_LENGTH))}${transactionalId.length > SHOWN_LENGTH ? "..." : ""}`;
+
 /** Returns the error for a refused request of a Kafka producer. */
 export function idRefusal(refusal: IdRefusal, transactionalId: string): QuireError {
-  const name = `transactional id ${JSON.stringify(transactionalId)}`;
+  const name = describeId(transactionalId);
   switch (refusal) {
     case "unknown":
       return new QuireError("PRODUCER_NOT_FOUND", `${name} has expired, or has another producer id; initialize the producer again`);
@@ -26,7 +32,4 @@ export function idRefusal(refusal: IdRefusal, transactionalId: string): QuireErr
 }
 
 export const notInTransaction = (transactionalId: string): QuireError =>
-  new QuireError(
-    "INVALID_TRANSACTION",
-    `transactional id ${JSON.stringify(transactionalId)} has no open transaction with this partition; add the partition first`,
-  );
+  new QuireError("INVALID_TRANSACTION", `${describeId(transactionalId)} has no open transaction with this partition; add the partition first`);

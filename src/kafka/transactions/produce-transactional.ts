@@ -1,5 +1,7 @@
 import { QuireError } from "../../base/errors.js";
+import { transactionLimits } from "../../base/limits.js";
 import type { ProduceRequest, ProduceResult } from "../../broker/data-plane-port.js";
+import { describeId, idRefusal } from "../../broker/kafka-transactions/id-errors.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
 
 /** Writes a batch with the transactional flag. Calls `done` exactly once, possibly before it returns. The batches of a producer keep their order. */
@@ -14,12 +16,17 @@ export function produceTransactional(
     done(new QuireError("INVALID_TRANSACTION", "a batch of a transaction needs a producer id, and its request a transactional id; set transactional.id"));
     return;
   }
+  // No coordinator knows such an id, and each question would carry it.
+  if (transactionalId.length > transactionLimits.transactionalIdBytes) {
+    done(idRefusal("unknown", transactionalId));
+    return;
+  }
   const write = (): void => routing.dataPlane.produceInTransaction({ ...request, isTransactional: true }, transactionalId, done);
   if (call.permissions?.allows({ operation: "write", resource: "producer", name: transactionalId }) ?? true) write();
   else call.may("write", "producer", transactionalId).then((isAllowed) => (isAllowed ? write() : done(denied(transactionalId))), done);
 }
 
 const denied = (name: string): QuireError =>
-  new QuireError("PERMISSION_DENIED", `the transactional id ${JSON.stringify(name)} needs the permission to write on the producer of that name`, {
+  new QuireError("PERMISSION_DENIED", `the ${describeId(name)} needs the permission to write on the producer of that name`, {
     details: { operation: "write", resource: "producer", name },
   });

@@ -11,6 +11,7 @@ import type { KafkaConnection } from "../../../src/kafka/client/kafka-connection
 import { ErrorCode } from "../../../src/kafka/protocol/error-codes.js";
 import { writeBatchHeader } from "../../../src/kafka/records/batch-header.js";
 import { KafkaCluster } from "../../support/kafka-cluster.js";
+import { resealed } from "../../support/kafka-records.js";
 import { until } from "../../support/until.js";
 
 const { Kafka, logLevel } = kafkajs;
@@ -89,6 +90,18 @@ test("a refused batch gets Kafka's code and a reason, and is not written", async
   assert.equal((await fetch(connection, "refusals", 1)).errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
   assert.equal((await fetch(connection, "missing", 0, { maxWaitMs: 600_000 })).errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   assert.equal((await fetch(connection, "11111111-1111-1111-1111-111111111111", 0, { version: 13 })).errorCode, ErrorCode.UNKNOWN_TOPIC_ID);
+});
+
+test("the errors of a request do not repeat its long names", async () => {
+  const connection = await newTopic("names");
+  const long = "x".repeat(0x7fff);
+  assert.equal((await produce(connection, long, batchAt(1))).errorCode, ErrorCode.INVALID_TOPIC_EXCEPTION);
+  const records = batchAt(1);
+  records.writeInt16BE(KafkaAttribute.transactional, At.attributes);
+  records.fill(0, At.producerId, At.recordCount).writeUInt8(1, At.producerEpoch - 1);
+  const topicData = [{ name: "names", partitionData: [{ index: 0, records: resealed(records) }] }];
+  const { responses } = await connection.send(ProduceClient, 11, { transactionalId: long, acks: -1, timeoutMs: 60_000, topicData });
+  assert.match(responses[0]?.partitionResponses[0]?.errorMessage ?? "", /^transactional id "x{100}"\.\.\. has expired/);
 });
 
 test("batches keep their order while they wait for memory", async () => {
