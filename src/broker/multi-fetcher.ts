@@ -12,6 +12,8 @@ import { offsetRange } from "./readable-range.js";
 /** One partition during one fetch. */
 interface Part {
   readonly target: FetchTarget;
+  /** The key of the cursor among those that are kept. */
+  readonly key: string;
   readonly cursor: Cursor;
   readonly frames: Frame[];
   bytes: number;
@@ -39,10 +41,14 @@ export class LocalMultiFetcher implements MultiFetcher {
     const waitUntilMs = clock.monotonicMs() + request.waitMsMax;
     const parts = this.#partsOf(request);
     let bytes = 0;
+    let { bytesMax } = request;
     for (;;) {
       for (const part of parts) {
         // The usual partition has no new records, and costs no promise.
-        if (!this.#isCaughtUp(part)) bytes += await this.#read(part, request.bytesMax - bytes, bytes === 0, signal);
+        if (this.#isCaughtUp(part)) continue;
+        bytes += await this.#read(part, bytesMax - bytes, bytes === 0, signal);
+        // The answer is full. Each further partition would read a batch from disk, only to find that it does not fit either.
+        if (part.isFull && bytesMax - bytes < part.target.bytesMax - part.bytes) bytesMax = bytes;
       }
       const waitMs = waitUntilMs - clock.monotonicMs();
       if (bytes >= request.bytesMin || waitMs <= 0 || signal.aborted || parts.some(endsWait)) return parts.map(outcomeOf);
@@ -61,7 +67,7 @@ export class LocalMultiFetcher implements MultiFetcher {
       earlier.delete(key);
       if (cursor.position !== offset) cursor.seek(offset);
       this.#cursors.set(key, cursor);
-      return { target, cursor, frames: [], bytes: 0, isFull: false, replica: undefined, error: undefined };
+      return { target, key, cursor, frames: [], bytes: 0, isFull: false, replica: undefined, error: undefined };
     });
   }
 
@@ -95,6 +101,8 @@ export class LocalMultiFetcher implements MultiFetcher {
     } catch (thrown) {
       if (thrown instanceof InvariantError) throw thrown;
       part.error = toQuireError(thrown);
+      // A connection could otherwise keep the cursors of any number of partitions that do not exist.
+      this.#cursors.delete(part.key);
       return 0;
     }
   }

@@ -46,6 +46,16 @@ test("only the first batch of an answer exceeds a limit", async () => {
   assert.deepEqual(await fetch([0, 0], { bytesMax: 3_500, bytesMin: MIB, waitMsMax: 1_000 }), [[0, 1], [0]], "waiting would add nothing");
 });
 
+test("a full answer reads no further partitions", async (context) => {
+  const { replica, other, dataPlane } = twoPartitions();
+  for (const each of [replica, other]) each.add(KILOBYTE);
+  other.isCached = false;
+  const read = context.mock.method(other.log, "read");
+  const targets = ["orders", "orders", "payments"].map((topic) => ({ topic, partition: 0, offset: offset(0), bytesMax: MIB }));
+  const outcomes = await dataPlane.multiFetcher().fetch({ targets, uncommitted: false, bytesMax: 1_500, bytesMin: 1, waitMsMax: 0 }, never);
+  assert.deepEqual([outcomes.map(summary), read.mock.callCount()], [[[0], [], []], 0]);
+});
+
 test("a fetch waits until all partitions together have enough bytes", async () => {
   const { replica, other, fetch } = twoPartitions();
   let answer: unknown;
