@@ -104,7 +104,9 @@ test("an idempotent producer gets an id and writes", async () => {
   assert.deepEqual(await read("plain"), [1, 2]);
 });
 
-test("readers of both protocols get the committed transactions of one producer, and not its aborted ones", async () => {
+test("readers of both protocols and queue workers get the committed transactions of one producer, and not its aborted ones", async () => {
+  const jobs: number[] = [];
+  await using _worker = await cluster.quire.topic<number>("ends").work("workers", (value) => void jobs.push(value), { from: "earliest" });
   const producer = await connect("Any text / \u00e9");
   for (const value of [1, 2, 3, 4, 5]) await (await begin(producer, "ends", value))[value % 2 === 1 ? "commit" : "abort"]();
   assert.deepEqual(
@@ -122,6 +124,8 @@ test("readers of both protocols get the committed transactions of one producer, 
   await until(() => values.includes(5));
   await consumer.disconnect();
   assert.deepEqual(values, [1, 3, 5]);
+  await until(() => [1, 3, 5].every((value) => jobs.includes(value)));
+  assert.deepEqual([...new Set(jobs)].sort(), [1, 3, 5]);
 });
 
 test("a new instance aborts the transaction of the old one, which can neither write nor commit", async () => {
