@@ -23,9 +23,13 @@ export class SessionTimer {
   /** Schedules a check for a session that may end at `dueMs` on the monotonic clock. */
   arm(dueMs: number): void {
     if (dueMs >= this.#dueMs) return;
+    const nowMs = this.#clock.monotonicMs();
+    const checkMs = Math.max(dueMs, nowMs + CHECK_MS_MIN);
+    // Frequent calls for a session that is about to end must not postpone the check.
+    if (checkMs >= this.#dueMs) return;
     this.#timer?.cancel();
-    this.#dueMs = Math.max(dueMs, this.#clock.monotonicMs() + CHECK_MS_MIN);
-    this.#timer = this.#clock.after(this.#dueMs - this.#clock.monotonicMs(), () => this.#check());
+    this.#dueMs = checkMs;
+    this.#timer = this.#clock.after(checkMs - nowMs, () => this.#check());
   }
 
   stop(): void {
