@@ -64,10 +64,10 @@ class Client {
 
   #refused(refusal: string | undefined, memberId?: string): void {
     if (refusal === undefined) return;
-    assert.notEqual(refusal, "INCONSISTENT_GROUP_PROTOCOL");
+    assert.ok(!["INCONSISTENT_GROUP_PROTOCOL", "FENCED_INSTANCE_ID"].includes(refusal), `a real client stops after ${refusal}`);
     this.#mustJoin = true;
     this.assignment = undefined;
-    if (refusal === "UNKNOWN_MEMBER_ID" || refusal === "FENCED_INSTANCE_ID") this.memberId = "";
+    if (refusal === "UNKNOWN_MEMBER_ID") this.memberId = "";
     else this.memberId = memberId ?? this.memberId;
   }
 }

@@ -164,6 +164,26 @@ test("a static member that restarts keeps its assignment without a rebalance, an
   assert.equal(new GroupDriver({ saved: driver.stored }).heartbeat("b2", { instanceId: "B" }), undefined);
 });
 
+test("a static member whose new id was lost with its coordinator may join again, while a former process stays fenced", () => {
+  const driver = stable(STATIC);
+  driver.rejoin("a", STATIC.a);
+  assert.equal(joined(driver.enter("b2", STATIC.b)).generation, 2);
+  const next = new GroupDriver({ saved: driver.stored });
+  assert.equal(next.heartbeat("b2", { instanceId: "B", generation: 2 }), "UNKNOWN_MEMBER_ID");
+  assert.equal(refusalOf(next.rejoin("b2", STATIC.b)), "UNKNOWN_MEMBER_ID");
+  assert.equal(next.heartbeat("a0", STATIC.a), "FENCED_INSTANCE_ID");
+  assert.equal(next.heartbeat("a", STATIC.a), undefined);
+  assert.equal(refusalOf(next.rejoin("a0", STATIC.a)), "FENCED_INSTANCE_ID");
+});
+
+test("after a failover, a group still admits a member that shares only a protocol which was not chosen", () => {
+  const both = { protocols: protocols("range", "sticky") };
+  const next = new GroupDriver({ saved: stable({ a: both }).stored });
+  const b = next.enter("b", { protocols: protocols("sticky") });
+  next.rejoin("a", both);
+  assert.equal(joined(b).protocol, "sticky");
+});
+
 test("a static leader that restarts is told to skip the assignment, or is not told that it leads if it cannot skip", () => {
   const driver = stable(STATIC);
   const a2 = driver.enter("a2", { instanceId: "A" });

@@ -126,6 +126,13 @@ test("a new leader ends the sessions of dead members without getting a request",
   assert.equal(stored.groups.get("g")?.membership?.members.size, 0);
 });
 
+test("a member id has only the beginning of a long client id, in whole characters", async () => {
+  const joined = await coordinating()
+    .members()
+    .join(joinRequest({ clientId: `x${"😀".repeat(8_000)}`, takesIdFirst: true }));
+  assert.match("memberId" in joined ? (joined.memberId ?? "") : "", /^x😀{99}-/u);
+});
+
 test("a group can be deleted only without members", async () => {
   const { consumer, members, commit, coordinator, offsets } = coordinating();
   const member = await consumer();

@@ -39,9 +39,12 @@ export class ClassicGroup {
   /** In the first rebalance of an empty group, the time up to which new members may postpone the deadline. */
   #gatherUntilMs: number | undefined;
   #isAssigned = false;
+  /** The ids of the stored members that have sent nothing to this coordinator yet. */
+  readonly #unheard: Set<string>;
 
   constructor({ initialDelayMs, saved, nowMs }: { readonly initialDelayMs: number; readonly saved: SavedGroup | undefined; readonly nowMs: number }) {
     this.#initialDelayMs = initialDelayMs;
+    this.#unheard = new Set(saved?.members.map(({ memberId }) => memberId));
     if (saved === undefined) return;
     ({ protocolType: this.protocolType, protocol: this.protocol, generation: this.generation, leader: this.#leader } = saved);
     for (const { assignment, ...profile } of saved.members) this.roster.put({ ...IDLE, profile, assignment, expiresMs: nowMs + profile.sessionTimeoutMs });
@@ -154,7 +157,7 @@ export class ClassicGroup {
   }
 
   #rejoin(profile: MemberProfile, ticket: Ticket, nowMs: number): void {
-    const member = this.roster.identify(profile);
+    const member = this.#identify(profile, { mayBeNewer: true });
     if ("refusal" in member) return this.#answer(ticket, member);
     const isChanged = !areSameProtocols(member.profile.protocols, profile.protocols);
     // The leader of a stable group joins to assign again, for example because a topic has more partitions. Any other unchanged member has lost an answer.
@@ -243,15 +246,28 @@ export class ClassicGroup {
 
   #save(cause: SaveCause): void {
     const { protocolType, protocol, generation } = this;
-    const members = this.roster.all().map(({ profile, assignment }) => {
-      return { ...profile, protocols: profile.protocols.filter(({ name }) => name === protocol), assignment };
-    });
+    // With only the chosen protocol, the next coordinator would refuse a new member that shares another one with the group.
+    const members = this.roster.all().map(({ profile, assignment }) => ({ ...profile, assignment }));
     this.#effects.push({ kind: "save", group: { protocolType, protocol, generation, leader: this.#leader, members }, cause });
   }
 
   #current(request: MemberOfGeneration): Member | Refusal {
-    const member = this.roster.identify(request);
+    const member = this.#identify(request, { mayBeNewer: request.generation > this.generation });
     return "refusal" in member || request.generation === this.generation ? member : { refusal: "ILLEGAL_GENERATION" };
+  }
+
+  /**
+   * A static member that restarts during a rebalance gets its new id before that is stored. The next coordinator may thus know only the former id. It lets the
+   * member join again, because a fenced client stops for good.
+   */
+  #identify(name: MemberName, { mayBeNewer }: { readonly mayBeNewer: boolean }): Member | Refusal {
+    const member = this.roster.identify(name);
+    if (!("refusal" in member)) {
+      this.#unheard.delete(name.memberId);
+      return member;
+    }
+    const stored = this.roster.ofInstance(name.instanceId);
+    return mayBeNewer && stored !== undefined && this.#unheard.has(stored.profile.memberId) ? UNKNOWN : member;
   }
 
   #checkSync(request: SyncRequest): Member | Refusal {

@@ -22,6 +22,9 @@ import type {
 import { assignedPartitions, subscribedTopics } from "./consumer-bytes.js";
 import { type Member, metadataFor, type Ticket } from "./roster.js";
 
+/** A client id may have 32,767 bytes. A member id with all of them would not fit into a response, nor into the memory that is counted for an expected member. */
+const CLIENT_CHARACTERS_MAX = 100;
+
 /** Runs a `ClassicGroup`: gives it the time, and carries out its effects. */
 export class ClassicMembership implements Membership {
   readonly type = "classic";
@@ -66,7 +69,7 @@ export class ClassicMembership implements Membership {
       const refusal = this.#host.checkRoom(joinGrowth(this.#group.roster, request));
       if (refusal !== undefined) return resolve(refusal);
       const ticket = this.#nextTicket++;
-      const newMemberId = request.memberId === "" ? `${request.instanceId ?? request.clientId}-${this.#host.random.uuid()}` : "";
+      const newMemberId = request.memberId === "" ? `${request.instanceId ?? shortened(request.clientId)}-${this.#host.random.uuid()}` : "";
       this.#joins.set(ticket, resolve);
       this.#group.join(request, { ticket, newMemberId }, this.#nowMs());
       this.#act();
@@ -173,6 +176,9 @@ function settle<Answer>(waiting: Map<Ticket, (answer: Answer) => void>, ticket: 
   waiting.get(ticket)?.(answer);
   waiting.delete(ticket);
 }
+
+/** Half a surrogate pair would not come back from the client as it was sent. */
+const shortened = (clientId: string): string => [...clientId.slice(0, 2 * CLIENT_CHARACTERS_MAX)].slice(0, CLIENT_CHARACTERS_MAX).join("");
 
 const savedGroupOf = ({ protocolType, head, members }: StoredMembership): SavedGroup => ({
   protocolType,

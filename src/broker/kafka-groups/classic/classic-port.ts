@@ -69,7 +69,7 @@ export interface ClassicHead {
   readonly leader: string;
 }
 
-/** A stored member. Of its protocols, only the chosen one is stored. */
+/** A stored member. */
 export interface ClassicMember extends MemberProfile {
   readonly assignment: Opaque;
 }
