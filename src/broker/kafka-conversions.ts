@@ -53,7 +53,7 @@ export class KafkaConversions {
     // A client that knows the format reports the problem for this batch alone, and can continue.
     if (kafkaCompressions !== 0) return [frame];
     // One bad producer must not stop backups and mirrors. The copy keeps the bytes and the offsets, as a batch that cannot be read either.
-    if (isCopy && parts.reason === "CORRUPT_BATCH")
+    if (isCopy && parts.reason !== "UNSUPPORTED")
       return [{ ...frame, bodyFormat: BodyFormat.quireRecords, batch: { ...frame.batch, compression: Compression.gzip } }];
     throw new QuireError(parts.reason, `${parts.message}; to skip the batch, continue at offset ${endOffsetOf(frame)}`, { cause: parts });
   }

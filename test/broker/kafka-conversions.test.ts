@@ -51,7 +51,7 @@ test("a batch that grows arrives in parts within the size that the reader asks f
   assert.deepEqual([rangesOf(frames), nextOffset], [["0+2"], 2]);
 });
 
-test("a record that is larger than any batch arrives with gzip, or is refused if that is too large too", async () => {
+test("a record that is larger than any batch arrives with gzip, or is refused if that is too large too, which stops no backup", async () => {
   const cluster = await CompactedCluster.start();
   await produce(cluster, large(1, 5 * MIB), { packing: "zstd" });
   const [frame] = (await fetch(cluster, 0)).frames;
@@ -59,6 +59,8 @@ test("a record that is larger than any batch arrives with gzip, or is refused if
   // The window of gzip is too small for these repetitions.
   await produce(cluster, [{ ...kafkaRecord("a", null), value: Buffer.alloc(3 * MIB, randomBytes(100 * KIB)) }], { packing: "zstd" });
   await assert.rejects(fetch(cluster, 1), { reason: "RECORD_TOO_LARGE", message: /continue at offset 2/ });
+  const { nextOffset } = await cluster.dataPlane.backup.export(targetOf(cluster), { offset: 1, endOffset: 2, carried: false }, signal);
+  assert.equal(nextOffset, 2);
 });
 
 test("a batch that cannot be unpacked stops a reader only at its own offset, and no copy or compaction", async () => {
