@@ -1,7 +1,7 @@
 /** Compresses and uncompresses batch bodies in the threads of libuv. On the main thread, a body of 1 MiB would block the event loop for milliseconds. */
 import zlib from "node:zlib";
 import { QuireError } from "../../base/errors.js";
-import { limits, MIB } from "../../base/limits.js";
+import { MIB } from "../../base/limits.js";
 import { Compression, type CompressionName } from "../../base/record-batch.js";
 import { importPackage } from "./import-package.js";
 import { lz4FrameBytes } from "./lz4-frame.js";
@@ -81,6 +81,8 @@ interface ZstdZlib {
 
 /** The number of the parameter `ZSTD_d_windowLogMax` in zstd.h. */
 const ZSTD_WINDOW_LOG_MAX = 100;
+/** Limits the memory for decompression. At the highest level, Kafka's Java producer demands a window of 128 MiB for a batch of any size. */
+const WINDOW_BITS_MAX = 27;
 
 const nativeZstd = zlib as unknown as Partial<ZstdZlib>;
 export const hasNativeZstd = nativeZstd.zstdDecompress !== undefined;
@@ -109,8 +111,7 @@ async function uncompressZstd(body: Buffer, bytesMax: number): Promise<Buffer> {
 function uncompressZstdFrame(frame: Buffer, bytesMax: number): Promise<Buffer> {
   const { zstdDecompress } = nativeZstd;
   if (zstdDecompress === undefined) return uncompressWithWasm(frame, bytesMax);
-  // Limits the memory for decompression, because a frame can demand a window that is much larger than its content.
-  return zip(zstdDecompress, frame, { ...boundedBy(bytesMax), params: { [ZSTD_WINDOW_LOG_MAX]: Math.log2(limits.uncompressedBytes) } });
+  return zip(zstdDecompress, frame, { ...boundedBy(bytesMax), params: { [ZSTD_WINDOW_LOG_MAX]: WINDOW_BITS_MAX } });
 }
 
 let lz4: Promise<Codec> | undefined;

@@ -153,3 +153,7 @@ test("zstd can have several frames without a stated size, which count towards on
   assert.ok((await uncompressKafkaRecords(4, Buffer.concat([repeated(1), repeated(2)]))).equals(Buffer.alloc(3 * 131_072, "a")));
   await assert.rejects(uncompressKafkaRecords(4, Buffer.concat([repeated(8), repeated(505)])), { reason: "CORRUPT_BATCH" });
 });
+
+test("zstd may demand the window of its highest level", async () => {
+  assert.equal(String(await uncompressKafkaRecords(4, Buffer.from("28b52ffd00881100006f6b", "hex"))), "ok");
+});
