@@ -90,7 +90,10 @@ export class KafkaReader {
     if (length < 0) return null;
     if (length > STRING_BYTES_MAX) throw this.#malformed(`a string has ${length} bytes; the limit is ${STRING_BYTES_MAX}`);
     const at = this.#take(length);
-    return this.#bytes.toString("utf8", at, at + length);
+    const text = this.#bytes.toString("utf8", at, at + length);
+    // Each invalid byte becomes three, and no response could repeat the result.
+    if (length > STRING_BYTES_MAX / 3 && Buffer.byteLength(text) > STRING_BYTES_MAX) throw this.#malformed("a long string is not UTF-8");
+    return text;
   }
 
   /** Returns a slice of the message. Copy it before keeping it for long, because it keeps the whole message in memory. */

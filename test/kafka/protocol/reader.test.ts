@@ -22,6 +22,11 @@ test("a length beyond the message is refused before anything is read", () => {
   assert.throws(() => readerOf(`818002 ${"61".repeat(0x8000)}`, true).string(), malformed(/32768 bytes; the limit is 32767/));
 });
 
+test("a string is refused if its invalid bytes would make it too long for a response", () => {
+  assert.throws(() => readerOf(`3000 ${"ff".repeat(0x3000)}`).string(), malformed(/not UTF-8/));
+  assert.equal(readerOf(`7ffe ${"c3a4".repeat(0x3fff)}`).string(), "ä".repeat(0x3fff));
+});
+
 test("a request with too many elements is refused, however small they are", () => {
   const read = (count: number) => {
     const writer = Object.assign(new KafkaWriter(), { isFlexible: true });
