@@ -13,6 +13,9 @@ const BOTH_CASES = { pattern: /^[A-Za-z0-9._-]+$/, text: "A-Z a-z 0-9 . _ -" };
  */
 export const checkTopicName = (name: string): void => checkName("topic", name, BOTH_CASES);
 
+/** Like `checkTopicName`, without the cost of an error, for a request that may have very many names. */
+export const isTopicName = (name: string): boolean => name.length <= limits.topicNameLength && BOTH_CASES.pattern.test(name) && name !== "." && name !== "..";
+
 /** Brokers of earlier releases refuse capitals, so the metadata may contain them only from `KAFKA_LEVEL` on. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
 export function checkTopicNameAtLevel(name: string, featureLevel: number): void {
   if (featureLevel >= KAFKA_LEVEL || !/[A-Z]/.test(name)) return;

@@ -1,6 +1,7 @@
 /** The steps that all administrative requests share: bounds, permissions and the audit log. */
 import type { Operation, Resource } from "../../base/access.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
+import type { Clock } from "../../base/ports.js";
 import { mapSome } from "../../routing/map-some.js";
 import type { KafkaCall } from "../server/api.js";
 import { refuse, shown } from "./refusal.js";
@@ -9,14 +10,24 @@ import { refuse, shown } from "./refusal.js";
 export const ITEMS_MAX = 10_000;
 /** A new topic waits for its leaders, so a few items overlap. More would hold up the controller. */
 const ITEMS_AT_A_TIME = 16;
+/** A refused item waits for nothing, so thousands of them would stop the heartbeats between brokers for seconds. */
+const ITEMS_PER_TURN = 50;
 
 /** Kafka has no error for a whole request of these kinds, so this one closes the connection. @throws QuireError INVALID_FIELD */
 export function checkCount(count: number, what: string, limit = ITEMS_MAX): void {
   if (count > limit) throw new QuireError("INVALID_FIELD", `a request names ${count} ${what}; the limit is ${limit}: split it`);
 }
 
-export const answerEach = <Item, Answer>(items: readonly Item[], answer: (item: Item) => Promise<Answer>): Promise<Answer[]> =>
-  mapSome(items, ITEMS_AT_A_TIME, answer);
+export function answerEach<Item, Answer>(clock: Clock, items: readonly Item[], answer: (item: Item) => Promise<Answer>): Promise<Answer[]> {
+  let begun = 0;
+  let nextTurn: Promise<void> | undefined;
+  return mapSome(items, ITEMS_AT_A_TIME, async (item) => {
+    begun += 1;
+    if (begun % ITEMS_PER_TURN === 0) nextTurn = new Promise((resolve) => clock.soon(resolve));
+    await nextTurn;
+    return await answer(item);
+  });
+}
 
 /** Returns the first item with each key, and whether the request repeats that key. */
 export function distinct<Item>(items: readonly Item[], keyOf: (item: Item) => string): { readonly item: Item; readonly isRepeated: boolean }[] {

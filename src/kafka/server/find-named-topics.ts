@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import { checkTopicName } from "../../base/names.js";
+import { isTopicName } from "../../base/names.js";
 import type { TopicInfo } from "../../cluster/view.js";
 import { createTopic } from "../../routing/topics.js";
 import { ErrorCode } from "../protocol/error-codes.js";
@@ -22,7 +22,7 @@ export async function findNamedTopics(
   const missing: string[] = [];
   for (const name of names) {
     // The names of internal topics are not valid.
-    if (!isValidName(name)) refused.set(name, ErrorCode.INVALID_TOPIC_EXCEPTION);
+    if (!isTopicName(name)) refused.set(name, ErrorCode.INVALID_TOPIC_EXCEPTION);
     else if (!(await call.may("describe", "topic", name))) refused.set(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
     else if (view.topic(name) === undefined) missing.push(name);
   }
@@ -52,14 +52,5 @@ async function create({ routing }: KafkaEdge, name: string, call: KafkaCall): Pr
     call.auditChange({ name }, error.reason);
     const mayPass = error.reason === "TOPIC_ALREADY_EXISTS" || (error.retry !== "never" && error.reason !== "QUOTA_EXCEEDED");
     return mayPass ? ErrorCode.LEADER_NOT_AVAILABLE : toErrorCode(error);
-  }
-}
-
-function isValidName(name: string): boolean {
-  try {
-    checkTopicName(name);
-    return true;
-  } catch {
-    return false;
   }
 }

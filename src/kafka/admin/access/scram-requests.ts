@@ -45,14 +45,17 @@ export async function alterScramCredentials(
   checkCount(deletions.length + upsertions.length, "credentials");
   const byUser = new Map<string, Alteration[]>();
   for (const each of [...deletions, ...upsertions]) if (byUser.get(each.name)?.push(each) === undefined) byUser.set(each.name, [each]);
-  const results = await answerEach([...byUser], async ([user, alterations]) => {
+  // As with SetUser, a user who has shown its password may change it.
+  const self = call.caller.credential === "password" ? call.caller.principal : undefined;
+  // Read before any wait. Without the condition, a user's own request could undo a reset of its password, or its deletion, that happens meanwhile.
+  const unlessRevoked = { ifPasswordIdMin: edge.routing.view.access.user(self ?? "")?.passwordIdMin ?? 0 };
+  const results = await answerEach(edge.routing.clock, [...byUser], async ([user, alterations]) => {
     try {
       const setsPassword = alterations.some((each) => "saltedPassword" in each);
       // A salted password is enough to log in with SCRAM.
       if (setsPassword && !call.isEncrypted && !edge.settings.allowPlaintext) refuse("UNACCEPTABLE_CREDENTIAL", NEEDS_TLS);
-      // As with SetUser, a user who has shown its password may change it.
-      if (user !== call.caller.principal || call.caller.credential !== "password") await need(call, "alter", "cluster");
-      await audited(call, { name: shortened(user), setsPassword }, () => alterUser(edge, user, alterations, call));
+      if (user !== self) await need(call, "alter", "cluster");
+      await audited(call, { name: shortened(user), setsPassword }, () => alterUser(edge, { user, ...(user === self && unlessRevoked) }, alterations, call));
       return { user, ...SUCCESS };
     } catch (thrown) {
       return { user, ...outcomeOf(thrown) };
@@ -63,11 +66,15 @@ export async function alterScramCredentials(
 
 const NEEDS_TLS = "this broker accepts passwords only on connections with TLS; connect with TLS, or set auth.allowPlaintext on the brokers";
 
-async function alterUser({ routing }: KafkaEdge, user: string, alterations: readonly Alteration[], call: KafkaCall): Promise<void> {
-  // Read before the wait. Without the condition, a user's own request could undo a reset of its password, or its deletion, that happens meanwhile.
-  const own = user === call.caller.principal && call.caller.credential === "password" ? (routing.view.access.user(user)?.passwordIdMin ?? 0) : undefined;
+async function alterUser(
+  { routing }: KafkaEdge,
+  target: Pick<SetUser, "user" | "ifPasswordIdMin">,
+  alterations: readonly Alteration[],
+  call: KafkaCall,
+): Promise<void> {
+  const { user } = target;
   const verifiers = verifiersOf(user, alterations, (await newestAccess(routing)).user(user)?.password);
   const onlyDeletes = Object.values(verifiers).every((verifier) => verifier === null);
-  const command: SetUser = { kind: "set-user", user, verifiers, ...(onlyDeletes && { must: "exist" }), ...(own !== undefined && { ifPasswordIdMin: own }) };
+  const command: SetUser = { kind: "set-user", ...target, verifiers, ...(onlyDeletes && { must: "exist" }) };
   await changeAccess(routing, command, call);
 }

@@ -27,7 +27,7 @@ async function alter<Config extends Omit<ConfigEdit, "configOperation">>(
   call: KafkaCall,
 ): Promise<AlterConfigsResponse> {
   checkCount(resources.length, "resources");
-  const responses = await answerEach(distinct(resources, keyOfResource), async ({ item: { configs, ...resource }, isRepeated }) => {
+  const responses = await answerEach(routing.clock, distinct(resources, keyOfResource), async ({ item: { configs, ...resource }, isRepeated }) => {
     const { resourceName: name } = resource;
     try {
       if (isRepeated) refuseRepeated(name);

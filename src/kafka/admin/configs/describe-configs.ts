@@ -10,7 +10,7 @@ export async function describeConfigs(edge: KafkaEdge, request: DescribeConfigsR
   // Kafka's tools ask for all topics at once.
   checkCount(request.resources.length, "resources", ITEMS_MAX + edge.routing.view.topics().length);
   // A repeated resource is answered once, so that a short request cannot ask for a huge response.
-  const results = await answerEach(distinct(request.resources, keyOfResource), async ({ item: { configurationKeys, ...resource } }) => {
+  const results = await answerEach(edge.routing.clock, distinct(request.resources, keyOfResource), async ({ item: { configurationKeys, ...resource } }) => {
     try {
       // Older clients send an empty list in place of null.
       const keys = configurationKeys === null || configurationKeys.length === 0 ? undefined : new Set(configurationKeys);

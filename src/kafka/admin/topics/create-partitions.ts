@@ -11,7 +11,7 @@ import { userTopic } from "./user-topic.js";
 export async function createPartitions(edge: KafkaEdge, { topics, validateOnly }: CreatePartitionsRequest, call: KafkaCall): Promise<CreatePartitionsResponse> {
   checkCount(topics.length, "topics");
   const named = distinct(topics, ({ name }) => name);
-  const results = await answerEach(named, async ({ item: topic, isRepeated }) => {
+  const results = await answerEach(edge.routing.clock, named, async ({ item: topic, isRepeated }) => {
     const { name, count } = topic;
     try {
       if (isRepeated) refuseRepeated(name);

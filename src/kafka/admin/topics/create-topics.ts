@@ -16,7 +16,7 @@ export async function createTopics(edge: KafkaEdge, { topics, validateOnly }: Cr
   checkCount(topics.length, "topics");
   const named = distinct(topics, ({ name }) => name);
   return {
-    topics: await answerEach(named, async ({ item: topic, isRepeated }): Promise<CreatableTopicResult> => {
+    topics: await answerEach(edge.routing.clock, named, async ({ item: topic, isRepeated }): Promise<CreatableTopicResult> => {
       const { name } = topic;
       try {
         if (isRepeated) refuseRepeated(name);

@@ -17,7 +17,7 @@ const HIGH_WATERMARK = -1;
 export async function deleteRecords({ routing }: KafkaEdge, { topics }: DeleteRecordsRequest, call: KafkaCall): Promise<DeleteRecordsResponse> {
   const asked = topics.flatMap(({ name, partitions }) => partitions.map(({ partitionIndex, offset }) => ({ topic: name, partition: partitionIndex, offset })));
   checkCount(asked.length, "partitions");
-  const results = await answerEach(asked, async ({ topic, partition, offset }) => {
+  const results = await answerEach(routing.clock, asked, async ({ topic, partition, offset }) => {
     try {
       await need(call, "delete", "topic", topic);
       const object = { topic: shortened(topic), partition, beforeOffset: offset };

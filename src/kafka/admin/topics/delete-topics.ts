@@ -13,7 +13,7 @@ export async function deleteTopics(edge: KafkaEdge, request: DeleteTopicsRequest
   checkCount(topics.length, "topics");
   const namesById = new Map(topics.some(({ name }) => name === null) ? edge.routing.view.topics().map(({ topicId, name }) => [topicId, name]) : []);
   const named = distinct(topics, ({ name, topicId }) => `${topicId} ${name}`);
-  const responses = await answerEach(named, async ({ item: topic, isRepeated }): Promise<DeletableTopicResult> => {
+  const responses = await answerEach(edge.routing.clock, named, async ({ item: topic, isRepeated }): Promise<DeletableTopicResult> => {
     try {
       if (isRepeated) refuseRepeated(topic.name ?? topic.topicId);
       if ((topic.name === null) === (topic.topicId === ZERO_UUID)) refuse("INVALID_REQUEST", "name a topic either by its name or by its id");
