@@ -3,7 +3,7 @@ import { QuireError } from "../../base/errors.js";
 import { Fifo } from "../../base/fifo.js";
 import { KIB } from "../../base/limits.js";
 import { ConnectionRefusal } from "./connection-refusal.js";
-import type { ListenerLimits } from "./listener-limits.js";
+import { type ListenerLimits, SMALL_REQUEST_BYTES } from "./listener-limits.js";
 import type { RequestBudget } from "./request-budget.js";
 import { RequestReader } from "./request-reader.js";
 
@@ -29,7 +29,8 @@ export interface RequestHandler {
   checkLength(length: number, apiKey: number): void;
   /** Returns how many requests of its kind may be in progress together. Requests of other kinds run alone, and return 1. */
   concurrency(request: Buffer): number;
-  accept(request: Buffer): Accepted;
+  /** A promise delays the request, and all after it, for a short time. */
+  accept(request: Buffer): Accepted | Promise<Accepted>;
   /** The client has gone, or the broker stops: requests should end their waits. */
   cancel(why: QuireError): void;
 }
@@ -48,6 +49,14 @@ interface Pending {
   reply: Reply | undefined;
 }
 
+/** A large request whose handler may wait for as long as its client likes, such as a JoinGroup. */
+interface Lingering {
+  readonly bytes: number;
+  /** For how long other requests have waited for memory meanwhile. */
+  neededMs: number;
+  isAside: boolean;
+}
+
 /** Moves the requests and responses of one socket: in order, and only as fast as the handlers and the client take them. */
 export class Connection {
   readonly #options: ConnectionOptions;
@@ -58,6 +67,7 @@ export class Connection {
   #next: Buffer | undefined;
   /** Whether the newest pending request lets no other start. */
   #isExclusive = false;
+  #lingering: Lingering | undefined;
   #hasInputEnded = false;
   /** Whether no further request starts. */
   #isClosing = false;
@@ -117,6 +127,16 @@ export class Connection {
     else if (this.#incompleteMs > requestMs) tooSlow(`a request was not complete after ${requestMs} ms`);
     else if (isNeeded && this.#silentMs > stalledMs) tooSlow(`a request made no progress for ${stalledMs} ms, and other clients need its memory`);
     else if (this.#idleMs > idleMs) this.close(new ConnectionRefusal("idle", `the connection was idle for ${idleMs} ms`));
+    else if (isNeeded && !this.#makeRoom(elapsedMs, stalledMs)) tooSlow(`a large request has waited for ${stalledMs} ms, and other clients need its memory`);
+  }
+
+  /** Sets a lingering request aside. Returns false if there has been no room for it for `stalledMs`. */
+  #makeRoom(elapsedMs: number, stalledMs: number): boolean {
+    const request = this.#lingering;
+    if (request === undefined || request.isAside) return true;
+    request.isAside = this.#options.budget.setAside(request.bytes);
+    request.neededMs += elapsedMs;
+    return request.isAside || request.neededMs <= stalledMs;
   }
 
   /** Answers the requests in progress, starts no others, and closes. */
@@ -172,17 +192,20 @@ export class Connection {
     const accepted = handler.accept(request);
     this.#next = undefined;
     this.#incompleteMs = this.#idleMs = this.#stalledMs = 0;
-    this.#isExclusive = concurrency === 1 || accepted.turn !== undefined;
-    void this.#run(accepted, request.length);
+    this.#isExclusive = concurrency === 1 || accepted instanceof Promise || accepted.turn !== undefined;
+    void this.#run(accepted, request);
     return true;
   }
 
-  async #run(accepted: Accepted, bytes: number): Promise<void> {
+  async #run(accepting: Accepted | Promise<Accepted>, request: Buffer): Promise<void> {
+    const bytes = request.length;
     const pending: Pending = { reply: undefined };
     this.#pending.push(pending);
     try {
+      const accepted = accepting instanceof Promise ? await accepting : accepting;
       if (accepted.turn !== undefined) await this.#awaitTurn(accepted.turn, bytes);
-      pending.reply = await accepted.run();
+      const mayLinger = bytes > SMALL_REQUEST_BYTES && this.#options.handler.concurrency(request) === 1;
+      pending.reply = await (mayLinger ? this.#linger(accepted, bytes) : accepted.run());
     } catch (error) {
       pending.reply = { parts: [], refusal: error as Error };
     }
@@ -202,6 +225,17 @@ export class Connection {
       throw new ConnectionRefusal("too_many", "too many large requests wait for their quotas; use fewer producers, or raise the quota");
     }
     await turn.finally(() => budget.takeBack(bytes));
+  }
+
+  async #linger(accepted: Accepted, bytes: number): Promise<Reply> {
+    const request: Lingering = { bytes, neededMs: 0, isAside: false };
+    this.#lingering = request;
+    try {
+      return await accepted.run();
+    } finally {
+      this.#lingering = undefined;
+      if (request.isAside) this.#options.budget.takeBack(bytes);
+    }
   }
 
   #send({ parts, refusal }: Reply): void {

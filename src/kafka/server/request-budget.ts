@@ -2,12 +2,13 @@ import { SMALL_REQUEST_BYTES } from "./listener-limits.js";
 
 /**
  * Bounds the memory for the requests of all connections. Large requests get their memory in the order of their arrival. A request counts as at most half of the
- * budget, so that every request fits, and no single one stops all others.
+ * budget, so that every request fits, and no single one stops all others. Small requests never wait, so they take no room from large ones, which they could starve.
  */
 export class RequestBudget {
   readonly #bytesMax: number;
   readonly #waiting = new Map<() => void, number>();
-  #bytes = 0;
+  #largeBytes = 0;
+  #smallBytes = 0;
   #asideBytes = 0;
 
   constructor(bytesMax: number) {
@@ -15,12 +16,12 @@ export class RequestBudget {
   }
 
   get bytes(): number {
-    return this.#bytes;
+    return this.#largeBytes + this.#smallBytes;
   }
 
   /** Small requests pass even now, so each connection must limit itself to one. */
   get isExhausted(): boolean {
-    return this.#bytes >= this.#bytesMax;
+    return this.bytes >= this.#bytesMax;
   }
 
   get hasWaiters(): boolean {
@@ -29,11 +30,11 @@ export class RequestBudget {
 
   /** Returns whether the bytes were taken. If not, they are taken later, and `granted` is called, unless `cancel` is called before. */
   take(bytes: number, granted: () => void): boolean {
-    if (bytes > SMALL_REQUEST_BYTES && (this.hasWaiters || !this.#fits(this.#bytes, bytes))) {
+    if (bytes > SMALL_REQUEST_BYTES && (this.hasWaiters || !this.#fits(this.#largeBytes, bytes))) {
       this.#waiting.set(granted, bytes);
       return false;
     }
-    this.#bytes += this.#cost(bytes);
+    this.#count(bytes, 1);
     return true;
   }
 
@@ -42,30 +43,37 @@ export class RequestBudget {
   }
 
   release(bytes: number): void {
-    this.#bytes -= this.#cost(bytes);
+    this.#count(bytes, -1);
     if (this.hasWaiters) this.#grant();
   }
 
-  /** Moves a request that waits for its quota to a second budget of the same size, where it delays no other client. Returns false if that one is full. */
+  /** Moves a request that waits, for example for its quota, to a second budget of the same size, where it delays no other client. Returns false if that one is full. */
   setAside(bytes: number): boolean {
-    if (bytes > SMALL_REQUEST_BYTES && !this.#fits(this.#asideBytes, bytes)) return false;
-    this.#asideBytes += this.#cost(bytes);
+    if (bytes > SMALL_REQUEST_BYTES) {
+      if (!this.#fits(this.#asideBytes, bytes)) return false;
+      this.#asideBytes += this.#cost(bytes);
+    }
     this.release(bytes);
     return true;
   }
 
   takeBack(bytes: number): void {
-    this.#asideBytes -= this.#cost(bytes);
-    this.#bytes += this.#cost(bytes);
+    if (bytes > SMALL_REQUEST_BYTES) this.#asideBytes -= this.#cost(bytes);
+    this.#count(bytes, 1);
   }
 
   #grant(): void {
     for (const [granted, bytes] of this.#waiting) {
-      if (!this.#fits(this.#bytes, bytes)) return;
+      if (!this.#fits(this.#largeBytes, bytes)) return;
       this.#waiting.delete(granted);
-      this.#bytes += this.#cost(bytes);
+      this.#count(bytes, 1);
       granted();
     }
+  }
+
+  #count(bytes: number, sign: 1 | -1): void {
+    if (bytes > SMALL_REQUEST_BYTES) this.#largeBytes += sign * this.#cost(bytes);
+    else this.#smallBytes += sign * bytes;
   }
 
   #fits(used: number, bytes: number): boolean {

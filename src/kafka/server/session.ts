@@ -96,7 +96,7 @@ export class Session implements RequestHandler {
     return this.#quota.isLimited ? LIMITED_PRODUCES_MAX : PRODUCES_MAX;
   }
 
-  accept(bytes: Buffer): Accepted {
+  accept(bytes: Buffer): Accepted | Promise<Accepted> {
     const login = this.#login;
     if (login.expectsBareToken) return { run: () => login.bareToken(bytes) };
     const { apis } = this.#parts;
@@ -105,9 +105,7 @@ export class Session implements RequestHandler {
     const api = apis.find(header);
     if (api === undefined) return { run: async () => (header.apiKey === ApiVersions.key ? { parts: apis.versions(header) } : login.sasl(header, reader)) };
     const request = { api, header, reader };
-    if (login.isSettled) return this.#admit(request);
-    const admitted = login.settle(clientIdOf(header)).then(() => this.#admit(request));
-    return { turn: admitted.then(({ turn }) => turn), run: async () => await (await admitted).run() };
+    return login.isSettled ? this.#admit(request) : login.settle(clientIdOf(header)).then(() => this.#admit(request));
   }
 
   cancel(why: QuireError): void {
@@ -128,6 +126,7 @@ export class Session implements RequestHandler {
   }
 
   async #run({ api, header, reader }: Request, meter: Meter): Promise<Reply> {
+    this.#login.checkStillValid();
     const response = await api.handle(readRequestBody(api.codec, reader, header.apiVersion), this.#callOf(api, header, meter));
     if (response === undefined) return NO_REPLY;
     const throttleTimeMs = this.#quota.pauseMs(meter, header.apiKey);

@@ -61,7 +61,7 @@ export class Logins {
    */
   logIn(credentials: Credentials, connection: LoginConnection, signal: AbortSignal): Login | Promise<Login> {
     const known = this.#known(credentials, connection);
-    if (known !== undefined && this.#refusalOf(known) === undefined) {
+    if (known !== undefined && this.refusalOf(known) === undefined) {
       this.reports.accepted(known, connection);
       return known;
     }
@@ -84,7 +84,14 @@ export class Logins {
 
   /** Calls `end` about a second after the credentials are revoked or expire, unless the returned function was called before. */
   watch(login: Login, end: (error: QuireError) => void): () => void {
-    return this.#watch.add({ refusal: () => this.#refusalOf(login), end });
+    return this.#watch.add({ refusal: () => this.refusalOf(login), end });
+  }
+
+  /** Old metadata may contain revoked credentials and rules. Only an administrator with a certificate or a JWT depends on neither. */
+  refusalOf(login: Login): QuireError | undefined {
+    const { view } = this.#options;
+    const isStored = login.credential === "password" || login.credential === "token";
+    return view.ready || (!isStored && this.#identities.administrators.has(login.user)) ? login.refusal() : metadataNotRead(view.self);
   }
 
   #known(credentials: Credentials, connection: LoginConnection): Login | undefined {
@@ -101,13 +108,6 @@ export class Logins {
       default:
         return unreachable(credentials);
     }
-  }
-
-  /** Old metadata may contain revoked credentials and rules. Only an administrator with a certificate or a JWT depends on neither. */
-  #refusalOf(login: Login): QuireError | undefined {
-    const { view } = this.#options;
-    const isStored = login.credential === "password" || login.credential === "token";
-    return view.ready || (!isStored && this.#identities.administrators.has(login.user)) ? login.refusal() : metadataNotRead(view.self);
   }
 
   async #logInSlowly(credentials: Credentials, connection: LoginConnection, signal: AbortSignal): Promise<Login> {
@@ -158,7 +158,7 @@ export class Logins {
   }
 
   #unlessRefused(login: Login): Login {
-    const refusal = this.#refusalOf(login);
+    const refusal = this.refusalOf(login);
     if (refusal !== undefined) throw refusal;
     return login;
   }

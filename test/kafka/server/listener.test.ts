@@ -4,10 +4,13 @@ import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import type { Quota } from "../../../src/base/access.js";
+import { QuireError } from "../../../src/base/errors.js";
 import { KAFKA_LEVEL } from "../../../src/base/feature-level.js";
 import { KIB, MIB } from "../../../src/base/limits.js";
 import { noOpMetrics } from "../../../src/base/ports.js";
 import { freePorts } from "../../../src/cli/local/free-ports.js";
+import { SaslAuthenticateClient } from "../../../src/kafka/client/generated/sasl-authenticate.js";
+import { SaslHandshakeClient } from "../../../src/kafka/client/generated/sasl-handshake.js";
 import { KafkaConnection } from "../../../src/kafka/client/kafka-connection.js";
 import type { ApiCodec, ClientCodec } from "../../../src/kafka/protocol/api-codec.js";
 import { encodeRequest } from "../../../src/kafka/protocol/headers.js";
@@ -143,6 +146,42 @@ test("half a request keeps its memory only until others have waited for a while"
   (await scene.raw()).write(large);
   await scene.untilClosed(/other clients need its memory/);
   await scene.request(2);
+});
+
+test("large requests that wait for a long time leave their memory to a producer, and lose it if they are too many", async (t) => {
+  const loginPolicy = { isRequired: false, allowPlaintext: true, administrators: [], logins: {} as never };
+  const scene = await listen(t, { loginPolicy, limits: { unfinishedBytes: 128 * KIB, requestMs: Number.POSITIVE_INFINITY, idleMs: Number.POSITIVE_INFINITY } });
+  const send = async (api: typeof PRODUCE) => (await scene.raw()).write(requestOf(api, Buffer.alloc(100 * KIB)));
+  for (const [at, api] of [FETCH, FETCH, PRODUCE, PRODUCE].entries()) {
+    await send(api);
+    await until(() => {
+      scene.clock.advance(1_000);
+      return scene.started.length > at;
+    });
+  }
+  assert.deepEqual(scene.warnings, []);
+
+  (await scene.request(3)).answer({});
+  await send(FETCH);
+  const { call } = await scene.request(4);
+  await send(PRODUCE);
+  await scene.untilClosed(/a large request has waited for 5000 ms/);
+  assert.deepEqual([(await scene.request(0)).call.signal.aborted, call.signal.aborted], [false, true]);
+});
+
+test("no request starts after the login was revoked, even before the periodic check", async (t) => {
+  let refusal: QuireError | undefined;
+  const logins = { logIn: () => ({ user: "ada" }), lifetimeMs: () => 0, watch: () => () => {}, refusalOf: () => refusal };
+  const scene = await listen(t, { loginPolicy: { isRequired: true, allowPlaintext: true, administrators: ["ada"], logins: logins as never } });
+  const client = await scene.client();
+  await client.send(SaslHandshakeClient, 1, { mechanism: "PLAIN" });
+  await client.send(SaslAuthenticateClient, 2, { authBytes: Buffer.from("\0ada\0secret") });
+  client.sendOneWay(PRODUCE, 3, SOME);
+  (await scene.request(0)).answer(undefined);
+  refusal = new QuireError("CREDENTIALS_REFUSED", "the password was changed");
+  await assert.rejects(client.send(HEARTBEAT, 3, SOME), /closed by the broker/);
+  assert.equal(scene.started.length, 1);
+  assert.match(scene.warnings.join(), /the password was changed/);
 });
 
 test("bytes that are no request of a served API cost one connection, and the log says why", async (t) => {

@@ -74,3 +74,9 @@ test("requests that wait for a quota leave their memory to others, up to a limit
   assert.deepEqual(setAside, [true, true, false]);
   assert.equal(budget.bytes, 400 * KIB);
 });
+
+test("small requests cannot starve a large one, however many are in progress", () => {
+  const budget = new RequestBudget(MIB);
+  for (let count = 0; count < 40; count++) budget.take(32 * KIB, assert.fail);
+  assert.deepEqual([budget.isExhausted, budget.take(400 * KIB, assert.fail)], [true, true]);
+});

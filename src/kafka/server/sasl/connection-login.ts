@@ -93,6 +93,12 @@ export class ConnectionLogin {
     else await this.#logIn(policy, credentials, new AbortController().signal);
   }
 
+  /** The watch needs up to a second, in which a revoked user could undo the revocation. @throws QuireError the reason for which the login has ended */
+  checkStillValid(): void {
+    const refusal = this.#login && this.#policy?.logins.refusalOf(this.#login);
+    if (refusal !== undefined) throw refusal;
+  }
+
   /** Answers SaslHandshake and SaslAuthenticate. */
   async sasl(header: RequestHeader, reader: KafkaReader): Promise<Reply> {
     if (header.clientId !== null && header.clientId.length <= accessLimits.clientIdLength) this.#clientId = header.clientId;
