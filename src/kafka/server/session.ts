@@ -28,6 +28,8 @@ const PRODUCES_MAX = 256;
 const LIMITED_PRODUCES_MAX = 5;
 /** The first two bytes of a TLS connection, as the high half of a length. */
 const TLS_START = 0x1603;
+/** "PRI ", with which every connection of HTTP/2 begins, as a length. */
+const HTTP2_START = 0x50_52_49_20;
 /** The lines that one request can add to the audit log. */
 const AUDITED_DENIALS_MAX = 20;
 const NO_REPLY: Reply = { parts: [] };
@@ -83,6 +85,7 @@ export class Session implements RequestHandler {
 
   checkLength(length: number, apiKey: number): void {
     if (length >> 16 === TLS_START) throw new ConnectionRefusal("malformed", "the client uses TLS, and this broker has no certificate");
+    if (length === HTTP2_START) throw new ConnectionRefusal("malformed", "the client speaks gRPC; give Quire's own clients the port of the setting listen");
     if (length < 0) throw new ConnectionRefusal("malformed", `a request has the length ${length}`);
     const isSmall = this.#login.limitsRequests;
     const bytesMax = isSmall ? SMALL_REQUEST_BYTES : apiKey === PRODUCE_KEY ? this.#parts.limits.produceRequestBytes : REQUEST_BYTES_MAX;

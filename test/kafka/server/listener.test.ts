@@ -188,6 +188,7 @@ test("bytes that are no request of a served API cost one connection, and the log
   const scene = await listen(t);
   const cases = [
     [Buffer.from("GET / HTTP/1.1\r\n\r\n"), /the limit is 8,388,608/],
+    [Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), /the client speaks gRPC/],
     [Buffer.from("160301020001", "hex"), /the client uses TLS/],
     [Buffer.from("ffffffff0000", "hex"), /has the length -1/],
     [Buffer.from("00000000", "hex"), /closed the connection/],
