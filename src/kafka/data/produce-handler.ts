@@ -1,8 +1,10 @@
+import { hostOf } from "../../base/address.js";
 import { InvariantError } from "../../base/assert.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import type { AcksName } from "../../base/record-batch.js";
 import type { ProduceResult } from "../../broker/data-plane-port.js";
 import { EdgeMetrics } from "../../routing/edge-metrics.js";
+import { limitFailureLog, type ReportFailure } from "../../tls/failure-log.js";
 import { ErrorCode } from "../protocol/error-codes.js";
 import { type PartitionResult, PRODUCE_VERSION_MIN, type ProduceRequest, type ProduceResponse } from "../protocol/produce.js";
 import { type OfferedKafkaBatch, offerKafkaBatch } from "../records/offer-kafka-batch.js";
@@ -28,11 +30,13 @@ type Outcome = ProduceResult | Error;
 export class ProduceHandler {
   readonly #edge: KafkaEdge;
   readonly #metrics: EdgeMetrics;
+  readonly #logRefusal: ReportFailure;
   readonly #lines = new WeakMap<object, Line>();
 
   constructor(edge: KafkaEdge) {
     this.#edge = edge;
     this.#metrics = new EdgeMetrics(edge.metrics);
+    this.#logRefusal = limitFailureLog(edge.routing.clock, (fields) => edge.logger.warn(fields, "refused a batch of a Kafka client"));
   }
 
   async produce(request: ProduceRequest, call: KafkaCall): Promise<ProduceResponse | undefined> {
@@ -49,6 +53,8 @@ export class ProduceHandler {
       if (outcome instanceof Error) {
         const error = this.#refuse(result, outcome);
         if (error.retry === "refresh") elsewhere = error;
+        // With acks=0 the client learns nothing, and most clients do not show the text that names the limit.
+        else if (request.acks === 0 || result.errorCode === ErrorCode.MESSAGE_TOO_LARGE) this.#logRefusal(hostOf(call.caller.address), error.message);
       } else {
         result.baseOffset = outcome.baseOffset;
         this.#metrics.produceSeconds.record((clock.monotonicMs() - receivedMs) / 1_000);

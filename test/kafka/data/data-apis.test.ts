@@ -92,6 +92,15 @@ test("a refused batch gets Kafka's code and a reason, and is not written", async
   assert.equal((await fetch(connection, "11111111-1111-1111-1111-111111111111", 0, { version: 13 })).errorCode, ErrorCode.UNKNOWN_TOPIC_ID);
 });
 
+test("the log names the limit that a record with acks=0 exceeds", async (context) => {
+  await newTopic("unanswered");
+  const producer = new Kafka({ brokers: cluster.addresses, logLevel: logLevel.NOTHING }).producer();
+  context.after(() => producer.disconnect());
+  await producer.connect();
+  await producer.send({ topic: "unanswered", acks: 0, messages: [{ value: Buffer.alloc(1_500_000) }] });
+  await until(() => cluster.brokers.logOf(1).some(({ why }) => String(why).includes("produce.recordBytesMax")), "the refusal is logged");
+});
+
 test("the errors of a request do not repeat its long names", async () => {
   const connection = await newTopic("names");
   const long = "x".repeat(0x7fff);
