@@ -12,6 +12,7 @@ import { paragraph, plural, print, printJson, printMessage, table } from "../out
 import { showProgressBar } from "../output/progress-bar.js";
 import { changesUnderWay } from "../status/changes-under-way.js";
 import { isComplete, isUnreported, missingInCluster } from "../status/incomplete-replicas.js";
+import { kafkaAdvice } from "../status/kafka-advice.js";
 import { type SecurityWarning, securityWarnings, warningLine } from "../status/security-warnings.js";
 import { untilComplete } from "../status/until-complete.js";
 import { upgradeAdvice } from "../status/upgrade-advice.js";
@@ -118,15 +119,13 @@ function statusText(cluster: Status): string {
   const missing = missingInCluster(cluster);
   const changes = changesUnderWay(cluster);
   const upgrade = upgradeAdvice(cluster);
-  const withoutKafka = brokers.filter(({ kafkaAddress }) => kafkaAddress === undefined).map(({ nodeId }) => nodeId);
-  const hasKafka = withoutKafka.length < brokers.length;
-  const kafkaAdvice = `Kafka's clients cannot reach the partitions that these brokers lead: ${withoutKafka.join(", ")}. Set kafka.listen on them too.`;
+  const hasKafka = brokers.some(({ kafkaAddress }) => kafkaAddress !== undefined);
   return [
     `Cluster ${clusterId}: ${plural(topics, "topic")}, ${plural(partitions, "partition")}, feature level ${featureLevel}`,
     ...[...missing, missing.length === 0 ? COMPLETE : isUnreported(cluster) ? UNREPORTED : INCOMPLETE].map(paragraph),
     ...(changes.length === 0 ? [] : ["", ...changes.map(paragraph)]),
     ...(upgrade.length === 0 ? [] : ["", ...upgrade.map(paragraph)]),
-    ...(hasKafka && withoutKafka.length > 0 ? ["", paragraph(kafkaAdvice)] : []),
+    ...kafkaAdvice(brokers).flatMap((advice) => ["", paragraph(advice)]),
     ...(warnings.length === 0 ? [] : ["", ...warnings.map(warningLine).map(paragraph)]),
     "",
     table(

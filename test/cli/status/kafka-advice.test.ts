@@ -1,0 +1,16 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { kafkaAdvice } from "../../../src/cli/status/kafka-advice.js";
+
+const adviceFor = (...addresses: (string | undefined)[]) =>
+  kafkaAdvice(addresses.map((kafkaAddress, at) => ({ nodeId: at + 1, ...(kafkaAddress !== undefined && { kafkaAddress }) })));
+
+test("there is no advice if no broker serves Kafka's clients, or each at its own address", () => {
+  assert.deepEqual(adviceFor(undefined, undefined), []);
+  assert.deepEqual(adviceFor("a:9092", "b:9092"), []);
+});
+
+test("brokers without an address for Kafka's clients, and those that share one, are named", () => {
+  assert.match(adviceFor("a:9092", undefined, undefined).join(), /lead: 2, 3\. Set kafka\.listen/);
+  assert.match(adviceFor("a:9092", "b:9092", "a:9092").join(), /brokers 1, 3, which all advertise a:9092/);
+});
