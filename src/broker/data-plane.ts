@@ -96,7 +96,8 @@ export class LocalDataPlane implements DataPlane {
     this.pace = new ReadPace(clock);
     this.#inflight = new InflightBytes(inflightBytesMax, clock);
     this.#confirm = { partitions: this.#partitions, deadlines: this.#deadlines, confirmMsMax: CONFIRM_MS_MAX };
-    this.queues = new LocalQueues({ ...options, partitions: this.#partitions, deadlines: this.#deadlines, traffic: this.traffic });
+    const logger = options.logger.child({ part: "queues" });
+    this.queues = new LocalQueues({ ...options, logger, partitions: this.#partitions, deadlines: this.#deadlines, traffic: this.traffic });
     const shared = { ...this.#confirm, watch: this.#watch, clock, pace: this.pace, leaderships: this.leaderships, traffic: this.traffic };
     this.#groupOffsets = new LocalGroupOffsets({ ...shared, groups });
     this.transactions = new LocalTransactions({ ...options, ...this.#confirm, groupOffsets: this.#groupOffsets, queues: this.queues });

@@ -40,7 +40,7 @@ export function createDataPlane({ config, disk, ports, metrics, logger }: Broker
     isDeleted: (id) => metadata.state.isDeleted(id),
     records: recordCodec,
     random: ports.random,
-    logger: logger.child({ part: "queues" }),
+    logger,
     metrics,
     settings: config,
     kafkaGroupSettings: {

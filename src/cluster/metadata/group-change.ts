@@ -1,4 +1,5 @@
 import { QuireError } from "../../base/errors.js";
+import { plural } from "../../base/format.js";
 import type { ReplicaSetId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import type { GroupChange, GroupInfo, GroupMemberInfo, GroupOwner } from "../group-info.js";
@@ -114,7 +115,7 @@ const conflict = ({ group, version }: GroupChange, why: string): QuireError =>
   new QuireError("CONFLICT", `group ${group} ${why}; read its current state, then try again`, { details: { group, version }, retryAfterMs: 50 });
 
 export const groupNotEmpty = (group: string, members: number): QuireError =>
-  new QuireError("GROUP_NOT_EMPTY", `group ${group} has ${members} members; stop them first, or wait until their sessions have ended`, {
+  new QuireError("GROUP_NOT_EMPTY", `group ${group} has ${plural(members, "member")}; stop them first, or wait until their sessions have ended`, {
     details: { group, members },
   });
 
