@@ -7,14 +7,17 @@ import { CLIENT_FOLDER, type Stage, stageTest } from "./stage.js";
 const TESTS_MS_MAX = 480_000;
 
 const SHORT_TESTS = `
-  TestUnknownGroupOffsetFetchPinned TestPing TestIssue1034 TestIssue325 TestConsumeTopicRetrieval TestConsumeTopicRetrieval_Many TestConsumeRegex
-  Test848RegexBrokerResolves TestIssue337 TestDirectPartitionPurge TestIssue434 TestAddRemovePartitions TestPauseIssue489 TestPauseIssueOct2023
-  TestIssue523 TestIssue648 TestIssue810 TestIssue865 TestIssueFetchLargerThanBrokerMaxReadBytes TestPooling TestGroupSimple TestHookPollStart
-  TestConsumeMaxDecompressBatchBytes TestClient_Produce TestIssue769 TestIssueProduceBrokerTooOldFailsRecords
+  TestUnknownGroupOffsetFetchPinned TestPing TestIssue1034 TestIssue325 TestConsumeTopicRetrieval TestConsumeTopicRetrieval_Many
+  TestIssue337 TestDirectPartitionPurge TestIssue434 TestAddRemovePartitions TestPauseIssue489 TestPauseIssueOct2023
+  TestIssue523 TestIssue648 TestIssue810 TestIssue865 TestPooling TestGroupSimple TestHookPollStart
+  TestConsumeMaxDecompressBatchBytes TestClient_Produce TestIssue769
   TestIssueProduceSyncManualPartitionNegativeDoesNotPanic TestIssue831 TestClient_ProduceLargeMessages`;
 
 const LEFT_OUT = {
   "TestShareGroup, TestShareGroupETL, TestShareGroupAckOnClose, TestShareGroupOffsetsAdmin, TestConsumeRegexShareSkipsInternal": "share groups are not served",
+  "TestConsumeRegex, Test848RegexBrokerResolves": "they expect the topic __consumer_offsets",
+  TestIssueFetchLargerThanBrokerMaxReadBytes: "it sets max.message.bytes to 10 MiB, which is above the limit of a batch",
+  TestIssueProduceBrokerTooOldFailsRecords: "it skips itself, because Produce 2 is advertised",
   TestOAuthAuth: "OAUTHBEARER is not served",
   "TestSCRAMAuth, TestSCRAMAuthBadCredentials": "they send passwords without TLS",
 };

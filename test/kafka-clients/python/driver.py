@@ -5,8 +5,10 @@ import signal
 import sys
 import threading
 
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer
 
+# `Consumer.committed` passes these errors on without calling them retriable.
+COORDINATOR_CHANGES = (KafkaError.NOT_COORDINATOR, KafkaError.COORDINATOR_NOT_AVAILABLE, KafkaError.COORDINATOR_LOAD_IN_PROGRESS, KafkaError._TRANSPORT)
 command, task = sys.argv[1], json.loads(sys.argv[2])
 common = {"bootstrap.servers": task["brokers"], "reconnect.backoff.max.ms": 500, **task.get("settings", {})}
 stopping = threading.Event()
@@ -61,7 +63,7 @@ def retry(call, *arguments):
         try:
             return call(*arguments)
         except KafkaException as failure:
-            if not failure.args[0].retriable():
+            if not failure.args[0].retriable() and failure.args[0].code() not in COORDINATOR_CHANGES:
                 raise
 
 
@@ -90,7 +92,7 @@ def copy():
                 raise
             say("retry", failure)
         retry(producer.abort_transaction)
-        for partition in consumer.committed(consumer.assignment()):
+        for partition in retry(consumer.committed, consumer.assignment()):
             if partition.offset < 0:
                 partition.offset = OFFSET_BEGINNING
             consumer.seek(partition)
