@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { sourceOf } from "./installations.js";
 import { createUser, librdkafkaLogin, MECHANISMS } from "./logins.js";
-import { COMPRESSIONS, checkGroup, type Driver, driverArguments, KEY, nameOf, runPipeline, untilShared } from "./pipeline.js";
+import { COMPRESSIONS, type Driver, driverArguments, KEY, nameOf, runPipeline, untilShared } from "./pipeline.js";
 import { CLIENT_FOLDER, stageTest } from "./stage.js";
 
 const driver: Driver = (stage, command, task) =>
@@ -40,17 +40,14 @@ stageTest(
       const producer = driver(stage, "produce", { ...task, settings });
       await stage.until("a record is acknowledged", () => producer.events("acked").length > 0);
       await producer.stop();
-      await checkGroup(stage, mechanism, [await firstRead(mechanism, settings)], await stage.read("Input"));
+      const member = driver(stage, "consume", { ...task, group: mechanism, settings });
+      const { length } = await stage.read("Input");
+      await stage.until("all records are read", () => member.events("read").length === length);
+      await member.stop();
     }
     const refused = driver(stage, "produce", { ...task, topic: "Secret", settings: librdkafkaLogin(stage, "PLAIN") });
     await refused.finish(1);
     assert.match(refused.lastOutput, /TOPIC_AUTHORIZATION_FAILED/);
-
-    async function firstRead(group: string, settings: object) {
-      const member = driver(stage, "consume", { ...task, group, settings });
-      await stage.until("a record is read", () => member.events("read").length > 0);
-      return member;
-    }
   },
   "logins",
 );

@@ -102,7 +102,7 @@ export async function checkCopy(stage: Stage, input: readonly ReceivedRecord<str
 }
 
 /** Checks that a group reads all these records and no others, and commits them. */
-export async function checkGroup(stage: Stage, group: string, members: readonly Program[], records: readonly ReceivedRecord<string>[]): Promise<void> {
+async function checkGroup(stage: Stage, group: string, members: readonly Program[], records: readonly ReceivedRecord<string>[]): Promise<void> {
   await untilCommitted(stage, group, records);
   await members.at(-1)?.stop();
   assertSame(`records read by ${group} and stored records`, [...new Set(eventsOf(members, "read"))].sort(), records.map(placeOf).sort());
