@@ -41,7 +41,7 @@ def new_consumer(settings):
 
 
 def consume():
-    consumer = new_consumer({"auto.commit.interval.ms": 200})
+    consumer = new_consumer({"auto.commit.interval.ms": 1000})
     owned = set()
 
     def change(operation):
