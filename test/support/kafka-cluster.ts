@@ -72,6 +72,12 @@ export class KafkaCluster implements AsyncDisposable {
     await this.#untilListed();
   }
 
+  /** Starts the brokers after all have ended, and waits until they list each other. */
+  async startAll(): Promise<void> {
+    await Promise.all(this.brokers.brokers.map((broker) => broker.start()));
+    await this.#untilListed();
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     for (const connection of this.#connections) connection.close();
     await this.brokers[Symbol.asyncDispose]();

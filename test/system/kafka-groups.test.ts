@@ -1,4 +1,4 @@
-/** Kafka's classic groups on real brokers. The tests share a cluster, and the last one kills a broker. */
+/** Kafka's classic groups on real brokers. The tests share a cluster, and the last one leaves a broker dead. */
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { join } from "node:path";
@@ -56,13 +56,34 @@ async function ask<Answer extends { readonly errorCode: number }>(
   return answer ?? assert.fail("the response has no partition");
 }
 
-test("the log of a coordinator is cut, so that commits take bounded disk", async () => {
+/** Makes a stable group of one static member, whose assignment is `tasks`. Returns what names the member in requests. */
+async function joinAlone(groupId: string) {
+  const protocol = { protocolType: "connect", protocols: [{ name: "sessioned", metadata: Buffer.of(1) }] };
+  const member = { groupId, groupInstanceId: "worker", memberId: "", generationId: -1 };
+  await ask(groupId, async (to) => {
+    const joined = await to.send(JoinGroupClient, 9, { ...member, memberId: "", sessionTimeoutMs: 600_000, rebalanceTimeoutMs: 600_000, ...protocol });
+    Object.assign(member, { memberId: joined.memberId, generationId: joined.generationId });
+    return joined.errorCode === 0 ? await to.send(SyncGroupClient, 5, { ...member, assignments: [{ ...member, assignment: Buffer.from("tasks") }] }) : joined;
+  });
+  return member;
+}
+
+async function assertContinues(member: Awaited<ReturnType<typeof joinAlone>>): Promise<void> {
+  assert.equal((await ask(member.groupId, (to) => to.send(HeartbeatClient, 4, member))).errorCode, ErrorCode.NONE);
+  assert.equal(String((await ask(member.groupId, (to) => to.send(SyncGroupClient, 5, member))).assignment), "tasks");
+}
+
+test("the log of a coordinator is cut, and its members and offsets survive the death of all brokers", async () => {
+  const groupId = "busy";
+  const member = await joinAlone(groupId);
+  const commit = async (partitions: readonly { partitionIndex: number; committedOffset: number; committedMetadata: string }[]): Promise<void> => {
+    const request = { ...member, generationIdOrMemberEpoch: member.generationId, topics: [{ name: TOPIC, partitions }] };
+    assert.equal((await ask(groupId, async (to) => (await to.send(OffsetCommitClient, 8, request)).topics[0]?.partitions[0])).errorCode, 0);
+  };
+  await commit([{ partitionIndex: 1, committedOffset: 7, committedMetadata: "in the snapshot" }]);
   // About 1 MiB for each commit, which leaves one offset.
   const partitions = Array.from({ length: 256 }, () => ({ partitionIndex: 0, committedOffset: 1, committedMetadata: "x".repeat(4_000) }));
-  const request = { groupId: "busy", topics: [{ name: TOPIC, partitions }] };
-  for (let count = 0; count < 26; count++) {
-    assert.equal((await ask("busy", async (to) => (await to.send(OffsetCommitClient, 8, request)).topics[0]?.partitions[0])).errorCode, 0);
-  }
+  for (let count = 0; count < 26; count++) await commit(partitions);
   const segmentBytes = (folder: string): number =>
     (fs.readdirSync(folder, { recursive: true }) as string[])
       .filter((name) => /\d{20}\.log$/.test(name) && !name.startsWith("journal"))
@@ -71,6 +92,16 @@ test("the log of a coordinator is cut, so that commits take bounded disk", async
   assert.deepEqual(
     (await cluster.quire.topics()).map(({ name }) => name),
     [TOPIC],
+  );
+
+  await commit([{ partitionIndex: 0, committedOffset: 9, committedMetadata: "in the log" }]);
+  await Promise.all([1, 2, 3].map((nodeId) => cluster.kill(nodeId)));
+  await cluster.startAll();
+  await assertContinues(member);
+  const { topics } = await ask(groupId, (to) => to.send(OffsetFetchClient, 7, { groupId, topics: [{ name: TOPIC, partitionIndexes: [0, 1] }] }));
+  assert.deepEqual(
+    topics[0]?.partitions.map(({ committedOffset, metadata }) => `${committedOffset} ${metadata}`),
+    ["9 in the log", "7 in the snapshot"],
   );
 });
 
@@ -107,7 +138,8 @@ test("consumers of kafkajs share a topic and survive the death of their coordina
   await Promise.all([producer.connect(), admin.connect(), until(isShared)]);
   const sendAndCommit = async (round: number): Promise<void> => {
     const messages = Array.from({ length: PARTITIONS }, (_, partition) => ({ partition, value: `${round}/${partition}` }));
-    await producer.send({ topic: TOPIC, messages });
+    // A retry of kafkajs skips the brokers that have answered, so one call for all messages loses those whose partition has moved to such a broker.
+    for (const message of messages) await producer.send({ topic: TOPIC, messages: [message] });
     await until(async () => {
       const { topics } = await ask(groupId, (to) => to.send(OffsetFetchClient, 7, { groupId, topics: null }));
       const committed = topics[0]?.partitions.filter(({ committedOffset }) => committedOffset >= round) ?? [];
@@ -120,23 +152,10 @@ test("consumers of kafkajs share a topic and survive the death of their coordina
   const victim = await coordinatorOf(groupId);
   let other = "";
   for (let count = 0; other === "" || (await coordinatorOf(other)) !== victim; count++) other = `connect-${count}`;
-  const protocol = { protocolType: "connect", protocols: [{ name: "sessioned", metadata: Buffer.of(1) }] };
-  const member = { groupId: other, groupInstanceId: "worker", memberId: "", generationId: -1 };
-  await ask(other, async (to) => {
-    const joined = await to.send(JoinGroupClient, 9, {
-      groupId: other,
-      groupInstanceId: "worker",
-      sessionTimeoutMs: 600_000,
-      rebalanceTimeoutMs: 600_000,
-      ...protocol,
-    });
-    Object.assign(member, { memberId: joined.memberId, generationId: joined.generationId });
-    return joined.errorCode === 0 ? await to.send(SyncGroupClient, 5, { ...member, assignments: [{ ...member, assignment: Buffer.from("tasks") }] }) : joined;
-  });
+  const member = await joinAlone(other);
 
   await cluster.kill(victim);
-  assert.equal((await ask(other, (to) => to.send(HeartbeatClient, 4, member))).errorCode, ErrorCode.NONE);
-  assert.equal(String((await ask(other, (to) => to.send(SyncGroupClient, 5, member))).assignment), "tasks");
+  await assertContinues(member);
   await sendAndCommit(2);
 
   await until(isShared);
