@@ -30,12 +30,22 @@ async function runTests(stage: Stage, names: readonly string[]): Promise<void> {
     KGO_TEST_MAX_TOPIC_PARTS: "7",
     KGO_LOG_LEVEL: process.env["KEEP_LOGS"] === "true" ? "info" : "none",
   };
-  const program = stage.start("kgo", [join(CLIENT_FOLDER, "program"), "-test.v", "-test.parallel=8", `-test.timeout=${TESTS_MS_MAX}ms`, `-test.run=^(${names.join("|")})$`], { env });
+  const program = stage.start(
+    "kgo",
+    [join(CLIENT_FOLDER, "program"), "-test.v", "-test.parallel=8", `-test.timeout=${TESTS_MS_MAX}ms`, `-test.run=^(${names.join("|")})$`],
+    { env },
+  );
   // The program has a time limit of its own, after which it prints what each test is waiting for.
   const code = await program.ended();
   const verdicts = program.lines.flatMap((line) => /^\s*--- (\w+: \S+)/.exec(line)?.[1] ?? []);
-  assert.deepEqual(verdicts.filter((verdict) => !verdict.startsWith("PASS")), []);
-  assert.deepEqual(names.filter((name) => !verdicts.includes(`PASS: ${name}`)), []);
+  assert.deepEqual(
+    verdicts.filter((verdict) => !verdict.startsWith("PASS")),
+    [],
+  );
+  assert.deepEqual(
+    names.filter((name) => !verdicts.includes(`PASS: ${name}`)),
+    [],
+  );
   assert.equal(code, 0);
 }
 
@@ -44,7 +54,7 @@ stageTest("the tests of producers, consumers and requests pass", (stage) => runT
 for (const name of ["TestGroupETL", "TestTxnEtl"]) {
   stageTest(`${name} passes with all balancers, both group protocols and static members, while a broker is killed`, async (stage) => {
     const killOne = async (): Promise<void> => {
-      await stage.until("groups have members", async () => (await stage.quire.groups().list()).filter(({ members }) => members > 0).length >= 12);
+      await stage.until("groups have members", async () => (await stage.quire.groups().list({ withKafka: true })).filter(({ members }) => members > 0).length >= 3);
       await stage.withoutBroker(1, async () => {});
     };
     await Promise.all([runTests(stage, [name]), killOne()]);

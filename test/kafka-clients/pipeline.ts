@@ -11,8 +11,8 @@ import assert from "node:assert/strict";
 import type { ReceivedRecord } from "../../src/client/index.js";
 import { FetchClient } from "../../src/kafka/client/generated/fetch.js";
 import { OffsetFetchClient } from "../../src/kafka/client/generated/offset-fetch.js";
-import type { ClientCodec } from "../../src/kafka/protocol/api-codec.js";
 import { KafkaConnection } from "../../src/kafka/client/kafka-connection.js";
+import type { ClientCodec } from "../../src/kafka/protocol/api-codec.js";
 import type { Program } from "./program.js";
 import { PARTITIONS, type Stage } from "./stage.js";
 
@@ -150,7 +150,8 @@ export async function storedCompressions(stage: Stage, topic: string): Promise<S
     for (const { partitionIndex, errorCode, records } of answers.flatMap(({ responses }) => responses[0]?.partitions ?? [])) {
       if (errorCode === 0) missing.delete(partitionIndex);
       // A batch has its length at byte 8, and its attributes at byte 21.
-      for (let at = 0; records !== null && at < records.length; at += 12 + records.readInt32BE(at + 8)) found.add(COMPRESSIONS[records.readInt16BE(at + 21) & 7]);
+      for (let at = 0; records !== null && at < records.length; at += 12 + records.readInt32BE(at + 8))
+        found.add(COMPRESSIONS[records.readInt16BE(at + 21) & 7]);
     }
     return missing.size === 0;
   });

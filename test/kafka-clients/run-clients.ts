@@ -11,7 +11,7 @@ const SUITES = {
   "java-3.9": ["java-3.9", "java"],
   "java-4.4": ["java-4.4", "java"],
   streams: ["java-4.4", "streams"],
-  connect: ["java-4.4", "connect"],
+  connect: ["java-3.9", "connect"],
   python: ["python", "python"],
   kcat: ["kcat", "kcat"],
   "franz-go": ["franz-go", "franz-go"],

@@ -29,7 +29,12 @@ async function produce(): Promise<void> {
 /** Runs until SIGTERM or until the consumer crashes, which kafkajs leaves to the program. */
 async function runMember(autoCommit: boolean, eachBatch: (payload: EachBatchPayload) => Promise<void>): Promise<void> {
   // kafkajs repeats some requests to a coordinator that is gone, instead of looking for the next one.
-  const consumer = kafka.consumer({ groupId, heartbeatInterval: 500, maxWaitTimeInMs: 200, retry: { ...retry, retries: 3, restartOnFailure: async () => false } });
+  const consumer = kafka.consumer({
+    groupId,
+    heartbeatInterval: 500,
+    maxWaitTimeInMs: 200,
+    retry: { ...retry, retries: 3, restartOnFailure: async () => false },
+  });
   consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => console.log(["assigned", ...(payload.memberAssignment[topic] ?? [])].join(" ")));
   const crashed = new Promise((resolve) => consumer.on(consumer.events.CRASH, resolve));
   try {

@@ -13,6 +13,11 @@ const common = { clientId: command, bootstrapBrokers: brokers.split(","), retrie
 let isRunning = true;
 const stopped = once(process, "SIGTERM").then(() => (isRunning = false));
 
+/** Rejects the promise of `untilCrash`. The library throws outside of any promise if a dead coordinator is missing from the metadata. */
+let crash;
+const untilCrash = () => new Promise((_, reject) => (crash = reject));
+if (command !== "produce") process.on("uncaughtException", (error) => crash(error));
+
 async function produce() {
   const producer = new Producer({ ...common, serializers: stringSerializers, idempotent: true });
   for (let round = 0; isRunning; round++) {
@@ -36,9 +41,10 @@ async function runMember(autocommit, readStream) {
     assigned = line;
   }, 50);
   try {
+    const crashed = untilCrash();
     const failed = new Promise((_, reject) => consumer.on("error", reject));
-    const stream = await Promise.race([consumer.consume({ topics: [topic], mode: "committed", fallbackMode: "earliest", autocommit }), failed]);
-    await Promise.race([readStream(stream, consumer), failed, stopped]);
+    const stream = await Promise.race([consumer.consume({ topics: [topic], mode: "committed", fallbackMode: "earliest", autocommit }), failed, crashed]);
+    await Promise.race([readStream(stream, consumer), failed, crashed, stopped]);
   } finally {
     clearInterval(watch);
     await consumer.close(true);
@@ -53,10 +59,11 @@ function consume() {
 
 /** Writes the waiting records twice, and aborts the first transaction. */
 async function copy() {
-  const producer = new Producer({ ...common, serializers: stringSerializers, idempotent: true, transactionalId: groupId, retries: 5 });
+  // The library also uses `timeout` for transactions. A failover on a busy machine can outlast its default of 5 seconds.
+  const producer = new Producer({ ...common, serializers: stringSerializers, idempotent: true, transactionalId: groupId, retries: 5, timeout: 60_000 });
   try {
     // This ends the transaction of the previous producer before the consumer asks for the group's offsets.
-    await (await producer.beginTransaction()).cancel();
+    await (await Promise.race([producer.beginTransaction(), untilCrash()])).cancel();
     await runMember(false, async (stream, consumer) => {
       let waiting = [];
       for await (const message of stream) {
