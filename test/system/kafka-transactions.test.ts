@@ -170,6 +170,18 @@ test("an offset is unstable while a transaction holds it, and counts only after 
   }
 });
 
+test("each instance of a client that sends the producer id 0 instead of -1 gets a new epoch", async () => {
+  const request = { transactionalId: "zero", transactionTimeoutMs: 1_000, producerId: 0, producerEpoch: 0 };
+  const epochs: number[] = [];
+  const init = () =>
+    ask("transaction", request.transactionalId, async (connection) => {
+      const { errorCode, producerEpoch } = await connection.send(InitProducerIdClient, 4, request);
+      if (errorCode === ErrorCode.NONE) epochs.push(producerEpoch);
+      return errorCode;
+    });
+  assert.deepEqual([await init(), await init(), new Set(epochs).size], [ErrorCode.NONE, ErrorCode.NONE, 2]);
+});
+
 test("wrong requests get the codes that Kafka's clients expect", async () => {
   const transactionalId = "raw";
   const coordinator = (request: Parameters<typeof ask>[2]) => ask("transaction", transactionalId, request);

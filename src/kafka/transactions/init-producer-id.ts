@@ -11,8 +11,9 @@ const refused = (errorCode: number): InitProducerIdResponse => ({ errorCode, pro
 /** An idempotent producer gets a new id each time, which needs no permission. A transactional one gets the next epoch of its transactional id. */
 export async function initProducerId(edge: TransactionEdge, request: InitProducerIdRequest, call: KafkaCall): Promise<InitProducerIdResponse> {
   const { transactionalId, transactionTimeoutMs: timeoutMs, producerId, producerEpoch } = request;
-  const replaces = producerId < 0 ? undefined : { producerId, producerEpoch };
-  if ((replaces === undefined) !== producerEpoch < 0) return refused(ErrorCode.INVALID_REQUEST);
+  // No producer has the id 0. @platformatic/kafka sends it instead of -1, and its next instance must not be taken for a retry of this request.
+  const replaces = producerId <= 0 ? undefined : { producerId, producerEpoch };
+  if (producerId < 0 !== producerEpoch < 0) return refused(ErrorCode.INVALID_REQUEST);
   if (transactionalId === null) return await initIdempotent(edge);
   return await edge.withId<InitProducerIdResponse>(call, { transactionalId, fencedFrom: 4 }, refused, async (coordinator, at) => {
     checkTimeout(timeoutMs);

@@ -18,12 +18,24 @@ let crash;
 const untilCrash = () => new Promise((_, reject) => (crash = reject));
 if (command !== "produce") process.on("uncaughtException", (error) => crash(error));
 
+/** The library keeps retrying at a leader that is gone. A repeated call has the same sequence, so the broker recognises it. */
+async function send(producer, request) {
+  for (;;) {
+    try {
+      return await producer.send(request);
+    } catch (error) {
+      producer.clearMetadata();
+      await pause(error);
+    }
+  }
+}
+
 async function produce() {
-  const producer = new Producer({ ...common, serializers: stringSerializers, idempotent: true });
+  const producer = new Producer({ ...common, serializers: stringSerializers, idempotent: true, retries: 2 });
   for (let round = 0; isRunning; round++) {
     const partition = round % 3;
     const messages = Array.from({ length: 10 }, (_, at) => ({ topic, partition, key, value: String(round * 10 + at) }));
-    const { offsets } = await producer.send({ messages, compression: compressions[round % compressions.length] });
+    const { offsets } = await send(producer, { messages, compression: compressions[round % compressions.length] });
     for (const [at, { value }] of messages.entries()) console.log(`acked ${partition} ${Number(offsets[0].offset) + at} ${value}`);
     await sleep(10);
   }
