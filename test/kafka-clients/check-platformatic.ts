@@ -8,5 +8,9 @@ const driver: Driver = (stage, command, task) =>
 stageTest("compressions, groups of both protocols, and transactions lose and repeat nothing while brokers are killed", (stage) => {
   // The library takes zstd from Node, which has it from version 22.15.
   const compressions = COMPRESSIONS.filter((name) => name !== "zstd");
-  return runPipeline(stage, { driver, compressions, groups: { Classic: { heartbeatInterval: 500 }, New: { groupProtocol: "consumer" } } });
+  return runPipeline(stage, {
+    driver,
+    compressions,
+    groups: { Classic: { heartbeatInterval: 500, sessionTimeout: 10_000, rebalanceTimeout: 15_000 }, New: { groupProtocol: "consumer" } },
+  });
 });
