@@ -18,7 +18,7 @@ const LEFT_OUT = {
   "TestConsumeRegex, Test848RegexBrokerResolves": "they expect the topic __consumer_offsets",
   TestIssueFetchLargerThanBrokerMaxReadBytes: "it sets max.message.bytes to 10 MiB, which is above the limit of a batch",
   TestIssueProduceBrokerTooOldFailsRecords: "it skips itself, because Produce 2 is advertised",
-  TestOAuthAuth: "OAUTHBEARER is not served",
+  TestOAuthAuth: "it sends an unsigned token without TLS",
   "TestSCRAMAuth, TestSCRAMAuthBadCredentials": "they send passwords without TLS",
 };
 
