@@ -9,10 +9,6 @@ import { runQuire } from "./secured-cluster.js";
 import { withCluster } from "./with-cluster.js";
 
 const PROGRAM = join("scripts", "measure", "KafkaPerformance.java");
-const STREAMS = [
-  { name: "100 B", recordBytes: 100, records: 2_000_000 },
-  { name: "1 KiB", recordBytes: 1_024, records: 400_000 },
-];
 const STREAM_ROUNDS = 3;
 /** The turns are short, because the speed of a machine can change by more than the measured difference within seconds. */
 const LATENCY = { warmUpRounds: 50, rounds: 50, sendsPerTurn: 100 };
@@ -20,35 +16,36 @@ const UNUSED = { rounds: 4, bench: ["bench", "end-to-end", "--record-bytes", "1K
 
 const pidsOf = ({ brokers }: LocalCluster): number[] => brokers.map(({ pid }) => pid);
 
-export async function measureKafkaThroughput(): Promise<void> {
+export async function measureKafkaThroughput({ recordBytes, records }: { readonly recordBytes: number; readonly records: number }): Promise<void> {
+  const name = `${recordBytes} B`;
+  // Kafka is stopped on "exit", which a signal alone does not cause.
+  for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(130));
   using peer = await KafkaPeer.start();
   if (peer === undefined) return;
   await using java = startJava(PROGRAM);
   await withCluster(
     async ({ cluster }) => {
-      for (const { name, recordBytes, records } of STREAMS) {
-        const stream = async (addresses: readonly string[], pids: readonly number[], fsync: boolean) => {
-          const cpuBefore = cpuSeconds(pids);
-          const client = await java.ask<{ seconds: number; cpuSeconds: number }>(`stream ${addresses.join(",")} ${fsync} ${recordBytes} ${records}`);
-          // No write may be left that slows down the next run.
-          execFileSync("sync");
-          const gigabytes = (recordBytes * records) / 1e9;
-          return { rate: (1_000 * gigabytes) / client.seconds, cpu: (cpuSeconds(pids) - cpuBefore) / gigabytes, clientCpu: client.cpuSeconds / gigabytes };
-        };
-        const round = async () => ({
-          kafka: await stream(peer.addresses, peer.pids, false),
-          quire: await stream(cluster.kafkaAddresses, pidsOf(cluster), true),
-          kafkaFsync: await stream(peer.addresses, peer.pids, true),
-        });
-        const rounds = await repeat(1, STREAM_ROUNDS, round);
-        printRounds(`${name}: MB/s through Quire, with fsync`, rounds, ({ quire }) => quire.rate);
-        printRounds(`${name}: times Kafka with fsync`, rounds, ({ quire, kafkaFsync }) => quire.rate / kafkaFsync.rate);
-        printRounds(`${name}: times Kafka without fsync`, rounds, ({ quire, kafka }) => quire.rate / kafka.rate);
-        printRounds(`${name}: processor seconds per GB, Quire's brokers`, rounds, ({ quire }) => quire.cpu);
-        printRounds(`${name}: the same, Kafka's brokers with fsync`, rounds, ({ kafkaFsync }) => kafkaFsync.cpu);
-        printRounds(`${name}: the same, Kafka's brokers without fsync`, rounds, ({ kafka }) => kafka.cpu);
-        printRounds(`${name}: the same, the clients of Quire`, rounds, ({ quire }) => quire.clientCpu);
-      }
+      const stream = async (addresses: readonly string[], pids: readonly number[], fsync: boolean) => {
+        const cpuBefore = cpuSeconds(pids);
+        const client = await java.ask<{ seconds: number; cpuSeconds: number }>(`stream ${addresses.join(",")} ${fsync} ${recordBytes} ${records}`);
+        // No write may be left that slows down the next run.
+        execFileSync("sync");
+        const gigabytes = (recordBytes * records) / 1e9;
+        return { rate: (1_000 * gigabytes) / client.seconds, cpu: (cpuSeconds(pids) - cpuBefore) / gigabytes, clientCpu: client.cpuSeconds / gigabytes };
+      };
+      const round = async () => ({
+        kafka: await stream(peer.addresses, peer.pids, false),
+        quire: await stream(cluster.kafkaAddresses, pidsOf(cluster), true),
+        kafkaFsync: await stream(peer.addresses, peer.pids, true),
+      });
+      const rounds = await repeat(1, STREAM_ROUNDS, round);
+      printRounds(`${name}: MB/s through Quire, with fsync`, rounds, ({ quire }) => quire.rate);
+      printRounds(`${name}: times Kafka with fsync`, rounds, ({ quire, kafkaFsync }) => quire.rate / kafkaFsync.rate);
+      printRounds(`${name}: times Kafka without fsync`, rounds, ({ quire, kafka }) => quire.rate / kafka.rate);
+      printRounds(`${name}: processor seconds per GB, Quire's brokers`, rounds, ({ quire }) => quire.cpu);
+      printRounds(`${name}: the same, Kafka's brokers with fsync`, rounds, ({ kafkaFsync }) => kafkaFsync.cpu);
+      printRounds(`${name}: the same, Kafka's brokers without fsync`, rounds, ({ kafka }) => kafka.cpu);
+      printRounds(`${name}: the same, the clients of Quire`, rounds, ({ quire }) => quire.clientCpu);
       printFigure("peak memory of Quire's brokers", peakMemory(cluster));
     },
     { kafka: true },

@@ -58,7 +58,8 @@ const MEASUREMENTS: Readonly<Record<string, () => Promise<void>>> = {
   users: measureManyUsers,
   "test-clusters": () => measureTestClusters(tests),
   flood: measureConnectionFlood,
-  "kafka-throughput": measureKafkaThroughput,
+  "kafka-small": () => measureKafkaThroughput({ recordBytes: 100, records: 2_000_000 }),
+  "kafka-large": () => measureKafkaThroughput({ recordBytes: 1_024, records: 400_000 }),
   "kafka-latency": measureKafkaLatency,
   "kafka-unused": measureUnusedListener,
 };
