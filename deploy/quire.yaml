@@ -4,9 +4,6 @@ dataFolder: /var/lib/quire
 
 listen: 0.0.0.0:9701
 advertise: broker-1.example:9701
-# For Kafka's clients, which reach it at the host of `advertise`.
-# kafka:
-#   listen: 0.0.0.0:9092
 peerListen: 0.0.0.0:9801
 
 # The founders of the cluster: the same on all three.

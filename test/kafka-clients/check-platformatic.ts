@@ -11,6 +11,6 @@ stageTest("compressions, groups of both protocols, and transactions lose and rep
   return runPipeline(stage, {
     driver,
     compressions,
-    groups: { Classic: { heartbeatInterval: 500, sessionTimeout: 10_000, rebalanceTimeout: 15_000 }, New: { groupProtocol: "consumer" } },
+    groups: { Classic: {}, New: { groupProtocol: "consumer" } },
   });
 });

@@ -10,6 +10,8 @@ const { Consumer, Producer, stringDeserializers, stringSerializers } = await imp
 const [command, json] = process.argv.slice(2);
 const { brokers, topic, output, group: groupId, key, compressions, settings } = JSON.parse(json);
 const common = { clientId: command, bootstrapBrokers: brokers.split(","), retries: 100, retryDelay: 200 };
+// The library cannot leave a group whose coordinator has died. With its default session of a minute, the next consumer times out while it waits for that member.
+const membership = settings?.groupProtocol === undefined ? { heartbeatInterval: 500, sessionTimeout: 10_000, rebalanceTimeout: 15_000 } : settings;
 let isRunning = true;
 const stopped = once(process, "SIGTERM").then(() => (isRunning = false));
 
@@ -44,7 +46,7 @@ async function produce() {
 
 /** Runs until SIGTERM, or until an error that the library does not retry. */
 async function runMember(autocommit, readStream) {
-  const consumer = new Consumer({ ...common, groupId, deserializers: stringDeserializers, maxWaitTime: 200, isolationLevel: 1, ...settings, retries: 5 });
+  const consumer = new Consumer({ ...common, groupId, deserializers: stringDeserializers, maxWaitTime: 200, isolationLevel: 1, ...membership, retries: 5 });
   let assigned;
   // No event reports the assignments of the new protocol.
   const watch = setInterval(() => {
@@ -54,7 +56,11 @@ async function runMember(autocommit, readStream) {
   }, 50);
   try {
     const crashed = untilCrash();
-    const failed = new Promise((_, reject) => consumer.on("error", reject));
+    const failed = new Promise((_, reject) => {
+      consumer.on("error", reject);
+      // The library never looks for the coordinator again, and with the new protocol it reports that only here.
+      if (membership.groupProtocol === "consumer") consumer.on("consumer:heartbeat:error", ({ error }) => reject(error));
+    });
     const stream = await Promise.race([consumer.consume({ topics: [topic], mode: "committed", fallbackMode: "earliest", autocommit }), failed, crashed]);
     await Promise.race([readStream(stream, consumer), failed, crashed, stopped]);
   } finally {
