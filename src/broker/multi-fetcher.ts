@@ -123,7 +123,7 @@ export class LocalMultiFetcher implements MultiFetcher {
   }
 }
 
-/** Whether the consumer must hear of this partition at once: it has failed, it can add nothing more, or it has passed only offsets without records. */
+/** Whether a partition ends the wait: it has failed, it can add nothing more, or it has passed only offsets without records. */
 const endsWait = ({ error, isFull, frames, cursor, target }: Part): boolean =>
   error !== undefined || isFull || (frames.length === 0 && cursor.position > target.offset);
 

@@ -28,7 +28,7 @@ const CHECK_MS = 1_000;
 
 const CLOSED: Refusal = { refusal: "NOT_COORDINATOR" };
 
-/** Runs the state machine of one group. Changes take turns, and each is stored before a member hears of it. */
+/** Runs the state machine of one group. Changes take turns, and each is stored before a member is answered. */
 export class ConsumerMembership implements Membership {
   readonly type = "consumer";
   readonly protocolType = PROTOCOL_TYPE;
