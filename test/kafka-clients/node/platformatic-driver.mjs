@@ -44,10 +44,14 @@ async function produce() {
   await producer.close();
 }
 
+/** The library may wait for ever for requests to a dead broker. */
+const close = (client) => Promise.race([client.close(true), sleep(5_000)]);
+
 /** Runs until SIGTERM, or until an error that the library does not retry. */
 async function runMember(autocommit, readStream) {
   const consumer = new Consumer({ ...common, groupId, deserializers: stringDeserializers, maxWaitTime: 200, isolationLevel: 1, ...membership, retries: 5 });
   let assigned;
+  let silence;
   // No event reports the assignments of the new protocol.
   const watch = setInterval(() => {
     const line = ["assigned", ...(consumer.assignments?.[0]?.partitions ?? [])].join(" ");
@@ -58,14 +62,18 @@ async function runMember(autocommit, readStream) {
     const crashed = untilCrash();
     const failed = new Promise((_, reject) => {
       consumer.on("error", reject);
-      // The library never looks for the coordinator again, and with the new protocol it reports that only here.
-      if (membership.groupProtocol === "consumer") consumer.on("consumer:heartbeat:error", ({ error }) => reject(error));
+      // The library never looks for the coordinator again, and reports only here that it has lost it.
+      consumer.on("consumer:heartbeat:error", ({ error }) => reject(error));
+      // It also stops fetching without an error if it cannot look up the offsets of a new assignment.
+      silence = setTimeout(() => reject(new Error("no fetch for 30 s")), 30_000);
     });
     const stream = await Promise.race([consumer.consume({ topics: [topic], mode: "committed", fallbackMode: "earliest", autocommit }), failed, crashed]);
+    stream.on("fetch", () => silence.refresh());
     await Promise.race([readStream(stream, consumer), failed, crashed, stopped]);
   } finally {
     clearInterval(watch);
-    await consumer.close(true);
+    clearTimeout(silence);
+    await close(consumer);
   }
 }
 
@@ -99,7 +107,7 @@ async function copy() {
       }
     });
   } finally {
-    await producer.close(true);
+    await close(producer);
   }
 }
 
