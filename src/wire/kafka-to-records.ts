@@ -109,7 +109,7 @@ class Conversion {
     output.byte(RecordField.headers);
     output.varint(headerSize(cursor, repaired));
     if (repaired !== undefined) this.#writeField(HeaderField.key, repaired, 0, repaired.length);
-    this.#writeField(repaired === undefined ? HeaderField.key : HeaderField.keyBytes, records, headerKeyStart, headerKeyEnd);
+    this.#writeField(repaired === undefined ? HeaderField.key : HeaderField.rawKey, records, headerKeyStart, headerKeyEnd);
     if (headerValueStart >= 0) return this.#writeField(HeaderField.value, records, headerValueStart, headerValueEnd);
     output.byte(HeaderField.isNull);
     output.byte(1);

@@ -12,7 +12,7 @@ import { bytesField, varintField } from "./tags.js";
 
 export const RECORD = bytesField(1);
 export const RecordField = { key: bytesField(1), value: bytesField(2), headers: bytesField(3), timestampDeltaMs: varintField(4) } as const;
-export const HeaderField = { key: bytesField(1), value: bytesField(2), isNull: varintField(3), keyBytes: bytesField(4) } as const;
+export const HeaderField = { key: bytesField(1), value: bytesField(2), isNull: varintField(3), rawKey: bytesField(4) } as const;
 
 /** A key or a value. A string is written as UTF-8. Undefined means that the record has no key or no value, which differs from an empty one. */
 export type Content = Uint8Array | string | undefined;

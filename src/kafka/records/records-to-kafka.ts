@@ -98,12 +98,12 @@ export class RecordsToKafka {
     const reader = this.#reader;
     const headers = this.#headers;
     let isNull = false;
-    let hasKeyBytes = false;
+    let hasRawKey = false;
     for (let number = at; number < at + 4; number++) headers[number] = 0;
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-      if (tag === HeaderField.keyBytes) hasKeyBytes = true;
+      if (tag === HeaderField.rawKey) hasRawKey = true;
       if (tag === HeaderField.isNull) isNull = reader.bool();
-      else if (tag === HeaderField.value || tag === (hasKeyBytes ? HeaderField.keyBytes : HeaderField.key)) {
+      else if (tag === HeaderField.value || tag === (hasRawKey ? HeaderField.rawKey : HeaderField.key)) {
         const slot = tag === HeaderField.value ? at + 2 : at;
         headers[slot] = reader.span();
         headers[slot + 1] = reader.position;
