@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import kafkajs from "kafkajs";
 import { ruleExpressions } from "../deploy/alert-scenario.js";
 import { dashboardQueries } from "../deploy/dashboard.js";
 import { metricsIn } from "../deploy/metric-names.js";
@@ -19,6 +20,10 @@ async function load(cluster: TestCluster): Promise<() => Promise<void>> {
   await orders.create({ partitions: 3 });
   const consumer = await orders.consume("billing", () => {});
   const worker = await orders.work("mailer", () => {}, { concurrency: 100 });
+  const kafka = new kafkajs.Kafka({ brokers: [...cluster.kafkaAddresses], logLevel: kafkajs.logLevel.NOTHING, retry: { retries: 20, maxRetryTime: 1_000 } });
+  const kafkaConsumer = kafka.consumer({ groupId: "Audit", maxWaitTimeInMs: 200 });
+  await kafkaConsumer.subscribe({ topics: ["orders"] });
+  await kafkaConsumer.run({ eachBatch: async () => {} });
   await assert.rejects(orders.create());
   const stop = new AbortController();
   const sent = (async () => {
@@ -30,7 +35,7 @@ async function load(cluster: TestCluster): Promise<() => Promise<void>> {
   return async () => {
     stop.abort();
     await sent;
-    await Promise.all([consumer.close(), worker.close()]);
+    await Promise.all([consumer.close(), worker.close(), kafkaConsumer.disconnect()]);
   };
 }
 
@@ -56,7 +61,7 @@ async function untilEmpty(what: string, list: () => Promise<string[]>): Promise<
 }
 
 test("Prometheus watches a cluster with the files of deploy", { skip: withoutPrometheus }, async (context) => {
-  await using cluster = await TestCluster.start({ http: true });
+  await using cluster = await TestCluster.start({ http: true, kafka: true });
   await cluster.untilComplete();
   await using prometheus = await PrometheusServer.start(cluster.folder, cluster.httpAddresses);
   const stopLoad = await load(cluster);
