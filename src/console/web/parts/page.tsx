@@ -1,5 +1,5 @@
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { useLayoutEffect, useRef } from "preact/hooks";
 
 let isFirst = true;
 
@@ -17,7 +17,8 @@ export function Page({
   readonly children: ComponentChildren;
 }) {
   const heading = useRef<HTMLHeadingElement>(null);
-  useEffect(() => {
+  // An ordinary effect runs after the next paint. Until then, the focus would be nowhere, and keys would go to the body.
+  useLayoutEffect(() => {
     document.title = `${title} · Quire`;
     if (!isFirst) heading.current?.focus({ preventScroll: true });
     isFirst = false;
