@@ -117,7 +117,7 @@ const UNCHECKED = [
   /\.(job_id|tenant|key_hash)$/,
   /^(job_id|description)$/,
   // Ignored outside of `Records`; a set of bits that later clients may extend; any text.
-  /(\.raw_key|^kafka_compressions|^kafka_group)$/,
+  /(\.raw_key|^(add\.)?kafka_compressions|^kafka_group)$/,
   /^(name_prefix|contains|((topics\[0\]\.)?records\[0\]|schedule)\.headers\[0\]\.key|schedule\.next_ms)$/,
 ];
 
