@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs, promisify } from "node:util";
 import type { BenchResult } from "../../src/cli/bench/result.js";
 import { type Figures, type QueueRow, queueRows } from "./queues/rows.js";
-import { figureOutcome, outcomeOf, page, type RowOutcome } from "./results-page.js";
+import { figureOutcome, halfRateOf, outcomeOf, page, type RowOutcome } from "./results-page.js";
 import { type BaselineResult, type Row, type Run, rows, type Scale } from "./rows.js";
 import { type MeasuredRow, transactionRows } from "./transactions/rows.js";
 
@@ -105,10 +105,7 @@ const known = new Map<string, RowOutcome>(
 );
 
 /** Half of the rate of the row named by `halfOf`; 0 while that is unknown. */
-const halfRate = ({ halfOf }: Row): number => {
-  const peak = halfOf === undefined ? 0 : (known.get(halfOf)?.figures.find(({ label }) => label === "records/s")?.median ?? 0);
-  return Math.round(peak / 2);
-};
+const halfRate = ({ halfOf }: Row): number => halfRateOf(halfOf === undefined ? undefined : known.get(halfOf));
 
 const outcomes = (): RowOutcome[] => ALL_ROWS.flatMap(({ name }) => known.get(name) ?? []);
 

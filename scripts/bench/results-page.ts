@@ -50,6 +50,9 @@ export function figureOutcome({ label, goal, digits = 0 }: Omit<FigureRow, "of">
   return { ...shared, goal: shown, isReached };
 }
 
+/** Half of the records per second of a row; 0 if it has not been measured. */
+export const halfRateOf = (peak: RowOutcome | undefined): number => Math.round((peak?.figures.find(({ label }) => label === "records/s")?.median ?? 0) / 2);
+
 function processMedians(runs: readonly Run[]): RowOutcome["processes"] {
   const last = runs.flatMap(({ bench }) => bench.phases.at(-1)?.processes ?? []);
   return [...new Set(last.map(({ name }) => name))].sort().map((name) => {

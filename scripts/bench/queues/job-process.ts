@@ -1,6 +1,7 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
+import { announcePhase } from "../../../src/cli/bench/probes/announce-phase.js";
 
 export const JOB_BYTES = 100;
 
@@ -92,6 +93,6 @@ export async function peakRate(program: URL | string, plan: Omit<JobPlan, "role"
     }
   };
   const first = await runFor(warmUpMs);
-  const last = await runFor(durationMs);
+  const last = await announcePhase("measured", () => runFor(durationMs));
   return ((last.jobs - first.jobs) * 1_000) / (last.atMs - first.atMs);
 }

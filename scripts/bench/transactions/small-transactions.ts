@@ -1,6 +1,7 @@
 /** The rows with transactions of three records in three partitions. */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { announcePhase } from "../../../src/cli/bench/probes/announce-phase.js";
 import { bytes, type Quire } from "../../../src/client/index.js";
 import { withCluster } from "../../measure/with-cluster.js";
 import type { Figures } from "../queues/rows.js";
@@ -61,7 +62,7 @@ export async function measureSmall(session: Session): Promise<Figures[]> {
     const commit = await prepareSmall(quire);
     await peakRate(commit, WARM_UP_MS * share);
     return await session.rounds(async () => {
-      const rate = await peakRate(commit, ROUND_MS * share);
+      const rate = await announcePhase("measured", () => peakRate(commit, ROUND_MS * share));
       return { rate, ...(await kafka?.compare(`small ${Math.ceil(ROUND_MS * share)}`, rate)) };
     });
   });

@@ -1,6 +1,7 @@
 /** Consume, transform and produce: each run copies the same input to a new topic, as a new consumer group. */
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { announcePhase } from "../../../src/cli/bench/probes/announce-phase.js";
 import { bytes, type Consumer, type Quire, type ReceivedRecord, type Topic } from "../../../src/client/index.js";
 import { withCluster } from "../../measure/with-cluster.js";
 import type { Figures } from "../queues/rows.js";
@@ -82,7 +83,8 @@ export async function measureTransform(session: Session): Promise<Figures[]> {
     const pair = async () => ({ plain: await copyRate(quire, records, withoutTransactions), rate: await copyRate(quire, records, inTransactions) });
     await repeatFor(WARM_UP_MS * share, pair);
     return await session.rounds(async () => {
-      const { rate, plain } = await pair();
+      const plain = await copyRate(quire, records, withoutTransactions);
+      const rate = await announcePhase("measured", () => copyRate(quire, records, inTransactions));
       return { rate, plain, share: rate / plain, ...(await kafka?.compare(`transform ${records}`, rate)) };
     });
   });

@@ -4,6 +4,7 @@ import { systemClock } from "../../base/system-ports.js";
 import { showProgressBar } from "../output/progress-bar.js";
 import { inMegabytes } from "./bench-folder.js";
 import type { Load } from "./load.js";
+import { announcePhase } from "./probes/announce-phase.js";
 import type { NamedPhase } from "./result.js";
 import type { Testbed } from "./testbed.js";
 
@@ -86,7 +87,7 @@ export const pause = (testbed: Testbed, what: string, ms: number): Promise<void>
 export async function measurePhase(testbed: Testbed, load: Load, name: string, wait: () => Promise<void>): Promise<NamedPhase> {
   await load.startPhase();
   await testbed.startProfiles();
-  await wait();
+  await announcePhase(name, wait, testbed.processNames());
   const phase = await load.endPhase();
   await testbed.saveProfiles(name);
   return { name, ...phase };

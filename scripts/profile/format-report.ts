@@ -1,0 +1,56 @@
+import type { ProcessReport, Rates, Report, Table } from "./report.js";
+
+/** Smaller sites of bytes are left out, as a share of their table. */
+const SITE_SHARE_MIN = 0.01;
+
+const shown = (value: number | undefined, factor: number, digits: number): string =>
+  value === undefined ? "–" : (value * factor).toLocaleString("en", { minimumFractionDigits: digits, maximumFractionDigits: digits });
+
+/** Aligns the numbers of all columns but `textColumns` to the right. */
+function aligned(head: readonly string[], rows: readonly (readonly string[])[], textColumns: readonly number[]): string {
+  const widths = head.map((title, at) => Math.max(title.length, ...rows.map((row) => row[at]?.length ?? 0)));
+  const pad = (cell: string, at: number): string => (textColumns.includes(at) ? cell.padEnd(widths[at] ?? 0) : cell.padStart(widths[at] ?? 0));
+  return [head, ...rows].map((row) => row.map(pad).join("  ").trimEnd()).join("\n");
+}
+
+function timeTables({ total, stages, sites }: Table): string[] {
+  const head = ["µs/batch", "ns/byte", "%"];
+  const cells = ({ perBatch, perByte, perSecond }: Rates): string[] => [
+    shown(perBatch, 1e6, 1),
+    shown(perByte, 1e9, 2),
+    shown(perSecond / (total.perSecond || 1), 100, 1),
+  ];
+  const stageRows = [...stages, { stage: "total", ...total }].map((line) => [...cells(line), line.stage]);
+  const siteRows = sites.map((line) => [...cells(line), line.stage, line.site]);
+  return [aligned([...head, "Time by stage"], stageRows, [3]), aligned([...head, "Time by site", ""], siteRows, [3, 4])];
+}
+
+function bytesTable(title: string, bytes: Table | undefined): string[] {
+  if (bytes === undefined) return [];
+  const { total, sites } = bytes;
+  const cells = ({ perBatch, perByte, perSecond }: Rates): string[] => [shown(perBatch, 1, 0), shown(perByte, 1, 3), shown(perSecond, 1e-6, 1)];
+  const rows = sites.filter(({ perSecond }) => perSecond >= SITE_SHARE_MIN * total.perSecond).map((line) => [...cells(line), line.stage, line.site]);
+  return [aligned(["B/batch", "B/byte", "MB/s", title, ""], [...rows, [...cells(total), "total", ""]], [3, 4])];
+}
+
+function processParts({ name, loopKernelShare, time, objects, buffers, copies, checksums }: ProcessReport): string[] {
+  const kernel = loopKernelShare === undefined ? "" : `; the kernel has ${shown(loopKernelShare, 100, 0)} % of the event loop's time`;
+  return [
+    `== ${name}: ${shown(time.total.perSecond, 100, 1)} % of a core${kernel}`,
+    ...timeTables(time),
+    ...bytesTable("New objects", objects),
+    ...bytesTable("New buffers", buffers),
+    ...bytesTable("Copies", copies),
+    ...bytesTable("Checksums", checksums),
+  ];
+}
+
+export function formatReport(title: string, { trafficPerSecond, processes }: Report): string {
+  const { batches, records, bytes } = trafficPerSecond;
+  const traffic =
+    batches === 0
+      ? "The brokers got no batches."
+      : `${shown(bytes, 1e-6, 1)} MB/s and ${shown(records, 1, 0)} records/s, in ${shown(batches, 1, 0)} batches/s of ${shown(bytes / batches, 1, 0)} bytes. ` +
+        "All figures are per batch and byte of the whole cluster; ns/byte equals s/GB.";
+  return [`${title}\n${traffic}`, ...processes.flatMap(processParts)].join("\n\n");
+}
