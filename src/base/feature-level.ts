@@ -27,3 +27,5 @@ export const SECURITY_LEVEL = 5;
 export const OPERATIONS_LEVEL = 6;
 
 export const KAFKA_LEVEL = 7;
+
+export const MACHINES_LEVEL = 7;

@@ -42,6 +42,9 @@ export const limits = {
   movesPerRequest: 1_000,
   movesPerPlan: 5_000,
   nodeIdMax: 65_535,
+  /** Maximum number of brokers that one `quire server` runs, and the distance between their node ids. */
+  processesPerMachine: 64,
+  nodeIdStep: 1_000,
   subscriptionsPerStream: 10_000,
   /** Maximum number of client streams on a broker, for each gRPC method. */
   streamsPerBroker: 10_000,

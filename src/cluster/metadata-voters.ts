@@ -1,9 +1,11 @@
 /** Decides which brokers vote on the cluster metadata. The function is pure. `broker-changes.ts` stores its decision. */
+
 import type { NodeId } from "../base/ids.js";
 import { majority } from "../base/quorum-settings.js";
+import { countMachines, machineOf } from "./failure-domains.js";
 import type { BrokerInfo } from "./view.js";
 
-export interface VoterCandidate extends Pick<BrokerInfo, "nodeId" | "rack" | "state" | "successor"> {
+export interface VoterCandidate extends Pick<BrokerInfo, "nodeId" | "rack" | "machine" | "state" | "successor"> {
   readonly isAlive: boolean;
   /** Whether the metadata names the broker as a voter. */
   readonly isChosen: boolean;
@@ -11,19 +13,19 @@ export interface VoterCandidate extends Pick<BrokerInfo, "nodeId" | "rack" | "st
   readonly isVoting: boolean;
 }
 
-/** A cluster with fewer founders gets this many voters when it has enough brokers. */
+/** A cluster with fewer founders gets this many voters when it has enough machines. */
 const VOTERS_MIN = 3;
 
 /**
- * Returns the brokers that should vote, sorted by node id; undefined if the choice should stay as it is. Leaving brokers are replaced, and the voters are in as
- * many racks as possible. A voter that is only down is not replaced, because it usually returns.
+ * Returns the brokers that should vote, sorted by node id; undefined if the choice should stay as it is. Leaving brokers are replaced, and the voters are on as
+ * many machines and in as many racks as possible. A voter that is only down is not replaced, because it usually returns.
  *
  * @param founders the number of founders, which is the number of voters that the operator has asked for
  */
 export function planVoters(brokers: readonly VoterCandidate[], founders: number): NodeId[] | undefined {
   const staying = brokers.filter(({ state }) => state !== "leaving");
   const chosen = brokers.filter(({ isChosen }) => isChosen);
-  const possible = Math.min(Math.max(founders, VOTERS_MIN), staying.filter(isUsable).length);
+  const possible = Math.min(Math.max(founders, VOTERS_MIN), countMachines(staying.filter(isUsable)));
   // An even number of voters tolerates no more failures than the odd number below it.
   const useful = possible % 2 === 0 && possible !== founders ? possible - 1 : possible;
   const count = Math.min(staying.length, Math.max(chosen.length, useful));
@@ -32,6 +34,7 @@ export function planVoters(brokers: readonly VoterCandidate[], founders: number)
   while (voters.length < count) {
     const rankOf = (broker: VoterCandidate): number[] => [
       Number(!isUsable(broker)),
+      voters.filter((voter) => machineOf(voter) === machineOf(broker)).length,
       voters.filter(({ rack }) => rack !== "" && rack === broker.rack).length,
       Number(!broker.isChosen),
       Number(!broker.isAlive),

@@ -17,6 +17,8 @@ export interface BrokerInfo {
   readonly kafkaAddress?: string;
   /** Empty if the broker has no rack. */
   readonly rack: string;
+  /** Absent if the broker names no machine, and below `MACHINES_LEVEL`. `machineOf` supplies the default. */
+  readonly machine?: string;
   /**
    * Absent for a broker in normal service. A `drained` broker keeps its replicas, and leads a partition only if no other broker can. A `leaving` broker is
    * drained too, gets no new replicas, and is removed from the cluster when it has none left.

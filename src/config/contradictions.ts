@@ -1,6 +1,8 @@
 /** Finds problems that the parser of each setting does not find, such as settings that contradict each other. */
+
 import { hostOf, isWildcard, portOf } from "../base/address.js";
 import { timing } from "../base/limits.js";
+import { machineContradictions } from "./machine-contradictions.js";
 import { securityContradictions } from "./security-contradictions.js";
 import type { Config, Resolved } from "./settings.js";
 import { formatBytes, formatDuration } from "./units.js";
@@ -14,6 +16,7 @@ export const contradictions = (resolved: Resolved): string[] => [
   ...addressing(resolved),
   ...kafkaAddressing(resolved),
   ...membership(resolved),
+  ...machineContradictions(resolved),
   ...securityContradictions(resolved),
 ];
 

@@ -36,6 +36,17 @@ export const settings = {
     doc: "Peer addresses of brokers in a running cluster, which this broker joins. With `peers` too, the founders create a cluster only if none answers here.",
   }),
   rack: text({ default: "", lengthMax: 255, doc: "Rack of this broker. The replicas of a partition are spread over racks." }),
+  machine: text({
+    default: "",
+    lengthMax: 255,
+    doc: "Name of this broker's machine. Brokers with the same name get no two replicas of a partition. The brokers of `processes` share a machine without it.",
+  }),
+  processes: integer({
+    default: 1,
+    min: 1,
+    max: limits.processesPerMachine,
+    doc: "Number of brokers that `quire server` runs on this machine. Each further one adds 1,000 to the node id and 1 to every port.",
+  }),
 
   "http.listen": address({
     default: "127.0.0.1:9601",

@@ -37,10 +37,18 @@ export const featureLevelFrom = (broker: BrokerMessage | null): number => broker
 export function brokerInfoFrom(broker: BrokerMessage | null): BrokerInfo {
   if (broker === null) throw invalid("broker", "is missing");
   if (broker.nodeId < 1 || broker.nodeId > limits.nodeIdMax) throw invalid("broker.node_id", `is ${broker.nodeId}; it must be from 1 to ${limits.nodeIdMax}`);
-  const { incarnation, address, peerAddress, rack, kafkaAddress = "" } = broker;
+  const { incarnation, address, peerAddress, rack, kafkaAddress = "", machine = "" } = broker;
   for (const [field, value] of Object.entries({ incarnation, address, peer_address: peerAddress }))
     if (value === "") throw invalid(`broker.${field}`, "is empty");
-  return { nodeId: nodeId(broker.nodeId), incarnation, address, peerAddress, rack, ...(kafkaAddress !== "" && { kafkaAddress }) };
+  return {
+    nodeId: nodeId(broker.nodeId),
+    incarnation,
+    address,
+    peerAddress,
+    rack,
+    ...(kafkaAddress !== "" && { kafkaAddress }),
+    ...(machine !== "" && { machine }),
+  };
 }
 
 const invalid = (field: string, description: string): QuireError =>

@@ -14,6 +14,7 @@ export interface BrokerMessage {
   readonly peerAddress: string;
   readonly rack: string;
   readonly kafkaAddress?: string;
+  readonly machine?: string;
   /** 0 if the broker runs an older release, which does not send this field. */
   readonly featureLevel: number;
 }

@@ -54,6 +54,7 @@ export const brokerInfoOf = (config: Config, incarnation: string, { advertise, p
   address: advertise,
   peerAddress: peerAdvertise,
   rack: config.rack,
+  ...(config.machine !== "" && { machine: config.machine }),
 });
 
 /**

@@ -1,5 +1,6 @@
 import type { NodeId, ReplicaSetId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
+import { machineOf } from "../cluster/failure-domains.js";
 import type { ClusterView } from "../cluster/view.js";
 import type { Member, Replica, ReplicaManager } from "../replica/replica-ports.js";
 import { awaitView } from "../routing/await-view.js";
@@ -50,10 +51,14 @@ async function untilLedElsewhere(ids: readonly ReplicaSetId[], view: ClusterView
 
 /**
  * Returns the connected voter whose log lacks the fewest entries, because it can take over soonest. A drained broker would hand the leadership over again, so
- * it comes after the other voters that have all committed entries.
+ * it comes after the other voters that have all committed entries. A broker of the same machine probably stops too, so it is chosen only if no other
+ * voter is connected.
  */
 function successorOf(leader: Replica, self: NodeId, view: ClusterView): Member | undefined {
-  const candidates = leader.configuration.voters.filter((voter) => voter.nodeId !== self && view.isAlive(voter.nodeId));
+  const connected = leader.configuration.voters.filter((voter) => voter.nodeId !== self && view.isAlive(voter.nodeId));
+  const machineAt = (nodeId: NodeId): string => machineOf(view.broker(nodeId) ?? { nodeId });
+  const elsewhere = connected.filter((voter) => machineAt(voter.nodeId) !== machineAt(self));
+  const candidates = elsewhere.length > 0 ? elsewhere : connected;
   const matchOf = ({ replicaId }: Member): number => leader.matchOf(replicaId) ?? 0;
   candidates.sort((a, b) => matchOf(b) - matchOf(a));
   return candidates.find((voter) => view.broker(voter.nodeId)?.state === undefined && matchOf(voter) >= leader.commitIndex) ?? candidates[0];

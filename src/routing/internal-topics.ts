@@ -1,9 +1,11 @@
 /** Creates the topics of coordinators at their first use. */
+
 import type { CallContext } from "../base/call-context.js";
 import { COORDINATOR_PARTITIONS, COORDINATOR_TOPIC, KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../base/coordinator-topic.js";
 import { QuireError } from "../base/errors.js";
 import { MIB } from "../base/limits.js";
 import { metadataBehind } from "../base/refusals.js";
+import { countMachines } from "../cluster/failure-domains.js";
 import { awaitView } from "./await-view.js";
 import type { Routing } from "./routing.js";
 
@@ -34,11 +36,11 @@ export async function ensureInternalTopic(routing: Routing, kind: keyof typeof T
   if (!exists()) throw metadataBehind(view.self, name);
 }
 
-/** Must be called on the controller. A cluster of five brokers or more gets five replicas, so that coordinators survive as much as its best topics. */
+/** Must be called on the controller. A cluster of five machines or more gets five replicas, so that coordinators survive as much as its best topics. */
 export async function createInternalTopic({ view, admin }: Routing, kind: keyof typeof TOPICS): Promise<null> {
-  const brokers = view.brokers().filter(({ state }) => state !== "leaving").length;
+  const machines = countMachines(view.brokers().filter(({ state }) => state !== "leaving"));
   try {
-    await admin.createTopic({ ...TOPICS[kind], replicas: brokers >= 5 ? 5 : Math.min(3, brokers), settings: SETTINGS });
+    await admin.createTopic({ ...TOPICS[kind], replicas: machines >= 5 ? 5 : Math.min(3, machines), settings: SETTINGS });
   } catch (thrown) {
     if (!(thrown instanceof QuireError && thrown.reason === "TOPIC_ALREADY_EXISTS")) throw thrown;
   }

@@ -6,6 +6,7 @@ import { conditionNumber } from "../base/replica-condition.js";
 import { allTopics } from "../cluster/all-topics.js";
 import type { Amount, IncompleteReplica } from "../cluster/completeness.js";
 import type { Completeness } from "../cluster/completeness-survey.js";
+import { machineOf } from "../cluster/failure-domains.js";
 import type { ClusterView, TopicInfo } from "../cluster/view.js";
 import type { BrokerDescription, DescribeClusterResponse, IncompleteReplicaMessage, PartitionMessage, ReplicaStateMessage } from "../wire/admin-messages.js";
 import type { Init } from "../wire/messages.js";
@@ -27,16 +28,18 @@ export function describeCluster(view: ClusterView, { incomplete, remainingMs }: 
   }
   const incompleteOn = new Map<NodeId, IncompleteReplica[]>(view.brokers().map(({ nodeId }) => [nodeId, []]));
   for (const replica of incomplete) incompleteOn.get(replica.nodeId)?.push(replica);
+  const hasMachines = view.brokers().some(({ machine }) => machine !== undefined);
   return {
     clusterId: view.clusterId,
     controllerNodeId: view.controller ?? 0,
     brokers: view.brokers().map(
-      ({ nodeId, address, peerAddress, kafkaAddress = "", rack, incarnation, state }): Init<BrokerDescription> => ({
+      ({ nodeId, address, peerAddress, kafkaAddress = "", rack, incarnation, state, ...broker }): Init<BrokerDescription> => ({
         nodeId,
         address,
         peerAddress,
         kafkaAddress,
         rack,
+        machine: hasMachines ? machineOf({ ...broker, nodeId }) : "",
         alive: view.isAlive(nodeId),
         incarnation,
         state: brokerStateNumber(state ?? "active"),

@@ -1,7 +1,9 @@
 import type { NodeId } from "../base/ids.js";
 import type { Sliced } from "../broker/groups/sliced.js";
 import { allTopics } from "../cluster/all-topics.js";
+import { countMachines } from "../cluster/failure-domains.js";
 import { isLost } from "../cluster/lost-broker.js";
+import { finalBrokers } from "../cluster/metadata/partition-move.js";
 import type { ClusterView, PartitionInfo, TopicInfo } from "../cluster/view.js";
 
 /** Where the partitions of a topic are, and how many of them lack brokers, according to the cluster view. */
@@ -21,6 +23,8 @@ export interface Placement {
   readonly unexplained: number;
   /** The number of partitions that move to other brokers. */
   readonly moving: number;
+  /** The number of partitions that have several replicas on one machine when their moves are complete. */
+  readonly crowded: number;
   /** What each broker that is down means for the topic. */
   readonly losses: ReadonlyMap<NodeId, Loss>;
 }
@@ -57,6 +61,7 @@ export class Placements {
     const { version } = this.#view;
     if (version === this.#version) return this.#all;
     const all = new Map<string, Placement>();
+    const hasMachines = this.#view.brokers().some(({ machine }) => machine !== undefined);
     for (const topic of allTopics(this.#view)) {
       const placement: MutablePlacement = {
         topic,
@@ -67,10 +72,12 @@ export class Placements {
         blocked: 0,
         unexplained: 0,
         moving: 0,
+        crowded: 0,
         losses: new Map(),
       };
       for (const partition of topic.assignments) {
         this.#add(placement, partition);
+        if (hasMachines && this.#isCrowded(partition)) placement.crowded += 1;
         yield;
       }
       all.set(topic.name, placement);
@@ -78,6 +85,11 @@ export class Placements {
     this.#all = all;
     this.#version = version;
     return all;
+  }
+
+  #isCrowded(partition: PartitionInfo): boolean {
+    const brokers = finalBrokers(partition).map((nodeId) => this.#view.broker(nodeId) ?? { nodeId });
+    return countMachines(brokers) < brokers.length;
   }
 
   #add(placement: MutablePlacement, { replicaSetId, replicas, move }: PartitionInfo): void {

@@ -91,6 +91,12 @@ export class FakeView implements ClusterView {
     this.changed();
   }
 
+  /** Adds the broker if it is new. */
+  setMachine(id: number, machine: string): void {
+    this.#brokers.set(id, { ...(this.#brokers.get(id) ?? brokerAt(id, `127.0.0.1:${id}`)), machine });
+    this.changed();
+  }
+
   setAlive(id: number, alive: boolean): void {
     if (alive) this.#dead.delete(id);
     else this.#dead.add(id);

@@ -120,6 +120,7 @@ function statusText(cluster: Status): string {
   const changes = changesUnderWay(cluster);
   const upgrade = upgradeAdvice(cluster);
   const hasKafka = brokers.some(({ kafkaAddress }) => kafkaAddress !== undefined);
+  const hasMachines = brokers.some(({ machine }) => machine !== undefined);
   return [
     `Cluster ${clusterId}: ${plural(topics, "topic")}, ${plural(partitions, "partition")}, feature level ${featureLevel}`,
     ...[...missing, missing.length === 0 ? COMPLETE : isUnreported(cluster) ? UNREPORTED : INCOMPLETE].map(paragraph),
@@ -129,12 +130,13 @@ function statusText(cluster: Status): string {
     ...(warnings.length === 0 ? [] : ["", ...warnings.map(warningLine).map(paragraph)]),
     "",
     table(
-      ["BROKER", "CLIENTS", ...(hasKafka ? ["KAFKA"] : []), "BROKERS", "RACK", "STATE", "REPLICAS", "LEADS", ""],
-      brokers.map(({ nodeId, address, kafkaAddress, peerAddress, rack, alive, state, replicas, leaders }) => [
+      ["BROKER", "CLIENTS", ...(hasKafka ? ["KAFKA"] : []), "BROKERS", ...(hasMachines ? ["MACHINE"] : []), "RACK", "STATE", "REPLICAS", "LEADS", ""],
+      brokers.map(({ nodeId, address, kafkaAddress, peerAddress, machine, rack, alive, state, replicas, leaders }) => [
         nodeId,
         address,
         ...(hasKafka ? [kafkaAddress ?? "-"] : []),
         peerAddress,
+        ...(hasMachines ? [machine ?? "-"] : []),
         rack || "-",
         `${alive ? "up" : "down"}${state === "active" ? "" : `, ${state}`}`,
         replicas,

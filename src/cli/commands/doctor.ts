@@ -1,3 +1,4 @@
+import { machineBrokers } from "../../config/machine-brokers.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { askCluster } from "../doctor/ask-cluster.js";
@@ -30,7 +31,10 @@ export const doctorCommand = command({
     const { examine } = await import("../../doctor/examine.js");
     const examination = await examine({ config, isDeep: args.deep, doctorCommand: doctorCommandWith(args), askCluster: () => askCluster(config, args) });
     if (examination.findings.some(({ severity }) => severity === "problem")) process.exitCode = ExitCode.failed;
-    if (args.json) printJson(examination);
-    else print(findingsText(examination));
+    if (args.json) return printJson(examination);
+    print(findingsText(examination));
+    const others = args.only === undefined ? machineBrokers(config).slice(1) : [];
+    if (others.length > 0)
+      print(`\nThis was broker ${config.nodeId}. Check the others of this machine with --only: ${others.map(({ nodeId }) => nodeId).join(", ")}.`);
   },
 });

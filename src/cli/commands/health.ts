@@ -1,3 +1,4 @@
+import { machineBrokers } from "../../config/machine-brokers.js";
 import { command } from "../command-line/command.js";
 import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.js";
 import { print } from "../output/print.js";
@@ -26,7 +27,7 @@ export const healthCommand = command({
   ],
   async run(args) {
     const { config } = await resolveBrokerSettings(args, process.env);
-    await askProbe(config, PROBES[args.check as keyof typeof PROBES]);
+    for (const broker of args.only === undefined ? machineBrokers(config) : [config]) await askProbe(broker, PROBES[args.check as keyof typeof PROBES]);
     print("ok");
   },
 });

@@ -6,6 +6,7 @@ import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { optimizeEarly } from "../command-line/optimize-early.js";
 import { onStopSignal, surviveClosedOutput } from "../command-line/signals.js";
+import { checkMachine } from "../machine/check-machine.js";
 import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.js";
 
 /** The time that a closed broker has to write its last output. */
@@ -13,11 +14,12 @@ const EXIT_DELAY_MS = 1_000;
 
 export const serverCommand = command({
   usage: "server",
-  summary: "Run one broker",
+  summary: "Run one broker, or several that share this machine",
   options: { ...settingsFileOption, ...brokerSettingOptions },
   examples: [
     ["$0 server", "a cluster of one broker at 127.0.0.1:9701"],
     ["$0 server --config quire.yaml", "with the settings of a file"],
+    ["$0 server --config quire.yaml --processes 8", "eight brokers, for a machine with 12 to 16 cores"],
     ["$0 server --node-id 1 --peers 1@a:9801,2@b:9801,3@c:9801 --listen a:9701 --peer-listen a:9801", "the first of three brokers"],
   ],
   async run(args) {
@@ -34,14 +36,17 @@ export const serverCommand = command({
   },
 });
 
-/** Runs a broker until it is stopped. @throws QuireError if the broker cannot start or cannot continue */
+/** Runs a broker, or all brokers of this machine, until a stop is requested. @throws QuireError if the broker cannot start or cannot continue */
 async function serve(args: Parameters<typeof resolveBrokerSettings>[0]): Promise<void> {
   const resolved = await resolveBrokerSettings(args, process.env);
   const { config } = resolved;
   const { createLogger } = await import("../../observe/logger.js");
-  const logger = createLogger(config.log);
+  const isOneOfSeveral = args["only"] !== undefined;
+  if (!isOneOfSeveral) checkMachine(config);
+  const logger = isOneOfSeveral ? createLogger(config.log).child({ broker: config.nodeId }) : createLogger(config.log);
   exitOnBugs((error) => logger.error({ error }, "bug: the broker stops, because its state in memory may be wrong"));
   const stop = stopRequest();
+  if (config.processes > 1 && !isOneOfSeveral) return await (await import("../machine/run-machine.js")).runMachine(config, stop.requested, logger);
   const { startServerConsole } = await import("../local/server-console.js");
   // The thread of the console starts while this one loads the broker's program.
   const [server, { startBroker }] = await Promise.all([startServerConsole(resolved, logger), import("../../node/broker-bundle.js")]);
@@ -62,17 +67,23 @@ async function serve(args: Parameters<typeof resolveBrokerSettings>[0]): Promise
 
 /** @throws Error if the broker cannot continue */
 async function runUntilStopped(broker: RunningBroker, stopRequested: Promise<undefined>, logger: Logger): Promise<void> {
-  // Tells a parent process that the broker now serves clients.
-  process.send?.({ kind: "ready" });
+  tellParent("ready");
   const failure = await Promise.race([broker.failed, stopRequested]);
   // A removal is no failure: a supervisor that restarts failed processes must leave this broker off.
   const isRemoved = failure instanceof QuireError && failure.reason === "BROKER_REMOVED";
+  if (isRemoved) tellParent("removed");
   if (failure === undefined) logger.info({}, "stopping");
   else if (isRemoved) logger.warn({ why: failure.message }, "this broker was removed from the cluster, and stops");
   else logger.error({ error: failure }, "the broker cannot continue");
   await broker.stop();
   logger.info({}, "stopped");
   if (failure !== undefined && !isRemoved) throw failure;
+}
+
+/** Tells a parent process that the broker now serves clients, or that it must not be started again. */
+function tellParent(kind: "ready" | "removed"): void {
+  // The callback takes the error of a channel that has just closed. The broker then stops anyway.
+  process.send?.({ kind }, () => undefined);
 }
 
 /**

@@ -7,6 +7,8 @@ export const deepOption = {
 
 /** Returns a function that gives the command line of `quire doctor` with further words, and with the settings that `args` has. */
 export function doctorCommandWith(args: Readonly<Record<string, unknown>>): (words: string) => string {
-  const settings = ["config", ...settingNames.map(flagOf)].flatMap((flag) => (typeof args[flag] === "string" ? [`--${flag}`, shellWord(args[flag])] : []));
+  const settings = ["config", "only", ...settingNames.map(flagOf)].flatMap((flag) =>
+    typeof args[flag] === "string" ? [`--${flag}`, shellWord(args[flag])] : [],
+  );
   return (words) => ["quire doctor", words, ...settings].filter((part) => part !== "").join(" ");
 }

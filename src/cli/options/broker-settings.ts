@@ -1,7 +1,10 @@
 /** The settings of a broker as options of the commands `server` and `config`. */
+
 import type { Options } from "yargs";
-import { resolve } from "../../config/resolve.js";
-import { flagOf, type Resolved, settingNames, settings } from "../../config/settings.js";
+import { QuireError } from "../../base/errors.js";
+import { machineBrokers } from "../../config/machine-brokers.js";
+import { resolve, show } from "../../config/resolve.js";
+import { flagOf, type Resolved, type SettingName, settingNames, settings } from "../../config/settings.js";
 
 export const brokerSettingOptions: Readonly<Record<string, Options>> = Object.fromEntries(
   settingNames.map((name) => {
@@ -17,10 +20,26 @@ export const brokerSettingOptions: Readonly<Record<string, Options>> = Object.fr
 
 export const settingsFileOption = {
   config: { type: "string", alias: "c", requiresArg: true, describe: "File with settings, YAML or JSON; default: QUIRE_CONFIG" },
+  only: { type: "string", requiresArg: true, describe: "Node id of one broker of this machine, if the setting processes is above 1" },
 } as const;
 
-/** Returns the settings from flags, the environment and the settings file. @throws QuireError INVALID_SETTING */
+/** Returns the settings from flags, the environment and the settings file. With `--only`, they are those of that broker. @throws QuireError INVALID_SETTING */
 export async function resolveBrokerSettings(args: Readonly<Record<string, unknown>>, environment: NodeJS.ProcessEnv): Promise<Resolved> {
+  const resolved = await resolveGiven(args, environment);
+  if (args["only"] === undefined) return resolved;
+  const brokers = machineBrokers(resolved.config);
+  const config = brokers.find(({ nodeId }) => String(nodeId) === args["only"]);
+  if (config === undefined) {
+    const nodeIds = brokers.map(({ nodeId }) => nodeId).join(", ");
+    throw new QuireError("INVALID_SETTING", `--only is ${args["only"]}, which is not a broker of these settings; choose one of ${nodeIds}, or raise processes`);
+  }
+  // A broker runs without HTTP if its default address is taken, and recognizes that address by its origin.
+  const isDerived = (name: SettingName): boolean =>
+    show(config, name) !== show(resolved.config, name) && !(name === "http.listen" && resolved.origins[name] === "default");
+  return { config, origins: { ...resolved.origins, ...Object.fromEntries(settingNames.filter(isDerived).map((name) => [name, "derived by processes"])) } };
+}
+
+async function resolveGiven(args: Readonly<Record<string, unknown>>, environment: NodeJS.ProcessEnv): Promise<Resolved> {
   const name = typeof args["config"] === "string" ? args["config"] : environment["QUIRE_CONFIG"];
   const flags = Object.fromEntries(settingNames.map((setting) => [flagOf(setting), args[flagOf(setting)]]));
   if (name === undefined) return resolve({ environment, flags });

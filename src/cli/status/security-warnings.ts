@@ -1,9 +1,9 @@
-/** The problems of security that `quire cluster status` shows. They never change its exit code, because scripts wait for it between restarts. */
+/** The problems of security and of placement that `quire cluster status` shows. They never change its exit code, because scripts wait for it between restarts. */
 import type { Problem, Quire } from "../../client/index.js";
 
 export type SecurityWarning = Pick<Problem, "kind" | "summary" | "remedy">;
 
-const KINDS: readonly string[] = ["CERTIFICATE_EXPIRED", "CERTIFICATE_EXPIRING", "BROKER_INSECURE"];
+const KINDS: readonly string[] = ["CERTIFICATE_EXPIRED", "CERTIFICATE_EXPIRING", "BROKER_INSECURE", "REPLICAS_SHARE_MACHINE"];
 /** A broker waits for a second for others that do not report. */
 const STATISTICS_MS_MAX = 3_000;
 

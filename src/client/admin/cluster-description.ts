@@ -29,6 +29,8 @@ export interface BrokerDescription {
   /** The address for Kafka's clients (`host:port`). Missing if the broker does not serve them. */
   readonly kafkaAddress?: string;
   readonly rack: string;
+  /** The name of the machine, which is the same for brokers that fail together. Missing if no broker of the cluster names a machine. */
+  readonly machine?: string;
   /** Whether the broker is connected to the broker that answered the request, or is that broker itself. */
   readonly alive: boolean;
   /** `active`, `drained` or `leaving`. `Quire.admin` changes the state. */
@@ -110,6 +112,7 @@ function brokerDescription(broker: BrokerMessage): BrokerDescription {
   return {
     ...{ nodeId, address, peerAddress, rack, alive, incarnation, replicas, leaders },
     ...(broker.kafkaAddress && { kafkaAddress: broker.kafkaAddress }),
+    ...(broker.machine && { machine: broker.machine }),
     state: brokerStateOfNumber(broker.state) ?? "active",
     ...(incompleteReplicas !== undefined && { incompleteReplicas }),
     ...(missingRecords !== undefined && { missingRecords }),

@@ -6,6 +6,7 @@ import { limits } from "../../base/limits.js";
 import type { Clock, Logger, Timer } from "../../base/ports.js";
 import { allTopics } from "../all-topics.js";
 import type { BalanceAdmin } from "../balance-info.js";
+import { brokersPerMachine } from "../failure-domains.js";
 import type { MovesAdmin } from "../move-info.js";
 import type { ClusterView, PartitionInfo } from "../view.js";
 import type { BalanceGoal, PlannedMove } from "./balance-types.js";
@@ -155,7 +156,9 @@ export class AutoBalancer {
     this.#filling = new Set([...full.keys()].filter((nodeId) => isAllowed(nodeId) && !moving.some((partition) => movesOff(partition, nodeId))));
     const brokers = [...this.#filling].filter((nodeId) => before.has(nodeId));
     if (brokers.length === 0 || clock.monotonicMs() < this.#reliefDueMs) return;
-    const excessBytes = new Map(brokers.map((nodeId) => [nodeId, -roomBytesOf(full.get(nodeId) ?? {}, diskLimits)]));
+    // The brokers of a machine usually share a disk, and each of them reports its whole excess.
+    const sharers = brokersPerMachine(this.#options.view.brokers());
+    const excessBytes = new Map(brokers.map((nodeId) => [nodeId, -roomBytesOf(full.get(nodeId) ?? {}, diskLimits) / (sharers.get(nodeId) ?? 1)]));
     const isRoomElsewhere = [...disks.values()].some((disk) => roomBytesOf(disk, diskLimits) > 0);
     // Brokers that share one disk, as in development, have nowhere to move to. The problems of the statistics warn about such a disk.
     if (!isRoomElsewhere) return;

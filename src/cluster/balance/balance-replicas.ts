@@ -2,6 +2,7 @@
  * Evens out replicas and bytes by local search. The cost of a draft is the sum of the squares by which its brokers miss their aims. Every step lowers that cost,
  * so the search ends, and never returns to an earlier draft.
  */
+import { closeness } from "../failure-domains.js";
 import type { Steps } from "./balance-types.js";
 import { Candidates } from "./candidates.js";
 import { crowdingChange, type Draft, type Holder, hadReplica, type Row } from "./draft.js";
@@ -19,10 +20,10 @@ interface Step {
   readonly gain: number;
 }
 
-/** Spreads each partition over the racks. Then evens out the load if one of `receivers` is outside the tolerance. Only `receivers` get new replicas. */
+/** Spreads each partition over the machines and racks. Then evens out the load if one of `receivers` is outside the tolerance. Only `receivers` get new replicas. */
 export function* balanceReplicas(draft: Draft, receivers: readonly Holder[]): Steps {
   const search = new ReplicaSearch(draft, receivers, yield* fairShares(draft));
-  yield* search.mendRacks();
+  yield* search.mendCrowding();
   if (receivers.every((holder) => search.isTolerable(holder))) return;
   // Steps from a broker above its share to one below it come first, because any other step needs a further one to make up for it.
   for (const isDirect of [true, false]) for (let sweep = 0; sweep < SWEEPS_MAX; sweep++) if (!(yield* search.sweep(isDirect))) break;
@@ -44,8 +45,10 @@ class ReplicaSearch {
     return countExcess(holder.replicas, share.replicas, TOLERANCE) === 0 && bytesExcess(holder.bytes, share.bytes, TOLERANCE) === 0;
   }
 
-  *mendRacks(): Steps {
-    if (new Set(this.#draft.holders.map(({ rack }) => rack)).size < 2) return;
+  *mendCrowding(): Steps {
+    const { holders } = this.#draft;
+    const count = (level: "rack" | "machine"): number => new Set(holders.map((holder) => holder[level])).size;
+    if (count("rack") < 2 && count("machine") === holders.length) return;
     for (const row of this.#draft.rows) {
       for (let step = this.#bestMend(row); step !== undefined; step = this.#bestMend(row)) this.#take(row, step);
       yield;
@@ -71,7 +74,7 @@ class ReplicaSearch {
     let best: Step | undefined;
     const { bytes } = row.partition;
     for (const from of row.holders) {
-      if (!row.holders.some((other) => other !== from && other.rack === from.rack)) continue;
+      if (!row.holders.some((other) => other !== from && closeness(other, from) > 0)) continue;
       for (const to of this.#candidates.for(from)) {
         if (!this.#draft.canReceive(row, to) || crowdingChange(row, from, to) >= 0) continue;
         const gain = this.#gain(from, -1, -bytes) + this.#gain(to, 1, bytes) + GAIN_MIN * (from.replicas - to.replicas);

@@ -5,8 +5,9 @@ import type { TopicPartition } from "../view.js";
 
 export interface BalanceBroker {
   readonly nodeId: NodeId;
-  /** A broker with an empty `rack` counts as a rack of its own. */
+  /** A machine with an empty `rack` counts as a rack of its own. */
   readonly rack: string;
+  readonly machine?: string;
   /** Whether the broker is connected and active. The other brokers neither receive nor lose anything. */
   readonly isAvailable: boolean;
   /** The bytes that the broker can receive before its disk is nearly full. */

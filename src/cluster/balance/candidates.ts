@@ -14,8 +14,8 @@ export class Candidates {
   readonly #receivers: readonly Holder[];
   readonly #shares: ReadonlyMap<Holder, Share>;
   #general: readonly Holder[] = [];
-  /** The neediest brokers of each rack, because a replica often must stay in its rack. */
-  #byRack = new Map<number, readonly Holder[]>();
+  /** The neediest brokers of each rack and of each machine, because a replica often must stay there. */
+  #neediest = { rack: new Map<number, readonly Holder[]>(), machine: new Map<number, readonly Holder[]>() };
   #isStale = true;
   #usesLeft = 0;
 
@@ -38,26 +38,33 @@ export class Candidates {
     if (this.#receivers.length <= ALL_MAX) return this.#receivers;
     this.#usesLeft -= 1;
     if (this.#isStale && this.#usesLeft < 0) this.#choose();
-    return [...this.#general, ...(this.#byRack.get(from.rack) ?? [])];
+    const { rack, machine } = this.#neediest;
+    return [...this.#general, ...(rack.get(from.rack) ?? []), ...(machine.get(from.machine) ?? [])];
   }
 
   #choose(): void {
     const withRoom = this.#receivers.filter(({ roomBytes }) => roomBytes > 0);
     const general = new Set<Holder>();
-    this.#byRack = new Map();
+    this.#neediest = { rack: new Map(), machine: new Map() };
     for (const measure of ["replicas", "bytes"] as const) {
       const needs = withRoom.map((holder) => ({ holder, surplus: holder[measure] - (this.#shares.get(holder)?.[measure] ?? 0) }));
-      const racks = new Set<number>();
-      for (const [place, { holder }] of needs.sort((a, b) => a.surplus - b.surplus).entries()) {
-        const isFirstOfRack = !racks.has(holder.rack);
-        // The first broker of several racks is tried too, because the neediest brokers may all be in a rack that has a replica already.
-        if (place < NEEDIEST || (isFirstOfRack && racks.size < NEEDIEST)) general.add(holder);
-        if (isFirstOfRack) this.#byRack.set(holder.rack, [...(this.#byRack.get(holder.rack) ?? []), holder]);
-        racks.add(holder.rack);
+      const sorted = needs.sort((a, b) => a.surplus - b.surplus).map(({ holder }) => holder);
+      for (const holder of sorted.slice(0, NEEDIEST)) general.add(holder);
+      for (const level of ["rack", "machine"] as const) {
+        const firsts = firstOfEach(level, sorted);
+        // The first broker of several racks and machines is tried too, because the neediest brokers may all be where a replica is already.
+        for (const holder of firsts.slice(0, NEEDIEST)) general.add(holder);
+        for (const holder of firsts) this.#neediest[level].set(holder[level], [...(this.#neediest[level].get(holder[level]) ?? []), holder]);
       }
     }
     this.#general = [...general];
     this.#isStale = false;
     this.#usesLeft = this.#receivers.length / 4;
   }
+}
+
+function firstOfEach(level: "rack" | "machine", holders: readonly Holder[]): Holder[] {
+  const firsts = new Map<number, Holder>();
+  for (const holder of holders) if (!firsts.has(holder[level])) firsts.set(holder[level], holder);
+  return [...firsts.values()];
 }

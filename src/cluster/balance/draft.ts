@@ -1,4 +1,5 @@
 import type { NodeId } from "../../base/ids.js";
+import { closeness, machineOf, rackKeyOf } from "../failure-domains.js";
 import type { BalanceInput, BalancePartition, PlannedMove, Steps } from "./balance-types.js";
 
 /** A broker with the load that it has in a draft. */
@@ -6,6 +7,8 @@ export interface Holder {
   readonly nodeId: NodeId;
   /** The same number for all brokers of a rack. */
   readonly rack: number;
+  /** The same number for all brokers of a machine. */
+  readonly machine: number;
   readonly isAvailable: boolean;
   roomBytes: number;
   replicas: number;
@@ -46,12 +49,17 @@ export class Draft {
   }
 
   static *of({ brokers, partitions }: BalanceInput): Steps<Draft> {
-    const racks = new Map<string, number>();
+    const [racks, machines] = [new Map<string, number>(), new Map<string, number>()];
     const all = new Map<NodeId, Holder>();
-    for (const { nodeId, rack: name, isAvailable, roomBytes } of brokers) {
-      const rack = racks.get(name) ?? all.size;
-      if (name !== "") racks.set(name, rack);
-      all.set(nodeId, { nodeId, rack, isAvailable, roomBytes, replicas: 0, bytes: 0, leaders: 0 });
+    const numberOf = (numbers: Map<string, number>, name: string): number => {
+      const number = numbers.get(name) ?? all.size;
+      numbers.set(name, number);
+      return number;
+    };
+    for (const broker of brokers) {
+      const { nodeId, isAvailable, roomBytes } = broker;
+      const [rack, machine] = [numberOf(racks, rackKeyOf(broker)), numberOf(machines, machineOf(broker))];
+      all.set(nodeId, { nodeId, rack, machine, isAvailable, roomBytes, replicas: 0, bytes: 0, leaders: 0 });
     }
     const draft = new Draft([...all.values()].filter(({ isAvailable }) => isAvailable));
     for (const partition of partitions) {
@@ -140,9 +148,9 @@ export const hadReplica = (row: Row, holder: Holder): boolean => row.original.in
 
 export const isChanged = (row: Row): boolean => row.holders[0] !== row.original[0] || row.holders.some((holder) => !hadReplica(row, holder));
 
-/** Returns by how much a move changes the number of pairs of the row's replicas that share a rack. No step of the planner raises this number. */
+/** Returns by how much a move changes the sum of the `closeness` of all pairs of the row's replicas. No step of the planner raises this sum. */
 export function crowdingChange({ holders }: Row, from: Holder, to: Holder): number {
   let change = 0;
-  for (const other of holders) if (other !== from) change += Number(other.rack === to.rack) - Number(other.rack === from.rack);
+  for (const other of holders) if (other !== from) change += closeness(other, to) - closeness(other, from);
   return change;
 }

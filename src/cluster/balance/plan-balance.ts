@@ -7,7 +7,8 @@ import { relieveDisks } from "./relieve-disks.js";
 
 /**
  * Returns the moves for a goal. Equal inputs give equal plans, and the cluster that results from a plan to rebalance gives an empty one. No move puts more
- * replicas of a partition into one rack, or exceeds the room of a broker. Any first part of the plan keeps these two rules too.
+ * replicas of a partition on one machine, or exceeds the room of a broker. A move puts more into one rack only to take one off a shared
+ * machine. Any first part of the plan keeps these rules too.
  */
 export function* planBalance(input: BalanceInput, goal: BalanceGoal): Steps<PlannedMove[]> {
   const draft = yield* Draft.of(input);

@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import { KAFKA_LEVEL, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, OPERATIONS_LEVEL } from "../../base/feature-level.js";
+import { KAFKA_LEVEL, MACHINES_LEVEL, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import type { NodeId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import { operationsNotEnabled } from "../../base/refusals.js";
@@ -51,15 +51,30 @@ async function register(leader: MetadataLeader, { view, logger }: Options, broke
       { details: { nodeId: broker.nodeId, peerAddress: former.peerAddress }, retryAfterMs: 1_000 },
     );
   }
-  const { kafkaAddress: _kafkaAddress, ...withoutKafka } = broker;
+  // Without its machine, a new broker would get replicas of the same partitions as the other brokers there.
+  if (former === undefined && broker.machine !== undefined && view.featureLevel < MACHINES_LEVEL) throw machinesNotEnabled(broker.nodeId, view.featureLevel);
   const registration = await leader.propose({
     kind: "register-broker",
-    broker: view.featureLevel < KAFKA_LEVEL ? withoutKafka : broker,
+    broker: atLevel(broker, view.featureLevel),
     ...(view.featureLevel > OLDEST_FEATURE_LEVEL && { featureLevel: view.featureLevel }),
   });
   logger.info({ nodeId: broker.nodeId, incarnation: broker.incarnation, former: former?.incarnation, ...registration }, "broker registered");
   return registration;
 }
+
+/** Leaves out the fields that the metadata does not store at this feature level. */
+const atLevel = ({ kafkaAddress, machine, ...broker }: BrokerInfo, featureLevel: number): BrokerInfo => ({
+  ...broker,
+  ...(kafkaAddress !== undefined && featureLevel >= KAFKA_LEVEL && { kafkaAddress }),
+  ...(machine !== undefined && featureLevel >= MACHINES_LEVEL && { machine }),
+});
+
+const machinesNotEnabled = (nodeId: NodeId, featureLevel: number): QuireError =>
+  new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `broker ${nodeId} names a machine, which needs feature level ${MACHINES_LEVEL}; the cluster has level ${featureLevel}: upgrade all brokers, then run \`quire cluster upgrade\``,
+    { details: { featureLevel: MACHINES_LEVEL, brokers: nodeId } },
+  );
 
 const isRunning = ({ nodeId, incarnation }: BrokerInfo, view: Options["view"]): boolean =>
   nodeId === view.self || view.linkedIncarnation(nodeId) === incarnation;
@@ -113,6 +128,7 @@ function checkBroker(broker: BrokerInfo): void {
     ["peer_address", broker.peerAddress, 3],
     ["kafka_address", broker.kafkaAddress ?? "", 0],
     ["rack", broker.rack, 0],
+    ["machine", broker.machine ?? "", 0],
   ] as const) {
     if (text.length < min || text.length > 255) refuse(field, `has ${text.length} characters; it must have ${min} to 255`);
   }

@@ -1,24 +1,30 @@
 import { QuireError } from "../../base/errors.js";
 import type { NodeId } from "../../base/ids.js";
+import { countMachines, machineOf, rackKeyOf } from "../failure-domains.js";
 import type { LocalView } from "../local-view.js";
 import { isLost } from "../lost-broker.js";
 import { finalBrokers } from "../metadata/partition-move.js";
 import type { ClusterView } from "../view.js";
-import { type Load, spreadLeaders, spreadReplicas } from "./spread.js";
+import { type Domain, type Load, spreadLeaders, spreadReplicas } from "./spread.js";
 
 /** A broker that may get replicas, with its present load. */
 export interface Candidate {
   readonly nodeId: NodeId;
-  /** Brokers in the same rack may fail together. A broker with an empty `rack` counts as a rack of its own. */
+  /** Brokers in the same rack may fail together. A machine with an empty `rack` counts as a rack of its own. */
   readonly rack: string;
+  readonly machine?: string;
   readonly replicas: number;
   readonly preferredLeaders: number;
 }
 
-/** Three, or one on each broker of a smaller cluster. */
-export const defaultReplicas = (view: Pick<ClusterView, "brokers">): number => Math.min(3, view.brokers().filter(({ state }) => state !== "leaving").length);
+/** Three, or one on each machine of a smaller cluster. */
+export const defaultReplicas = (view: Pick<ClusterView, "brokers">): number =>
+  Math.min(3, countMachines(view.brokers().filter(({ state }) => state !== "leaving")));
 
-/** Returns the brokers that may get replicas of new partitions: the connected brokers, or all if fewer than `replicas` are connected. None of them is leaving. */
+/**
+ * Returns the brokers that may get replicas of new partitions: the connected brokers. If these are on fewer than `replicas` machines, the machines that are down
+ * count too, because a replica that is late does less harm than two replicas that fail together. None of the brokers is leaving.
+ */
 export function candidatesFor(replicas: number, view: Pick<LocalView, "brokers" | "topics" | "isAlive">): Candidate[] {
   const counts = new Map<NodeId, { replicas: number; preferredLeaders: number }>();
   for (const { nodeId } of view.brokers()) counts.set(nodeId, { replicas: 0, preferredLeaders: 0 });
@@ -36,9 +42,19 @@ export function candidatesFor(replicas: number, view: Pick<LocalView, "brokers" 
     .brokers()
     // A replica set whose first voters include lost brokers might never elect a leader.
     .filter((broker) => broker.state !== "leaving" && !isLost(broker))
-    .map(({ nodeId, rack }): Candidate => ({ nodeId, rack, ...(counts.get(nodeId) ?? { replicas: 0, preferredLeaders: 0 }) }));
+    .map(
+      (broker): Candidate => ({
+        nodeId: broker.nodeId,
+        rack: broker.rack,
+        machine: machineOf(broker),
+        ...(counts.get(broker.nodeId) ?? { replicas: 0, preferredLeaders: 0 }),
+      }),
+    );
   const alive = all.filter(({ nodeId }) => view.isAlive(nodeId));
-  return alive.length >= replicas ? alive : all;
+  const running = new Set(alive.map(machineOf));
+  if (running.size >= replicas) return alive;
+  const widened = all.filter((broker) => view.isAlive(broker.nodeId) || !running.has(machineOf(broker)));
+  return widened.length >= replicas ? widened : all;
 }
 
 export interface PlacementRequest {
@@ -50,9 +66,9 @@ export interface PlacementRequest {
 }
 
 /**
- * Returns the brokers of each partition's replicas, the preferred leader first. The replicas of a partition are on different brokers, and in different racks if
- * there are enough racks. Within these rules, the replicas and the preferred leaders of the new partitions are spread evenly: where possible, their numbers
- * differ by at most one between brokers. The load from existing partitions decides only between otherwise equal brokers.
+ * Returns the brokers of each partition's replicas, the preferred leader first. The replicas of a partition are on different brokers, and on different machines
+ * and in different racks if there are enough. Within these rules, the replicas and the preferred leaders of the new partitions are spread evenly: where possible,
+ * their numbers differ by at most one between brokers. The load from existing partitions decides only between otherwise equal brokers.
  *
  * @throws QuireError NOT_ENOUGH_BROKERS
  */
@@ -76,12 +92,23 @@ function loadsOf(candidates: readonly Candidate[], rotation: number): Load[] {
   const sorted = [...candidates].sort((a, b) => a.nodeId - b.nodeId);
   const start = ((rotation % sorted.length) + sorted.length) % sorted.length;
   const rotated = [...sorted.slice(start), ...sorted.slice(0, start)];
-  const racks = new Map<string, Load["rack"]>();
+  const [racks, machines] = [new Map<string, Domain>(), new Map<string, Domain>()];
+  const join = (domains: Map<string, Domain>, name: string): Domain => {
+    const domain = domains.get(name) ?? { brokers: 0, replicas: 0 };
+    domain.brokers += 1;
+    domains.set(name, domain);
+    return domain;
+  };
   return rotated.map((candidate) => {
-    const name = candidate.rack === "" ? `broker ${candidate.nodeId}` : `rack ${candidate.rack}`;
-    const rack = racks.get(name) ?? { brokers: 0, replicas: 0 };
-    rack.brokers += 1;
-    racks.set(name, rack);
-    return { nodeId: candidate.nodeId, rack, replicas: 0, leaders: 0, replicasElsewhere: candidate.replicas, leadersElsewhere: candidate.preferredLeaders };
+    const [rack, machine] = [join(racks, rackKeyOf(candidate)), join(machines, machineOf(candidate))];
+    return {
+      nodeId: candidate.nodeId,
+      rack,
+      machine,
+      replicas: 0,
+      leaders: 0,
+      replicasElsewhere: candidate.replicas,
+      leadersElsewhere: candidate.preferredLeaders,
+    };
   });
 }

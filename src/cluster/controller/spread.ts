@@ -3,7 +3,15 @@
  * and leaderships. For leaderships, this is the search for an optimal semi-matching (Harvey, Ladner, Lovász and Tamir, "Semi-matchings for bipartite graphs and
  * load balancing", 2003).
  */
+
 import type { NodeId } from "../../base/ids.js";
+import { closeness } from "../failure-domains.js";
+
+/** A rack or a machine, with the number of its brokers and of their replicas of the new partitions. */
+export interface Domain {
+  brokers: number;
+  replicas: number;
+}
 
 /**
  * The load of a broker while new partitions are placed. `replicas` and `leaders` count its replicas and preferred leaderships of the new partitions, and the
@@ -11,7 +19,8 @@ import type { NodeId } from "../../base/ids.js";
  */
 export interface Load {
   readonly nodeId: NodeId;
-  readonly rack: { brokers: number; replicas: number };
+  readonly rack: Domain;
+  readonly machine: Domain;
   replicas: number;
   leaders: number;
   readonly replicasElsewhere: number;
@@ -26,8 +35,7 @@ export function spreadReplicas(loads: readonly Load[], partitions: number, repli
     for (let replica = 0; replica < replicas; replica++) {
       const chosen = leastLoaded(loads, row);
       row.push(chosen);
-      chosen.replicas += 1;
-      chosen.rack.replicas += 1;
+      countReplica(chosen, 1);
     }
     rows.push(row);
   }
@@ -60,7 +68,7 @@ function leastLoaded(loads: readonly Load[], row: readonly Load[]): Load {
   let bestShared = 0;
   for (const load of loads) {
     if (row.includes(load)) continue;
-    const shared = row.filter((other) => other.rack === load.rack).length;
+    const shared = crowding(load, row);
     if (best === undefined || shared < bestShared || (shared === bestShared && compareReplicas(load, best) < 0)) {
       best = load;
       bestShared = shared;
@@ -70,24 +78,30 @@ function leastLoaded(loads: readonly Load[], row: readonly Load[]): Load {
   return best;
 }
 
+function countReplica(load: Load, change: 1 | -1): void {
+  for (const counted of [load, load.rack, load.machine]) counted.replicas += change;
+}
+
+/** Returns how close a broker is to the brokers of a row, apart from the one that it would replace. */
+const crowding = (load: Load, row: readonly Load[], replaced?: Load): number =>
+  row.reduce((sum, other) => (other === replaced ? sum : sum + closeness(load, other)), 0);
+
+const compareDomains = (a: Domain, b: Domain): number => a.replicas / a.brokers - b.replicas / b.brokers;
 const compareReplicas = (a: Load, b: Load): number =>
-  a.replicas - b.replicas || a.rack.replicas / a.rack.brokers - b.rack.replicas / b.rack.brokers || a.replicasElsewhere - b.replicasElsewhere;
+  a.replicas - b.replicas || compareDomains(a.rack, b.rack) || compareDomains(a.machine, b.machine) || a.replicasElsewhere - b.replicasElsewhere;
 const compareLeaders = (a: Load, b: Load): number => a.leaders - b.leaders || a.leadersElsewhere - b.leadersElsewhere;
 
 function levelReplicas(loads: readonly Load[], rows: Load[][]): void {
-  const shares = (row: readonly Load[], rack: Load["rack"]): number => row.filter((load) => load.rack === rack).length;
   const movable = (from: Load, to: Load): Load[] | undefined =>
-    rows.find((row) => row.includes(from) && !row.includes(to) && (from.rack === to.rack || shares(row, to.rack) < shares(row, from.rack)));
+    rows.find((row) => row.includes(from) && !row.includes(to) && crowding(to, row, from) <= crowding(from, row, from));
   level(
     loads,
     (load) => load.replicas,
     movable,
     (row, from, to) => {
       row[row.indexOf(from)] = to;
-      from.replicas -= 1;
-      to.replicas += 1;
-      from.rack.replicas -= 1;
-      to.rack.replicas += 1;
+      countReplica(from, -1);
+      countReplica(to, 1);
     },
   );
 }

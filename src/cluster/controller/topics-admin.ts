@@ -82,11 +82,11 @@ function resizedPlacements({ view, hasRoom }: Options, topic: TopicInfo, replica
     const target = chooser.choose(topic, finalBrokers(partition), replicas, present);
     if (target !== undefined) return target;
     const brokers = view.brokers().filter(({ nodeId, state }) => state !== "leaving" && view.isAlive(nodeId) && hasRoom(nodeId)).length;
-    throw new QuireError(
-      "NOT_ENOUGH_BROKERS",
-      `${replicas} replicas need ${replicas} brokers; ${brokers} are connected, have room and stay in the cluster: request fewer replicas or add brokers`,
-      { details: { replicas, brokers } },
-    );
+    const lack =
+      brokers < replicas
+        ? `${replicas} replicas need ${replicas} brokers; ${brokers} are connected, have room and stay in the cluster: request fewer replicas or add brokers`
+        : `${replicas} replicas need a machine on which no broker is connected and has room; start its brokers, or free space there`;
+    throw new QuireError("NOT_ENOUGH_BROKERS", lack, { details: { replicas, brokers } });
   });
 }
 

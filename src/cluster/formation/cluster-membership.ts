@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
+import { MACHINES_LEVEL, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import type { NodeId, ReplicaId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import { majority } from "../../base/quorum-settings.js";
@@ -52,7 +52,13 @@ export function makeFoundingRecord(
   brokers: readonly BrokerInfo[],
   featureLevel: number = OLDEST_FEATURE_LEVEL,
 ): FoundingRecord {
-  const founders = [...brokers].sort((a, b) => a.nodeId - b.nodeId).map((broker, index) => ({ ...broker, replicaId: (index + 1) as ReplicaId }));
+  const founders = [...brokers]
+    .sort((a, b) => a.nodeId - b.nodeId)
+    .map(({ machine, ...broker }, index) => ({
+      ...broker,
+      ...(machine !== undefined && featureLevel >= MACHINES_LEVEL && { machine }),
+      replicaId: (index + 1) as ReplicaId,
+    }));
   const quorum = majority(founders.length);
   return { clusterId, founders, w: quorum, r: quorum, peerList, ...(featureLevel > OLDEST_FEATURE_LEVEL && { featureLevel }) };
 }

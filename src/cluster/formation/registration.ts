@@ -1,5 +1,5 @@
 import { type QuireError, toQuireError } from "../../base/errors.js";
-import { KAFKA_LEVEL } from "../../base/feature-level.js";
+import { KAFKA_LEVEL, MACHINES_LEVEL } from "../../base/feature-level.js";
 import type { Clock, Logger, Timer } from "../../base/ports.js";
 import type { BrokerInfo, ClusterView } from "../view.js";
 
@@ -22,7 +22,7 @@ const RETRY_MS_MAX = 10_000;
 const LOST_MS = 3_000;
 
 /**
- * Registers this broker again when its addresses or its rack differ from those in the cluster metadata.
+ * Registers this broker again when its addresses, its machine or its rack differ from those in the cluster metadata.
  *
  * The other brokers normally learn a new address from this broker's connections (`Hello.peerAddress`). This fails if the other brokers run a release that
  * ignores the field. It also fails if only `join` contains valid addresses of the other brokers, because the links need the node id of each address, and `join`
@@ -64,7 +64,8 @@ export class Registration {
     const known = view.broker(self.nodeId);
     if (known === undefined || known.incarnation !== self.incarnation) return;
     const hasKafkaAddress = view.featureLevel < KAFKA_LEVEL || known.kafkaAddress === self.kafkaAddress;
-    if (known.address === self.address && known.peerAddress === self.peerAddress && known.rack === self.rack && hasKafkaAddress) {
+    const hasMachine = view.featureLevel < MACHINES_LEVEL || known.machine === self.machine;
+    if (known.address === self.address && known.peerAddress === self.peerAddress && known.rack === self.rack && hasKafkaAddress && hasMachine) {
       this.#retryMs = RETRY_MS_MIN;
       return;
     }
@@ -93,7 +94,7 @@ export class Registration {
     try {
       await register(self);
       logger.info(
-        { address: self.address, peerAddress: self.peerAddress, kafkaAddress: self.kafkaAddress, rack: self.rack },
+        { address: self.address, peerAddress: self.peerAddress, kafkaAddress: self.kafkaAddress, rack: self.rack, machine: self.machine },
         "registered the address of this broker",
       );
     } catch (error) {

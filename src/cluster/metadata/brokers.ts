@@ -78,7 +78,7 @@ export class Brokers implements MetadataSection {
       this.#checkIncarnation(broker);
       if (featureLevel < context.sections.featureLevel.level) throw raisedMeanwhile(broker.nodeId);
       if (former?.incarnation !== broker.incarnation) return this.#registerDisk(broker, former, context);
-      this.#brokers.set(broker.nodeId, { ...withoutKafkaAddress(former), ...broker });
+      this.#brokers.set(broker.nodeId, { ...withoutOptional(former), ...broker });
       return { result: { metadataReplicaId: former.metadataReplicaId }, change: BROKERS_CHANGED };
     },
     "set-broker-state": (command: SetBrokerState, context: ApplyContext): Applied<undefined> => this.#setState(command, context),
@@ -162,7 +162,7 @@ export class Brokers implements MetadataSection {
   #registerDisk(broker: BrokerInfo, former: StoredBroker | undefined, { sections }: ApplyContext): Applied<BrokerRegistration> {
     if (former === undefined) this.#checkCount();
     const metadataReplicaId = sections.replicaIds.newReplicaId();
-    this.#brokers.set(broker.nodeId, { ...(former && withoutKafkaAddress(former)), ...broker, metadataReplicaId });
+    this.#brokers.set(broker.nodeId, { ...(former && withoutOptional(former)), ...broker, metadataReplicaId });
     if (former === undefined) sections.balance.joined(broker.nodeId, sections.featureLevel.level);
     else this.#retired.set(former.incarnation, broker.nodeId);
     const replaced = former === undefined ? NO_CHANGE : sections.topics.replaceReplicas(broker.nodeId, sections.replicaIds);
@@ -191,8 +191,8 @@ export class Brokers implements MetadataSection {
   }
 }
 
-/** A registration without this address removes it. */
-const withoutKafkaAddress = ({ kafkaAddress: _kafkaAddress, ...broker }: StoredBroker): StoredBroker => broker;
+/** A registration without a Kafka address or a machine removes the former one. */
+const withoutOptional = ({ kafkaAddress: _kafkaAddress, machine: _machine, ...broker }: StoredBroker): StoredBroker => broker;
 
 const changedMeanwhile = (nodeId: NodeId): QuireError =>
   new QuireError("CONFLICT", `the state or the duties of broker ${nodeId} changed at the same time; try again`, { retryAfterMs: 100 });

@@ -1,5 +1,7 @@
 import type { NodeId } from "../../base/ids.js";
 import { allTopics } from "../all-topics.js";
+import { machineOf } from "../failure-domains.js";
+import { isLost } from "../lost-broker.js";
 import { finalBrokers } from "../metadata/partition-move.js";
 import type { BrokerInfo, ClusterView, TopicInfo } from "../view.js";
 
@@ -29,8 +31,8 @@ class Load {
 }
 
 /**
- * Chooses brokers for the partitions of one topic after the other, when replicas must leave a broker or their number changes. Racks come first, then the
- * replicas of the same topic, then all replicas. Partitions of one topic tend to have the same size, so the bytes are spread too.
+ * Chooses brokers for the partitions of one topic after the other, when replicas must leave a broker or their number changes. Machines come first, then
+ * racks, then the replicas of the same topic, then all replicas. Partitions of one topic tend to have the same size, so the bytes are spread too.
  */
 export class BrokerChooser {
   readonly #view: ChooserView;
@@ -46,17 +48,23 @@ export class BrokerChooser {
 
   /**
    * Returns `count` brokers for a partition that would otherwise end on `before`, and keeps as many of these as possible. None of them is leaving. Returns
-   * undefined if too few brokers are connected and have room.
+   * undefined if too few brokers are connected and have room, or if the only machines without a replica have no such broker at present.
    *
    * @param present the brokers that have a replica now. Others are dropped first, so that a return to the former number of replicas copies nothing
    */
   choose(topic: TopicInfo, before: readonly NodeId[], count: number, present = before): readonly NodeId[] | undefined {
     if (this.#topic?.info !== topic) this.#topic = { info: topic, load: new Load([topic]) };
     const { load } = this.#topic;
-    const chosen = before.flatMap((nodeId) => this.#stayOrSuccessor(nodeId, before) ?? []).filter((nodeId, at, all) => all.indexOf(nodeId) === at);
-    const crowding = (nodeId: NodeId): readonly number[] => [this.#inRackOf(nodeId, chosen), load.replicas(nodeId), this.#cluster.replicas(nodeId)];
+    const chosen = this.#kept(before);
+    const crowding = (nodeId: NodeId): readonly number[] => [
+      this.#onMachineOf(nodeId, chosen),
+      this.#inRackOf(nodeId, chosen),
+      load.replicas(nodeId),
+      this.#cluster.replicas(nodeId),
+    ];
     while (chosen.length > count) {
       const dropped = least(chosen, (nodeId) => [
+        -this.#onMachineOf(nodeId, chosen),
         Number(this.#view.isAlive(nodeId)),
         Number(present.includes(nodeId)),
         ...crowding(nodeId).map((figure) => -figure),
@@ -69,7 +77,7 @@ export class BrokerChooser {
         free.map(({ nodeId }) => nodeId),
         crowding,
       );
-      if (added === undefined) return undefined;
+      if (added === undefined || (this.#onMachineOf(added, chosen) > 0 && this.#hasUnusedMachine(chosen))) return undefined;
       chosen.push(added);
     }
     const leader = this.#stayOrSuccessor(before[0] as NodeId, before);
@@ -82,6 +90,13 @@ export class BrokerChooser {
     return target;
   }
 
+  /** Returns the brokers that stay, and the successors of the others. A successor is left out if its machine has another replica. */
+  #kept(before: readonly NodeId[]): NodeId[] {
+    const all = [...new Set(before.flatMap((nodeId) => this.#stayOrSuccessor(nodeId, before) ?? []))];
+    const staying = all.filter((nodeId) => before.includes(nodeId));
+    return all.filter((nodeId, at) => staying.includes(nodeId) || this.#onMachineOf(nodeId, [...staying, ...all.slice(0, at)]) === 0);
+  }
+
   /** Returns the broker itself if it stays in the cluster, otherwise its successor if that can take the replica. */
   #stayOrSuccessor(nodeId: NodeId, before: readonly NodeId[]): NodeId | undefined {
     const broker = this.#view.broker(nodeId);
@@ -92,6 +107,18 @@ export class BrokerChooser {
 
   #takesReplicas({ nodeId, state }: BrokerInfo): boolean {
     return state !== "leaving" && this.#view.isAlive(nodeId) && this.#hasRoom(nodeId);
+  }
+
+  #hasUnusedMachine(chosen: readonly NodeId[]): boolean {
+    const isUnused = ({ nodeId }: BrokerInfo): boolean => !chosen.includes(nodeId) && this.#onMachineOf(nodeId, chosen) === 0;
+    return this.#view.brokers().some((broker) => broker.state !== "leaving" && !isLost(broker) && isUnused(broker));
+  }
+
+  /** Counts the other brokers among `chosen` that are on the broker's machine. */
+  #onMachineOf(nodeId: NodeId, chosen: readonly NodeId[]): number {
+    const machineAt = (id: NodeId): string => machineOf(this.#view.broker(id) ?? { nodeId: id });
+    const machine = machineAt(nodeId);
+    return chosen.filter((other) => other !== nodeId && machineAt(other) === machine).length;
   }
 
   /** Counts the other brokers among `chosen` that are in the broker's rack. */

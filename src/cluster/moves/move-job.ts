@@ -6,6 +6,7 @@ import type { Timer } from "../../base/ports.js";
 import type { Controller, ControllerOptions } from "../controller/controller.js";
 import { MetadataLeader } from "../controller/metadata-leader.js";
 import { MOVES_PER_COMMAND } from "../controller/moves-admin.js";
+import { countMachines } from "../failure-domains.js";
 import { collectReports } from "./move-report.js";
 import { planEvacuation } from "./plan-evacuation.js";
 import { type MovingPartition, needsReport, planSteps } from "./plan-steps.js";
@@ -67,11 +68,11 @@ export class MoveJob {
     );
   }
 
-  /** Users cannot change an internal topic, which was created with as many replicas as the cluster had brokers. */
+  /** Users cannot change an internal topic, which was created with as many replicas as the cluster had machines. */
   #lacksCoordinatorReplicas(topic: string): boolean {
     const { view, hasRoom } = this.#options;
     if ((view.topic(topic)?.replicas ?? COORDINATOR_REPLICAS) >= COORDINATOR_REPLICAS) return false;
-    return view.brokers().filter(({ nodeId, state }) => state !== "leaving" && view.isAlive(nodeId) && hasRoom(nodeId)).length >= COORDINATOR_REPLICAS;
+    return countMachines(view.brokers().filter(({ nodeId, state }) => state !== "leaving" && view.isAlive(nodeId) && hasRoom(nodeId))) >= COORDINATOR_REPLICAS;
   }
 
   async #round(): Promise<void> {

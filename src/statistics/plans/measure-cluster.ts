@@ -1,10 +1,12 @@
 /** Collects the input of the planner: the placement from the cluster view, and the sizes from the statistics. */
+
 import type { NodeId, ReplicaSetId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
 import { runSliced, type Sliced } from "../../broker/groups/sliced.js";
 import { allTopics } from "../../cluster/all-topics.js";
 import type { BalanceInput, BalancePartition } from "../../cluster/balance/balance-types.js";
 import { type DiskLimits, roomBytesOf } from "../../cluster/balance/disk-limits.js";
+import { brokersPerMachine, machineOf } from "../../cluster/failure-domains.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { PartitionReport } from "../broker-report.js";
 import type { Snapshot } from "../snapshot.js";
@@ -49,10 +51,13 @@ export async function measureCluster(options: MeasureOptions, pinned: ReadonlySe
   }
   const partitions = await runSliced(clock, list());
   const reports = new Map(snapshot.brokers.map(({ info, report }) => [info.nodeId, report]));
-  const brokers = view.brokers().map(({ nodeId, rack, state }) => {
+  const sharers = brokersPerMachine(view.brokers());
+  const brokers = view.brokers().map((broker) => {
+    const { nodeId, rack, state } = broker;
     const report = reports.get(nodeId);
-    const roomBytes = report === undefined ? 0 : roomBytesOf(report, diskLimits) - (incomingBytes.get(nodeId) ?? 0);
-    return { nodeId, rack, isAvailable: state === undefined && view.isAlive(nodeId), roomBytes };
+    // The brokers of a machine usually share a disk, and each of them reports all of its room.
+    const roomBytes = report === undefined ? 0 : Math.floor(roomBytesOf(report, diskLimits) / (sharers.get(nodeId) ?? 1)) - (incomingBytes.get(nodeId) ?? 0);
+    return { nodeId, rack, machine: machineOf(broker), isAvailable: state === undefined && view.isAlive(nodeId), roomBytes };
   });
   return { brokers, partitions, silent: brokers.flatMap(({ nodeId }) => (view.isAlive(nodeId) && reports.get(nodeId) === undefined ? nodeId : [])) };
 }

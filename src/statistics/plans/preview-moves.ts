@@ -1,4 +1,5 @@
 /** Tells an operator what a change would move, before it starts. */
+
 import { unreachable } from "../../base/assert.js";
 import { plural } from "../../base/format.js";
 import type { NodeId } from "../../base/ids.js";
@@ -7,6 +8,7 @@ import { runSliced } from "../../broker/groups/sliced.js";
 import type { PlannedMove } from "../../cluster/balance/balance-types.js";
 import type { Work } from "../../cluster/balance/estimate-duration.js";
 import { planBalance } from "../../cluster/balance/plan-balance.js";
+import { countMachines } from "../../cluster/failure-domains.js";
 import type { MoveRequest } from "../../cluster/move-info.js";
 import { type MeasuredCluster, type MeasureOptions, measureCluster } from "./measure-cluster.js";
 
@@ -116,7 +118,10 @@ function previewMove({ view }: MeasureOptions, cluster: MeasuredCluster, move: M
   const moves = present.join() === move.target.join() && info?.move === undefined ? [] : [{ ...move, present, bytes: added.length * bytes }];
   const racksOf = (nodeIds: readonly NodeId[]): number => new Set(nodeIds.map((nodeId) => view.broker(nodeId)?.rack || nodeId)).size;
   const where = (holds: (broker: (typeof added)[number]) => boolean): NodeId[] => added.filter(holds).map(({ nodeId }) => nodeId);
+  const targets = cluster.brokers.filter(({ nodeId }) => move.target.includes(nodeId));
+  const machines = countMachines(targets);
   const notes = [
+    ...(machines < targets.length ? [`The ${move.target.length} replicas will be on only ${plural(machines, "machine")}.`] : []),
     ...(racksOf(move.target) < racksOf(present) ? [`The replicas will be in ${plural(racksOf(move.target), "rack")} instead of ${racksOf(present)}.`] : []),
     ...about(
       where(({ nodeId }) => !view.isAlive(nodeId)),

@@ -6,6 +6,7 @@ import { replicasIncomplete } from "./incomplete-replicas.js";
 import { type Problem, severities } from "./problem.js";
 import { queueProblems } from "./queue-problems.js";
 import { securityProblems } from "./security-problems.js";
+import { sharedMachines } from "./shared-machines.js";
 import { slowBrokers } from "./slow-brokers.js";
 
 const KINDS = Object.keys(severities);
@@ -20,6 +21,7 @@ export function findProblems(findings: Findings): readonly Problem[] {
     ...coordinatorsLeaderless(findings),
     ...ofBrokers,
     ...replicasIncomplete(findings, explained),
+    ...sharedMachines(findings),
     ...groupProblems(findings),
     ...queueProblems(findings),
     ...securityProblems(findings),

@@ -12,6 +12,7 @@ export const severities = {
   BROKER_SLOW: "warning",
   DISK_FULL_SOON: "warning",
   REPLICAS_INCOMPLETE: "warning",
+  REPLICAS_SHARE_MACHINE: "warning",
   CERTIFICATE_EXPIRING: "warning",
   GROUP_STUCK: "warning",
   GROUP_BEHIND: "warning",

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KAFKA_LEVEL, NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
+import { KAFKA_LEVEL, MACHINES_LEVEL, NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
 import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
 import { silentLogger } from "../../../src/base/ports.js";
 import { Registration } from "../../../src/cluster/formation/registration.js";
@@ -98,4 +98,23 @@ test("the Kafka address of a broker is stored when the cluster reaches its featu
   const without = registrationOf({ ...broker(2), address: "moved:9701" });
   await cluster.clock.until(() => one.view.broker(node(2))?.kafkaAddress === undefined);
   without.stop();
+});
+
+test("below the feature level of machines, a new broker with a machine is refused, and the machine of a known one is stored later", async () => {
+  const cluster = await clusterOfThree({ ...founding(1, 2, 3), featureLevel: MACHINES_LEVEL - 1 });
+  const one = cluster.brokers.get(node(1));
+  assert.ok(one);
+  const register = (info: BrokerInfo) => one.controller.registerBroker(info, NEWEST_FEATURE_LEVEL);
+  await assert.rejects(register({ ...broker(1001), machine: "big" }), { reason: "FEATURE_LEVEL_UNSUPPORTED", message: /quire cluster upgrade/ });
+  const self = { ...broker(1), machine: "big" };
+  await register(self);
+  assert.equal(one.view.broker(node(1))?.machine, undefined);
+
+  const unused = { registerElsewhere: () => assert.fail("this broker knows a controller"), onRemoved: () => assert.fail("this broker was not removed") };
+  const registration = new Registration({ ...unused, self, view: one.view, register, clock: cluster.clock, logger: silentLogger });
+  await one.controller.raiseFeatureLevel();
+  await cluster.clock.until(() => one.view.broker(node(1))?.machine === "big");
+  registration.stop();
+  await register(broker(1));
+  assert.equal(one.view.broker(node(1))?.machine, undefined);
 });

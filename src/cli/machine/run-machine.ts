@@ -1,0 +1,51 @@
+import { spawn } from "node:child_process";
+import { createInterface } from "node:readline";
+import { QuireError } from "../../base/errors.js";
+import type { Logger } from "../../base/ports.js";
+import { systemClock } from "../../base/system-ports.js";
+import { machineBrokers } from "../../config/machine-brokers.js";
+import type { Config } from "../../config/settings.js";
+import { ExitCode } from "../command-line/exit-codes.js";
+import { type Child, type ChildEvents, Supervisor } from "./supervisor.js";
+
+/** Runs the brokers of this machine as child processes until `stopRequested` resolves. @throws QuireError NOT_READY if none of them can start */
+export async function runMachine(config: Config, stopRequested: Promise<unknown>, logger: Logger): Promise<void> {
+  const supervisor = new Supervisor({
+    nodeIds: machineBrokers(config).map(({ nodeId }) => nodeId),
+    start: (nodeId, events) => startChild(nodeId, events, logger.child({ broker: nodeId })),
+    onReady() {
+      logger.info({ processes: config.processes }, "all brokers of this machine have started");
+      if (process.connected) process.send?.({ kind: "ready" });
+    },
+    clock: systemClock,
+    logger,
+  });
+  void stopRequested.then(() => supervisor.stop());
+  const outcome = await supervisor.ended;
+  if (outcome === "unstartable") throw new QuireError("NOT_READY", `none of the ${config.processes} brokers of this machine could start; the log says why`);
+  if (outcome === "unclean") process.exitCode = ExitCode.failed;
+}
+
+/** Repeats the command of this process for one broker. The broker stops when the channel to this process closes, so it also ends if this process is killed. */
+function startChild(nodeId: number, events: ChildEvents, logger: Logger): Child {
+  const args = [...process.execArgv, ...process.argv.slice(1), "--only", String(nodeId)];
+  // A broker writes its log itself, so that its last lines do not depend on this process.
+  const child = spawn(process.execPath, args, { stdio: ["ignore", "inherit", "pipe", "ipc"] });
+  logger.info({ pid: child.pid }, "started the process of a broker");
+  child.on("message", ({ kind }: { readonly kind?: string }) => {
+    if (kind === "ready") events.onReady();
+    if (kind === "removed") events.onRemoved();
+  });
+  // Standard error has the reason of a failed start, and the last words of Node. Neither names the broker.
+  if (child.stderr) createInterface({ input: child.stderr }).on("line", (line) => logger.error({}, line.replace(/^quire: /, "")));
+  const ended = new Promise<Parameters<ChildEvents["onEnd"]>[0]>((resolve) => {
+    child.once("exit", (code, signal) => resolve({ how: signal ?? `exit code ${code}`, isClean: code === ExitCode.ok }));
+    child.on("error", ({ message }) => resolve({ how: message, isClean: false }));
+  });
+  void ended.then(events.onEnd);
+  return {
+    // A signal could be the second one, which ends a broker immediately: systemd and terminals send theirs to all processes.
+    stop: () => void (child.connected && child.disconnect()),
+    kill: () => void child.kill("SIGKILL"),
+  };
+}

@@ -1,0 +1,142 @@
+import type { Clock, Logger, Timer } from "../../base/ports.js";
+
+const RESTART_MS_MIN = 500;
+const RESTART_MS_MAX = 30_000;
+/** A broker that has served for this long starts again after the shortest pause. */
+const STABLE_MS = 60_000;
+/** Shorter than `TimeoutStopSec` of the systemd unit, so that the log names the broker that hangs. */
+const STOP_TIMEOUT_MS = 25_000;
+
+export interface ChildEvents {
+  /** The broker serves clients. */
+  onReady(): void;
+  /** The broker was removed from its cluster, and is about to end. */
+  onRemoved(): void;
+  /** Called once. `how` is the exit code, the signal or an error message. */
+  onEnd(end: { readonly how: string; readonly isClean: boolean }): void;
+}
+
+export interface Child {
+  stop(): void;
+  kill(): void;
+}
+
+export interface SupervisorOptions {
+  readonly nodeIds: readonly number[];
+  readonly start: (nodeId: number, events: ChildEvents) => Child;
+  /** Called once, when each broker has served clients or was removed. */
+  readonly onReady: () => void;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** `done`: all brokers have stopped cleanly or were removed. `unclean`: a broker failed or was killed while it stopped. `unstartable`: no broker could start. */
+export type Outcome = "done" | "unclean" | "unstartable";
+
+interface Slot {
+  readonly nodeId: number;
+  child: Child | undefined;
+  restart: Timer | undefined;
+  restartMs: number;
+  /** Undefined until the present process serves clients. */
+  readyMs: number | undefined;
+  hasServed: boolean;
+  hasFailed: boolean;
+  isRemoved: boolean;
+}
+
+/** Keeps the brokers of a machine running. The failure of one broker never stops the others, because they serve other partitions. */
+export class Supervisor {
+  /** Resolves when no broker runs, and none will start again. */
+  readonly ended: Promise<Outcome>;
+  readonly #options: SupervisorOptions;
+  readonly #slots: readonly Slot[];
+  #end: (outcome: Outcome) => void = () => undefined;
+  #outcome: Outcome = "done";
+  #isReady = false;
+  /** Set from the beginning of the stop. */
+  #killTimer: Timer | undefined;
+
+  constructor(options: SupervisorOptions) {
+    this.#options = options;
+    this.ended = new Promise((resolve) => {
+      this.#end = resolve;
+    });
+    const idle = { child: undefined, restart: undefined, readyMs: undefined, hasServed: false, hasFailed: false, isRemoved: false };
+    this.#slots = options.nodeIds.map((nodeId) => ({ ...idle, nodeId, restartMs: RESTART_MS_MIN }));
+    for (const slot of this.#slots) this.#start(slot);
+  }
+
+  /** Stops all brokers at the same time, and kills those that take too long. Idempotent. */
+  stop(): void {
+    const { clock, logger } = this.#options;
+    if (this.#killTimer !== undefined) return;
+    this.#killTimer = clock.after(STOP_TIMEOUT_MS, () => {
+      for (const { nodeId, child } of this.#slots) {
+        if (child !== undefined) logger.error({ broker: nodeId, afterMs: STOP_TIMEOUT_MS }, "the broker has not stopped in time, and is killed");
+        child?.kill();
+      }
+    });
+    for (const slot of this.#slots) {
+      slot.restart?.cancel();
+      slot.child?.stop();
+    }
+    this.#endIfIdle();
+  }
+
+  #start(slot: Slot): void {
+    slot.readyMs = undefined;
+    slot.child = this.#options.start(slot.nodeId, {
+      onReady: () => {
+        slot.readyMs = this.#options.clock.monotonicMs();
+        slot.hasServed = true;
+        this.#reportReady();
+      },
+      onRemoved: () => {
+        slot.isRemoved = true;
+        this.#reportReady();
+      },
+      onEnd: (end) => this.#onEnd(slot, end),
+    });
+  }
+
+  #reportReady(): void {
+    if (this.#isReady || !this.#slots.every(({ hasServed, isRemoved }) => hasServed || isRemoved)) return;
+    this.#isReady = true;
+    this.#options.onReady();
+  }
+
+  #onEnd(slot: Slot, { how, isClean }: Parameters<ChildEvents["onEnd"]>[0]): void {
+    slot.child = undefined;
+    if (this.#killTimer !== undefined) {
+      // A process that is still loading its program has no handler for signals yet.
+      if (!isClean && slot.readyMs !== undefined) this.#outcome = "unclean";
+      this.#endIfIdle();
+    } else if (slot.isRemoved) {
+      if (this.#slots.every(({ isRemoved }) => isRemoved)) this.stop();
+    } else {
+      slot.hasFailed = true;
+      if (this.#slots.some(({ hasServed, hasFailed }) => hasServed || !hasFailed)) this.#restartLater(slot, how);
+      else this.#giveUp();
+    }
+  }
+
+  #restartLater(slot: Slot, how: string): void {
+    const { clock, logger } = this.#options;
+    if (slot.readyMs !== undefined && clock.monotonicMs() - slot.readyMs >= STABLE_MS) slot.restartMs = RESTART_MS_MIN;
+    logger.error({ broker: slot.nodeId, how, restartInMs: slot.restartMs }, "the broker has ended, and will start again");
+    slot.restart = clock.after(slot.restartMs, () => this.#start(slot));
+    slot.restartMs = Math.min(2 * slot.restartMs, RESTART_MS_MAX);
+  }
+
+  #giveUp(): void {
+    this.#outcome = "unstartable";
+    this.stop();
+  }
+
+  #endIfIdle(): void {
+    if (this.#slots.some(({ child }) => child !== undefined)) return;
+    this.#killTimer?.cancel();
+    this.#end(this.#outcome);
+  }
+}

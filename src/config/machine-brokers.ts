@@ -1,0 +1,44 @@
+/**
+ * Derives the settings of each broker of a machine from the one set of settings that has `processes`. Data folders and certificates depend on these rules, so
+ * the rules can never change.
+ */
+import { basename, dirname, join } from "node:path";
+import { hostOf, portOf } from "../base/address.js";
+import { limits } from "../base/limits.js";
+import type { Config } from "./settings.js";
+
+/** Returns the node id of the broker at a place of the machine. The first broker has the place 0. */
+export const nodeIdAt = ({ nodeId }: Config, place: number): number => nodeId + place * limits.nodeIdStep;
+
+/** The name of the folder with the data of a further broker, and of the one with its certificate, as `quire certs issue` names it. */
+export const folderNameOf = (nodeId: number): string => `broker-${nodeId}`;
+
+/** Returns the settings of all brokers of the machine. The first broker has the given ones. */
+export const machineBrokers = (config: Config): Config[] =>
+  Array.from({ length: config.processes }, (_, place) => (place === 0 ? config : furtherBroker(config, place)));
+
+function furtherBroker(first: Config, place: number): Config {
+  const { http, kafka, tls, peers } = first;
+  const nodeId = nodeIdAt(first, place);
+  const shifted = (address: string): string =>
+    address === "" || address === "off" || portOf(address) === 0 ? address : `${hostOf(address)}:${portOf(address) + place}`;
+  const own = (file: string): string => (file === "" ? "" : join(dirname(file), folderNameOf(nodeId), basename(file)));
+  const peerAdvertise = first.peerAdvertise || (peers.find((peer) => peer.nodeId === first.nodeId)?.address ?? "");
+  return {
+    ...first,
+    nodeId,
+    // The name that the cluster uses for the machine of a broker without this setting.
+    machine: first.machine || `broker-${first.nodeId}`,
+    // Inside the first folder, because a systemd unit or a container may write nowhere else.
+    dataFolder: join(first.dataFolder, folderNameOf(nodeId)),
+    listen: shifted(first.listen),
+    advertise: shifted(first.advertise),
+    peerListen: shifted(first.peerListen),
+    peerAdvertise: shifted(peerAdvertise),
+    peers: [],
+    join: [...new Set([peerAdvertise || first.peerListen, ...peers.map(({ address }) => address), ...first.join])],
+    http: { ...http, listen: shifted(http.listen) },
+    kafka: { ...kafka, listen: shifted(kafka.listen), advertise: shifted(kafka.advertise) },
+    tls: { ...tls, certFile: own(tls.certFile), keyFile: own(tls.keyFile) },
+  };
+}

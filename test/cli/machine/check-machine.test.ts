@@ -1,0 +1,33 @@
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { checkMachine } from "../../../src/cli/machine/check-machine.js";
+import { resolve } from "../../../src/config/resolve.js";
+
+const check = (content: object): void => checkMachine(resolve({ file: { name: "quire.yaml", content } }).config);
+
+/** Returns a folder that has an empty file in its subfolder for a broker. */
+function folderWith(context: TestContext, nodeId: number, file: string): string {
+  const folder = mkdtempSync(join(tmpdir(), "quire-machine-"));
+  context.after(() => rmSync(folder, { recursive: true }));
+  mkdirSync(join(folder, `broker-${nodeId}`));
+  writeFileSync(join(folder, `broker-${nodeId}`, file), "");
+  return folder;
+}
+
+test("too few processes for the brokers that have data are refused", (context) => {
+  const dataFolder = folderWith(context, 2001, "identity");
+  check({ dataFolder, processes: 3 });
+  for (const processes of [1, 2]) {
+    assert.throws(() => check({ dataFolder, processes }), /data of broker 2001, which would not start; set processes to 3\..*quire broker remove 2001/);
+  }
+});
+
+test("a missing certificate of a further broker is refused with the command that issues it", (context) => {
+  const folder = folderWith(context, 1001, "broker.crt");
+  const tls = { certFile: join(folder, "broker.crt"), keyFile: join(folder, "broker.key"), caFile: join(folder, "ca.crt") };
+  check({ dataFolder: folder, tls, processes: 2 });
+  assert.throws(() => check({ dataFolder: folder, tls, processes: 3, advertise: "big.example:9701" }), /quire certs issue --broker 2001 --host big.example/);
+});
