@@ -36,6 +36,11 @@ const SETTINGS = [
   // The files of a deleted topic must be gone before the next measurement.
   "log.segment.delete.delay.ms=0",
   "log.initial.task.delay.ms=0",
+  "group.initial.rebalance.delay.ms=0",
+  // No comparison kills a broker. Brokers that were suspended together must not take each other for dead.
+  "broker.session.timeout.ms=3600000",
+  "controller.quorum.fetch.timeout.ms=3600000",
+  "replica.lag.time.max.ms=3600000",
 ];
 
 const run = promisify(execFile);
@@ -60,8 +65,12 @@ export class KafkaPeer implements Disposable {
     return this.#brokers.flatMap(({ pid }) => pid ?? []);
   }
 
+  signal(signal: NodeJS.Signals): void {
+    for (const broker of this.#brokers) broker.kill(signal);
+  }
+
   [Symbol.dispose](): void {
-    for (const broker of this.#brokers) broker.kill("SIGKILL");
+    this.signal("SIGKILL");
     rmSync(this.#folder, { recursive: true, force: true, maxRetries: 5 });
   }
 

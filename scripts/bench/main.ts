@@ -1,5 +1,5 @@
 /**
- * Measures the rows of the matrix, baseline and brokers in turn. Writes the results after each row, so that an
+ * Measures the rows of the matrix, the brokers and what they are compared with in turn. Writes the results after each row, so that an
  * interrupted run keeps them.
  */
 import { type ChildProcess, execFile, spawn } from "node:child_process";
@@ -10,9 +10,11 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { parseArgs, promisify } from "node:util";
 import type { BenchResult } from "../../src/cli/bench/result.js";
+import { releasedVersion } from "../../test/support/released-version.js";
+import { KafkaStreams } from "./kafka-streams.js";
 import { type Figures, type QueueRow, queueRows } from "./queues/rows.js";
 import { figureOutcome, halfRateOf, outcomeOf, page, type RowOutcome } from "./results-page.js";
-import { type BaselineResult, type Row, type Run, rows, type Scale } from "./rows.js";
+import { type BaselineResult, type KafkaResult, type Row, type Run, rows, type Scale } from "./rows.js";
 import { type MeasuredRow, transactionRows } from "./transactions/rows.js";
 
 const HERE = join("scripts", "bench");
@@ -25,13 +27,14 @@ const ALL_ROWS = [...rows, ...queueRows, ...transactionRows];
 const QUICK_SHARE = 0.1;
 const OUTPUT_BYTES_MAX = 64 * 1024 * 1024;
 
+const [text, flag] = [{ type: "string" }, { type: "boolean", default: false }] as const;
 const { values: options } = parseArgs({
-  options: { rows: { type: "string" }, rounds: { type: "string" }, quick: { type: "boolean", default: false } },
+  options: { rows: text, rounds: text, quick: flag, peers: flag, "no-baseline": flag, "no-released": flag, "no-kafka": flag },
 });
 const rounds = Number(options.rounds ?? (options.quick ? 1 : 3));
 const share = options.quick ? QUICK_SHARE : 1;
-const printMessage = (text: string): void => {
-  process.stderr.write(`${text}\n`);
+const printMessage = (message: string): void => {
+  process.stderr.write(`${message}\n`);
 };
 
 let running: ChildProcess | undefined;
@@ -63,14 +66,55 @@ async function run<T>(args: readonly string[]): Promise<T> {
   }
 }
 
+const runBench = (args: readonly string[], program = QUIRE): Promise<BenchResult> => run([program, "bench", ...args, "--json"]);
+
+/** Returns the command line of the released version, which has the same benchmarks. Undefined, after a message, if it cannot be built. */
+function releasedProgram(): string | undefined {
+  const released = releasedVersion();
+  if (typeof released !== "string") return released.program;
+  printMessage(`The released version is skipped: it ${released}`);
+  return undefined;
+}
+
+let kafka: Promise<KafkaStreams | undefined> | undefined;
+
+async function stopKafka(): Promise<void> {
+  const started = kafka;
+  kafka = Promise.resolve(undefined);
+  // A failure of the start has already been reported.
+  await (await started?.catch(() => undefined))?.[Symbol.asyncDispose]();
+}
+
+/** After a failure, the rows continue without Kafka, so that their other figures are kept. */
+async function measureKafka({ kafkaRecordBytes }: Row): Promise<KafkaResult | undefined> {
+  if (kafkaRecordBytes === undefined || !options.peers || options["no-kafka"]) return undefined;
+  try {
+    if (isInterrupted) throw new Error("interrupted");
+    kafka ??= KafkaStreams.start(share);
+    return await (await kafka)?.measure(kafkaRecordBytes);
+  } catch (thrown) {
+    if (isInterrupted) throw thrown;
+    process.exitCode = 1;
+    printMessage(`Kafka failed, and is skipped from now on: ${thrown instanceof Error ? thrown.message : String(thrown)}`);
+    await stopKafka();
+    return undefined;
+  }
+}
+
 async function measureRow(row: Row, scale: Scale): Promise<RowOutcome | undefined> {
   const args = row.bench(scale);
+  const releasedQuire = row.runsReleased === true && !options["no-released"] ? releasedProgram() : undefined;
+  const baselineArgs = options["no-baseline"] ? undefined : row.baseline?.(scale);
   const runs: Run[] = [];
   for (let round = 1; round <= rounds; round++) {
     printMessage(`${row.name}, ${round} of ${rounds}: quire bench ${args.join(" ")}`);
-    const baseline =
-      row.baseline === undefined ? undefined : await run<BaselineResult>([join(HERE, row.baselineScript ?? "baseline.mjs"), ...row.baseline(scale)]);
-    runs.push({ baseline, bench: await run<BenchResult>([QUIRE, "bench", ...args, "--json"]) });
+    // The brokers run between their comparisons, because the speed of a machine drifts.
+    const variants: BenchResult[] = [];
+    for (const variant of row.variants?.(scale) ?? []) variants.push(await runBench(variant));
+    const released = releasedQuire === undefined ? undefined : await runBench(args, releasedQuire);
+    const bench = await runBench(args);
+    const baseline = baselineArgs && (await run<BaselineResult>([join(HERE, row.baselineScript ?? "baseline.mjs"), ...baselineArgs]));
+    runs.push({ variants, released, bench, baseline, kafka: await measureKafka(row) });
   }
   return outcomeOf(row, runs, `quire bench ${args.join(" ")}`);
 }
@@ -128,7 +172,13 @@ async function measureAndKeep(row: Row | QueueRow): Promise<void> {
 
 /** One process measures all chosen rows of transactions with all their rounds, because they share Kafka. */
 async function measureAndKeepTransactions(chosen: readonly QueueRow[]): Promise<void> {
-  const args = [TRANSACTION_BENCH, chosen.map(({ name }) => name).join(","), String(share), String(rounds)];
+  const args = [
+    TRANSACTION_BENCH,
+    chosen.map(({ name }) => name).join(","),
+    String(share),
+    String(rounds),
+    ...(options["no-kafka"] ? ["--without-kafka"] : []),
+  ];
   const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] });
   const ended = once(child, "exit");
   running = child;
@@ -154,6 +204,7 @@ for (const row of chosenRows().filter((each) => !chosenTransactions.some(({ name
     printMessage(`${row.name} failed: ${thrown instanceof Error ? thrown.message : String(thrown)}`);
   }
 }
+await stopKafka();
 if (chosenTransactions.length > 0 && !isInterrupted) await measureAndKeepTransactions(chosenTransactions);
 if (options.quick) process.stdout.write(page(outcomes()));
 else printMessage(`The results are in ${PAGE}`);

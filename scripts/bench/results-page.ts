@@ -116,7 +116,8 @@ export function page(rows: readonly RowOutcome[]): string {
 
 \`npm run bench\` writes this page (\`--rows a,b\`, \`--rounds 3\`, \`--quick\`), and the same figures for programs to \`results.json\`. Everything runs on one machine, and the three
 brokers share one disk. Each figure is the median of several runs, followed by the lowest and the highest. Some rows are compared with a baseline, which is the most that Node, gRPC and this disk
-allow (\`baseline.mjs\`). Baseline and brokers run in turn, and the ratio is the median of the ratios of all pairs. Machines are noisy, so trust ratios more than rates.
+allow (\`baseline.mjs\`). The rows "end to end" with 6 partitions also run the first release with its own client, and with \`--peers\` Kafka with its \`ProducerPerformance\` and
+\`ConsumerPerformance\`. \`--no-baseline\`, \`--no-released\` and \`--no-kafka\` leave comparisons out. All run in turn, and a ratio is the median of the ratios of all pairs. Machines are noisy, so trust ratios more than rates.
 
 ## Figures
 

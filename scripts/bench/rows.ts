@@ -11,10 +11,20 @@ export interface BaselineResult {
   readonly withoutReplication?: { readonly recordsPerSecond: number };
 }
 
-/** One run of `quire bench`, and of the baseline just before it, if the row has one. */
+/** The MB/s of Kafka with its own tools. */
+export interface KafkaResult {
+  readonly withFsync: number;
+  readonly withoutFsync: number;
+}
+
+/** One round of a row: a run of `quire bench`, and the runs beside it with which it is compared. */
 export interface Run {
   readonly bench: BenchResult;
-  readonly baseline: BaselineResult | undefined;
+  readonly baseline?: BaselineResult | undefined;
+  /** The same command in the released version. */
+  readonly released?: BenchResult | undefined;
+  readonly kafka?: KafkaResult | undefined;
+  readonly variants?: readonly BenchResult[];
 }
 
 export interface FigureRow {
@@ -43,14 +53,22 @@ export interface Row {
   readonly baselineScript?: string;
   /** Arguments of `quire bench`. */
   readonly bench: (scale: Scale) => readonly string[];
+  /** Arguments of further runs of `quire bench` in each round. */
+  readonly variants?: (scale: Scale) => readonly (readonly string[])[];
+  /** Whether the released version runs the same command. */
+  readonly runsReleased?: boolean;
+  /** The size of records, for rows that `--peers` compares with Kafka. */
+  readonly kafkaRecordBytes?: number;
   /** The row whose rate determines `halfRate`. */
   readonly halfOf?: string;
   readonly figures: readonly FigureRow[];
 }
 
 const seconds = (count: number, { share }: Scale): string => `${Math.max(2, Math.round(count * share))}s`;
-/** Long enough for V8 to compile the code, because brokers run for months. The baseline has the same time. */
+/** Long enough for V8 to compile the code, because brokers run for months. */
 const warmUp = (scale: Scale): string => seconds(15, scale);
+/** The baseline has little code, which V8 compiles sooner. */
+const baselineWarmUp = (scale: Scale): string => seconds(5, scale).slice(0, -1);
 const megabytes = (count: number, { share }: Scale): string => `${Math.max(20, Math.round(count * share))}MB`;
 export const measured = ({ bench }: Run): NamedPhase | undefined => bench.phases.find(({ name }) => name === "measured");
 const phase = ({ bench }: Run, wanted: string): NamedPhase | undefined => bench.phases.find(({ name }) => name === wanted);
@@ -77,13 +95,68 @@ const ackP = (label: string, quantile: "p50" | "p99", goal?: FigureRow["goal"]):
 const PEAK = "end-to-end-1k";
 const PEAK_100 = "end-to-end-1k-100-partitions";
 
+/** The processor seconds of all three brokers for each gigabyte of records. Undefined if a broker has not reported its time. */
+function brokerCpu(bench: BenchResult | undefined): number | undefined {
+  const brokers = (bench && measured({ bench }))?.processes.filter(({ name }) => name.startsWith("broker")) ?? [];
+  const times = brokers.flatMap(({ cpuSecondsPerGigabyte }) => cpuSecondsPerGigabyte ?? []);
+  return times.length === 3 ? times.reduce((sum, time) => sum + time) : undefined;
+}
+
+const BESIDE_RELEASED: readonly FigureRow[] = [
+  { label: "CPU of all brokers, s/GB", of: ({ bench }) => brokerCpu(bench), digits: 2 },
+  { label: "released version, s/GB", of: ({ released }) => brokerCpu(released), digits: 2 },
+  { label: "CPU, times the released version's", of: ({ bench, released }) => ratio(brokerCpu(bench), brokerCpu(released)), goal: { atMost: 0.5 }, digits: 2 },
+  ackP("acknowledgement, p50, ms", "p50", { atMost: 100 }),
+  // Short waits for acknowledgements must not cost throughput.
+  {
+    label: "throughput, times the released version's",
+    of: (run) => ratio(consumed(run), run.released && consumed({ bench: run.released })),
+    goal: { atLeast: 0.95 },
+    digits: 2,
+  },
+];
+
+const besideKafka = (mode: string, field: keyof KafkaResult, atLeast: number): FigureRow[] => [
+  { label: `Kafka 4.4 ${mode} (\`--peers\`), MB/s`, of: ({ kafka }) => kafka?.[field], digits: 1 },
+  { label: `times Kafka ${mode}`, of: (run) => ratio(consumedMegabytes(run), run.kafka?.[field]), goal: { atLeast }, digits: 2 },
+];
+
 const endToEnd = (size: string, bytes: number, figures: readonly FigureRow[]): Row => ({
   name: `end-to-end-${size}`,
   title: `end to end, ${bytes.toLocaleString("en")} B records, 6 partitions, N=3 W=2, fsync, one producer, one consumer`,
-  baseline: (scale) => ["--record-bytes", String(bytes), "--warm-up", warmUp(scale).slice(0, -1), "--duration", seconds(10, scale).slice(0, -1)],
+  baseline: (scale) => ["--record-bytes", String(bytes), "--warm-up", baselineWarmUp(scale), "--duration", seconds(10, scale).slice(0, -1)],
   bench: (scale) => ["end-to-end", "--cluster", "3", "--record-bytes", String(bytes), "--warm-up", warmUp(scale), "--duration", seconds(10, scale)],
-  figures,
+  runsReleased: true,
+  kafkaRecordBytes: bytes,
+  figures: [...figures, ...BESIDE_RELEASED, ...besideKafka("with fsync", "withFsync", 3), ...besideKafka("without fsync", "withoutFsync", 1.5)],
 });
+
+const SMALL_RECORD_BYTES = 100;
+
+const withPartitions = (partitions: number, scale: Scale): readonly string[] => [
+  ...["end-to-end", "--cluster", "3", "--record-bytes", String(SMALL_RECORD_BYTES), "--partitions", String(partitions)],
+  ...["--warm-up", warmUp(scale), "--duration", seconds(6, scale)],
+];
+
+const cpuPerRecord = (partitions: number, benchOf: (run: Run) => BenchResult | undefined): FigureRow => ({
+  label: `CPU of all brokers with ${partitions} partitions, µs per record`,
+  of: (run) => ratio(brokerCpu(benchOf(run)), 1e3 / SMALL_RECORD_BYTES),
+  digits: 2,
+});
+
+/** Two partitions for each of two, four and eight brokers. */
+const morePartitions: Row = {
+  name: "more-partitions",
+  title: "end to end, 100 B records, with 4, 8 and 16 partitions on three brokers",
+  variants: (scale) => [withPartitions(8, scale), withPartitions(4, scale)],
+  bench: (scale) => withPartitions(16, scale),
+  figures: [
+    cpuPerRecord(4, ({ variants }) => variants?.[1]),
+    cpuPerRecord(8, ({ variants }) => variants?.[0]),
+    cpuPerRecord(16, ({ bench }) => bench),
+    { label: "16 partitions, times 4", of: ({ bench, variants }) => ratio(brokerCpu(bench), brokerCpu(variants?.[1])), goal: { atMost: 1 }, digits: 2 },
+  ],
+};
 
 const OWN_KIB = ["--record-bytes", "1KiB"] as const;
 const PAUSES: readonly FigureRow[] = [
@@ -131,7 +204,7 @@ const idle = (partitions: number): Row => ({
 const shareOfBaseline = (of: (run: Run) => number | undefined, baseline: (result: BaselineResult) => number | undefined): FigureRow => ({
   label: "share of the baseline",
   of: (run) => ratio(of(run), run.baseline && baseline(run.baseline)),
-  goal: { atLeast: 0.8 },
+  goal: { atLeast: 0.9 },
   digits: 2,
 });
 
@@ -153,6 +226,7 @@ export const rows: readonly Row[] = [
       { label: "records/s", of: consumed },
     ]),
   ),
+  morePartitions,
   {
     name: PEAK_100,
     title: "end to end, 1,024 B records, 100 partitions",
@@ -197,7 +271,7 @@ export const rows: readonly Row[] = [
     figures: [
       { label: "records/s", of: acknowledged, goal: { atLeast: 20_000 } },
       { label: "baseline (`baseline-many-clients.mjs`), records/s", of: ({ baseline }) => baseline?.recordsPerSecond },
-      { label: "share of the baseline", of: (run) => ratio(acknowledged(run), run.baseline?.recordsPerSecond), digits: 2 },
+      { label: "share of the baseline", of: (run) => ratio(acknowledged(run), run.baseline?.recordsPerSecond), goal: { atLeast: 0.8 }, digits: 2 },
       { label: "gRPC without replication, records/s", of: ({ baseline }) => baseline?.withoutReplication?.recordsPerSecond },
       ackP("p99, ms", "p99", { atMost: 20 }),
       { label: "baseline, p99, ms", of: ({ baseline }) => baseline?.acknowledgementMs.p99, digits: 2 },

@@ -1,13 +1,15 @@
 import java.io.*;
 import java.lang.management.ManagementFactory;
+import java.nio.file.*;
 import java.util.*;
 import java.util.concurrent.*;
+import javax.management.*;
 import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.tools.*;
 
-/** The loads of kafka.ts. Answers each line of its input with one line of JSON. One process runs all of them, so that its compiled code stays in use. */
+/** The loads of kafka.ts and bench/kafka-streams.ts. Answers each line of its input with one line of JSON. One process runs all of them, so that its compiled code stays in use. */
 public class KafkaPerformance {
   static final int PARTITIONS = 6;
   static int runs;
@@ -20,7 +22,8 @@ public class KafkaPerformance {
       for (String line; (line = input.readLine()) != null; ) {
         var words = line.split(" ");
         answers.println(switch (words[0]) {
-          case "stream" -> stream(words[1], Boolean.parseBoolean(words[2]), words[3], words[4]);
+          case "stream" -> stream(words[1], Boolean.parseBoolean(words[2]), words[4], "--record-size", words[3]);
+          case "stream-prepared" -> streamPrepared(words[1], Boolean.parseBoolean(words[2]), words[4], Integer.parseInt(words[3]));
           case "single" -> single(words[1], words[2], Integer.parseInt(words[3]));
           default -> throw new IllegalArgumentException("there is no command " + words[0]);
         });
@@ -31,8 +34,19 @@ public class KafkaPerformance {
     System.exit(1);
   }
 
+  /** With --record-size, the producer draws a random number for each byte. Here its values are prepared, like those of quire bench. */
+  static String streamPrepared(String brokers, boolean fsync, String records, int recordBytes) throws Exception {
+    var file = Files.createTempFile("quire-values-", ".txt");
+    try {
+      Files.writeString(file, "x".repeat(recordBytes));
+      return stream(brokers, fsync, records, "--payload-file", file.toString());
+    } finally {
+      Files.delete(file);
+    }
+  }
+
   /** Runs Kafka's two tools at once. The time ends when the consumer has all records. */
-  static String stream(String brokers, boolean fsync, String recordBytes, String records) throws Exception {
+  static String stream(String brokers, boolean fsync, String records, String valuesFlag, String values) throws Exception {
     var name = "load-" + runs++;
     try (var admin = Admin.create(Map.of("bootstrap.servers", brokers, "default.api.timeout.ms", 180_000))) {
       while (admin.describeCluster().nodes().get().size() < 3) Thread.sleep(200);
@@ -44,16 +58,43 @@ public class KafkaPerformance {
         "--bootstrap-server", brokers, "--topic", name, "--num-records", records, "--timeout", "60000", "--group", name}));
       untilAssigned(admin, name);
       var system = (com.sun.management.OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
+      var steady = new FutureTask<>(() -> steadyRate(Long.parseLong(records), consumer));
+      new Thread(steady).start();
       long cpuBegan = system.getProcessCpuTime(), began = System.nanoTime();
       ProducerPerformance.main(new String[] {
-        "--bootstrap-server", brokers, "--topic", name, "--num-records", records, "--record-size", recordBytes, "--throughput", "-1",
+        "--bootstrap-server", brokers, "--topic", name, "--num-records", records, valuesFlag, values, "--throughput", "-1",
         "--command-property", "acks=all", "batch.size=262144", "linger.ms=5", "buffer.memory=67108864"});
       consumer.get();
       double seconds = (System.nanoTime() - began) / 1e9, cpuSeconds = (system.getProcessCpuTime() - cpuBegan) / 1e9;
       if (!printed.toString().contains(", " + records + ", ")) throw new IllegalStateException("the consumer lacks records:\n" + printed);
       admin.deleteTopics(List.of(name)).all().get();
-      return "{\"seconds\":" + seconds + ",\"cpuSeconds\":" + cpuSeconds + "}";
+      return "{\"seconds\":" + seconds + ",\"cpuSeconds\":" + cpuSeconds + ",\"steadyRecordsPerSecond\":" + steady.get() + "}";
     }
+  }
+
+  /** Returns the rate at which the consumer gets the records between the first and the last tenth, without the start and end of the tools. Null if that is too short. */
+  static Double steadyRate(long records, Future<?> consumer) throws Exception {
+    var server = ManagementFactory.getPlatformMBeanServer();
+    var metrics = server.queryNames(new ObjectName("kafka.consumer:type=consumer-fetch-manager-metrics,client-id=*"), null).iterator().next();
+    double first = 0, last = 0;
+    long firstAt = 0, lastAt = 0;
+    for (; !consumer.isDone(); Thread.sleep(20)) {
+      double consumed;
+      try {
+        consumed = (Double) server.getAttribute(metrics, "records-consumed-total");
+      } catch (JMException closing) {
+        continue;
+      }
+      if (consumed >= 0.9 * records) break;
+      if (consumed < 0.1 * records || consumed == last) continue;
+      last = consumed;
+      lastAt = System.nanoTime();
+      if (first == 0) {
+        first = last;
+        firstAt = lastAt;
+      }
+    }
+    return last - first < 0.4 * records ? null : (last - first) * 1e9 / (lastAt - firstAt);
   }
 
   static void untilAssigned(Admin admin, String group) throws Exception {

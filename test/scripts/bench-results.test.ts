@@ -42,9 +42,46 @@ test("the share of the baseline is the median of the ratios of all pairs, not th
   const outcome = outcomeOf(endToEnd(), [runOf(900_000, 1_000_000), runOf(500_000, 1_000_000), runOf(1_400_000, 2_000_000)], "quire bench …");
   const of = (label: string) => outcome?.figures.find((figure) => figure.label === label);
   assert.deepEqual([of("records/s")?.median, of("records/s")?.isReached], [900_000, false]);
-  assert.deepEqual([of("share of the baseline")?.median, of("share of the baseline")?.goal, of("share of the baseline")?.isReached], [0.7, "≥ 0.8", false]);
+  assert.deepEqual([of("share of the baseline")?.median, of("share of the baseline")?.goal, of("share of the baseline")?.isReached], [0.7, "≥ 0.9", false]);
   assert.deepEqual([of("peak memory of a broker, MB")?.median, of("peak memory of a broker, MB")?.isReached], [200, true]);
   assert.equal(of("records that failed or are missing"), undefined);
+});
+
+/** A benchmark whose brokers took these processor seconds per GB. */
+function benchWith(...cpus: number[]): Run["bench"] {
+  const { bench } = runOf(1_000_000, 1);
+  const phases = bench.phases.map((phase) => ({
+    ...phase,
+    processes: phase.processes.flatMap((each) => [
+      ...cpus.map((cpuSecondsPerGigabyte, at) => ({ ...each, name: `broker ${at + 1}`, cpuSecondsPerGigabyte })),
+      { ...each, name: "producer 1", cpuSecondsPerGigabyte: 50 },
+    ]),
+  }));
+  return { ...bench, phases };
+}
+
+function figuresOf(name: string, run: Run, labels: readonly string[]): unknown[] {
+  const row = rows.find((each) => each.name === name);
+  const figures = (row && outcomeOf(row, [run], ""))?.figures ?? [];
+  return labels.flatMap((label) => figures.filter((figure) => figure.label.includes(label)).map(({ median, isReached }) => [median, isReached]));
+}
+
+test("the time of all brokers is compared with the released version, unless a broker has not reported its time", () => {
+  const labels = ["CPU of all brokers", "CPU, times the released"];
+  const figures = (bench: Run["bench"]) => figuresOf("end-to-end-1k", { bench, released: benchWith(5, 5, 5) }, labels).flat();
+  assert.deepEqual(figures(benchWith(1, 2, 3)), [6, null, 0.4, true]);
+  assert.deepEqual(figures(benchWith(1, 2)), [null, null, null, null]);
+});
+
+test("each mode of Kafka has a goal of its own", () => {
+  const run = { bench: benchWith(), kafka: { withFsync: 40, withoutFsync: 50 } };
+  assert.deepEqual(figuresOf("end-to-end-100", run, ["times Kafka"]).flat(), [2.5, false, 2, true]);
+});
+
+test("the cost of a record with 16 partitions is compared with that with 4", () => {
+  const variants = rows.find(({ name }) => name === "more-partitions")?.variants?.(SCALE) ?? [];
+  const run = { bench: benchWith(16, 0, 0), variants: variants.map((args) => benchWith(Number(args[args.indexOf("--partitions") + 1]), 0, 0)) };
+  assert.deepEqual(figuresOf("more-partitions", run, ["partitions"]).flat(), [0.4, null, 0.8, null, 1.6, null, 4, false]);
 });
 
 test("a figure that was never measured neither reaches nor misses its goal", () => {

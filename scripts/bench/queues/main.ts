@@ -59,7 +59,7 @@ async function recordsP99(rate: number): Promise<number> {
   const flags = { cluster: 3, "record-bytes": JOB_BYTES, rate, "warm-up": `${loadedTimes.warmUpMs}ms`, duration: `${2 * times.durationMs}ms` };
   const args = Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, String(value)]);
   const { stdout } = await promisify(execFile)(process.execPath, [COMMAND_LINE, "bench", "latency", ...args, "--json"]);
-  return measuredPhase({ bench: JSON.parse(stdout) as BenchResult, baseline: undefined })?.endToEndMs?.p99 ?? Number.NaN;
+  return measuredPhase({ bench: JSON.parse(stdout) as BenchResult })?.endToEndMs?.p99 ?? Number.NaN;
 }
 
 /** Jobs and plain records take turns in the same cluster. */
