@@ -18,6 +18,7 @@ import { measureLoading } from "./loading.js";
 import { measureManyUsers } from "./many-users.js";
 import { measureMemory, measureMemoryOfPartitions } from "./memory.js";
 import { measureMonitoringCost } from "./monitoring-cost.js";
+import { measureOffLoop } from "./off-loop.js";
 import { measureQueueFaults } from "./queue-faults.js";
 import { measureRolling } from "./rolling.js";
 import { measureScrapes } from "./scrapes.js";
@@ -57,6 +58,7 @@ const MEASUREMENTS: Readonly<Record<string, () => Promise<void>>> = {
   "security-latency": measureSecurityLatency,
   users: measureManyUsers,
   "test-clusters": () => measureTestClusters(tests),
+  "off-loop": measureOffLoop,
   flood: measureConnectionFlood,
   "kafka-small": () => measureKafkaThroughput({ recordBytes: 100, records: 2_000_000 }),
   "kafka-large": () => measureKafkaThroughput({ recordBytes: 1_024, records: 400_000 }),
