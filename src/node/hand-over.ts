@@ -54,7 +54,7 @@ async function untilLedElsewhere(ids: readonly ReplicaSetId[], view: ClusterView
  * it comes after the other voters that have all committed entries. A broker of the same machine probably stops too, so it is chosen only if no other
  * voter is connected.
  */
-function successorOf(leader: Replica, self: NodeId, view: ClusterView): Member | undefined {
+export function successorOf(leader: Replica, self: NodeId, view: ClusterView): Member | undefined {
   const connected = leader.configuration.voters.filter((voter) => voter.nodeId !== self && view.isAlive(voter.nodeId));
   const machineAt = (nodeId: NodeId): string => machineOf(view.broker(nodeId) ?? { nodeId });
   const elsewhere = connected.filter((voter) => machineAt(voter.nodeId) !== machineAt(self));

@@ -1,0 +1,18 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { nodeId, replicaId } from "../../src/base/ids.js";
+import { successorOf } from "../../src/node/hand-over.js";
+import { FakeView } from "../support/fake-view.js";
+
+test("a broker that stops hands its leadership to its own machine only if no other voter is connected", () => {
+  const view = new FakeView(1);
+  const voters = [1, 2, 3].map((id) => ({ nodeId: nodeId(id), replicaId: replicaId(id) }));
+  // Broker 2 has more of the log than broker 3.
+  const leader = { configuration: { voters }, commitIndex: 10, matchOf: (id: number) => 12 - id } as unknown as Parameters<typeof successorOf>[0];
+  const successor = (): number | undefined => successorOf(leader, nodeId(1), view)?.nodeId;
+  assert.equal(successor(), 2);
+  view.setMachine(2, "broker-1");
+  assert.equal(successor(), 3);
+  view.setAlive(3, false);
+  assert.equal(successor(), 2);
+});
