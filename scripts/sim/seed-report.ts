@@ -39,7 +39,7 @@ export function summaryOf({ seeds, violations, tally, realMs }: Total): string {
   const compaction = `${figure(tally.keyedRecords)} records with keys (${figure(tally.compactedRecords)} removed by compaction, ${figure(tally.views)} views compared), `;
   return (
     `${figure(seeds)} seeds, ${hours.toFixed(2)} simulated hours${pace}, ${figure(tally.events)} events, ${figure(tally.elections)} elections, ` +
-    `${figure(injected)} faults (${byKind}), ${figure(tally.acknowledged)} acknowledgements checked, ${figure(tally.read)} records read, ${figure(tally.handled)} handled in groups with ${figure(tally.commits)} commits, ${jobCalls === 0 ? "" : jobs}${tally.transactions === 0 ? "" : transactions}${tally.keyedRecords === 0 ? "" : compaction}${tally.movedReplicas === 0 ? "" : moves}${figure(tally.halted)} halted in doubt, ${figure(violations)} violations`
+    `${figure(injected)} faults (${byKind}), ${figure(tally.acknowledged)} acknowledgements checked, ${figure(tally.merged)} merged entries, ${figure(tally.read)} records read, ${figure(tally.handled)} handled in groups with ${figure(tally.commits)} commits, ${jobCalls === 0 ? "" : jobs}${tally.transactions === 0 ? "" : transactions}${tally.keyedRecords === 0 ? "" : compaction}${tally.movedReplicas === 0 ? "" : moves}${figure(tally.halted)} halted in doubt, ${figure(violations)} violations`
   );
 }
 

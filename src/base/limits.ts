@@ -15,6 +15,11 @@ export const limits = {
   /** Maximum uncompressed size of a compressed batch. A consumer may need this much memory for one batch. */
   uncompressedBytes: 64 * MIB,
   batchRecords: 1_000_000,
+  /** Maximum size of a batch that a leader merges with others. For a larger one, the copy costs more than the shared entry saves. */
+  mergedPartBytes: 8 * KIB,
+  mergedBatchBytes: 64 * KIB,
+  /** Maximum distance of a part's base timestamp from that of the first part, because a search by time finds whole batches. */
+  mergedSpreadMs: 1_000,
   /** Maximum number of records in an `Append` request whose response has a result for each record. */
   recordsAnsweredEach: 200_000,
   /** Latest timestamp of a record: the latest `Date` of ECMAScript, in the year 275,760. */

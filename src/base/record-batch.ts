@@ -29,7 +29,10 @@ export interface RecordBatchHeader {
   readonly uncompressedBytes: number;
 }
 
-/** An uncompressed index of the records in a batch, with their options for queue groups. `broker/queues/state/job-index.ts` has the format. */
+/**
+ * An uncompressed index of the records in a batch. It has either their options for queue groups (`broker/queues/state/job-index.ts`) or the parts of a merged
+ * batch (`merged-index.ts`).
+ */
 export interface RecordIndex {
   readonly bytes: Buffer;
   /** CRC-32 (zlib) of `bytes`. */

@@ -1,12 +1,13 @@
 import { InvariantError } from "../base/assert.js";
 import { compactionOf } from "../base/cleanup.js";
 import { QuireError, toQuireError } from "../base/errors.js";
+import { MERGED_BATCHES_LEVEL } from "../base/feature-level.js";
 import { BodyFormat } from "../base/frame.js";
 import { type NodeId, offset, type Term } from "../base/ids.js";
 import type { Duplicate } from "../base/job-options.js";
 import type { Clock, Histogram } from "../base/ports.js";
 import type { RecordBatchHeader } from "../base/record-batch.js";
-import type { TopicPartition } from "../cluster/view.js";
+import type { ClusterView, TopicPartition } from "../cluster/view.js";
 import { type Committed, EntryKind, type Placed, type Replica } from "../replica/replica-ports.js";
 import { checkBatch } from "./check-batch.js";
 import { checkKeys } from "./compaction/check-keys.js";
@@ -14,6 +15,7 @@ import { type ConfirmOptions, confirm } from "./confirm-read.js";
 import type { ProduceRequest, ProduceResult } from "./data-plane-port.js";
 import type { Expiring, Slot } from "./deadlines.js";
 import type { InflightBytes } from "./inflight-bytes.js";
+import type { BatchMerger, BatchMergers } from "./merge/batch-merger.js";
 import type { ModuleLeaderships } from "./module-leaderships.js";
 import type { TrafficCounters } from "./partition-traffic.js";
 import type { RefusedBatches } from "./producers/refused-batches.js";
@@ -27,6 +29,8 @@ import type { LocalTransactions } from "./transactions/local-transactions.js";
 import type { AdmittedTransaction } from "./transactions/transactions-port.js";
 
 export interface ProduceOptions extends ConfirmOptions {
+  readonly view: Pick<ClusterView, "featureLevel">;
+  readonly mergers: BatchMergers;
   readonly inflight: InflightBytes;
   readonly clock: Clock;
   readonly pace: ReadPace;
@@ -59,6 +63,9 @@ interface Admitted {
   readonly intake: JobIntake | undefined;
   /** Undefined unless the batch is new and has options for queue groups. */
   readonly indexed: IndexedBatch | undefined;
+  readonly merger: BatchMerger;
+  /** Whether the batch may wait for others, to share an entry with them. */
+  readonly mayWait: boolean;
 }
 
 /** A permanent refusal: this leader would also refuse a retry of the batch. */
@@ -161,22 +168,23 @@ function admit(options: ProduceOptions, request: ProduceRequest, transaction: Ad
       },
     );
   }
-  const batch = checkBatch(request.batch, {
-    recordBytesMax: options.recordBytesMax,
-    batchBytesMax: Math.min(options.batchBytesMax, topic.settings.batchBytesMax),
-  });
+  const batchBytesMax = Math.min(options.batchBytesMax, topic.settings.batchBytesMax);
+  const batch = checkBatch(request.batch, { recordBytesMax: options.recordBytesMax, batchBytesMax });
+  const merger = options.mergers.of(replica);
+  const mayWait = merger.makeWay(request, batch, options.view.featureLevel >= MERGED_BATCHES_LEVEL ? batchBytesMax : 0);
+  if (mayWait instanceof Error) throw partitions.explain(request, mayWait);
   if (request.isTransactional === true) options.transactions.participant(request, replica);
   const firstEpoch = transaction?.firstEpoch ?? batch.producerEpoch;
   if (transaction !== undefined) Object.assign(batch, { producerEpoch: transaction.epoch });
   const sequences = batch.producerId === 0 ? undefined : options.leaderships.of(replica, SequenceCheck);
   const admission = sequences === undefined ? ({ kind: "next" } as const) : admissionOf(options, request, { sequences, batch, firstEpoch });
   const intake = request.jobs && options.queues.intake(replica);
-  if (admission.kind !== "next") return { replica, batch, sequences, admission, intake, indexed: undefined };
+  if (admission.kind !== "next") return { replica, batch, sequences, admission, intake, indexed: undefined, merger, mayWait };
   if (compactionOf(topic.settings) !== undefined) checkKeys(request, options.records);
   checkPriority(options, request);
   const indexed = request.jobs && intake?.index(request.batch, request.jobs);
   checkRoom(options, request, request.batch.body.length, replica);
-  return { replica, batch, sequences, admission, intake, indexed };
+  return { replica, batch, sequences, admission, intake, indexed, merger, mayWait };
 }
 
 /**
@@ -259,8 +267,8 @@ class PendingProduce implements Expiring {
     this.#slot = options.deadlines.add(this, request.timeoutMs);
   }
 
-  propose({ replica, batch, sequences, indexed }: Admitted): void {
-    const { isTransactional } = this.#request;
+  propose({ replica, batch, sequences, indexed, merger, mayWait }: Admitted): void {
+    const { isTransactional, acks } = this.#request;
     const { body, kafka } = this.#request.batch;
     const bodyFormat = kafka && BodyFormat.kafkaBatch;
     const proposal = { kind: EntryKind.records, batch, recordIndex: indexed?.recordIndex, isTransactional, bodyFormat, body };
@@ -279,17 +287,21 @@ class PendingProduce implements Expiring {
       indexed?.settled();
       this.#settle(outcome instanceof Error ? outcome : withDuplicates(outcome, indexed?.duplicates));
     };
-    const { acks } = this.#request;
+    const waits = (isWaiting: boolean): void => {
+      if (isWaiting) this.placedIn = merger.term;
+      if (begun !== undefined) begun.mayBeFollowed = isWaiting;
+    };
     const placed = ({ term, baseOffset }: Placed): void => {
       this.placedIn = term;
       indexed?.placed(baseOffset);
-      if (begun !== undefined) begun.isPlaced = true;
+      if (begun !== undefined) begun.mayBeFollowed = true;
       if (acks === "none") this.#answer(unconfirmed(term));
     };
-    if (acks === "leader") {
-      const onDisk = ({ baseOffset, term }: Placed): void => this.#answer(withDuplicates({ baseOffset, term, replicasOnDisk: 1 }, indexed?.duplicates));
-      replica.propose(proposal, settle, { placed, onDisk });
-    } else replica.propose(proposal, settle, { placed });
+    const onDisk = ({ baseOffset, term }: Placed): void => {
+      if (acks === "leader") this.#answer(withDuplicates({ baseOffset, term, replicasOnDisk: 1 }, indexed?.duplicates));
+    };
+    // A batch with acks=none must not wait for a disk.
+    merger.add({ proposal, waits, placed, onDisk, settle }, mayWait && acks !== "none");
     this.#options.queues.batchProposed(replica);
   }
 

@@ -14,7 +14,7 @@ import type { ReplicaRecord } from "../storage/replica-store.js";
 export interface Proposal {
   readonly kind: EntryKindCode;
   readonly batch?: RecordBatchHeader;
-  /** Requires feature level 3. */
+  /** Requires feature level 3, or 8 for a merged batch. */
   readonly recordIndex?: RecordIndex | undefined;
   /** Requires feature level 4. */
   readonly isTransactional?: boolean | undefined;

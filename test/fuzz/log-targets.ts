@@ -4,6 +4,7 @@ import { crc32 } from "../../src/base/crc32.js";
 import { decodeFrames, frameBytes, writeFrame } from "../../src/base/frame-codec.js";
 import { decodeGroupOffsetsEntry, encodeGroupOffsetsEntry } from "../../src/base/group-offsets-entry.js";
 import { nodeId, offset, replicaId, replicaSetId } from "../../src/base/ids.js";
+import { decodeMergedIndex, encodeMergedIndex } from "../../src/base/merged-index.js";
 import { decodeProducersEntry, encodeProducersEntry } from "../../src/base/producers-entry.js";
 import { decodeTrimEntry, encodeTrimEntry } from "../../src/base/trim-entry.js";
 import { decodeFragments, type Fragment, FragmentTableWriter } from "../../src/broker/compaction/fragments.js";
@@ -104,6 +105,7 @@ function decodeCompactionStep(bytes: Buffer): unknown {
   return step.kind === "chunk" ? decodeFragments(step.table, step.bodies) : step;
 }
 
+const part = { producerId: 7, producerEpoch: 1, baseSequence: 3, recordCount: 2 };
 const passEnd = { kind: "end", cleanTo: 30, tombstonesTo: 9, hasTombstones: true, isPartial: false } as const;
 
 const entry = (name: string, parse: Target["parse"], valid: Buffer): Target => ({
@@ -122,6 +124,7 @@ export const logTargets: readonly Target[] = [
   entry("a producers entry", decodeProducersEntry, encodeProducersEntry({ nowMs: 5, forgotten: [1, 2] })),
   entry("an entry of group offsets", decodeGroupOffsetsEntry, encodeGroupOffsetsEntry({ nowMs: 5, changes: [commit, commit] })),
   entry("a record index", decodeJobIndex, encodeJobIndex({ occurrence: { scheduleId: 1, timeMs: 2 }, jobs: [job, { ...job, position: 1, jobId: "" }] })),
+  entry("the index of a merged batch", (bytes) => decodeMergedIndex(bytes, 4), encodeMergedIndex([part, part]).bytes),
   entry("the origins of a copy", (bytes) => readOrigins(new ByteReader(bytes)), encodeOrigins(["first", "second"])),
   entry("carried records", decodeCarriedRecords, encodeCarried({ from: 8, to: 20 }, carried)),
   entry("a chunk of compaction", decodeCompactionStep, encodedChunk()),

@@ -81,7 +81,8 @@ export class FakeReplica implements Replica {
       return;
     }
     const placed = { index: logIndex(this.log.lastIndex + 1), term: this.term, baseOffset: this.log.endOffset };
-    this.frames.push(version1Frame({ ...placed, kind: proposal.kind, batch: proposal.batch ?? NO_BATCH, body: proposal.body }));
+    const frame = version1Frame({ ...placed, kind: proposal.kind, batch: proposal.batch ?? NO_BATCH, body: proposal.body });
+    this.frames.push(proposal.recordIndex === undefined ? frame : { ...frame, version: 2, recordIndex: proposal.recordIndex });
     options.placed?.(placed);
     this.#waiting.push({ placed, done });
     this.#onDisk.push(() => options.onDisk?.(placed));
@@ -103,7 +104,7 @@ export class FakeReplica implements Replica {
   }
 
   commitAll(): void {
-    this.syncAll();
+    while (this.#onDisk.length > 0) this.syncAll();
     for (const frame of this.frames.slice(this.commitIndex)) this.machine.apply(frame);
     this.commitIndex = this.log.lastIndex;
     for (const frame of this.frames) if (frame.kind === EntryKind.trim) this.logStartOffset = decodeTrimEntry(frame.body);

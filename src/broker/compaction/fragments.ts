@@ -4,6 +4,7 @@
  * The table of a chunk describes its fragments in order (`queues/state/bytes.ts`). Offsets, times and terms are differences from the fragment
  * before, so that a fragment costs about 7 bytes, whereas the header of a frame has 128.
  */
+
 import { corruptEntry } from "../../base/corrupt-entry.js";
 import { crc32 } from "../../base/crc32.js";
 import { EntryKind } from "../../base/entry-kind.js";
@@ -11,6 +12,7 @@ import { BodyFormat, type Frame } from "../../base/frame.js";
 import { logIndex, offset, term } from "../../base/ids.js";
 import { KafkaCompression, kafkaCompressionOf } from "../../base/kafka-batch.js";
 import { limits } from "../../base/limits.js";
+import { jobIndexOf } from "../../base/merged-index.js";
 import { Compression, type CompressionCode } from "../../base/record-batch.js";
 import { ByteReader, ByteWriter } from "../queues/state/bytes.js";
 
@@ -49,7 +51,7 @@ export const fragmentOfFrame = ({ baseOffset, batch, term: termOf, acceptedTimeM
   uncompressedBytes: batch.uncompressedBytes,
   isHidden: false,
   isKafkaBatch: bodyFormat === BodyFormat.kafkaBatch,
-  recordIndex: recordIndex?.bytes,
+  recordIndex: jobIndexOf({ recordIndex }),
   body,
 });
 

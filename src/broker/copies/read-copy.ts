@@ -3,6 +3,7 @@ import { crc32 } from "../../base/crc32.js";
 import { QuireError } from "../../base/errors.js";
 import { endOffsetOf, type Frame } from "../../base/frame.js";
 import { offset } from "../../base/ids.js";
+import { jobIndexOf } from "../../base/merged-index.js";
 import type { Clock } from "../../base/ports.js";
 import { Compression } from "../../base/record-batch.js";
 import type { ClusterView } from "../../cluster/view.js";
@@ -92,7 +93,7 @@ export const copiedBatch = ({ baseOffset, batch, body, recordIndex }: Frame): Co
   priority: batch.priority,
   crc32: batch.crc32,
   records: body,
-  jobs: recordIndex?.bytes ?? NO_JOBS,
+  jobs: jobIndexOf({ recordIndex }) ?? NO_JOBS,
 });
 
 export interface RestOptions {
@@ -112,7 +113,8 @@ export async function restOf({ records: codec, clock }: RestOptions, frame: Fram
   // One record of a compressed batch can be larger than any batch.
   const isCompressed = frame.batch.compression !== Compression.none && plain.length > copyLimits.readBytes;
   const records = isCompressed ? await codec.gzip(plain) : plain;
-  const jobs = (frame.recordIndex === undefined ? [] : decodeJobIndex(frame.recordIndex.bytes).jobs)
+  const index = jobIndexOf(frame);
+  const jobs = (index === undefined ? [] : decodeJobIndex(index).jobs)
     .filter(({ position }) => position >= first && position < first + recordCount)
     .map((job) => ({ ...job, position: job.position - first }));
   return {

@@ -2,8 +2,8 @@ import { assert, assertSafeInteger } from "../../base/assert.js";
 import { BodyFormat } from "../../base/frame.js";
 import { type Offset, offset } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
+import { type BatchPart, partsOf } from "../../base/merged-index.js";
 import { decodeProducersEntry, type ProducersEntry } from "../../base/producers-entry.js";
-import type { RecordBatchHeader } from "../../base/record-batch.js";
 import { EntryKind, type Frame } from "../../replica/replica-ports.js";
 import type { ModuleState } from "../partition-module.js";
 import { kafkaSequenceAfter } from "./kafka-sequences.js";
@@ -62,9 +62,13 @@ export class ProducerTable implements ModuleState {
     return this.#producers;
   }
 
-  apply({ kind, batch, baseOffset, body, isTransactional, bodyFormat }: Frame): void {
-    if (kind === EntryKind.records) this.addBatch(batch, baseOffset, isTransactional && bodyFormat === BodyFormat.kafkaBatch);
-    else this.advanceTime(decodeProducersEntry(body));
+  apply(frame: Frame): void {
+    if (frame.kind !== EntryKind.records) return this.advanceTime(decodeProducersEntry(frame.body));
+    let { baseOffset } = frame;
+    for (const part of partsOf(frame)) {
+      if (part.producerId > 0) this.addBatch(part, baseOffset, frame.isTransactional && frame.bodyFormat === BodyFormat.kafkaBatch);
+      baseOffset = offset(baseOffset + part.recordCount);
+    }
   }
 
   /**
@@ -72,7 +76,7 @@ export class ProducerTable implements ModuleState {
    *
    * @param spansEpochs true for a Kafka transaction, which has an epoch of its own but continues the sequences of the previous one
    */
-  addBatch({ producerId, producerEpoch, baseSequence, recordCount }: RecordBatchHeader, baseOffset: Offset, spansEpochs = false): void {
+  addBatch({ producerId, producerEpoch, baseSequence, recordCount }: BatchPart, baseOffset: Offset, spansEpochs = false): void {
     const known = this.#producers.get(producerId);
     const written: WrittenBatch = { baseSequence, recordCount, baseOffset };
     const continues =

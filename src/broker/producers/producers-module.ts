@@ -1,3 +1,4 @@
+import { isMerged } from "../../base/merged-index.js";
 import { EntryKind } from "../../replica/replica-ports.js";
 import { housekeepingMs, type PartitionModule } from "../partition-module.js";
 import { ProducerTable } from "./producer-table.js";
@@ -30,7 +31,7 @@ import { SequenceCheck } from "./sequence-check.js";
  */
 export const producersModule: PartitionModule = {
   entryKinds: [EntryKind.producers],
-  isChangedBy: ({ batch }) => batch.producerId > 0,
+  isChangedBy: (frame) => frame.batch.producerId > 0 || isMerged(frame),
   section: { tag: 2, version: 1 },
   stateClass: ProducerTable,
   leadershipClass: SequenceCheck,

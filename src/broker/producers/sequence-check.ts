@@ -20,8 +20,8 @@ export interface PendingBatch {
   readonly epoch: number;
   readonly baseSequence: number;
   readonly recordCount: number;
-  /** Whether the batch already has its position in the log. */
-  isPlaced: boolean;
+  /** Whether the batch has its position in the log, or waits in the `BatchMerger`, which places no later batch if this one is refused. */
+  mayBeFollowed: boolean;
   /** Callbacks of retries that wait for the outcome of this batch. */
   readonly followers: ((outcome: Outcome) => void)[];
 }
@@ -83,7 +83,7 @@ export class SequenceCheck implements ModuleLeadership {
     if (batch.baseSequence > next) throw this.#gap(batch, next);
     if (batch.baseSequence < next) return this.#repeated(batch, written);
     // The previous batch was proposed in a callback of the replica, and has no position in the log yet. If that proposal failed, this batch would leave a gap.
-    if (pending?.isPlaced === false) throw this.#notYet(batch);
+    if (pending?.mayBeFollowed === false) throw this.#notYet(batch);
     return { kind: "next" };
   }
 
@@ -107,7 +107,7 @@ export class SequenceCheck implements ModuleLeadership {
     const last = current < firstEpoch ? undefined : (pending ?? known?.batches.at(-1));
     const next = last === undefined ? 0 : kafkaSequenceAfter(last);
     if (baseSequence !== next) return this.#repeatedInKafka(batch, firstEpoch, next);
-    if (pending?.isPlaced === false) throw this.#notYet(batch);
+    if (pending?.mayBeFollowed === false) throw this.#notYet(batch);
     return { kind: "next" };
   }
 
@@ -115,7 +115,7 @@ export class SequenceCheck implements ModuleLeadership {
   begin({ producerId, producerEpoch, baseSequence, recordCount }: RecordBatchHeader): PendingBatch {
     const isNew = this.#table.get(producerId) === undefined && !this.#isPending(producerId);
     if (isNew) this.#makeRoom();
-    const begun: PendingBatch = { producerId, epoch: producerEpoch, baseSequence, recordCount, isPlaced: false, followers: [] };
+    const begun: PendingBatch = { producerId, epoch: producerEpoch, baseSequence, recordCount, mayBeFollowed: false, followers: [] };
     const batches = this.#pending.get(producerId);
     if (batches === undefined) this.#pending.set(producerId, [begun]);
     else batches.push(begun);

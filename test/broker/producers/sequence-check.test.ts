@@ -66,7 +66,7 @@ class Partition {
   begin(batch: RecordBatchHeader): PendingBatch {
     assert.equal(this.leading.admit(batch).kind, "next");
     const pending = this.leading.begin(batch);
-    pending.isPlaced = true;
+    pending.mayBeFollowed = true;
     return pending;
   }
 
@@ -133,7 +133,7 @@ test("a failed proposal frees its sequence, and a proposed batch of a new epoch 
 
 test("no batch is admitted after one that has no place in the log yet", async () => {
   const partition = new Partition();
-  partition.begin(header(7, 0, 0)).isPlaced = false;
+  partition.begin(header(7, 0, 0)).mayBeFollowed = false;
   await refusal("NOT_READY", () => partition.leading.admit(header(7, 0, 1)));
 });
 

@@ -9,7 +9,7 @@ import { entry } from "./replica-set-script.js";
 const from = (index: number, epoch: number, baseSequence: number, count = 1): EntryFacts => ({
   ...entry(index, 1),
   endOffset: offset(index - 1 + count),
-  producer: { id: 7, epoch, baseSequence },
+  sequences: [{ producerId: 7, producerEpoch: epoch, baseSequence, recordCount: count }],
 });
 
 /** Returns the problem with the last of these entries. The others must have none. */

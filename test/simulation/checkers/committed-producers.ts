@@ -1,4 +1,4 @@
-import { EntryKind } from "../../../src/base/entry-kind.js";
+import type { BatchPart } from "../../../src/base/merged-index.js";
 import type { EntryFacts } from "./observations.js";
 
 interface Producer {
@@ -20,11 +20,12 @@ export class CommittedProducers {
     if (entry.index !== this.#index + 1) this.#producers.clear();
     this.#index = entry.index;
     for (const id of entry.forgets ?? []) this.#producers.delete(id);
-    const { producer } = entry;
-    if (entry.kind !== EntryKind.records || producer === undefined) return undefined;
-    const { id, epoch, baseSequence } = producer;
+    return entry.sequences?.map((part) => this.#addPart(part)).find((expected) => expected !== undefined);
+  }
+
+  #addPart({ producerId: id, producerEpoch: epoch, baseSequence, recordCount }: BatchPart): string | undefined {
     const known = this.#producers.get(id);
-    this.#producers.set(id, { epoch, next: baseSequence + (entry.endOffset - entry.baseOffset) });
+    this.#producers.set(id, { epoch, next: baseSequence + recordCount });
     if (known === undefined) return undefined;
     if (epoch < known.epoch) return `epoch ${known.epoch} of producer ${id}, or a later one`;
     const next = epoch === known.epoch ? known.next : 0;

@@ -2,6 +2,7 @@ import { crc32 } from "node:zlib";
 import { EntryKind } from "../../../src/base/entry-kind.js";
 import { endOffsetOf, type Frame } from "../../../src/base/frame.js";
 import { type Offset, offset } from "../../../src/base/ids.js";
+import { partsOf } from "../../../src/base/merged-index.js";
 import { decodeProducersEntry } from "../../../src/base/producers-entry.js";
 import { decodeTrimEntry } from "../../../src/base/trim-entry.js";
 import { decodeStep } from "../../../src/broker/compaction/pass-steps.js";
@@ -28,11 +29,11 @@ export function factsOf(frame: Frame): EntryFacts {
   digest = mixed(digest, priority);
   digest = mixed(digest, uncompressedBytes);
   digest = mixed(digest, body.length);
+  if (frame.recordIndex !== undefined) digest = mixed(digest, crc32(frame.recordIndex.bytes));
   const trimsBefore = droppableBefore(frame);
   const forgets = kind === EntryKind.producers ? decodeProducersEntry(body).forgotten : undefined;
-  const isOfProducer = producerId !== 0 && trimsBefore === undefined && forgets === undefined;
-  const producer = isOfProducer ? { id: producerId, epoch: producerEpoch, baseSequence } : undefined;
-  return { index, term: inTerm, kind, baseOffset, endOffset: endOffsetOf(frame), digest, bodyCrc32, trimsBefore, producer, forgets };
+  const sequences = kind === EntryKind.records ? partsOf(frame).filter((part) => part.producerId !== 0) : undefined;
+  return { index, term: inTerm, kind, baseOffset, endOffset: endOffsetOf(frame), digest, bodyCrc32, trimsBefore, sequences, forgets };
 }
 
 function droppableBefore({ kind, body }: Frame): Offset | undefined {

@@ -46,9 +46,9 @@ export class KnownEntries {
     // If the entry before is forgotten, only the entries themselves can be compared.
     const prefix = prefixBefore === undefined ? (known?.prefix ?? 0) : mixed(mixed(prefixBefore, entry.term), entry.digest);
     if (known !== undefined) return known.digest === entry.digest && known.prefix === prefix ? undefined : known;
-    const { index, term, kind, baseOffset, endOffset, digest, bodyCrc32, trimsBefore, producer, forgets } = entry;
+    const { index, term, kind, baseOffset, endOffset, digest, bodyCrc32, trimsBefore, sequences, forgets } = entry;
     const other = this.#entries.get(index);
-    this.#entries.set(index, { index, term, kind, baseOffset, endOffset, digest, bodyCrc32, trimsBefore, producer, forgets, prefix, other });
+    this.#entries.set(index, { index, term, kind, baseOffset, endOffset, digest, bodyCrc32, trimsBefore, sequences, forgets, prefix, other });
     return undefined;
   }
 

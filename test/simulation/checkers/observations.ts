@@ -1,6 +1,8 @@
 /** The input of `ReplicaSetChecker` as plain data, so that a simulation, real replicas or a test can provide it. */
+
 import type { EntryKindCode } from "../../../src/base/entry-kind.js";
 import type { LogIndex, Offset, ReplicaId, Term } from "../../../src/base/ids.js";
+import type { BatchPart } from "../../../src/base/merged-index.js";
 import type { Configuration, HardState, LogPosition, Role, TermRun } from "../../../src/consensus/types.js";
 
 export interface EntryFacts extends LogPosition {
@@ -14,8 +16,8 @@ export interface EntryFacts extends LogPosition {
   readonly bodyCrc32: number;
   /** For a trim or a chunk of compaction: once it is committed, the batches below this offset may be deleted. */
   readonly trimsBefore?: Offset | undefined;
-  /** For records with a sequence: their idempotent producer. */
-  readonly producer?: { readonly id: number; readonly epoch: number; readonly baseSequence: number } | undefined;
+  /** For records: the batches of idempotent producers that the entry contains. */
+  readonly sequences?: readonly BatchPart[] | undefined;
   /** For a `producers` entry: the ids of the producers that the partition forgets. */
   readonly forgets?: readonly number[] | undefined;
 }

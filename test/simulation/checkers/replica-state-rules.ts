@@ -110,7 +110,7 @@ export function checkMovedAway(record: ReplicaSetRecord): void {
 }
 
 const sequenceOf = (entry: EntryFacts): string =>
-  `entry ${show(entry)} with sequence ${entry.producer?.baseSequence} of producer ${entry.producer?.id}, epoch ${entry.producer?.epoch}`;
+  `entry ${show(entry)} with ${entry.sequences?.map((part) => `sequence ${part.baseSequence} of producer ${part.producerId}, epoch ${part.producerEpoch}`).join("; ")}`;
 
 /**
  * When an entry commits, W disks of each quorum set have it. The same event may have changed the configuration, so the

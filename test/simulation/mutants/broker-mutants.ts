@@ -3,7 +3,7 @@ import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 const mutant = mutantsOf("broker");
 
 export const brokerMutants: readonly Mutant[] = [
-  mutant("a batch is acknowledged when only the leader has it on disk", ["broker/produce.js", 'if (acks === "leader") {', "if (true) {"]),
+  mutant("a batch is acknowledged when only the leader has it on disk", ["broker/produce.js", 'if (acks === "leader")', "if (true)"]),
   mutant(
     "readers get uncommitted records",
     ["replica/replica.js", "return this.#runner.state.nextOffset;", "return this.log.endOffset;"],
@@ -40,5 +40,11 @@ export const brokerMutants: readonly Mutant[] = [
     'return { kind: "written", original: written };',
     'return { kind: "written", original: known.batches.at(-1) };',
   ]),
+  mutant("replicas ignore the producers of a merged batch", ["broker/producers/producers-module.js", "|| isMerged(frame)", ""]),
+  mutant("all parts of a merged batch get its first offset", ["broker/merge/batch-merger.js", "records += part.proposal.batch.recordCount;", ""]),
+  leftTo(
+    "test/broker/merge/batch-merger.test.ts",
+    mutant("waiting batches are proposed in a later term", ["broker/merge/batch-merger.js", "this.#replica.term !== this.term", "false"]),
+  ),
   mutant("a snapshot does not contain the producers", ["broker/producers/producer-table.js", "return this.size === 0 && this.#timeMs === 0;", "return true;"]),
 ];

@@ -15,8 +15,8 @@ test("the same seed gives the same trace, also in another process", async () => 
   assert.equal(first.violation, undefined);
   assert.equal(again.hash, first.hash);
   assert.equal(stdout.trim(), first.hash);
-  const { acknowledged, elections, handled } = first.tally;
-  assert.ok(acknowledged > 0 && elections > 0 && handled > 0, JSON.stringify(first.tally));
+  const { acknowledged, elections, handled, merged } = first.tally;
+  assert.ok(acknowledged > 0 && merged > 0 && elections > 0 && handled > 0, JSON.stringify(first.tally));
 });
 
 test("another seed gives another trace", async () => {

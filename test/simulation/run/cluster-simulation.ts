@@ -139,6 +139,7 @@ export class ClusterSimulation {
     tally.simulatedMs = world.nowMs;
     tally.elections = this.observer.elections;
     tally.movedReplicas = this.observer.movedReplicas;
+    tally.merged = this.observer.options.producers.mergedEntries;
     tally.handled = groups.observer.processedRecords;
     tally.commits = groups.observer.commits;
     this.queues?.observer.addTo(tally);

@@ -1,5 +1,6 @@
 import { EntryKind } from "../../../src/base/entry-kind.js";
-import type { ReplicaSetId } from "../../../src/base/ids.js";
+import { offset, type ReplicaSetId } from "../../../src/base/ids.js";
+import { isMerged, partsOf } from "../../../src/base/merged-index.js";
 import { decodeProducersEntry } from "../../../src/base/producers-entry.js";
 import type { PartitionState } from "../../../src/broker/partition-state.js";
 import { ProducerTable } from "../../../src/broker/producers/producer-table.js";
@@ -9,16 +10,22 @@ import type { PartitionNames } from "./partition-names.js";
 
 /**
  * Checks the idempotent producers that each replica of a partition knows: after it has restored a snapshot, and at each
- * `producers` entry.
+ * `producers` entry and merged batch.
  */
 export class ProducerObserver {
   readonly #applied = new Map<ReplicaSetId, AppliedProducers>();
+  readonly #merged = new Set<string>();
   readonly #names: PartitionNames;
   readonly #onViolation: (violation: Violation) => void;
 
   constructor(names: PartitionNames, onViolation: (violation: Violation) => void) {
     this.#names = names;
     this.#onViolation = onViolation;
+  }
+
+  /** The number of applied entries with a merged batch. */
+  get mergedEntries(): number {
+    return this.#merged.size;
   }
 
   observe(id: ReplicaSetId, machine: PartitionState): void {
@@ -46,14 +53,16 @@ export class ProducerObserver {
       const { index, kind } = frame;
       if (isRestored) check(index - 1);
       isRestored = false;
-      if (kind === EntryKind.records && frame.batch.producerId > 0) {
-        const { producerId, producerEpoch, baseSequence, recordCount } = frame.batch;
-        applied.addBatch(index, producerId, producerEpoch, { baseSequence, recordCount, baseOffset: frame.baseOffset });
+      let { baseOffset } = frame;
+      for (const { producerId, producerEpoch, baseSequence, recordCount } of kind === EntryKind.records ? partsOf(frame) : []) {
+        if (producerId > 0) applied.addBatch(index, producerId, producerEpoch, { baseSequence, recordCount, baseOffset });
+        baseOffset = offset(baseOffset + recordCount);
       }
+      if (isMerged(frame)) this.#merged.add(`${id}/${index}`);
       if (kind === EntryKind.producers) applied.forget(index, decodeProducersEntry(frame.body).forgotten);
       applied.applied(index);
       apply(frame);
-      if (kind === EntryKind.producers) check(index);
+      if (kind === EntryKind.producers || isMerged(frame)) check(index);
     };
   }
 

@@ -4,6 +4,8 @@ export interface Tally {
   simulatedMs: number;
   acknowledged: number;
   read: number;
+  /** The entries in which a leader has merged batches. */
+  merged: number;
   /** The records that consumer groups have processed, and their applied commits. */
   handled: number;
   commits: number;
@@ -35,6 +37,7 @@ export const emptyTally = (): Tally => ({
   simulatedMs: 0,
   acknowledged: 0,
   read: 0,
+  merged: 0,
   handled: 0,
   commits: 0,
   jobCalls: 0,

@@ -1,6 +1,7 @@
 import { assert } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
 import { endOffsetOf, type Frame } from "../../../base/frame.js";
+import { jobIndexOf } from "../../../base/merged-index.js";
 import type { RecordCodec, RecordLayout } from "../record-codec.js";
 import { type CarriedRecord, decodeCarriedRecords } from "../state/carried-entry.js";
 import { firstPosition } from "../state/first-position.js";
@@ -64,7 +65,8 @@ export class AppendedBatch implements JobBatch {
     this.#layout = records instanceof QuireError ? undefined : records.layout;
     this.#problem = records instanceof QuireError ? records.message : undefined;
     this.unsupported = records instanceof QuireError && records.reason === "UNSUPPORTED" ? records : undefined;
-    const jobs = frame.recordIndex === undefined ? [] : decodeJobIndex(frame.recordIndex.bytes).jobs;
+    const index = jobIndexOf(frame);
+    const jobs = index === undefined ? [] : decodeJobIndex(index).jobs;
     if (jobs.length > 0) {
       this.#jobs = new Array(recordCount);
       for (const job of jobs) this.#jobs[job.position] = job;

@@ -2,6 +2,7 @@ import { crc32 } from "node:zlib";
 import { DEAD_LETTER_HEADER } from "../../../../src/base/dead-letter-headers.js";
 import { EntryKind } from "../../../../src/base/entry-kind.js";
 import type { Frame } from "../../../../src/base/frame.js";
+import { jobIndexOf } from "../../../../src/base/merged-index.js";
 import type { PartitionState } from "../../../../src/broker/partition-state.js";
 import { queuesModule } from "../../../../src/broker/queues/queues-module.js";
 import { decodeCarriedRange } from "../../../../src/broker/queues/state/carried-entry.js";
@@ -76,7 +77,7 @@ export class PartitionObserver {
       isRestored = false;
       apply(frame);
       const state = queueStateOf(machine);
-      const isChange = frame.recordIndex !== undefined || kind === EntryKind.queueSteps || kind === EntryKind.carriedRecords;
+      const isChange = jobIndexOf(frame) !== undefined || kind === EntryKind.queueSteps || kind === EntryKind.carriedRecords;
       if (state !== undefined && isChange) this.#report(`at index ${index}`, this.#sameState.applied(index, state));
       if (index > this.#index) this.#committed(frame, machine, state);
     };
@@ -116,7 +117,8 @@ export class PartitionObserver {
 
   #addRecords({ baseOffset, recordIndex }: Frame, body: Buffer, proposedMs: number): void {
     const { sent, schedules, deadLetters } = this.#facts;
-    const { jobs = [], occurrence } = recordIndex === undefined ? {} : decodeJobIndex(recordIndex.bytes);
+    const jobIndex = jobIndexOf({ recordIndex });
+    const { jobs = [], occurrence } = jobIndex === undefined ? {} : decodeJobIndex(jobIndex);
     const schedule = schedules.get(occurrence?.scheduleId ?? 0);
     if (occurrence !== undefined && schedule !== undefined) this.#report(`offset ${baseOffset}`, this.#appended.occurred(occurrence, schedule));
     const cursor = new RecordsCursor(body);

@@ -1,4 +1,5 @@
 import type { ReplicaSetId } from "../../../../src/base/ids.js";
+import { jobIndexOf } from "../../../../src/base/merged-index.js";
 import type { PartitionState } from "../../../../src/broker/partition-state.js";
 import { decodeJobIndex } from "../../../../src/broker/queues/state/job-index.js";
 import type { JobVerdict } from "../../../../src/client/index.js";
@@ -86,7 +87,8 @@ export class QueueObserver implements QueueFacts {
     const apply = machine.apply.bind(machine);
     machine.apply = (frame) => {
       apply(frame);
-      const occurrence = frame.recordIndex && decodeJobIndex(frame.recordIndex.bytes).occurrence;
+      const jobIndex = jobIndexOf(frame);
+      const occurrence = jobIndex && decodeJobIndex(jobIndex).occurrence;
       if (occurrence !== undefined) this.#recordSend(partition, occurrence.timeMs);
     };
   }
