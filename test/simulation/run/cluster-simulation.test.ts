@@ -15,13 +15,19 @@ test("the same seed gives the same trace, also in another process", async () => 
   assert.equal(first.violation, undefined);
   assert.equal(again.hash, first.hash);
   assert.equal(stdout.trim(), first.hash);
-  const { acknowledged, elections, handled, merged } = first.tally;
-  assert.ok(acknowledged > 0 && merged > 0 && elections > 0 && handled > 0, JSON.stringify(first.tally));
+  const { acknowledged, elections, handled } = first.tally;
+  assert.ok(acknowledged > 0 && elections > 0 && handled > 0, JSON.stringify(first.tally));
 });
 
 test("another seed gives another trace", async () => {
   const [one, other] = [await new ClusterSimulation(RUN).run(), await new ClusterSimulation({ ...RUN, seed: 8 }).run()];
   assert.notEqual(one.hash, other.hash);
+});
+
+test("a run whose producers send bursts has merged batches", async () => {
+  const { violation, tally } = await new ClusterSimulation({ ...RUN, seed: 1, minutes: 0.2 }).run();
+  assert.equal(violation, undefined);
+  assert.ok(tally.merged > 0, JSON.stringify(tally));
 });
 
 test("a run with queue groups repeats too, and has repeated calls, dead letters and carried records", async () => {
