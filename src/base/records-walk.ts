@@ -8,6 +8,8 @@ export interface RecordsWalk {
 }
 
 const RECORDS_FIELD = 1;
+/** Nearly every tag is this one, for which no division is needed. */
+const RECORDS_TAG = RECORDS_FIELD * 8 + 2;
 
 /**
  * Reads only the top level of a serialized `Records` message (records.proto): the tag and the length of each record. Skips unknown fields, as protobuf
@@ -24,8 +26,8 @@ export function walkRecords(body: Uint8Array): RecordsWalk | undefined {
     const tag = varint(body, at);
     if (tag < 0) return undefined;
     at = end;
-    const wireType = tag % 8;
-    const field = Math.floor(tag / 8);
+    const wireType = tag === RECORDS_TAG ? 2 : tag % 8;
+    const field = tag === RECORDS_TAG ? RECORDS_FIELD : Math.floor(tag / 8);
     if (field === 0) return undefined;
     if (wireType === 2) {
       const length = varint(body, at);
@@ -60,6 +62,16 @@ let end = 0;
  * that large.
  */
 function varint(bytes: Uint8Array, at: number): number {
+  // Tags and the lengths of small records have one byte.
+  const first = bytes[at];
+  if (first !== undefined && first < 0x80) {
+    end = at + 1;
+    return first;
+  }
+  return longVarint(bytes, at);
+}
+
+function longVarint(bytes: Uint8Array, at: number): number {
   let value = 0;
   let scale = 1;
   for (let i = 0; i < 10; i++) {
