@@ -5,6 +5,7 @@ import { callUnary } from "../wire/call.js";
 import { EXPECTED_NODE, peerChannelOptions } from "../wire/channel-options.js";
 import type { Init } from "../wire/messages.js";
 import type { UnaryMethod } from "../wire/method.js";
+import { fetchService } from "../wire/services.js";
 import type { Channel, Dial } from "../wire/transport.js";
 
 export interface PeerCallOptions {
@@ -43,7 +44,8 @@ const UNANSWERED: ReadonlySet<string> = new Set(["BROKER_UNREACHABLE", "DEADLINE
 
 /**
  * Sends unary requests to other brokers, over one connection for each address. These connections are separate from
- * those of `PeerLink`, so that a large request does not delay votes and heartbeats.
+ * those of `PeerLink`, so that a large request does not delay votes and heartbeats. Fetches have a second connection, because large requests and large
+ * responses on one connection can block each other for ever.
  */
 export class PeerClient {
   readonly #dial: Dial;
@@ -66,7 +68,7 @@ export class PeerClient {
     request: Init<Request>,
     { timeoutMs, nodeId, ...options }: PeerCallOptions,
   ): Promise<Response> {
-    const connection = this.#connection(address, this.#verifiesNodes ? nodeId : undefined);
+    const connection = this.#connection(address, this.#verifiesNodes ? nodeId : undefined, method.path === fetchService.Fetch.path);
     const startedMs = this.#clock.monotonicMs();
     connection.calls += 1;
     let failure: string | undefined;
@@ -89,8 +91,8 @@ export class PeerClient {
     this.#connections.clear();
   }
 
-  #connection(address: string, nodeId: number | undefined): Connection {
-    const key = `${nodeId ?? ""}@${address}`;
+  #connection(address: string, nodeId: number | undefined, isForFetches: boolean): Connection {
+    const key = `${nodeId ?? ""}@${address}${isForFetches ? " fetches" : ""}`;
     const known = this.#connections.get(key);
     if (known !== undefined) return known;
     const connection = { key, channel: this.#dial(address, { ...peerChannelOptions, [EXPECTED_NODE]: nodeId }), calls: 0, endedMs: 0, answeredMs: 0 };

@@ -1,12 +1,14 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type * as grpc from "@grpc/grpc-js";
+import { MIB } from "../../src/base/limits.js";
 import { freePorts } from "../../src/cli/local/free-ports.js";
 import { PeerClient } from "../../src/links/peer-client.js";
 import { type ProbeResponse, peerService } from "../../src/links/peer-service.js";
 import { peerServerOptions } from "../../src/wire/channel-options.js";
 import { dial } from "../../src/wire/grpc-channel.js";
 import { GrpcServer } from "../../src/wire/grpc-server.js";
+import { fetchService, produceService } from "../../src/wire/services.js";
 import { FakeClock } from "../support/fake-clock.js";
 import { refusal } from "../support/refusals.js";
 import { listen, startProxy } from "./peer-harness.js";
@@ -42,6 +44,28 @@ test("requests to one address share a connection, which is closed after a minute
   clock.advance(120_000);
   assert.equal(clock.timers, 0, "no connection is open");
   await probe(proxy.address);
+  assert.equal(proxy.connections(), 2);
+});
+
+test("large appends and large fetches at the same time do not block each other", async (context) => {
+  const large = Buffer.alloc(2 * MIB);
+  const server = new GrpcServer(peerServerOptions);
+  server.addService(
+    { Append: produceService.Append, Fetch: fetchService.Fetch },
+    {
+      Append: (_call: unknown, done: grpc.sendUnaryData<object>) => done(null, {}),
+      Fetch: (_call: unknown, done: grpc.sendUnaryData<object>) => done(null, { batches: [{ body: large }] }),
+    },
+  );
+  context.after(() => server.forceShutdown());
+  const proxy = await startProxy(`127.0.0.1:${await listen(server, 0)}`);
+  context.after(() => proxy.close());
+  const { client } = createClient(context);
+  const options = { timeoutMs: 60_000 };
+  const fetches = Array.from({ length: 8 }, () => client.call(proxy.address, fetchService.Fetch, {}, options));
+  const appends = Array.from({ length: 8 }, () => client.call(proxy.address, produceService.Append, { records: [{ value: large }] }, options));
+  await Promise.all(appends);
+  for (const { batches } of await Promise.all(fetches)) assert.equal(batches[0]?.body.length, large.length);
   assert.equal(proxy.connections(), 2);
 });
 
