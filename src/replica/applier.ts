@@ -111,7 +111,7 @@ export class Applier {
     this.#isBusy = true;
     while (this.#mayApply && this.#appliedIndex < this.#target) {
       const from = indexPlus(this.#appliedIndex, 1);
-      const frames = this.#options.log.readCached(from, this.#target, CACHED_BYTES_MAX);
+      const frames = this.#options.log.readCached(from, this.#target, CACHED_BYTES_MAX, this.#options.machine.detail);
       if (frames === undefined) {
         this.#readThenPump(from);
         return;

@@ -73,7 +73,7 @@ export class Replicator {
     const next = indexPlus(effect.previous.index, 1);
     // If the next entry is in memory, this follower has nearly caught up, and no longer waits behind followers that need reads from disk.
     const isCatchingUp = this.#inflightTo(effect.to) === budget.catchUp;
-    if (isCatchingUp && next > log.logStart.index && log.readCached(next, next, 1) !== undefined) this.#countIn(effect.to, budget.cached);
+    if (isCatchingUp && next > log.logStart.index && log.readCached(next, next, 1, "outline") !== undefined) this.#countIn(effect.to, budget.cached);
     this.#inflightTo(effect.to).whenRoom(effect.to.nodeId, () => this.#sendEntries(effect));
   }
 

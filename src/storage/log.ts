@@ -50,11 +50,11 @@ export interface Log {
 
   /**
    * Returns the frames in memory from `from` through `through` that fit into `bytesMax`, but at least the first. Returns undefined if `from` is not in memory,
-   * and an empty array if `from` is after `through` or after the last entry.
+   * and an empty array if `from` is after `through` or after the last entry. An outline saves copies; here, omitted bodies count towards `bytesMax`.
    *
    * @throws QuireError OFFSET_OUT_OF_RANGE if `from` was dropped
    */
-  readCached(from: LogIndex, through: LogIndex, bytesMax: number): Frame[] | undefined;
+  readCached(from: LogIndex, through: LogIndex, bytesMax: number, detail?: ReadDetail): Frame[] | undefined;
 
   /**
    * Reads frames from memory or disk, beginning with `from` and ending with `through` at the latest. Their size is at most `bytesMax`, unless the first frame

@@ -56,7 +56,7 @@ export class BatchTimes {
     const next = Math.max(offset, directory?.compactedTo ?? 0) as Offset;
     if (compacted !== undefined || next >= log.endOffset) return compacted;
     const index = await log.indexOfOffset(next);
-    const [frame] = log.readCached(index, index, 1) ?? (await log.read(index, index, 1, "outline"));
+    const [frame] = log.readCached(index, index, 1, "outline") ?? (await log.read(index, index, 1, "outline"));
     return frame && fragmentOfFrame(frame);
   }
 

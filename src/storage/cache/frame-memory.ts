@@ -3,8 +3,10 @@
  * still uses the frame.
  */
 import { assert } from "../../base/assert.js";
+import { EntryKind } from "../../base/entry-kind.js";
 import type { Frame } from "../../base/frame.js";
 import { type FrameHeader, frameOf, headerBytesOf, readFrameHeader } from "../../base/frame-codec.js";
+import type { ReadDetail } from "../log.js";
 
 export function headerAt(from: Buffer, at: number): FrameHeader {
   const header = readFrameHeader(from, at);
@@ -12,9 +14,12 @@ export function headerAt(from: Buffer, at: number): FrameHeader {
   return header;
 }
 
-export function copyOfFrameAt(from: Buffer, at: number): Frame {
+export function copyOfFrameAt(from: Buffer, at: number, detail: ReadDetail): Frame {
   const header = headerAt(from, at);
-  const content = Buffer.allocUnsafe(header.recordIndexBytes + header.bodyBytes);
-  from.copy(content, 0, at + headerBytesOf(header.version), at + header.bytes);
-  return frameOf(header, content);
+  const isOmitted = detail === "outline" && header.kind === EntryKind.records;
+  const content = Buffer.allocUnsafe(header.recordIndexBytes + (isOmitted ? 0 : header.bodyBytes));
+  const contentAt = at + headerBytesOf(header.version);
+  from.copy(content, 0, contentAt, contentAt + content.length);
+  const frame = frameOf(header, content);
+  return isOmitted ? { ...frame, omittedBytes: header.bodyBytes } : frame;
 }

@@ -2,6 +2,7 @@ import { assert } from "../../base/assert.js";
 import type { Frame } from "../../base/frame.js";
 import { type FrameHeader, frameBytes, writeFrame } from "../../base/frame-codec.js";
 import { KIB } from "../../base/limits.js";
+import type { ReadDetail } from "../log.js";
 import { copyOfFrameAt, headerAt } from "./frame-memory.js";
 
 const BLOCK_BYTES = 512 * KIB;
@@ -53,8 +54,8 @@ export class TailBlocks {
     return headerAt(this.#blockOf(position).memory, position % BLOCK_BYTES);
   }
 
-  frame(position: number): Frame {
-    return copyOfFrameAt(this.#blockOf(position).memory, position % BLOCK_BYTES);
+  frame(position: number, detail: ReadDetail = "whole"): Frame {
+    return copyOfFrameAt(this.#blockOf(position).memory, position % BLOCK_BYTES, detail);
   }
 
   /** Releases a frame, which must not be read again. */

@@ -1,6 +1,7 @@
 import { assert } from "../../base/assert.js";
 import type { Frame } from "../../base/frame.js";
 import { type FrameHeader, frameBytes, writeFrame } from "../../base/frame-codec.js";
+import type { ReadDetail } from "../log.js";
 import { copyOfFrameAt, headerAt } from "./frame-memory.js";
 
 /**
@@ -48,8 +49,8 @@ export class TailRing {
     return headerAt(this.#memoryOf(position), position % this.bytes);
   }
 
-  frame(position: number): Frame {
-    return copyOfFrameAt(this.#memoryOf(position), position % this.bytes);
+  frame(position: number, detail: ReadDetail = "whole"): Frame {
+    return copyOfFrameAt(this.#memoryOf(position), position % this.bytes, detail);
   }
 
   #memoryOf(position: number): Buffer {

@@ -2,6 +2,7 @@ import { assert } from "../../base/assert.js";
 import type { Frame } from "../../base/frame.js";
 import { type FrameHeader, frameBytes } from "../../base/frame-codec.js";
 import { indexPlus, type LogIndex, logIndex } from "../../base/ids.js";
+import type { ReadDetail } from "../log.js";
 import { IndexedQueue } from "./indexed-queue.js";
 import type { TailBlocks } from "./tail-blocks.js";
 import type { TailRing } from "./tail-ring.js";
@@ -96,14 +97,14 @@ export class TailWindow {
     this.#received.push(frame.index, frame);
   }
 
-  get(index: LogIndex): Frame | undefined {
+  get(index: LogIndex, detail: ReadDetail = "whole"): Frame | undefined {
     const received = this.#received.get(index);
     if (received !== undefined) return received;
     const unwritten = this.#unwritten.get(index);
-    if (unwritten !== undefined) return this.#blocks.frame(unwritten);
+    if (unwritten !== undefined) return this.#blocks.frame(unwritten, detail);
     const written = this.#written.get(index);
     if (written === undefined || !this.#ring.holds(written)) return undefined;
-    const frame = this.#ring.frame(written);
+    const frame = this.#ring.frame(written, detail);
     assert(frame.index === index, "a position in the ring belongs to one frame");
     return frame;
   }
@@ -120,14 +121,14 @@ export class TailWindow {
   }
 
   /** Returns the frames from `from` through `through` that fit into `bytesMax`, but at least one. Returns undefined if the first frame is not in memory. */
-  read(from: LogIndex, through: LogIndex, bytesMax: number): Frame[] | undefined {
-    const first = this.get(from);
+  read(from: LogIndex, through: LogIndex, bytesMax: number, detail: ReadDetail = "whole"): Frame[] | undefined {
+    const first = this.get(from, detail);
     if (first === undefined) return undefined;
     const found = [first];
-    let bytes = frameBytes(first);
+    let bytes = frameBytes(first) + (first.omittedBytes ?? 0);
     for (let index = indexPlus(from, 1); index <= through; index = indexPlus(index, 1)) {
       bytes += this.bytesOf(index) ?? Number.POSITIVE_INFINITY;
-      const frame = bytes > bytesMax ? undefined : this.get(index);
+      const frame = bytes > bytesMax ? undefined : this.get(index, detail);
       if (frame === undefined) break;
       found.push(frame);
     }

@@ -41,16 +41,16 @@ export class LogReads {
   }
 
   /** See `Log.readCached`. */
-  readCached(from: LogIndex, through: LogIndex, bytesMax: number): Frame[] | undefined {
+  readCached(from: LogIndex, through: LogIndex, bytesMax: number, detail: ReadDetail): Frame[] | undefined {
     const { state, window } = this.#options;
     this.#assertKept(from);
     const last = logIndex(Math.min(through, state.lastIndex));
-    return from > last ? [] : window.read(from, last, bytesMax);
+    return from > last ? [] : window.read(from, last, bytesMax, detail);
   }
 
   /** See `Log.read`. */
   async read(from: LogIndex, through: LogIndex, bytesMax: number, detail: ReadDetail): Promise<Frame[]> {
-    const cached = this.readCached(from, through, bytesMax);
+    const cached = this.readCached(from, through, bytesMax, detail);
     if (cached !== undefined) return cached;
     const { state, reader } = this.#options;
     return this.#repeated(async () => {

@@ -182,8 +182,8 @@ export class SegmentedLog implements Log {
     this.#writer.cut(from, removed);
   }
 
-  readCached(from: LogIndex, through: LogIndex, bytesMax: number): Frame[] | undefined {
-    return this.#reads.readCached(from, through, bytesMax);
+  readCached(from: LogIndex, through: LogIndex, bytesMax: number, detail: ReadDetail = "whole"): Frame[] | undefined {
+    return this.#reads.readCached(from, through, bytesMax, detail);
   }
 
   read(from: LogIndex, through: LogIndex, bytesMax: number, detail: ReadDetail = "whole"): Promise<Frame[]> {

@@ -32,6 +32,14 @@ test("the oldest frames leave the shared budget first, whichever log they belong
   assert.deepEqual([a.size, a.oldest, b.size], [0, undefined, 40]);
 });
 
+test("an outline of copied frames omits their bodies, which still count towards the limit", () => {
+  const window = new TailCache(40 * BYTES).window();
+  for (const frame of thousand(1, 30)) write(window, [frame]);
+  const outlines = thousand(1, 3).map((frame) => ({ ...frame, body: Buffer.alloc(0), omittedBytes: 1_000 }));
+  assert.deepEqual(window.read(at(1), at(30), 3 * BYTES, "outline"), outlines);
+  assert.deepEqual(window.read(at(1), at(30), 3 * BYTES), thousand(1, 3));
+});
+
 test("frames stay until they are written, whatever the budget, and may leave then", () => {
   const cache = new TailCache(0);
   const window = cache.window();
