@@ -2,7 +2,7 @@
 import { assert, unreachable } from "../base/assert.js";
 import { EntryKind } from "../base/entry-kind.js";
 import type { Frame } from "../base/frame.js";
-import { decodeFrames, frameBytes, writeFrame } from "../base/frame-codec.js";
+import { decodeFrames, headerBytesOf, writeFrameHeader } from "../base/frame-codec.js";
 import { type LogIndex, logIndex, type Offset, offset, replicaId, replicaSetId, type Term, term } from "../base/ids.js";
 import { decodeConfiguration, encodeConfiguration } from "../replica/configuration-codec.js";
 import type { Payload, ReplicaEnvelope, SnapshotMeta } from "../replica/replica-ports.js";
@@ -126,12 +126,14 @@ function writeAppend(sink: Sink, message: Append): void {
   writePosition(sink, AppendField.previous, message.previous);
   sink.integer(AppendField.commit, message.commit);
   sink.integer(AppendField.round, message.round);
-  let bytes = 0;
-  for (const entry of message.entries) bytes += frameBytes(frameOf(entry.payload));
-  sink.region(AppendField.frames, bytes, (buffer, start) => {
-    let at = start;
-    for (const entry of message.entries) at = writeFrame(buffer, at, frameOf(entry.payload));
-  });
+  sink.begin(AppendField.frames);
+  for (const entry of message.entries) {
+    const frame = frameOf(entry.payload);
+    sink.contentOf(headerBytesOf(frame.version), writeFrameHeader, frame);
+    if (frame.recordIndex !== undefined) sink.content(frame.recordIndex.bytes);
+    sink.content(frame.body);
+  }
+  sink.end();
   sink.end();
 }
 

@@ -4,6 +4,7 @@ import { MIB } from "../base/limits.js";
 import type { Clock, Timer } from "../base/ports.js";
 import { openBidi } from "../wire/call.js";
 import { EXPECTED_NODE, peerChannelOptions } from "../wire/channel-options.js";
+import type { Serialized } from "../wire/message-parts.js";
 import { fromGrpcError } from "../wire/status.js";
 import type { Channel, Dial } from "../wire/transport.js";
 import { decodePeerMessage, encodePeerMessage, type Hello, PROTOCOL_VERSION } from "./peer-message-codec.js";
@@ -118,10 +119,11 @@ export class OutgoingStream {
     this.#events.onClosed(error);
   }
 
-  #write(message: Buffer, taken: () => void): void {
+  #write(message: Serialized, taken: () => void): void {
     if (this.#closed) return;
     this.#quietTicks = 0;
-    this.#call.write(message, () => {
+    // The serializer of this stream also takes parts.
+    this.#call.write(message as Uint8Array, () => {
       if (!this.#closed) taken();
     });
   }

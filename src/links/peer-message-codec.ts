@@ -10,8 +10,9 @@ import { replicaSetId, term } from "../base/ids.js";
 import { limits, MIB } from "../base/limits.js";
 import type { Leadership } from "../cluster/view.js";
 import type { ReplicaEnvelope } from "../replica/replica-ports.js";
+import type { Serialized } from "../wire/message-parts.js";
 import { MalformedError, ProtoReader } from "../wire/proto-reader.js";
-import { encode, type Sink } from "../wire/proto-writer.js";
+import { encode, encodeInParts, type Sink } from "../wire/proto-writer.js";
 import { bytesField, varintField } from "../wire/tags.js";
 import { frameOf, readEnvelope, type SnapshotPart, writeEnvelope } from "./envelope-codec.js";
 
@@ -116,6 +117,9 @@ const LeadershipField = { replicaSetId: varintField(1), term: varintField(2), le
 const BytesMin = { envelope: 6, leadership: 4 } as const;
 
 export const encodePeerMessage = (message: OutgoingMessage): Buffer => encode(writeMessage, message);
+
+/** Does not copy the bodies of large frames. */
+export const encodePeerMessageInParts = (message: OutgoingMessage): Serialized => encodeInParts(writeMessage, message);
 
 function writeMessage(sink: Sink, message: OutgoingMessage): void {
   if (message.hello !== undefined) {

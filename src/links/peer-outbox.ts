@@ -1,6 +1,7 @@
 import { MIB } from "../base/limits.js";
 import type { ReplicaEnvelope } from "../replica/replica-ports.js";
-import { encodePeerMessage, type LeadershipsMessage, type OutgoingMessage, type Parcel, parcelsOf } from "./peer-message-codec.js";
+import type { Serialized } from "../wire/message-parts.js";
+import { encodePeerMessageInParts, type LeadershipsMessage, type OutgoingMessage, type Parcel, parcelsOf } from "./peer-message-codec.js";
 
 /** The maximum total size of the parcels in one message. A larger parcel has a message of its own. */
 const MESSAGE_BYTES = MIB;
@@ -13,7 +14,7 @@ const IN_FLIGHT_BYTES_MAX = 2 * MIB;
 /**
  * Writes one message. Calls `taken` when the connection has accepted the message, which makes room for the next one.
  */
-export type WriteMessage = (message: Buffer, taken: () => void) => void;
+export type WriteMessage = (message: Serialized, taken: () => void) => void;
 
 type Status = Pick<OutgoingMessage, "diskRoom" | "wallMs">;
 
@@ -88,7 +89,7 @@ export class PeerOutbox {
       this.#status = undefined;
       const notes = this.#notes.length === 0 ? undefined : this.#notes.splice(0);
       this.#notesBytes = 0;
-      const message = encodePeerMessage({ parcels: this.#take(), notes, ...(leaderships && { leaderships }), ...status });
+      const message = encodePeerMessageInParts({ parcels: this.#take(), notes, ...(leaderships && { leaderships }), ...status });
       this.#inFlightBytes += message.length;
       this.#write(message, () => {
         this.#inFlightBytes -= message.length;

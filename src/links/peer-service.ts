@@ -4,6 +4,7 @@ import type { CompletenessReport } from "../cluster/completeness.js";
 import type { MoveReport } from "../cluster/moves/move-report.js";
 import type { BrokerReport, PartitionReport, PartitionsQuery } from "../statistics/broker-report.js";
 import type { HistoryQuery, SubjectValues } from "../statistics/history/history.js";
+import { type Serialized, serializerInParts } from "../wire/message-parts.js";
 import { type BidiMethod, service, type UnaryMethod } from "../wire/method.js";
 import { completenessReportCodec, completenessRequestCodec } from "./completeness-codec.js";
 
@@ -64,7 +65,7 @@ export type PeerService = {
   readonly ReportHistory: UnaryMethod<HistoryQuery, { readonly subjects: readonly SubjectValues[] }>;
 };
 
-const bytes = { encode: (message: Uint8Array): Buffer => message as Buffer, decode: (message: Buffer): Buffer => message };
+const bytes = { encode: serializerInParts((message: Uint8Array | Serialized) => message as Serialized), decode: (message: Buffer): Buffer => message };
 const stream = { request: bytes, response: bytes };
 
 export const peerService = service<PeerService>("quire.internal.v1.PeerService", {

@@ -1,8 +1,9 @@
 import { readBatch, readLeader, writeBatch, writeLeader } from "./batch-codec.js";
+import { serializerInParts } from "./message-parts.js";
 import type { FetchRequest, FetchResponse, Init, PartitionLeaderMessage, RecordBatch } from "./messages.js";
 import type { Codec } from "./method.js";
 import { ProtoReader } from "./proto-reader.js";
-import { encode, type Sink } from "./proto-writer.js";
+import { encode, encodeInParts, type Sink } from "./proto-writer.js";
 import { bytesField, varintField } from "./tags.js";
 
 const Request = {
@@ -58,7 +59,7 @@ function writeRequest(sink: Sink, request: Init<FetchRequest>): void {
 }
 
 export const fetchResponseCodec: Codec<FetchResponse> = {
-  encode: (response) => encode(writeResponse, response),
+  encode: serializerInParts((response) => encodeInParts(writeResponse, response)),
   decode(bytes) {
     const reader = new ProtoReader(bytes);
     const batches: RecordBatch[] = [];

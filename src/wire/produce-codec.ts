@@ -2,10 +2,11 @@ import type { Throttle } from "../base/access.js";
 import type { BatchJob, Duplicate } from "../base/job-options.js";
 import { readBatch, readLeader, readStatus, writeBatch, writeLeader, writeStatus } from "./batch-codec.js";
 import { readBatchJob, readDuplicate, writeBatchJob, writeDuplicate } from "./job-codec.js";
+import { serializerInParts } from "./message-parts.js";
 import type { Init, PartitionLeaderMessage, ProduceBatch, ProduceRequest, ProduceResponse, ProduceResult, RecordBatch, StatusMessage } from "./messages.js";
 import type { Codec } from "./method.js";
 import { ProtoReader } from "./proto-reader.js";
-import { encode, type Sink } from "./proto-writer.js";
+import { encode, encodeInParts, type Sink } from "./proto-writer.js";
 import { bytesField, varintField } from "./tags.js";
 import { readThrottle, writeThrottle } from "./throttle.js";
 
@@ -36,7 +37,7 @@ const Result = {
 const BytesMin = { batch: 11, job: 4, result: 6 } as const;
 
 export const produceRequestCodec: Codec<ProduceRequest> = {
-  encode: (request) => encode(writeRequest, request),
+  encode: serializerInParts((request) => encodeInParts(writeRequest, request)),
   decode(bytes) {
     const reader = new ProtoReader(bytes);
     const batches: ProduceBatch[] = [];

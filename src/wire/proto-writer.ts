@@ -1,12 +1,13 @@
 /**
  * Writes protobuf in two passes with the same layout function. The first pass measures the message, and the second fills a buffer of exactly that size. A large
- * message therefore needs only one allocation and one copy.
+ * message therefore needs only one allocation and at most one copy.
  *
  * Scalars with their default value are left out, as in proto3. The `always…` methods write such values too. They are for `optional` fields and for fields of a
  * `oneof`, whose presence has a meaning.
  */
 import { assert } from "../base/assert.js";
-import { allocateMessage } from "./framing.js";
+import { allocateMessage, writePrefix } from "./framing.js";
+import { isWorthSharing, MessageParts, PREFIX_BYTES, type Serialized } from "./message-parts.js";
 
 export interface Sink {
   /** Writes an int32, int64, uint32, uint64 or enum, unless `value` is 0 or undefined. Any other value must be a safe integer. */
@@ -20,6 +21,10 @@ export interface Sink {
   alwaysBytes(tag: number, value: Uint8Array): void;
   /** Writes a bytes field of `length` bytes. `fill` writes the content into `buffer`, starting at the position `at`. */
   region(tag: number, length: number, fill: (buffer: Buffer, at: number) => void): void;
+  /** Writes bytes without a tag and a length, as content of the field that `begin` has opened. */
+  content(value: Uint8Array): void;
+  /** Like `content`, for `length` bytes that `write` derives from `value`. */
+  contentOf<Value>(length: number, write: (buffer: Buffer, at: number, value: Value) => void, value: Value): void;
   /** Begins a nested message, which the matching `end` completes. */
   begin(tag: number): void;
   end(): void;
@@ -31,9 +36,27 @@ export type Layout<Message> = (sink: Sink, message: Message) => void;
 export function encode<Message>(layout: Layout<Message>, message: Message): Buffer {
   const sizer = new Sizer();
   layout(sizer, message);
-  const writer = new Writer(allocateMessage(sizer.size), sizer.lengths);
+  return copied(layout, message, sizer);
+}
+
+/** Like `encode`, but does not copy large fields, which must therefore never change. */
+export function encodeInParts<Message>(layout: Layout<Message>, message: Message): Serialized {
+  const sizer = new Sizer();
+  layout(sizer, message);
+  if (sizer.sharedBytes === 0) return copied(layout, message, sizer);
+  const parts: Uint8Array[] = [];
+  const writer = new Writer(Buffer.allocUnsafe(PREFIX_BYTES + sizer.size - sizer.sharedBytes), sizer.lengths, parts);
+  writePrefix(writer.buffer, sizer.size);
+  writer.position = PREFIX_BYTES;
   layout(writer, message);
-  assert(writer.position === sizer.size, () => `both runs agree: ${sizer.size} bytes were measured, ${writer.position} written`);
+  writer.finish();
+  return new MessageParts(parts, sizer.size);
+}
+
+function copied<Message>(layout: Layout<Message>, message: Message, { size, lengths }: Sizer): Buffer {
+  const writer = new Writer(allocateMessage(size), lengths, undefined);
+  layout(writer, message);
+  writer.finish();
   return writer.buffer;
 }
 
@@ -54,6 +77,8 @@ export function varintSize(value: number): number {
 
 class Sizer implements Sink {
   size = 0;
+  /** The part of `size` that `encodeInParts` does not copy. */
+  sharedBytes = 0;
   /** The lengths of strings and nested messages, in the order in which the second pass writes them. */
   readonly lengths: number[] = [];
   readonly #open: { readonly slot: number; readonly start: number }[] = [];
@@ -91,7 +116,17 @@ class Sizer implements Sink {
   }
 
   alwaysBytes(tag: number, value: Uint8Array): void {
-    this.size += varintSize(tag) + varintSize(value.length) + value.length;
+    this.size += varintSize(tag) + varintSize(value.length);
+    this.content(value);
+  }
+
+  content(value: Uint8Array): void {
+    this.size += value.length;
+    if (isWorthSharing(value)) this.sharedBytes += value.length;
+  }
+
+  contentOf(length: number): void {
+    this.size += length;
   }
 
   region(tag: number, length: number): void {
@@ -118,10 +153,20 @@ class Writer implements Sink {
   position = 0;
   readonly #lengths: readonly number[];
   #nextLength = 0;
+  readonly #parts: Uint8Array[] | undefined;
+  /** The position in `buffer` at which the next part begins. */
+  #partAt = 0;
 
-  constructor(buffer: Buffer, lengths: readonly number[]) {
+  /** @param parts receives slices of `buffer` and the shared fields between them; undefined to copy all fields */
+  constructor(buffer: Buffer, lengths: readonly number[], parts: Uint8Array[] | undefined) {
     this.buffer = buffer;
     this.#lengths = lengths;
+    this.#parts = parts;
+  }
+
+  finish(): void {
+    assert(this.position === this.buffer.length, () => `both passes agree: ${this.buffer.length} bytes were measured, ${this.position} written`);
+    this.#endPart();
   }
 
   integer(tag: number, value: number | undefined): void {
@@ -160,8 +205,22 @@ class Writer implements Sink {
   alwaysBytes(tag: number, value: Uint8Array): void {
     this.#varint(tag);
     this.#varint(value.length);
+    this.content(value);
+  }
+
+  content(value: Uint8Array): void {
+    if (this.#parts !== undefined && isWorthSharing(value)) {
+      this.#endPart();
+      this.#parts.push(value);
+      return;
+    }
     this.buffer.set(value, this.position);
     this.position += value.length;
+  }
+
+  contentOf<Value>(length: number, write: (buffer: Buffer, at: number, value: Value) => void, value: Value): void {
+    write(this.buffer, this.position, value);
+    this.position += length;
   }
 
   region(tag: number, length: number, fill: (buffer: Buffer, at: number) => void): void {
@@ -177,6 +236,11 @@ class Writer implements Sink {
   }
 
   end(): void {}
+
+  #endPart(): void {
+    if (this.position > this.#partAt) this.#parts?.push(this.buffer.subarray(this.#partAt, this.position));
+    this.#partAt = this.position;
+  }
 
   #varint(value: number): void {
     this.position = writeVarint(this.buffer, this.position, value);

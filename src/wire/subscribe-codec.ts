@@ -1,5 +1,6 @@
 import type { Throttle } from "../base/access.js";
 import { readBatch, readLeader, readPosition, readStatus, writeBatch, writeLeader, writePosition, writeStatus } from "./batch-codec.js";
+import { serializerInParts } from "./message-parts.js";
 import type {
   Init,
   PartitionLeaderMessage,
@@ -15,7 +16,7 @@ import type {
 } from "./messages.js";
 import type { Codec } from "./method.js";
 import { ProtoReader } from "./proto-reader.js";
-import { encode, type Sink } from "./proto-writer.js";
+import { encode, encodeInParts, type Sink } from "./proto-writer.js";
 import { bytesField, varintField } from "./tags.js";
 import { readThrottle, writeThrottle } from "./throttle.js";
 
@@ -124,7 +125,7 @@ function readOneInteger(reader: ProtoReader, field: number): number {
 }
 
 export const subscribeResponseCodec: Codec<SubscribeResponse> = {
-  encode: (response) => encode(writeResponse, response),
+  encode: serializerInParts((response) => encodeInParts(writeResponse, response)),
   decode(bytes) {
     const reader = new ProtoReader(bytes);
     let response: SubscribeResponse = {};

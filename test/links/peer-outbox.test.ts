@@ -5,11 +5,12 @@ import { runInNewContext } from "node:vm";
 import { MIB } from "../../src/base/limits.js";
 import { decodePeerMessage } from "../../src/links/peer-message-codec.js";
 import { PeerOutbox } from "../../src/links/peer-outbox.js";
+import { joined } from "../../src/wire/message-parts.js";
 import { appendEnvelope, heartbeatEnvelope } from "./peer-arbitraries.js";
 
 function outbox(bytesMax = 8 * MIB) {
   const written: { readonly message: Buffer; readonly taken: () => void }[] = [];
-  return { written, box: new PeerOutbox(bytesMax, (message, taken) => written.push({ message, taken })) };
+  return { written, box: new PeerOutbox(bytesMax, (message, taken) => written.push({ message: joined(message), taken })) };
 }
 
 test("a thousand envelopes of one turn are sent in one message", () => {

@@ -34,8 +34,8 @@ function countSyncs(): void {
 }
 
 /**
- * Counts gRPC messages by wrapping the `write` method of HTTP/2 streams. grpc-js calls `write` once for each message, with a prefix of five bytes. Node does
- * not export the class of these streams, so this function gets the class from an instance.
+ * Counts gRPC messages by wrapping the `write` method of HTTP/2 streams. Only the last `write` of a message has a callback. Node does not export the class
+ * of these streams, so this function gets the class from an instance.
  */
 function countMessages(): void {
   const session = http2.connect("http://127.0.0.1", { createConnection: () => new PassThrough() });
@@ -46,9 +46,9 @@ function countMessages(): void {
   const original = http2Stream.write as (...args: unknown[]) => boolean;
   Object.assign(http2Stream, {
     write(this: Writable, ...args: unknown[]): boolean {
-      const [chunk] = args;
+      const [chunk, done] = args;
       if (chunk instanceof Uint8Array) {
-        counts.messages += 1;
+        if (done !== undefined) counts.messages += 1;
         counts.messageBytes += chunk.length;
       }
       return original.apply(this, args);
