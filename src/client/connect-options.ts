@@ -45,6 +45,11 @@ const NUMBERS = {
   bufferBytesMax: { value: 32 * MIB, min: MIB, max: 4096 * MIB },
   /** The maximum number of `send` calls that wait for room in the send buffer. Further calls are rejected with BUFFER_FULL. Default 10,000; 0 to 10,000,000. */
   sendsWaitingMax: { value: 10_000, min: 0, max: 10_000_000 },
+  /**
+   * The time in milliseconds that `sendAll` may add to each acknowledgement by sending faster than the brokers write. It takes values only as fast as this
+   * target allows. With 0, it fills the whole send buffer. `send` never waits for this target. Default 70; 0 to 60,000.
+   */
+  sendDelayTargetMs: { value: 70, min: 0, max: 60_000 },
   /** The pause in milliseconds before the first retry. It doubles with each retry, and half of it is random. Default 20; 1 to 60,000. */
   retryDelayMsMin: { value: 20, min: 1, max: 60_000 },
   /** The longest pause in milliseconds between retries, unless a broker asks for a longer one. Default 1,000; 1 to 60,000. */

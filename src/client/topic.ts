@@ -134,8 +134,9 @@ export class Topic<Value, Input = Value> {
   }
 
   /**
-   * Sends many records in order, as fast as the brokers accept them. Records wait while the send buffer is full, which limits the memory. `sendAll` is faster
-   * than `send`, because all records share one promise. After the first failure, the remaining values are not sent.
+   * Sends many records in order, as fast as the brokers accept them. Takes no further values while the send buffer is full, or while more records would
+   * only wait longer (`sendDelayTargetMs`). `sendAll` is faster than `send`, because all records share one promise. After the first failure, the remaining
+   * values are not sent.
    *
    * @throws QuireError the first failure. If a sent record was rejected, `sendAll` first waits for the outcomes of all sent records. `details.acknowledged` and
    * `details.notAcknowledged` then count the records.

@@ -34,11 +34,12 @@ const producing = {
   keys: countWithDefault(0, "Number of different keys. 0: no keys, and batches go to the partitions in turn"),
   "batch-bytes": text("Size at which the client sends a batch. Default: the client's default"),
   linger: text("How long a batch waits for more records, such as 5ms. Default: not at all"),
+  "delay-target": text("How much delay a client at full speed may add to each acknowledgement. 0ms: it fills its send buffer. Default: the client's default"),
   acks: { choices: ["quorum", "leader", "none"] as const, default: "quorum" as const, describe: "Replicas that acknowledge a record" },
   compression: compressionOption,
   producers: countWithDefault(1, "Number of clients that produce"),
   processes: countWithDefault(1, "Number of processes that run these clients"),
-  "under-way": countWithDefault(0, "Maximum number of unacknowledged sends of each client. 0: limited only by its send buffer"),
+  "under-way": countWithDefault(0, "Maximum number of unacknowledged sends of each client. 0: limited only by its window and send buffer"),
   rate: countWithDefault(0, "Records per second of all producers together. Latencies count from the time at which each record was due. 0: as many as possible"),
 } as const;
 

@@ -135,6 +135,7 @@ function clientSettings(args: ProducingArgs): ClientSettings {
     compression: args.compression,
     ...(args["batch-bytes"] === undefined ? {} : { batchBytes: parseSize("batch-bytes", args["batch-bytes"]) }),
     ...(args.linger === undefined ? {} : { lingerMs: parseTime("linger", args.linger) }),
+    ...(args["delay-target"] === undefined ? {} : { sendDelayTargetMs: parseTime("delay-target", args["delay-target"]) }),
   };
   resolveOptions({ brokers: ["checked:1"], ...settings });
   return settings;

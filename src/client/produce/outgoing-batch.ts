@@ -9,6 +9,7 @@ import { type BatchCompressor, COMPRESS_BYTES_MIN } from "../compression/batch-c
 import type { EncoderPool } from "./encoder-pool.js";
 import type { QueuedBatch } from "./partition-queue.js";
 import { jobSize } from "./record-size.js";
+import type { SendWindow, WindowEntry } from "./send-window.js";
 import type { BatchSequence } from "./sequence-counter.js";
 
 /** A record before it is encoded. Strings are written as UTF-8. An undefined `key` or `value` means that the record has no key or no value. */
@@ -63,6 +64,9 @@ export class OutgoingBatch implements QueuedBatch {
   lastError: QuireError | undefined;
   /** The options of the records for queue groups. Undefined if no record has any. */
   jobs: BatchJob[] | undefined;
+  /** The window in which the batch counts from its closing to its outcome, if any. */
+  window: SendWindow | undefined;
+  #windowEntry: WindowEntry | undefined;
   #bytes = 0;
   #records = 0;
   readonly #pool: EncoderPool;
@@ -125,8 +129,9 @@ export class OutgoingBatch implements QueuedBatch {
     return bytes;
   }
 
-  /** Starts to compress the batch if compression is on and the batch is large enough. */
+  /** Enters the window. Starts to compress the batch if compression is on and the batch is large enough. */
   close(): void {
+    this.#windowEntry = this.window?.enter(this.partition, this.#bytes);
     if (this.#compression === undefined || this.#bytes < COMPRESS_BYTES_MIN) return;
     const { compressor, onReady } = this.#compression;
     const plain = this.message();
@@ -148,7 +153,7 @@ export class OutgoingBatch implements QueuedBatch {
     // The encoder's buffer can be reused only when no stream needs its bytes. After a single attempt, the answer proves that they were sent. After several
     // attempts, an earlier stream may still hold them.
     if (this.attempts === 1) this.#giveBackEncoder();
-    if (!this.#settle()) return;
+    if (!this.#settle("acknowledged")) return;
     const originals = duplicates.length === 0 ? undefined : new Map(duplicates.map(({ position, originalOffset }) => [position, originalOffset]));
     for (const { completion, first, count } of this.#spans) {
       completion.acknowledged(this.partition, baseOffset < 0 ? -1 : baseOffset + first, count, originals?.get(first));
@@ -157,7 +162,7 @@ export class OutgoingBatch implements QueuedBatch {
   }
 
   reject(error: QuireError): void {
-    if (!this.#settle()) return;
+    if (!this.#settle("rejected")) return;
     for (const { completion, count } of this.#spans) completion.rejected(error, count);
     this.#notifySettled();
   }
@@ -182,9 +187,10 @@ export class OutgoingBatch implements QueuedBatch {
     this.#encoder = undefined;
   }
 
-  #settle(): boolean {
+  #settle(outcome: "acknowledged" | "rejected"): boolean {
     if (this.#isSettled) return false;
     this.#isSettled = true;
+    if (this.#windowEntry !== undefined) this.window?.leave(this.#windowEntry, outcome);
     return true;
   }
 

@@ -16,6 +16,7 @@ import { PartitionQueue } from "./partition-queue.js";
 import type { ProduceConnection } from "./produce-connection.js";
 import type { ProducerIdentity } from "./producer-identity.js";
 import type { SendBuffer } from "./send-buffer.js";
+import type { SendWindow } from "./send-window.js";
 import { type ProducerEpochs, SequenceCounter, withSequence } from "./sequence-counter.js";
 import { deadlineError, outcomeUnknownError, overtakenError } from "./write-errors.js";
 import { verdictOnWrite } from "./write-verdict.js";
@@ -69,6 +70,8 @@ export interface AppendOptions {
   readonly lingerMs: number;
   /** Whether to close the batch after this record, even if the batch is not full. True if further records without a key go to another partition. */
   readonly isLast: boolean;
+  /** The window of the topic. The batches of transactions have none. */
+  readonly window?: SendWindow | undefined;
 }
 
 /** The time that batches in flight wait for answers from a leader that has been replaced. After this time, their outcome counts as unknown. */
@@ -115,17 +118,20 @@ export class PartitionProducer {
   }
 
   /** Adds a record to the open batch, or to a new one. The caller must first check the size of the record and whether the send buffer has room. */
-  append(record: OutgoingRecord, completion: Completion, { sentMs, bytesAtMost, batchBytesMax, lingerMs, isLast }: AppendOptions): void {
+  append(record: OutgoingRecord, completion: Completion, { sentMs, bytesAtMost, batchBytesMax, lingerMs, isLast, window }: AppendOptions): void {
     const { options, buffer, onChange } = this.#parts;
     let batch = this.#queue.open;
     let hasChanged = false;
     if (batch === undefined || batch.bytes + bytesAtMost > batchBytesMax || sentMs + options.deliveryTimeoutMs * TIMEOUT_PART_MIN > batch.deadlineMs) {
+      if (batch !== undefined && window !== undefined) window.fullBatches += 1;
       batch = this.#begin(record, sentMs, lingerMs);
+      batch.window = window;
       hasChanged = true;
     }
     buffer.add(batch.add(record, completion));
     if (isLast || batch.bytes >= Math.min(options.batchBytes, batchBytesMax) || batch.records >= limits.batchRecords) {
       this.#queue.close();
+      if (window !== undefined) window.fullBatches += 1;
       hasChanged = true;
     }
     // One more record in an open batch does not change when the batch can be sent.

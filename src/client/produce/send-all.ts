@@ -7,6 +7,7 @@ import type { AddHeaders } from "../tracing/tracing.js";
 import type { Completion } from "./outgoing-batch.js";
 import { JOB_NAMES, type SendJobOptions } from "./send-job-options.js";
 import { type Headers, type Key, SEND_NAMES, writeRequest } from "./send-options.js";
+import type { SendWindow } from "./send-window.js";
 import type { TopicWriter, WriteRequest } from "./topic-writer.js";
 
 export interface SendAllOptions<Value> {
@@ -82,6 +83,7 @@ async function sendAsync<Value>(
   outcome: BulkCompletion,
 ): Promise<void> {
   const { signal } = options;
+  const pace = new Pace(writer.window, signal);
   for await (const value of values) {
     signal?.throwIfAborted();
     await room(writer, signal);
@@ -89,6 +91,7 @@ async function sendAsync<Value>(
     const request = bulkRequest(value, serializer, clock.wallMs(), options);
     outcome.add();
     writer.write(addHeaders?.(request) ?? request, outcome, clock.monotonicMs());
+    if (pace.mustWait()) await pace.wait();
   }
 }
 
@@ -103,6 +106,9 @@ async function sendSync<Value>(
   let records = 0;
   let wallMs = -1;
   let sentMs = 0;
+  const pace = new Pace(writer.window, signal);
+  // The window does not interrupt the records of the first turn. A program can rely on their being in the send buffer when it calls `send`, `flush` or `close`.
+  let isPaced = false;
   for (const value of values) {
     const isTurnOver = ++records % RECORDS_PER_TURN === 0;
     if (isTurnOver) await new Promise<void>((resolve) => clock.soon(resolve));
@@ -110,12 +116,48 @@ async function sendSync<Value>(
     const mustWait = !writer.hasRoom;
     if (mustWait) await room(writer, signal);
     if (outcome.failure !== undefined) return;
-    const nowMs = mustWait || isTurnOver || records % RECORDS_PER_CLOCK_READ === 1 ? clock.wallMs() : wallMs;
+    // The first record can wait for the lookup of the topic, which `flush` also waits for.
+    isPaced ||= isTurnOver || (mustWait && records > 1);
+    const nowMs = mustWait || isTurnOver || wallMs < 0 || records % RECORDS_PER_CLOCK_READ === 1 ? clock.wallMs() : wallMs;
     if (nowMs !== wallMs) sentMs = clock.monotonicMs();
     wallMs = nowMs;
     const request = bulkRequest(value, serializer, nowMs, options);
     outcome.add();
     writer.write(addHeaders?.(request) ?? request, outcome, sentMs);
+    if (isPaced && pace.mustWait()) {
+      await pace.wait();
+      wallMs = -1;
+    }
+  }
+}
+
+/** Makes one call of `sendAll` wait for the window. After each wait, the call may fill a batch, so several calls take turns. */
+class Pace {
+  readonly #window: SendWindow | undefined;
+  readonly #signal: AbortSignal | undefined;
+  #fullBatches: number;
+
+  constructor(window: SendWindow | undefined, signal: AbortSignal | undefined) {
+    this.#window = window;
+    this.#signal = signal;
+    this.#fullBatches = window?.fullBatches ?? 0;
+  }
+
+  /** Whether the window is full, and a batch has become full since the last call or wait. */
+  mustWait(): boolean {
+    const window = this.#window;
+    if (window === undefined || window.fullBatches === this.#fullBatches) return false;
+    const hasJustWaited = this.#fullBatches < 0;
+    this.#fullBatches = window.fullBatches;
+    return !hasJustWaited && window.isFull;
+  }
+
+  async wait(): Promise<void> {
+    const window = this.#window;
+    if (window === undefined) return;
+    await (this.#signal === undefined ? window.room() : abortable(window.room(), this.#signal));
+    // Ignores the batches that other calls have filled since the window opened, up to this call's first record.
+    this.#fullBatches = -1;
   }
 }
 

@@ -16,6 +16,7 @@ import type { Producer } from "./producer.js";
 import { RECORD_ENVELOPE_BYTES, recordSize, recordSizeAtMost } from "./record-size.js";
 import { RouteLookups } from "./route-lookups.js";
 import type { WaitingSend } from "./send-buffer.js";
+import { SendWindow } from "./send-window.js";
 import { ValidationQueue } from "./validation-queue.js";
 
 export interface WriteRequest extends OutgoingRecord {
@@ -29,6 +30,8 @@ export interface WriteRequest extends OutgoingRecord {
 
 /** Writes the records of one topic: waits for room in the send buffer, checks the size of each record, and chooses its partition. */
 export class TopicWriter {
+  /** Undefined if `sendDelayTargetMs` is 0. */
+  readonly window: SendWindow | undefined;
   readonly #topic: string;
   readonly #options: ClientOptions;
   readonly #ports: ClientPorts;
@@ -48,6 +51,7 @@ export class TopicWriter {
     this.#ports = ports;
     this.#metadata = metadata;
     this.#producer = producer;
+    this.window = options.sendDelayTargetMs === 0 ? undefined : new SendWindow(options, ports.clock);
     this.#adaptiveLinger = new AdaptiveLinger(options.batchBytes);
     this.#partitioner = new Partitioner(ports.random, options.batchBytes, (partition) => this.#partitions[partition]?.size ?? 0);
     this.#lookups = new RouteLookups(topic, options, metadata, producer.buffer);
@@ -157,19 +161,20 @@ export class TopicWriter {
       return;
     }
     const { lingerMs } = this.#options;
+    const { window } = this;
     const partitions = route.partitions.length;
     const key = request.key ?? (request.job?.jobId ? Buffer.from(request.job.jobId) : undefined);
     if (partition === undefined && key === undefined) {
       // If the send buffer is empty, the program may wait for the acknowledgement of each record before it sends the next one. A batch that waits for more
       // records would then only lose time.
-      const adaptiveMs = this.#producer.buffer.bytes > 0 ? this.#adaptiveLinger.lingerMs(sentMs) : 0;
+      const adaptiveMs = this.#producer.buffer.bytes > 0 ? Math.max(this.#adaptiveLinger.lingerMs(sentMs), window?.lingerMs(sentMs) ?? 0) : 0;
       const chosen = this.#chooseAny(bytesAtMost, sentMs, partitions);
       const isLast = chosen !== this.#partitioner.sticky;
-      const options = { sentMs, bytesAtMost, batchBytesMax: batchBytesMaxOf(route), lingerMs: Math.max(lingerMs, adaptiveMs), isLast };
+      const options = { sentMs, bytesAtMost, batchBytesMax: batchBytesMaxOf(route), lingerMs: Math.max(lingerMs, adaptiveMs), isLast, window };
       this.#partition(chosen).append(request, completion, options);
     } else {
       const chosen = this.#partition(partition ?? this.#partitioner.choose(key, partitions));
-      chosen.append(request, completion, { sentMs, bytesAtMost, batchBytesMax: batchBytesMaxOf(route), lingerMs, isLast: false });
+      chosen.append(request, completion, { sentMs, bytesAtMost, batchBytesMax: batchBytesMaxOf(route), lingerMs, isLast: false, window });
     }
   }
 

@@ -10,6 +10,7 @@ const PRODUCING = {
   keys: 0,
   "batch-bytes": undefined,
   linger: undefined,
+  "delay-target": undefined,
   acks: "quorum" as const,
   compression: "none" as const,
   producers: 1,
@@ -37,7 +38,7 @@ test("shares are whole numbers that differ by at most 1 and add up to the total"
 });
 
 test("producers and their rate are spread over processes, at most one process for each producer", () => {
-  const jobs = produceJobs({ ...PRODUCING, producers: 5, processes: 3, rate: 1_000, "record-bytes": "1KiB", linger: "5ms" }, TARGET);
+  const jobs = produceJobs({ ...PRODUCING, producers: 5, processes: 3, rate: 1_000, "record-bytes": "1KiB", linger: "5ms", "delay-target": "0ms" }, TARGET);
   assert.deepEqual(
     jobs.map(({ producers, rate, recordBytes }) => [producers, rate, recordBytes]),
     [
@@ -46,7 +47,7 @@ test("producers and their rate are spread over processes, at most one process fo
       [1, 200, 1024],
     ],
   );
-  assert.deepEqual(jobs[0]?.client, { acks: "quorum", compression: "none", lingerMs: 5 });
+  assert.deepEqual(jobs[0]?.client, { acks: "quorum", compression: "none", lingerMs: 5, sendDelayTargetMs: 0 });
   assert.equal(produceJobs({ ...PRODUCING, processes: 9 }, TARGET).length, 1);
 });
 

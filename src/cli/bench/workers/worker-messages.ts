@@ -4,7 +4,10 @@ import type { AcksName, CompressionName, ConnectOptions } from "../../../client/
 import type { ClusterOptions } from "../../access/choose-cluster.js";
 
 /** Options of the clients. An absent option keeps the client's default. */
-export type ClientSettings = Pick<ConnectOptions, "batchBytes" | "lingerMs"> & { readonly acks?: AcksName; readonly compression?: CompressionName };
+export type ClientSettings = Pick<ConnectOptions, "batchBytes" | "lingerMs" | "sendDelayTargetMs"> & {
+  readonly acks?: AcksName;
+  readonly compression?: CompressionName;
+};
 
 export interface ProduceJob {
   readonly kind: "produce";

@@ -1,0 +1,136 @@
+import type { Clock, Timer } from "../../base/ports.js";
+import type { ClientOptions } from "../connect-options.js";
+import { WindowController } from "./window-controller.js";
+
+/** The smallest window, in batches: the brokers work on one while the next one is on its way. */
+const BATCHES_MIN = 2;
+/** A batch is overdue after this many times the expected delay. */
+const OVERDUE_DELAYS = 3;
+/** The fraction of the target for which a batch may wait for more records. */
+const LINGER_PART = 0.25;
+
+/** A batch's stay in the window. */
+export interface WindowEntry {
+  readonly partition: number;
+  readonly bytes: number;
+  readonly loadBytes: number;
+  readonly enteredMs: number;
+  /** Whether the partition has been stalled during the stay. The delay of such a batch says nothing about the other partitions. */
+  isStalled: boolean;
+}
+
+export type SendWindowOptions = Pick<ClientOptions, "sendDelayTargetMs" | "batchBytes" | "bufferBytesMax">;
+
+/**
+ * Counts the bytes of one topic's batches from their closing to their outcome, and tells `sendAll` when to take no further values. It never delays or refuses a
+ * record that the program has handed over, because the record would wait just as long in another place.
+ *
+ * A partition is stalled if one of its batches is overdue and a later batch has been acknowledged. Its batches do not count until it has an outcome again. An
+ * unavailable partition therefore stops the others only when it has filled the send buffer.
+ */
+export class SendWindow {
+  /**
+   * The number of batches that records have filled. `sendAll` waits only when it has changed. A wait at any other record would make batches smaller, which
+   * costs throughput, most of all with keys and many partitions.
+   */
+  fullBatches = 0;
+  readonly #clock: Clock;
+  readonly #controller: WindowController;
+  /** The entries that count, oldest first. */
+  readonly #entries = new Set<WindowEntry>();
+  readonly #stalledPartitions = new Set<number>();
+  #bytes = 0;
+  /** The latest time at which a batch has entered that is now acknowledged. */
+  #overtakerMs = Number.NEGATIVE_INFINITY;
+  #waiting: { readonly opened: Promise<void>; readonly open: () => void } | undefined;
+  #timer: Timer | undefined;
+  #openedMs = Number.NEGATIVE_INFINITY;
+  readonly #lingerMs: number;
+
+  constructor({ sendDelayTargetMs, batchBytes, bufferBytesMax }: SendWindowOptions, clock: Clock) {
+    this.#clock = clock;
+    this.#lingerMs = sendDelayTargetMs * LINGER_PART;
+    this.#controller = new WindowController({ targetMs: sendDelayTargetMs, bytesMin: BATCHES_MIN * batchBytes, bytesMax: bufferBytesMax });
+  }
+
+  /** Counts a batch that accepts no more records. */
+  enter(partition: number, bytes: number): WindowEntry {
+    const enteredMs = this.#clock.monotonicMs();
+    this.#findStalled(enteredMs);
+    const entry = { partition, bytes, loadBytes: this.#bytes + bytes, enteredMs, isStalled: this.#stalledPartitions.has(partition) };
+    if (entry.isStalled) return entry;
+    this.#bytes += bytes;
+    this.#entries.add(entry);
+    return entry;
+  }
+
+  leave(entry: WindowEntry, outcome: "acknowledged" | "rejected"): void {
+    const { bytes, loadBytes, enteredMs } = entry;
+    this.#drop(entry);
+    this.#stalledPartitions.delete(entry.partition);
+    if (outcome === "acknowledged" && !entry.isStalled) {
+      const nowMs = this.#clock.monotonicMs();
+      this.#overtakerMs = Math.max(this.#overtakerMs, enteredMs);
+      this.#controller.acknowledged({ bytes, loadBytes, delayMs: nowMs - enteredMs, remainingBytes: this.#bytes }, nowMs);
+    }
+    if (this.#bytes < this.#controller.refillBytes) this.#open();
+  }
+
+  get isFull(): boolean {
+    return this.#bytes >= this.#controller.bytes;
+  }
+
+  /**
+   * Returns how long a new batch should wait for more records. A small window leaves partitions idle, and they would send a part of a batch whenever `sendAll`
+   * yields to the event loop. The wait is 0 unless `sendAll` has just waited for the window.
+   */
+  lingerMs(nowMs: number): number {
+    return nowMs - this.#openedMs < this.#controller.expectedDelayMs ? this.#lingerMs : 0;
+  }
+
+  /**
+   * Resolves at once if the window is not full, and otherwise when a part of it is free or its batches are overdue. The next batch then shows whether other
+   * partitions answer, like the tail loss probe of TCP (RFC 8985).
+   */
+  room(): Promise<void> {
+    if (!this.isFull) return Promise.resolve();
+    if (this.#waiting === undefined) {
+      let open = (): void => {};
+      const opened = new Promise<void>((resolve) => {
+        open = resolve;
+      });
+      this.#waiting = { opened, open };
+      this.#timer = this.#clock.after(OVERDUE_DELAYS * this.#controller.expectedDelayMs, () => this.#open());
+    }
+    return this.#waiting.opened;
+  }
+
+  #open(): void {
+    if (this.#waiting === undefined) return;
+    this.#openedMs = this.#clock.monotonicMs();
+    this.#timer?.cancel();
+    this.#waiting.open();
+    this.#waiting = undefined;
+  }
+
+  #findStalled(nowMs: number): void {
+    const overdueMs = nowMs - OVERDUE_DELAYS * this.#controller.expectedDelayMs;
+    for (const entry of this.#entries) {
+      if (entry.enteredMs > overdueMs || entry.enteredMs >= this.#overtakerMs) return;
+      this.#stall(entry.partition);
+    }
+  }
+
+  #stall(partition: number): void {
+    this.#stalledPartitions.add(partition);
+    for (const entry of this.#entries) {
+      if (entry.partition !== partition) continue;
+      entry.isStalled = true;
+      this.#drop(entry);
+    }
+  }
+
+  #drop(entry: WindowEntry): void {
+    if (this.#entries.delete(entry)) this.#bytes -= entry.bytes;
+  }
+}

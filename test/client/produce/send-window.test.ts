@@ -1,0 +1,51 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SendWindow } from "../../../src/client/produce/send-window.js";
+import { FakeClock } from "../../support/fake-clock.js";
+
+function fullWindow() {
+  const clock = new FakeClock();
+  const window = new SendWindow({ sendDelayTargetMs: 50, batchBytes: 100, bufferBytesMax: 1_000 }, clock);
+  const entry = window.enter(0, 5_000);
+  assert.equal(window.isFull, true);
+  return { clock, window, entry, rooms: Promise.all([window.room(), window.room()]) };
+}
+
+for (const outcome of ["acknowledged", "rejected"] as const) {
+  test(`all waits end when a batch that is larger than the window is ${outcome}, and no timer remains`, async () => {
+    const { clock, window, entry, rooms } = fullWindow();
+    window.leave(entry, outcome);
+    await rooms;
+    assert.equal(clock.timers, 0);
+  });
+}
+
+test("a wait ends when the batches are overdue, but the window stays full if no partition answers", async () => {
+  const { clock, window, rooms } = fullWindow();
+  clock.advance(149);
+  assert.equal(clock.timers, 1);
+  clock.advance(1);
+  await rooms;
+  window.enter(1, 100);
+  assert.equal(window.isFull, true);
+});
+
+test("batches linger only shortly after a wait for the window", () => {
+  const { clock, window, entry } = fullWindow();
+  assert.equal(window.lingerMs(clock.monotonicMs()), 0);
+  window.leave(entry, "acknowledged");
+  assert.equal(window.lingerMs(clock.monotonicMs() + 49), 12.5);
+  assert.equal(window.lingerMs(clock.monotonicMs() + 50), 0);
+});
+
+test("the batches of a partition that others have overtaken do not count until it has an outcome", () => {
+  const { clock, window, entry } = fullWindow();
+  clock.advance(1);
+  window.leave(window.enter(1, 100), "acknowledged");
+  clock.advance(149);
+  window.enter(0, 1_000);
+  assert.equal(window.isFull, false);
+  window.leave(entry, "acknowledged");
+  window.enter(0, 1_000);
+  assert.equal(window.isFull, true);
+});
