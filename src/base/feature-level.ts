@@ -11,7 +11,7 @@
  * | 5 | Users, tokens, access rules and quotas in the cluster metadata. |
  * | 6 | Moves of replicas, states and removal of brokers, other voters of the metadata, compaction, and appends at a given offset. |
  * | 7 | Kafka's record batches, groups and transactions, and the Kafka addresses of brokers. |
- * | 8 | Merged batches, whose record index names their producers. |
+ * | 8 | Merged batches, whose record index names their producers, and the machines of brokers. |
  */
 export const OLDEST_FEATURE_LEVEL = 1;
 export const NEWEST_FEATURE_LEVEL = 8;
@@ -29,6 +29,6 @@ export const OPERATIONS_LEVEL = 6;
 
 export const KAFKA_LEVEL = 7;
 
-export const MACHINES_LEVEL = 7;
+export const MACHINES_LEVEL = 8;
 
 export const MERGED_BATCHES_LEVEL = 8;
