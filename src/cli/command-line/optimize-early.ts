@@ -5,14 +5,21 @@ import v8 from "node:v8";
  * is a quarter of V8's default. In its first minutes, a broker with little load then needs a fifth less processor time.
  */
 const INTERRUPT_BUDGET = 16_000;
-/** From this version of V8 on (Node 22), the flag no longer exists, and functions are optimized early by default. */
-const V8_WITHOUT_FLAG = 12;
+/**
+ * The bytes of bytecode that V8 may inline into one function. With V8's default of 920, a busy broker needs a tenth more
+ * processor time and 15 MB more memory in its first minute, and is no faster afterwards.
+ */
+const INLINED_BYTES_MAX = 200;
+/** From this version of V8 on (Node 22), the first flag no longer exists, and a faster compiler optimizes functions early. */
+const V8_WITHOUT_FLAGS = 12;
 
-/** The flag for this version of V8, if it has one. */
-export const earlyOptimizationFlag: string | undefined =
-  Number.parseInt(process.versions.v8, 10) < V8_WITHOUT_FLAG ? `--interrupt-budget=${INTERRUPT_BUDGET}` : undefined;
+/** The flags for this version of V8. */
+export const earlyOptimizationFlags: readonly string[] =
+  Number.parseInt(process.versions.v8, 10) < V8_WITHOUT_FLAGS
+    ? [`--interrupt-budget=${INTERRUPT_BUDGET}`, `--max-inlined-bytecode-size-cumulative=${INLINED_BYTES_MAX}`]
+    : [];
 
-/** Lets V8 optimize functions earlier. The effect is smaller for functions that have already run. */
+/** Lets V8 optimize functions earlier and with less work. The effect is smaller for functions that have already run. */
 export function optimizeEarly(): void {
-  if (earlyOptimizationFlag !== undefined) v8.setFlagsFromString(earlyOptimizationFlag);
+  for (const flag of earlyOptimizationFlags) v8.setFlagsFromString(flag);
 }
