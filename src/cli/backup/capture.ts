@@ -5,11 +5,12 @@ import { systemClock } from "../../base/system-ports.js";
 import type { BackupCalls, BackupPartition, CapturedPartition, FinishedJobs, RawQueue } from "../../client/backup/backup-calls.js";
 import type { TopicDescription } from "../../client/index.js";
 import { forEachLimited } from "./for-each-limited.js";
-import { chainName, type QueueBackup } from "./manifest.js";
+import { captureKafkaOffsets, type KafkaOffsets } from "./kafka-offsets.js";
+import { chainName, type GroupOffset, type QueueBackup } from "./manifest.js";
 
 export interface CapturedTopic {
   readonly description: TopicDescription;
-  readonly partitions: readonly CapturedPartition[];
+  readonly partitions: readonly (CapturedPartition & { readonly kafkaGroups: readonly GroupOffset[] })[];
   readonly queues: readonly QueueBackup[];
 }
 
@@ -20,11 +21,13 @@ export interface Capture {
   readonly beganMs: number;
   /** The time for which commits have waited. */
   readonly pausedMs: number;
+  readonly warnings: readonly string[];
 }
 
 /** The longest pause of each attempt. The first is short, because commits wait this long if the backup dies. */
 const PAUSES_MS = [2_000, 5_000, backupLimits.pauseMsMax, backupLimits.pauseMsMax];
 const CALLS_AT_ONCE = 32;
+const EARLY_OFFSETS = "the offsets of Kafka's groups were read before the pause of commits, so transactional consumers may repeat records after a restore";
 
 const placesOf = ({ name, topicId, partitions }: Pick<TopicDescription, "name" | "topicId" | "partitions">): BackupPartition[] =>
   Array.from({ length: partitions }, (_, partition) => ({ topic: name, topicId, partition }));
@@ -33,11 +36,15 @@ const placesOf = ({ name, topicId, partitions }: Pick<TopicDescription, "name" |
 export async function capture(calls: BackupCalls, isWanted: (topic: string) => boolean): Promise<Capture> {
   const list = async (): Promise<TopicDescription[]> => (await calls.topics()).filter(({ name }) => isWanted(name));
   // The rehearsal finds the leaders and wakes idle partitions. No commit must wait for that, or for a partition that is unavailable.
-  let needsPause = hasTransactions((await calls.capture((await list()).flatMap(placesOf))).partitions);
-  for (const pauseMs of PAUSES_MS) {
+  const rehearsed = await list();
+  let needsPause = hasTransactions((await calls.capture(rehearsed.flatMap(placesOf))).partitions);
+  const early = needsPause ? await captureKafkaOffsets(calls, rehearsed) : undefined;
+  for (const [attempt, pauseMs] of PAUSES_MS.entries()) {
+    // Each of Kafka's groups takes a call, so many of them fit into no pause. Older offsets are better than no backup.
+    const kafka = attempt === PAUSES_MS.length - 1 ? early : undefined;
     const beganMs = systemClock.wallMs();
     const token = needsPause ? await calls.pauseCommits(pauseMs) : undefined;
-    const [outcome] = await Promise.allSettled([captureOnce(calls, list)]);
+    const [outcome] = await Promise.allSettled([captureOnce(calls, list, kafka)]);
     const isUndisturbed = token !== undefined && (await calls.resumeCommits(token));
     if (outcome.status === "rejected") throw outcome.reason;
     needsPause ||= hasTransactions(outcome.value.topics.flatMap(({ partitions }) => partitions));
@@ -49,10 +56,10 @@ export async function capture(calls: BackupCalls, isWanted: (topic: string) => b
 
 const hasTransactions = (partitions: readonly CapturedPartition[]): boolean => partitions.some((partition) => partition.hasTransactions);
 
-async function captureOnce(calls: BackupCalls, list: () => Promise<TopicDescription[]>): Promise<Pick<Capture, "topics" | "timeMs">> {
+async function captureOnce(calls: BackupCalls, list: () => Promise<TopicDescription[]>, early?: KafkaOffsets): Promise<Omit<Capture, "beganMs" | "pausedMs">> {
   const known = await list();
   const knownPlaces = known.flatMap(placesOf);
-  const [progress, queues] = await Promise.all([calls.capture(knownPlaces), captureQueues(calls, known)]);
+  const [progress, queues, kafka] = await Promise.all([calls.capture(knownPlaces), captureQueues(calls, known), early ?? captureKafkaOffsets(calls, known)]);
   const groups = new Map(knownPlaces.map(({ topicId, partition }, at) => [chainName(topicId, partition), progress.partitions[at]?.groups]));
   // A handler may have written to a topic or partition that is newer than the first list, such as the topic for the first dead letter.
   const topics = await list();
@@ -62,12 +69,16 @@ async function captureOnce(calls: BackupCalls, list: () => Promise<TopicDescript
   return {
     topics: topics.map((description) => ({
       description,
-      partitions: partitions
-        .splice(0, description.partitions)
-        .map((partition, at) => ({ ...partition, groups: groups.get(chainName(description.topicId, at)) ?? [] })),
+      partitions: partitions.splice(0, description.partitions).map((partition, at) => {
+        const chain = chainName(description.topicId, at);
+        // Kafka's clients may commit an offset beyond the end.
+        const kafkaGroups = (kafka.offsets.get(chain) ?? []).map(({ group, offset }) => ({ group, offset: Math.min(offset, partition.endOffset) }));
+        return { ...partition, groups: groups.get(chain) ?? [], kafkaGroups };
+      }),
       queues: queues.get(description.topicId) ?? [],
     })),
     timeMs: ends.timeMs || systemClock.wallMs(),
+    warnings: early !== undefined && early.offsets.size > 0 ? [...kafka.warnings, EARLY_OFFSETS] : kafka.warnings,
   };
 }
 

@@ -65,7 +65,7 @@ export async function createBackup(quire: Quire, destination: Destination, optio
     const manifest = { id, clusterId: quire.clusterId, timeMs: captured.timeMs, writtenBytes: run.writtenBytes, topics, access };
     checkLock();
     await destination.commit(manifest);
-    return { manifest, pausedMs: captured.pausedMs, warnings: [...run.warnings] };
+    return { manifest, pausedMs: captured.pausedMs, warnings: [...run.warnings, ...captured.warnings] };
   });
 }
 
@@ -155,9 +155,9 @@ class BackupRun implements CopyRun {
     await forEachLimited(copies.flat(), PARTITIONS_AT_ONCE, (copy) => copy.copyCarried());
     await forEachLimited(copies.flat(), PARTITIONS_AT_ONCE, async (copy) => void copied.set(copy, await copy.copyLog()));
     return {
-      topics: topics.map(({ description: { name, topicId, replicas, writeQuorum, readQuorum, settings, createdMs }, queues }, at) => ({
+      topics: topics.map(({ description: { name, topicId, replicas, writeQuorum, readQuorum, settings, createdMs }, queues, partitions }, at) => ({
         ...{ name, topicId, replicas, writeQuorum, readQuorum, settings, createdMs, queues },
-        partitions: (copies[at] ?? []).map((copy) => copied.get(copy) as PartitionBackup),
+        partitions: (copies[at] ?? []).map((copy, n) => ({ ...(copied.get(copy) as PartitionBackup), kafkaGroups: partitions[n]?.kafkaGroups ?? [] })),
         schedules: schedules.filter(({ topic }) => topic === name).map(scheduleBackup),
       })),
       // Retention only matters for unfinished jobs, which it carries out of the log.

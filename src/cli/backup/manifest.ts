@@ -35,6 +35,11 @@ export interface Chain {
   readonly fullBytes: number;
 }
 
+export interface GroupOffset {
+  readonly group: string;
+  readonly offset: number;
+}
+
 export interface PartitionBackup {
   readonly startOffset: number;
   readonly endOffset: number;
@@ -45,7 +50,9 @@ export interface PartitionBackup {
   readonly tail: readonly Chunk[];
   /** The records of open transactions. They are in `tail`, but do not belong to the backup. */
   readonly open: readonly Range[];
-  readonly groups: readonly { readonly group: string; readonly offset: number }[];
+  readonly groups: readonly GroupOffset[];
+  /** The offsets of Kafka's groups, at most `endOffset`. Their ids are any text. Absent in older backups. */
+  readonly kafkaGroups?: readonly GroupOffset[];
 }
 
 export interface QueueBackup extends Pick<RawQueue, "group" | "settings"> {

@@ -1,6 +1,7 @@
 /** The plan of a restore, for programs and for people. */
 import { formatBytes } from "../../base/format.js";
 import { paragraph, plural, table } from "../output/print.js";
+import { kafkaGroupsOf } from "./kafka-offsets.js";
 import { sumOf } from "./manifest.js";
 import { consumerGroupsOf, type RestorePlan } from "./restore-plan.js";
 import type { RestorePoint } from "./restore-point.js";
@@ -18,6 +19,7 @@ export const planFacts = ({ point, topics, access }: RestorePlan) => ({
     replicas: options.replicas,
     bytes,
     consumerGroups: consumerGroupsOf(source),
+    kafkaGroups: kafkaGroupsOf(source),
     queueGroups: source.queues.map(({ group }) => group),
     schedules: source.schedules.map((schedule) => schedule.name),
   })),
@@ -29,9 +31,9 @@ export const planFacts = ({ point, topics, access }: RestorePlan) => ({
 /** @param wantedMs the time that the user has asked for */
 export function planText(plan: RestorePlan, wantedMs: number | undefined): string {
   const { topics, users, rules, quotas } = planFacts(plan);
-  const rows = topics.map(({ name, from, action, partitions, replicas, bytes, consumerGroups, queueGroups, schedules }) => [
+  const rows = topics.map(({ name, from, action, partitions, replicas, bytes, consumerGroups, kafkaGroups, queueGroups, schedules }) => [
     name === from ? name : `${name} (was ${from})`,
-    ...[action, partitions, replicas, consumerGroups.length, queueGroups.length, schedules.length, formatBytes(bytes)],
+    ...[action, partitions, replicas, consumerGroups.length + kafkaGroups.length, queueGroups.length, schedules.length, formatBytes(bytes)],
   ]);
   const access = users + rules + quotas === 0 ? "" : `, with ${plural(users, "user")}, ${plural(rules, "rule")} and ${plural(quotas, "quota")}`;
   return [

@@ -1,10 +1,12 @@
 /** Decides what a restore does, and finds what would stop it, without changing anything. */
 import { QuireError } from "../../base/errors.js";
+import { KAFKA_LEVEL } from "../../base/feature-level.js";
 import { checkTopicName } from "../../base/names.js";
 import type { CreateTopicOptions, Quire, TopicDescription } from "../../client/index.js";
 import type { Destination } from "./destination.js";
 import { sha256 } from "./document.js";
 import { forEachLimited } from "./for-each-limited.js";
+import { kafkaGroupsOf, kafkaGroupText } from "./kafka-offsets.js";
 import { type AccessBackup, type Chunk, chainName, chunkKey, sumOf } from "./manifest.js";
 import { namePatterns } from "./name-patterns.js";
 import type { PartitionPoint, RestorePoint, TopicPoint } from "./restore-point.js";
@@ -15,7 +17,7 @@ export interface RestoreChoices {
   /** New names, by the names in the backup. */
   readonly renames: ReadonlyMap<string, string>;
   readonly replicasMax: number | undefined;
-  /** Whether to restore consumer groups, queue groups and schedules. */
+  /** Whether to restore consumer groups, including Kafka's, queue groups and schedules. */
   readonly groups: boolean;
   /** Whether to restore users, rules and quotas, which a restore of chosen topics never does. */
   readonly access: boolean;
@@ -47,7 +49,7 @@ export const chunksFrom = ({ carried, chunks, endOffset }: PartitionPoint, offse
 
 export const consumerGroupsOf = ({ partitions }: TopicPoint): string[] => [...new Set(partitions.flatMap(({ groups }) => groups.map(({ group }) => group)))];
 
-/** @throws QuireError TOPIC_NOT_FOUND, TOPIC_ALREADY_EXISTS, NOT_ENOUGH_BROKERS, GROUP_NOT_EMPTY, BACKUP_DAMAGED, INVALID_FIELD, INVALID_NAME */
+/** @throws QuireError TOPIC_NOT_FOUND, TOPIC_ALREADY_EXISTS, NOT_ENOUGH_BROKERS, GROUP_NOT_EMPTY, BACKUP_DAMAGED, INVALID_FIELD, INVALID_NAME, FEATURE_LEVEL_UNSUPPORTED */
 export async function planRestore(quire: Quire, destination: Destination, point: RestorePoint, choices: RestoreChoices): Promise<RestorePlan> {
   const sources = chooseTopics(point, choices);
   await checkChunks(destination, sources);
@@ -68,6 +70,7 @@ export async function planRestore(quire: Quire, destination: Destination, point:
     topics[at] = { name, source, action, options: { ...options, replicas: found?.replicas ?? options.replicas }, origin, bytes };
   });
   await checkGroups(quire, topics);
+  await checkKafkaGroups(quire, topics);
   return { point, topics, access: choices.access && choices.topics.length === 0 ? point.access : undefined };
 }
 
@@ -85,7 +88,12 @@ function chooseTopics({ topics }: RestorePoint, { topics: wanted, renames, group
     if (names.indexOf(to) !== names.lastIndexOf(to)) throw new QuireError("INVALID_FIELD", `--rename ${from}=${to}: two topics would have the name ${to}`);
   }
   if (groups) return chosen;
-  return chosen.map((topic) => ({ ...topic, queues: [], schedules: [], partitions: topic.partitions.map((partition) => ({ ...partition, groups: [] })) }));
+  return chosen.map((topic) => ({
+    ...topic,
+    queues: [],
+    schedules: [],
+    partitions: topic.partitions.map((partition) => ({ ...partition, groups: [], kafkaGroups: [] })),
+  }));
 }
 
 /** With fewer replicas, the quorums become majorities. */
@@ -151,4 +159,20 @@ async function checkGroups(quire: Quire, topics: readonly PlannedTopic[]): Promi
   const busy = wanted.size === 0 ? undefined : (await quire.groups().list()).find(({ name, members }) => members > 0 && wanted.has(name));
   if (busy === undefined) return;
   throw new QuireError("GROUP_NOT_EMPTY", `consumer group ${busy.name} has members, so its offsets cannot be restored; stop its consumers, or use --no-groups`);
+}
+
+async function checkKafkaGroups(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
+  if (topics.every(({ source }) => kafkaGroupsOf(source).length === 0)) return;
+  const calls = await quire.backupCalls();
+  if (calls.featureLevel < KAFKA_LEVEL) {
+    const problem = `the backup has Kafka's groups, which need feature level ${KAFKA_LEVEL}, and the cluster has level ${calls.featureLevel}`;
+    throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", `${problem}; run quire cluster upgrade, or use --no-groups`, { details: { featureLevel: KAFKA_LEVEL } });
+  }
+  const wanted = new Set(topics.filter(({ action }) => action !== "continue").flatMap(({ source }) => kafkaGroupsOf(source)));
+  const busy = (await calls.kafkaGroups()).find(({ name, members }) => members > 0 && wanted.has(name));
+  if (busy === undefined) return;
+  throw new QuireError(
+    "GROUP_NOT_EMPTY",
+    `${kafkaGroupText(busy.name)} has members, so its offsets cannot be restored; stop its consumers, or use --no-groups`,
+  );
 }

@@ -5,6 +5,7 @@ import type { CopyWriter } from "../../client/copy/copy-writer.js";
 import type { Quire } from "../../client/index.js";
 import type { Destination } from "./destination.js";
 import { forEachLimited } from "./for-each-limited.js";
+import { restoreKafkaOffsets } from "./kafka-offsets.js";
 import { chainName, type QueueBackup, sumOf } from "./manifest.js";
 import { restoreAccess } from "./restore-access.js";
 import { type RestoreRun, restorePartition } from "./restore-partition.js";
@@ -34,6 +35,7 @@ export async function runRestore(quire: Quire, destination: Destination, plan: R
     await forEachLimited(partitions, PARTITIONS_AT_ONCE, ([topic, at]) => topic.fill({ destination, point: plan.point, signal, advance }, at));
   }
   for (const topic of topics) await topic.setOffsets(signal);
+  await restoreKafkaOffsets(calls, plan.topics, signal);
   for (const topic of topics) await topic.startJobs(signal);
   return plan.access === undefined ? [] : await restoreAccess(quire.security, plan.access);
 }

@@ -1,8 +1,11 @@
+import { QuireError } from "../../base/errors.js";
 import { backupLimits, limits } from "../../base/limits.js";
 import type { QueueSettings } from "../../base/queue-settings.js";
 import type { BackupPartition, CapturedPartition, CaptureJobsResponse } from "../../wire/backup-messages.js";
 import type { ScheduleMessage } from "../../wire/queue-messages.js";
-import { adminService, backupService, queueService } from "../../wire/services.js";
+import { adminService, backupService, groupService, queueService } from "../../wire/services.js";
+import { fromStatus } from "../../wire/status.js";
+import { Groups } from "../admin/groups.js";
 import { type TopicDescription, topicDescription } from "../admin/topic-description.js";
 import { type StoredBatch, storedBatches } from "./chunk-codec.js";
 import { type BackupClient, LeaderCalls } from "./leader-calls.js";
@@ -23,6 +26,13 @@ export interface RawQueue {
 }
 
 /** @internal */
+export interface KafkaPosition {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
+/** @internal */
 export interface ExportedPage {
   readonly batches: readonly StoredBatch[];
   readonly nextOffset: number;
@@ -38,6 +48,10 @@ export class BackupCalls {
   constructor(client: BackupClient) {
     this.#client = client;
     this.#leaders = new LeaderCalls(client);
+  }
+
+  get featureLevel(): number {
+    return this.#client.metadata.cache.featureLevel;
   }
 
   /** Asks the controller first, because another broker may not know the newest topics and partitions yet. */
@@ -104,6 +118,46 @@ export class BackupCalls {
   async export(partition: BackupPartition, range: { readonly offset: number; readonly endOffset: number; readonly carried?: boolean }): Promise<ExportedPage> {
     const page = await this.#leaders.call(partition, backupService.ExportBatches, { partition, ...range });
     return { ...page, batches: storedBatches(page.batches) };
+  }
+
+  /** Empty below feature level 7. */
+  async kafkaGroups(): Promise<{ readonly name: string; readonly members: number }[]> {
+    const groups = [];
+    for (let pageToken = ""; ; ) {
+      const request = { kafka: true, pageToken, pageSize: limits.pageSize };
+      const page = await this.#leaders.repeat(() => this.#client.metadata.calls.call(groupService.ListGroups, request));
+      // A broker of an older release lists its own groups instead.
+      groups.push(...page.groups.filter(({ kafka }) => kafka !== null));
+      if (page.nextPageToken === "") return groups;
+      pageToken = page.nextPageToken;
+    }
+  }
+
+  /** Returns the committed offsets of a Kafka group in the wanted topics, without those that open transactions hold. Empty if the group does not exist. */
+  kafkaOffsets(group: string, isWanted: (topic: string) => boolean): Promise<KafkaPosition[]> {
+    const groups = new Groups(this.#client.metadata, this.#client.options.adminTimeoutMs);
+    return this.#leaders.repeat(async () => {
+      const { partitions } = await groups.describe(group, { kafka: true }).catch((thrown: unknown) => {
+        if (!(thrown instanceof QuireError && thrown.reason === "GROUP_NOT_FOUND")) throw thrown;
+        return { partitions: [] };
+      });
+      return partitions.flatMap(({ topic, partition, committed, error }) => {
+        if (!isWanted(topic)) return [];
+        // A partition with an error shows no offset, even if the group has one.
+        if (error !== undefined) throw error;
+        return committed === undefined ? [] : { topic, partition, offset: committed };
+      });
+    });
+  }
+
+  /** Makes one call for each topic. The group must have no members. */
+  async setKafkaOffsets(kafkaGroup: string, positions: readonly KafkaPosition[]): Promise<void> {
+    for (const topic of new Set(positions.map((position) => position.topic))) {
+      const own = positions.filter((position) => position.topic === topic);
+      const topics = [{ topic, partitions: own.map(({ partition }) => partition), offsets: own.map(({ offset }) => offset) }];
+      const { answers } = await this.#client.metadata.calls.call(groupService.ResetOffsets, { kafkaGroup, topics }, this.#adminLimits());
+      for (const { error } of answers) if (error !== null) throw fromStatus(error);
+    }
   }
 
   async queues(): Promise<RawQueue[]> {

@@ -1,0 +1,31 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { QuireError } from "../../../src/base/errors.js";
+import { BackupCalls } from "../../../src/client/backup/backup-calls.js";
+import type { BackupClient } from "../../../src/client/backup/leader-calls.js";
+import { toStatus } from "../../../src/wire/status.js";
+
+const answering = (response: object): BackupCalls =>
+  new BackupCalls({
+    options: { deliveryTimeoutMs: 0 },
+    ports: { clock: { monotonicMs: () => 0 } },
+    closing: new AbortController().signal,
+    metadata: { calls: { call: async () => ({ ...response, nextPageToken: "" }) } },
+  } as unknown as BackupClient);
+
+test("the groups that a broker below feature level 7 lists are not taken for Kafka's", async () => {
+  assert.deepEqual(await answering({ groups: [{ name: "billing", kafka: null }] }).kafkaGroups(), []);
+});
+
+test("a partition that does not answer is not taken for one without an offset, and matters only in a wanted topic", async () => {
+  const partitions = [
+    { topic: "orders", partition: 0, progress: { offset: 3, error: null } },
+    { topic: "down", partition: 0, progress: { error: toStatus(new QuireError("LEADER_UNKNOWN", "no leader")) } },
+  ];
+  const calls = answering({ summary: { kafka: null }, members: [], partitions });
+  assert.deepEqual(await calls.kafkaOffsets("billing", (topic) => topic === "orders"), [{ topic: "orders", partition: 0, offset: 3 }]);
+  await assert.rejects(
+    calls.kafkaOffsets("billing", () => true),
+    { reason: "LEADER_UNKNOWN" },
+  );
+});

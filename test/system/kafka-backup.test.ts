@@ -1,0 +1,168 @@
+/** The offsets of Kafka's groups in backups. Each test has topics and a destination of its own. */
+import assert from "node:assert/strict";
+import path from "node:path";
+import { after, before, test } from "node:test";
+import kafkajs from "kafkajs";
+import { createBackup } from "../../src/cli/backup/create-backup.js";
+import { Destination } from "../../src/cli/backup/destination.js";
+import { planRestore } from "../../src/cli/backup/restore-plan.js";
+import { pointAt, pointOf, type RestorePoint } from "../../src/cli/backup/restore-point.js";
+import { runRestore } from "../../src/cli/backup/run-restore.js";
+import type { Quire } from "../../src/client/index.js";
+import { ConsumerGroupHeartbeatClient } from "../../src/kafka/client/generated/consumer-group-heartbeat.js";
+import { FindCoordinatorClient } from "../../src/kafka/client/generated/find-coordinator.js";
+import { OffsetCommitClient } from "../../src/kafka/client/generated/offset-commit.js";
+import { OffsetFetchClient } from "../../src/kafka/client/generated/offset-fetch.js";
+import { MemoryStore } from "../cli/backup/memory-store.js";
+import { KafkaCluster } from "../support/kafka-cluster.js";
+import { runQuire } from "../support/run-quire.js";
+import { until, WAIT_MS_MAX } from "../support/until.js";
+
+const ODD_ID = 'Pay/"it"\n\u001b[31m é';
+const { signal } = new AbortController();
+let source: KafkaCluster;
+let target: KafkaCluster;
+
+before(async () => {
+  [source, target] = await Promise.all([KafkaCluster.start({ brokers: 1 }), KafkaCluster.start({ brokers: 1 })]);
+});
+after(() => Promise.all([source, target].map((cluster) => cluster[Symbol.asyncDispose]())));
+
+async function fill(name: string, records: number): Promise<void> {
+  const topic = source.quire.topic(name);
+  await topic.create();
+  await Promise.all(Array.from({ length: records }, (_, n) => topic.send(n)));
+}
+
+async function commit(groupId: string, name: string, committedOffset: number): Promise<void> {
+  using connection = await source.connect();
+  const request = { groupId, generationIdOrMemberEpoch: -1, topics: [{ name, partitions: [{ partitionIndex: 0, committedOffset }] }] };
+  await until(async () => {
+    await connection.send(FindCoordinatorClient, 4, { coordinatorKeys: [groupId] });
+    return (await connection.send(OffsetCommitClient, 9, request)).topics[0]?.partitions[0]?.errorCode === 0;
+  }, "the offset is committed");
+}
+
+/** Returns the offset that a Kafka consumer gets from the target, or -1. */
+async function restoredOffset(groupId: string, name: string): Promise<number | undefined> {
+  using connection = await target.connect();
+  let offset: number | undefined;
+  await until(async () => {
+    await connection.send(FindCoordinatorClient, 4, { coordinatorKeys: [groupId] });
+    const { errorCode, topics } = await connection.send(OffsetFetchClient, 7, { groupId, topics: [{ name, partitionIndexes: [0] }] });
+    offset = topics[0]?.partitions[0]?.committedOffset;
+    return errorCode === 0;
+  }, "the coordinator answers");
+  return offset;
+}
+
+const backUp = async (destination: Destination, topic: string) =>
+  (await createBackup(source.quire, destination, { topics: [topic], full: false, signal })).manifest;
+
+function plan(destination: Destination, point: RestorePoint, prefix: string, { groups = true, into = target.quire } = {}) {
+  const renames = new Map(point.topics.map(({ name }) => [name, prefix + name]));
+  return planRestore(into, destination, point, { topics: [], renames, replicasMax: 1, groups, access: false });
+}
+
+async function restore(...args: Parameters<typeof plan>): Promise<void> {
+  await runRestore(target.quire, args[0], await plan(...args), { signal });
+}
+
+test("the command line restores the offsets of groups with any id under another topic name, within the records, and moves no group back", async () => {
+  await Promise.all([fill("shop", 10), fill("other", 1)]);
+  await source.quire.topic("shop").trim(0, 2);
+  const committed = [ODD_ID, "", "__proto__", "beyond", "trimmed"].map((group, at) => [group, [3, 4, 5, 99, 1][at] as number] as const);
+  for (const [group, offset] of committed) await commit(group, "shop", offset);
+  await commit(ODD_ID, "other", 1);
+  await source.quire.groups().reset("beyond", { topics: ["shop"], to: { offset: 6 } });
+  const folder = path.join(source.brokers.folder, "backups");
+  const quire = async ({ brokers }: KafkaCluster, ...args: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await runQuire([...args, folder, "--brokers", brokers.addresses.join()]);
+    assert.equal(code, 0, stderr);
+    return stdout;
+  };
+  await quire(source, "backup", "create", "--topic=sh*", "--json");
+  assert.match(await quire(target, "restore", "--rename=shop=store", "--yes"), /store \(was shop\) +create +1 +1 +6 /);
+  const offsets = () => Promise.all(committed.map(([group]) => restoredOffset(group, "store")));
+  assert.deepEqual(await offsets(), [3, 4, 5, 10, 2]);
+  assert.equal((await target.quire.groups().describe("beyond")).partitions[0]?.committed, 6);
+  await target.quire.groups().reset(ODD_ID, { topics: ["store"], to: { offset: 8 }, kafka: true });
+  await target.quire.groups().delete("trimmed", { kafka: true });
+  const { topics } = JSON.parse(await quire(target, "restore", "--rename=shop=store", "--json"));
+  assert.deepEqual(
+    [topics[0].kafkaGroups, await offsets()],
+    [
+      ["", ODD_ID, "__proto__", "beyond", "trimmed"],
+      [8, 4, 5, 10, 2],
+    ],
+  );
+});
+
+test("a backup has the offsets of a transaction together with its records, and neither while it is open", async (t) => {
+  await Promise.all([fill("copy.in", 5), fill("copy.out", 0)]);
+  await commit("copier", "copy.in", 1);
+  const retry = { initialRetryTime: 50, maxRetryTime: 300, retries: 400 };
+  const kafka = new kafkajs.Kafka({ brokers: source.addresses, connectionTimeout: WAIT_MS_MAX, retry, logLevel: kafkajs.logLevel.NOTHING });
+  const producer = kafka.producer({
+    transactionalId: "copier",
+    transactionTimeout: 600_000,
+    retry,
+    createPartitioner: kafkajs.Partitioners.DefaultPartitioner,
+  });
+  t.after(() => producer.disconnect());
+  await producer.connect();
+  const transaction = await producer.transaction();
+  await transaction.send({ topic: "copy.out", messages: [{ value: "1" }] });
+  await transaction.sendOffsets({ consumerGroupId: "copier", topics: [{ topic: "copy.in", partitions: [{ partition: 0, offset: "2" }] }] });
+  const destination = new Destination(new MemoryStore());
+  const restored = async (prefix: string) => {
+    await restore(destination, pointOf(await backUp(destination, "copy.*")), prefix);
+    const values: unknown[] = [];
+    for await (const { value } of target.quire.topic(`${prefix}copy.out`).read({ to: "latest" })) values.push(value);
+    return [await restoredOffset("copier", `${prefix}copy.in`), values];
+  };
+  assert.deepEqual(await restored("open."), [1, []]);
+  await transaction.commit();
+  assert.deepEqual(await restored("committed."), [2, [1]]);
+});
+
+test("a point in time has the offsets of the backup before, and a group that is newer begins at the first record", async () => {
+  await fill("time", 5);
+  await commit("old", "time", 2);
+  const destination = new Destination(new MemoryStore());
+  const earlier = await backUp(destination, "time");
+  await Promise.all(["old", "new"].map((group) => commit(group, "time", 5)));
+  const calls = await source.quire.backupCalls();
+  await until(async () => (await calls.capture([{ topic: "time", topicId: "", partition: 0 }])).timeMs > earlier.timeMs + 1, "the cluster time has passed");
+  await backUp(destination, "time");
+  await restore(destination, await pointAt(destination, earlier.timeMs + 1), "between.");
+  await restore(destination, await pointAt(destination, earlier.timeMs - 1), "first.");
+  const offsetsIn = (topic: string) => Promise.all(["old", "new"].map((group) => restoredOffset(group, topic)));
+  assert.deepEqual(
+    [await offsetsIn("between.time"), await offsetsIn("first.time")],
+    [
+      [2, 0],
+      [0, -1],
+    ],
+  );
+});
+
+test("a group with members and a cluster below level 7 stop the plan, unless groups are left out or the backup is too old to have them", async () => {
+  const groupId = `${ODD_ID} busy`;
+  await fill("busy", 1);
+  await commit(groupId, "busy", 1);
+  const destination = new Destination(new MemoryStore());
+  const manifest = await backUp(destination, "busy");
+  using connection = await target.connect();
+  const join = { groupId, memberId: "a", memberEpoch: 0, rebalanceTimeoutMs: 600_000, subscribedTopicNames: ["busy"], topicPartitions: [] };
+  await until(async () => {
+    await connection.send(FindCoordinatorClient, 4, { coordinatorKeys: [groupId] });
+    return (await connection.send(ConsumerGroupHeartbeatClient, 1, join)).errorCode === 0;
+  });
+  await assert.rejects(plan(destination, pointOf(manifest), ""), { reason: "GROUP_NOT_EMPTY", message: /^Kafka group "Pay\P{C}* busy" has members/u });
+  const older = { topics: async () => [], topic: () => ({ create: async () => {} }), backupCalls: async () => ({ featureLevel: 6 }) } as unknown as Quire;
+  await assert.rejects(plan(destination, pointOf(manifest), "", { into: older }), { reason: "FEATURE_LEVEL_UNSUPPORTED", message: /has level 6/ });
+  await restore(destination, pointOf(manifest), "bare.", { groups: false });
+  await restore(destination, pointOf(JSON.parse(JSON.stringify(manifest, (key, value) => (key === "kafkaGroups" ? undefined : value)))), "older.");
+  assert.deepEqual([await restoredOffset(groupId, "bare.busy"), await restoredOffset(groupId, "older.busy")], [-1, -1]);
+});
