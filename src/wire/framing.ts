@@ -89,10 +89,11 @@ function sendInPlaceFromServers(): void {
   const call = serverInterceptors.BaseServerInterceptingCall.prototype as unknown as ServerCall;
   const copy = call.serializeMessage;
   call.serializeMessage = function serializeMessage(this: ServerCall, value) {
-    const { handler } = this;
+    const { handler, stream } = this;
     const message = handler.serialize.inParts?.(value) ?? handler.serialize(value);
-    if (message instanceof MessageParts) acceptParts(this.stream);
-    return framed(message) ?? copy.call({ handler: { serialize: () => message } } as unknown as ServerCall, value);
+    if (message instanceof MessageParts) acceptParts(stream);
+    // Each bundle has a copy of this module, so `copy` can be another copy's method, which needs the stream for its own `MessageParts`.
+    return framed(message) ?? copy.call({ stream, handler: { serialize: () => message } } as unknown as ServerCall, value);
   };
 }
 

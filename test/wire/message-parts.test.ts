@@ -85,18 +85,29 @@ test("messages in parts and whole ones arrive in order in both directions, also 
   }
 });
 
-test("a connection that closes while parts wait ends the call on both sides", async (t) => {
-  const message = fieldsOf([MIB, MIB]);
-  let state = "new";
-  const { call, server } = await openStream(t, (served) => {
-    state = "open";
-    served.on("cancelled", () => (state = "ended"));
-    for (let count = 0; count < 40; count++) served.write(message);
+// With both senders at once, the connection can block so that neither side notices the end.
+for (const sender of ["client", "server"] as const) {
+  test(`a connection that closes while parts of the ${sender} wait ends the call on both sides`, async (t) => {
+    const message = fieldsOf([MIB, MIB]);
+    let state = "new";
+    const { call, server } = await openStream(t, (served) => {
+      state = "open";
+      served.on("cancelled", () => (state = "ended"));
+      if (sender === "server") for (let count = 0; count < 40; count++) served.write(message);
+    });
+    const failed = once(call, "error");
+    if (sender === "client") for (let count = 0; count < 40; count++) call.write(message);
+    await until(() => state === "open", "the server has the call");
+    server.forceShutdown();
+    await failed;
+    await until(() => state === "ended", "the server's call has ended");
   });
-  const failed = once(call, "error");
-  for (let count = 0; count < 40; count++) call.write(message);
-  await until(() => state === "open", "the server has the call");
-  server.forceShutdown();
-  await failed;
-  await until(() => state === "ended", "the server's call has ended");
+}
+
+test("a server sends parts after a bundle has loaded its own copy of these modules", async (t) => {
+  await import("../../src/client/client-bundle.js");
+  const message = fieldsOf([40 * KIB]);
+  const { call } = await openStream(t, (served) => served.write(message));
+  const [bytes] = await once(call, "data");
+  assert.ok(encode(layout, message).equals(bytes));
 });
