@@ -13,6 +13,8 @@ export const nodeIdAt = ({ nodeId }: Config, place: number): number => nodeId + 
 /** The name of the folder with the data of a further broker, and of the one with its certificate, as `quire certs issue` names it. */
 export const folderNameOf = (nodeId: number): string => `broker-${nodeId}`;
 
+export const isBrokerFolder = (name: string): boolean => /^broker-\d+$/.test(name);
+
 /** Returns the settings of all brokers of the machine. The first broker has the given ones. */
 export const machineBrokers = (config: Config): Config[] =>
   Array.from({ length: config.processes }, (_, place) => (place === 0 ? config : furtherBroker(config, place)));

@@ -10,6 +10,7 @@ import { readJournalEnds } from "../storage/journal/journal-ends.js";
 import { JournalList } from "../storage/journal/journal-list.js";
 import { recoverJournal } from "../storage/journal/recover-journal.js";
 import { logKeyOf } from "../storage/replica-store.js";
+import { moveAwayCommand } from "./check-folder.js";
 import { type DiskCopy, withDiskCopy } from "./disk-copy.js";
 import { type Finding, listed, ok, problem, refusal, shellWord, warning } from "./finding.js";
 import { type Copy, type FolderContents, readContents, replicaSetName } from "./folder-contents.js";
@@ -52,7 +53,7 @@ function lostFolder(message: string, { dataFolder }: Config): Finding {
     meaning: "The broker does not start, because it has lost its votes. With an empty folder, it gets its data from the other brokers.",
     remedy:
       "If the other brokers serve all partitions, move the folder away and start the broker. Otherwise keep the folder, and count this broker as lost: see docs/disasters.md.",
-    command: `mv ${shellWord(folder)} ${shellWord(`${folder}.broken`)}`,
+    command: moveAwayCommand(folder, "broken"),
   });
 }
 

@@ -1,10 +1,11 @@
 /** The checks of a data folder that are possible while its broker runs: identity, owner and modes, and the remains of earlier failures. */
-import type { Dirent } from "node:fs";
+import { type Dirent, readdirSync } from "node:fs";
 import { access, constants, readdir, stat } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { toQuireError } from "../base/errors.js";
 import { formatBytes, plural } from "../base/format.js";
 import { nodeId } from "../base/ids.js";
+import { isBrokerFolder } from "../config/machine-brokers.js";
 import type { Config } from "../config/settings.js";
 import { nodeFiles } from "../storage/disk/node-files.js";
 import { type Identity, readIdentity } from "../storage/identity.js";
@@ -28,11 +29,21 @@ interface Entry {
   readonly size: number;
 }
 
+/** The folder of a machine's first broker contains those of the further ones, which are checked by themselves. */
+const isOwn = (name: string): boolean => name !== "lost+found" && !isBrokerFolder(name);
+
+/** Returns the shell command that moves a broker's data to a folder beside its own. The data of further brokers stays, because they may be running. */
+export function moveAwayCommand(folder: string, suffix: string): string {
+  const [from, to] = [shellWord(folder), shellWord(`${folder}.${suffix}`)];
+  if (!readdirSync(folder).some(isBrokerFolder)) return `mv ${from} ${to}`;
+  return `mkdir -m 700 ${to} && find ${from}/ -mindepth 1 -maxdepth 1 ! -name 'broker-*' -exec mv {} ${to} \\;`;
+}
+
 export async function checkFolder(config: Config, isRunning: boolean): Promise<FolderCheck> {
   const folder = resolve(config.dataFolder);
   try {
     const names = await nodeFiles.list(folder);
-    if (names === undefined || names.every((name) => name === "lost+found")) return { findings: [await checkUnused(folder)], isReadable: false };
+    if (names === undefined || !names.some(isOwn)) return { findings: [await checkUnused(folder)], isReadable: false };
     const identity = await readIdentity(nodeFiles, folder, nodeId(config.nodeId));
     const entries = await entriesOf(folder);
     const findings = [checkIdentity(folder, identity, isRunning), ...checkOwner(folder, entries), ...checkRemains(folder, entries, isRunning)];
@@ -95,7 +106,7 @@ async function entriesOf(path: string, kind?: Dirent): Promise<Entry[]> {
     const { uid, mode, size } = await stat(path);
     const entries = [{ path, uid, mode, size }];
     if (kind?.isFile() === true) return entries;
-    const inside = (await readdir(path, { withFileTypes: true })).filter(({ name }) => name !== "lost+found");
+    const inside = (await readdir(path, { withFileTypes: true })).filter(({ name }) => isOwn(name));
     for (const each of inside) if (each.isFile() || each.isDirectory()) for (const entry of await entriesOf(join(path, each.name), each)) entries.push(entry);
     return entries;
   } catch (thrown) {

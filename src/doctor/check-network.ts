@@ -6,7 +6,8 @@ import type { ProbeAnswer } from "../cluster/formation/formation-types.js";
 import type { Config } from "../config/settings.js";
 import { freeAddress, kafkaAddresses } from "../node/addresses.js";
 import type { Identity } from "../storage/identity.js";
-import { type Finding, ok, problem, refusal, shellWord, warning } from "./finding.js";
+import { moveAwayCommand } from "./check-folder.js";
+import { type Finding, ok, problem, refusal, warning } from "./finding.js";
 import { type Probe, whyUnreachable, whyUnresolved } from "./probe-broker.js";
 
 export interface PeerAddress {
@@ -96,7 +97,7 @@ function judgeAnswer(peer: PeerAddress, { broker, clusterId, foundingRecord }: P
     return problem("network", `${name} has recovered the cluster without this data folder`, {
       meaning: "The folder can never rejoin, and the broker stops when it meets that cluster. The folder may contain records that the recovery lost.",
       remedy: "If this broker is a survivor of that recovery, run the same quire doctor recover here. Otherwise move the folder away, and start the broker.",
-      command: `mv ${shellWord(folder)} ${shellWord(`${folder}.lost`)}`,
+      command: moveAwayCommand(folder, "lost"),
     });
   }
   if (peer.nodeId !== undefined && broker.nodeId !== peer.nodeId) {

@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
+import { execSync } from "node:child_process";
 import fs from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
+import { askCluster } from "../../src/cli/doctor/ask-cluster.js";
 import { freePorts } from "../../src/cli/local/free-ports.js";
 import { checkFolder } from "../../src/doctor/check-folder.js";
 import { examine } from "../../src/doctor/examine.js";
@@ -12,7 +14,7 @@ import { encodeCheckedJson } from "../../src/storage/checked-json.js";
 import { makeCertificates } from "../support/certificates.js";
 import { pretendPlatform } from "../support/pretend-platform.js";
 import { folderDigest } from "./folder-digest.js";
-import { configOf, copyOfFolder, damage, LOGS, parent, segmentOf } from "./stopped-broker.js";
+import { configOf, copyOfFolder, damage, LOGS, parent, segmentOf, withBroker } from "./stopped-broker.js";
 
 /** Returns the warnings and problems, except those about the disk of this machine. Fails if the folder changes. */
 async function troubleOf(folder: string, flags: Readonly<Record<string, unknown>> = {}, isDeep = false): Promise<Finding[]> {
@@ -61,6 +63,39 @@ for (const [name, change, expected] of CASES) {
     assert.equal(findings.length, 1, textOf(findings));
   });
 }
+
+test("the folders of further brokers do not count as contents of the first one's", async () => {
+  const folder = copyOfFolder();
+  fs.mkdirSync(join(folder, "broker-1001", "logs", "1-2.damaged"), { recursive: true });
+  assert.deepEqual(await troubleOf(folder), []);
+  for (const name of fs.readdirSync(folder)) if (name !== "broker-1001") fs.rmSync(join(folder, name), { recursive: true });
+  assert.match(textOf(await troubleOf(folder)), /^warning folder: \S+ has no data \$ $/);
+});
+
+test("the command that moves a lost folder away leaves the folders of further brokers", { skip: process.platform === "win32" }, async () => {
+  const folder = copyOfFolder();
+  fs.mkdirSync(join(folder, "broker-1001"));
+  for (const name of ["db", "db-copy"]) fs.rmSync(join(folder, name, "CURRENT"));
+  const [finding] = await troubleOf(folder);
+  execSync(finding?.command ?? assert.fail("the doctor has a command"));
+  assert.deepEqual(fs.readdirSync(folder), ["broker-1001"]);
+  assert.ok(fs.existsSync(segmentOf(`${folder}.broken`, LOGS.orders)));
+});
+
+test("a further broker is asked with the profile of its machine's first broker, and with no other", async () => {
+  const folder = copyOfFolder();
+  const further = configOf(folder);
+  const first = { ...further, listen: "127.0.0.1:1" };
+  const answerWith = async (address: string): Promise<string> => {
+    const profile = `${folder}.yaml`;
+    fs.writeFileSync(profile, JSON.stringify({ brokers: [address], token: "secret", allowPlaintext: true }), { mode: 0o600 });
+    return textOf((await askCluster(further, { profile, timeout: "60s" }, first)).findings);
+  };
+  await withBroker(folder, async () => {
+    for (const { listen } of [first, further]) assert.doesNotMatch(await answerWith(listen), /does not report/);
+    assert.match(await answerWith("127.0.0.1:2"), /its credential is not sent/);
+  });
+});
 
 test("a folder that all users may write is reported, except on Windows, where every folder has that mode", async (context) => {
   const folder = copyOfFolder();

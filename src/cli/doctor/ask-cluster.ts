@@ -5,15 +5,24 @@ import type { Problem, Quire } from "../../client/index.js";
 import type { Config } from "../../config/settings.js";
 import type { ClusterReport } from "../../doctor/examine.js";
 import { type Finding, ok, problem, warning } from "../../doctor/finding.js";
-import { type ConnectionArgs, withQuire } from "../options/connection.js";
+import { isProfileFor } from "../access/choose-cluster.js";
+import { readProfile, splitAddresses } from "../access/profile.js";
+import { type ConnectionArgs, connectionOf, withConnection } from "../options/connection.js";
 import { printable } from "../output/fit-text.js";
 import { isComplete, missingInCluster } from "../status/incomplete-replicas.js";
 
-export async function askCluster({ advertise, listen, tls }: Config, args: ConnectionArgs): Promise<ClusterReport> {
+const addressOf = ({ advertise, listen }: Config): string => advertise || listen;
+
+/** @param first the first broker of the machine. A profile that names it also serves for the further brokers, whose addresses follow from its own */
+export async function askCluster(config: Config, args: ConnectionArgs, first: Config): Promise<ClusterReport> {
+  const { tls } = config;
   const usesTls = tls.certFile !== "" && tls.mode === "require";
-  const connection = { ...args, brokers: args.brokers ?? (advertise || listen), ...(usesTls && { "ca-file": args["ca-file"] ?? tls.caFile }) };
+  const asked = args.brokers ?? addressOf(config);
   try {
-    return await withQuire(connection, report);
+    const brokers = splitAddresses(asked);
+    const named = args.brokers === undefined && isProfileFor(await readProfile(args.profile), [addressOf(first)]) ? addressOf(first) : asked;
+    const { cluster, profile } = await connectionOf({ ...args, brokers: named, ...(usesTls && { "ca-file": args["ca-file"] ?? tls.caFile }) });
+    return await withConnection({ cluster: { ...cluster, brokers }, profile }, args.timeout, report);
   } catch (thrown) {
     const { status, message } = toQuireError(thrown);
     const summary = `the broker does not report on its cluster: ${message.split(/; |\n/)[0]}`;

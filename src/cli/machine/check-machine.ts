@@ -20,7 +20,7 @@ function abandonedBrokers(config: Config): string[] {
   const needed = Math.max(...places) + 1;
   return places.map((place) => {
     const nodeId = nodeIdAt(config, place);
-    return `processes is ${processes}, but ${folderAt(place)} has the data of broker ${nodeId}, which would not start; set processes to ${needed}. To run fewer brokers, then run \`quire broker remove ${nodeId}\`, and delete that folder when the command has finished`;
+    return `processes is ${processes}, but ${folderAt(place)} has the data of broker ${nodeId}, which would not start; set processes to ${needed}. To run fewer brokers, run \`quire broker remove ${nodeId}\` while that broker runs, and delete its folder once it is removed`;
   });
 }
 

@@ -5,14 +5,23 @@ import type { Logger } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
 import { machineBrokers } from "../../config/machine-brokers.js";
 import type { Config } from "../../config/settings.js";
+import { newBrokers } from "../../node/new-brokers.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { type Child, type ChildEvents, Supervisor } from "./supervisor.js";
 
 /** Runs the brokers of this machine as child processes until `stopRequested` resolves. @throws QuireError NOT_READY if none of them can start */
 export async function runMachine(config: Config, stopRequested: Promise<unknown>, logger: Logger): Promise<void> {
+  const newNodeIds = await newBrokers(config);
+  if (newNodeIds.length > 0) logger.info({ brokers: newNodeIds }, `these new brokers start when broker ${config.nodeId} serves`);
+  // A broker that advises to remove or empty its folder does not know what else is in it.
+  const onFolderAdvice = (nodeId: number): void => {
+    if (nodeId !== config.nodeId) return;
+    logger.warn({ broker: nodeId, folder: config.dataFolder }, "the data of the other brokers is in this broker's folder; if you empty it, keep broker-*");
+  };
   const supervisor = new Supervisor({
     nodeIds: machineBrokers(config).map(({ nodeId }) => nodeId),
-    start: (nodeId, events) => startChild(nodeId, events, logger.child({ broker: nodeId })),
+    newNodeIds,
+    start: (nodeId, events) => startChild(nodeId, { ...events, onFolderAdvice }, logger.child({ broker: nodeId })),
     onReady() {
       logger.info({ processes: config.processes }, "all brokers of this machine have started");
       if (process.connected) process.send?.({ kind: "ready" });
@@ -27,17 +36,23 @@ export async function runMachine(config: Config, stopRequested: Promise<unknown>
 }
 
 /** Repeats the command of this process for one broker. The broker stops when the channel to this process closes, so it also ends if this process is killed. */
-function startChild(nodeId: number, events: ChildEvents, logger: Logger): Child {
+function startChild(nodeId: number, events: ChildEvents & { readonly onFolderAdvice: (nodeId: number) => void }, logger: Logger): Child {
   const args = [...process.execArgv, ...process.argv.slice(1), "--only", String(nodeId)];
   // A broker writes its log itself, so that its last lines do not depend on this process.
   const child = spawn(process.execPath, args, { stdio: ["ignore", "inherit", "pipe", "ipc"] });
   logger.info({ pid: child.pid }, "started the process of a broker");
   child.on("message", ({ kind }: { readonly kind?: string }) => {
     if (kind === "ready") events.onReady();
-    if (kind === "removed") events.onRemoved();
+    if (kind !== "removed") return;
+    events.onFolderAdvice(nodeId);
+    events.onRemoved();
   });
   // Standard error has the reason of a failed start, and the last words of Node. Neither names the broker.
-  if (child.stderr) createInterface({ input: child.stderr }).on("line", (line) => logger.error({}, line.replace(/^quire: /, "")));
+  const onLine = (line: string): void => {
+    logger.error({}, line.replace(/^quire: /, ""));
+    if (/\b(empty|remove)\b.* folder\b/.test(line)) events.onFolderAdvice(nodeId);
+  };
+  if (child.stderr) createInterface({ input: child.stderr }).on("line", onLine);
   const ended = new Promise<Parameters<ChildEvents["onEnd"]>[0]>((resolve) => {
     child.once("exit", (code, signal) => resolve({ how: signal ?? `exit code ${code}`, isClean: code === ExitCode.ok }));
     child.on("error", ({ message }) => resolve({ how: message, isClean: false }));

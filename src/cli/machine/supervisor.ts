@@ -22,7 +22,13 @@ export interface Child {
 }
 
 export interface SupervisorOptions {
+  /** The first broker comes first. */
   readonly nodeIds: readonly number[];
+  /**
+   * The further brokers that belong to no cluster yet. They wait until the first broker serves, because they join whichever cluster answers at its address.
+   * The others cannot wait: the first broker may need their votes.
+   */
+  readonly newNodeIds: readonly number[];
   readonly start: (nodeId: number, events: ChildEvents) => Child;
   /** Called once, when each broker has served clients or was removed. */
   readonly onReady: () => void;
@@ -52,6 +58,8 @@ export class Supervisor {
   readonly #options: SupervisorOptions;
   readonly #slots: readonly Slot[];
   #end: (outcome: Outcome) => void = () => undefined;
+  /** The new brokers that have not started yet. */
+  readonly #waiting: Set<Slot>;
   #outcome: Outcome = "done";
   #isReady = false;
   /** Set from the beginning of the stop. */
@@ -64,13 +72,15 @@ export class Supervisor {
     });
     const idle = { child: undefined, restart: undefined, readyMs: undefined, hasServed: false, hasFailed: false, isRemoved: false };
     this.#slots = options.nodeIds.map((nodeId) => ({ ...idle, nodeId, restartMs: RESTART_MS_MIN }));
-    for (const slot of this.#slots) this.#start(slot);
+    this.#waiting = new Set(this.#slots.filter(({ nodeId }) => options.newNodeIds.includes(nodeId)));
+    for (const slot of this.#slots) if (!this.#waiting.has(slot)) this.#start(slot);
   }
 
   /** Stops all brokers at the same time, and kills those that take too long. Idempotent. */
   stop(): void {
     const { clock, logger } = this.#options;
     if (this.#killTimer !== undefined) return;
+    this.#waiting.clear();
     this.#killTimer = clock.after(STOP_TIMEOUT_MS, () => {
       for (const { nodeId, child } of this.#slots) {
         if (child !== undefined) logger.error({ broker: nodeId, afterMs: STOP_TIMEOUT_MS }, "the broker has not stopped in time, and is killed");
@@ -90,17 +100,21 @@ export class Supervisor {
       onReady: () => {
         slot.readyMs = this.#options.clock.monotonicMs();
         slot.hasServed = true;
-        this.#reportReady();
+        this.#onStarted(slot);
       },
       onRemoved: () => {
         slot.isRemoved = true;
-        this.#reportReady();
+        this.#onStarted(slot);
       },
       onEnd: (end) => this.#onEnd(slot, end),
     });
   }
 
-  #reportReady(): void {
+  #onStarted(slot: Slot): void {
+    if (slot === this.#slots[0]) {
+      for (const waiting of this.#waiting) this.#start(waiting);
+      this.#waiting.clear();
+    }
     if (this.#isReady || !this.#slots.every(({ hasServed, isRemoved }) => hasServed || isRemoved)) return;
     this.#isReady = true;
     this.#options.onReady();
@@ -116,7 +130,7 @@ export class Supervisor {
       if (this.#slots.every(({ isRemoved }) => isRemoved)) this.stop();
     } else {
       slot.hasFailed = true;
-      if (this.#slots.some(({ hasServed, hasFailed }) => hasServed || !hasFailed)) this.#restartLater(slot, how);
+      if (this.#slots.some((each) => each.hasServed || !(each.hasFailed || this.#waiting.has(each)))) this.#restartLater(slot, how);
       else this.#giveUp();
     }
   }

@@ -5,6 +5,8 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { checkMachine } from "../../../src/cli/machine/check-machine.js";
 import { resolve } from "../../../src/config/resolve.js";
+import { newBrokers } from "../../../src/node/new-brokers.js";
+import { encodeCheckedJson } from "../../../src/storage/checked-json.js";
 
 const check = (content: object): void => checkMachine(resolve({ file: { name: "quire.yaml", content } }).config);
 
@@ -30,4 +32,16 @@ test("a missing certificate of a further broker is refused with the command that
   const tls = { certFile: join(folder, "broker.crt"), keyFile: join(folder, "broker.key"), caFile: join(folder, "ca.crt") };
   check({ dataFolder: folder, tls, processes: 2 });
   assert.throws(() => check({ dataFolder: folder, tls, processes: 3, advertise: "big.example:9701" }), /quire certs issue --broker 2001 --host big.example/);
+});
+
+test("a further broker is new only if nothing in its folder can name a cluster", async (context) => {
+  const dataFolder = folderWith(context, 1001, "identity");
+  mkdirSync(join(dataFolder, "broker-2001", "db"), { recursive: true });
+  for (const identity of [{ nodeId: 3001, clusterId: "c" }, { nodeId: 4001 }]) {
+    const folder = join(dataFolder, `broker-${identity.nodeId}`);
+    mkdirSync(join(folder, "db"), { recursive: true });
+    writeFileSync(join(folder, "identity"), encodeCheckedJson({ formatVersion: 1, incarnation: "disk", ...identity }));
+  }
+  const { config } = resolve({ file: { name: "quire.yaml", content: { dataFolder, processes: 6 } } });
+  assert.deepEqual(await newBrokers(config), [4001, 5001]);
 });

@@ -8,12 +8,13 @@ const CRASH = { how: "SIGKILL", isClean: false };
 const CLEAN = { how: "exit code 0", isClean: true };
 
 /** Supervises the brokers 1 and 1001. `taken` returns what has happened since its last call. */
-function machine() {
+function machine(newNodeIds: readonly number[] = []) {
   const clock = new FakeClock();
   const log: string[] = [];
   const children = new Map<number, ChildEvents>();
   const supervisor = new Supervisor({
     nodeIds: [1, 1001],
+    newNodeIds,
     start(nodeId, events) {
       log.push(`start ${nodeId}`);
       children.set(nodeId, events);
@@ -81,4 +82,23 @@ test("the machine gives up only when none of its brokers could start", async () 
   child(1).onEnd(CLEAN);
   assert.equal(await supervisor.ended, "unstartable");
   assert.equal(clock.timers, 0);
+});
+
+test("a new broker starts once, when the first one serves or is removed", () => {
+  for (const event of ["onReady", "onRemoved"] as const) {
+    const { child, taken } = machine([1001]);
+    assert.deepEqual(taken(), ["start 1"]);
+    child(1)[event]();
+    child(1)[event]();
+    assert.deepEqual(taken(), ["start 1001"]);
+  }
+});
+
+test("a new broker does not start after a stop", async () => {
+  const { supervisor, child, taken } = machine([1001]);
+  supervisor.stop();
+  child(1).onReady();
+  child(1).onEnd(CLEAN);
+  assert.deepEqual(taken(), ["start 1", "stop 1"]);
+  assert.equal(await supervisor.ended, "done");
 });

@@ -49,6 +49,7 @@ test("the chart refuses wrong values, and names the remedy", { skip }, async () 
     ["founders=2", /founders/],
     ["tls.source=off", /source/],
     ["settings.nodeId=1", /settings.nodeId is set by the chart/],
+    ["settings.processes=2", /settings.processes does not work with the chart/],
     ["metrics.serviceMonitor=true", /set metrics.tokenSecret, or/],
     ["metrics.alerts=true", /alerts/],
   ];

@@ -126,6 +126,9 @@ securityContext:
 {{- range $name := list "nodeId" "dataFolder" "listen" "advertise" "peerListen" "peerAdvertise" "peers" "join" "rack" "tls" "security" -}}
 {{- if hasKey $.Values.settings $name }}{{ fail (printf "settings.%s is set by the chart; remove it" $name) }}{{ end -}}
 {{- end -}}
+{{- range $name := list "processes" "machine" -}}
+{{- if hasKey $.Values.settings $name }}{{ fail (printf "settings.%s does not work with the chart, which runs, certifies and removes one broker for each pod; remove it, and raise replicas for more brokers" $name) }}{{ end -}}
+{{- end -}}
 {{- if and .Values.metrics.serviceMonitor (include "quire.isSecure" .) (not .Values.metrics.open) (not .Values.metrics.tokenSecret) -}}
 {{- fail "metrics.serviceMonitor needs a login; set metrics.tokenSecret, or metrics.open=true" -}}
 {{- end -}}
