@@ -1,6 +1,8 @@
 /** Reads and writes copies of partitions through their leaders. */
 import type { CallContext } from "../base/call-context.js";
+import { toQuireError } from "../base/errors.js";
 import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../broker/copies/copies-port.js";
+import { findQueue } from "./queues/queue-groups.js";
 import type { Routing } from "./routing.js";
 
 export function readCopy({ dataPlane, forwarder }: Routing, request: CopyRead, context: CallContext): Promise<CopyReadResult> {
@@ -14,11 +16,15 @@ export function readCopy({ dataPlane, forwarder }: Routing, request: CopyRead, c
   });
 }
 
-export function writeCopy({ dataPlane, forwarder, forwardedBytes }: Routing, request: CopyWrite, context: CallContext): Promise<CopyWriteResult> {
+export function writeCopy(routing: Routing, request: CopyWrite, context: CallContext): Promise<CopyWriteResult> {
+  const { dataPlane, forwarder, forwardedBytes } = routing;
   return forwarder.run(context, {
     to: request,
     writes: true,
-    local: () => dataPlane.writeCopy(request, Math.max(1, context.remainingMs())),
+    local: async () => {
+      await learnGroups(routing, request, context);
+      return await dataPlane.writeCopy(request, Math.max(1, context.remainingMs()));
+    },
     remote: async (broker) => {
       const bytes = request.batches.reduce((sum, { records, jobs }) => sum + records.length + jobs.length, 0);
       forwardedBytes.take(bytes);
@@ -29,4 +35,13 @@ export function writeCopy({ dataPlane, forwarder, forwardedBytes }: Routing, req
       }
     },
   });
+}
+
+/** The leader ignores the position of a queue group that it does not know, so it first asks the controller for such groups. */
+async function learnGroups(routing: Routing, { topic, queuePositions }: CopyWrite, context: CallContext): Promise<void> {
+  for (const { group } of queuePositions) {
+    await findQueue(routing, topic, group, { ...context, forwarded: false }).catch((thrown: unknown) => {
+      if (toQuireError(thrown).reason !== "GROUP_NOT_FOUND") throw thrown;
+    });
+  }
 }

@@ -5,7 +5,9 @@ import type { ChildProcess } from "node:child_process";
 import { after, before, type TestContext, test } from "node:test";
 import type { MirrorReport } from "../../src/cli/mirror/mirror-report.js";
 import type { Quire } from "../../src/client/index.js";
-import { produceService, transactionService } from "../../src/wire/services.js";
+import { callUnary } from "../../src/wire/call.js";
+import { dial } from "../../src/wire/grpc-channel.js";
+import { copyService, produceService, queueService, transactionService } from "../../src/wire/services.js";
 import { type QuireResult, runQuire } from "../support/run-quire.js";
 import { callBroker, offsetsOf, recordsOf } from "./copy-workload.js";
 import { gate, numbers, sorted, untilQueue } from "./queue-workload.js";
@@ -94,6 +96,21 @@ test("a migration keeps records, offsets, settings and the positions of both kin
   const queue = await untilQueue(copy.queue("mailer"), ({ waiting }) => waiting === 5);
   assert.deepEqual([queue.retries.attempts, queue.deadLetterTopic], [9, "eu.shop.orders.mailer.dead"]);
   assert.deepEqual(sorted((await copy.queue("mailer").jobs("waiting")).map(({ offset }) => offset)), [6, 7, 8, 9, 10]);
+});
+
+test("the position of a queue group counts even if the group is brand new, and that of an unknown group is ignored", async (context) => {
+  const topic = await filled("young", 4, target);
+  const groups = numbers(30).map((n) => `group-${n}`);
+  const channels = b.addresses.map((address) => dial(address, {}));
+  context.after(() => channels.map((channel) => channel.close()));
+  for (const [at, group] of groups.entries()) {
+    const channel = channels[at % channels.length] ?? assert.fail();
+    await callUnary(channel, queueService.ConfigureQueue, { topic: topic.name, group });
+    const queuePositions = (at === 0 ? [group, "unknown"] : [group]).map((name) => ({ group: name, offset: 3 }));
+    await callUnary(channel, copyService.WriteCopy, { topic: topic.name, partition: 0, queuePositions });
+  }
+  const { queuePositions } = await callBroker(b.addresses[0] ?? "", copyService.ReadCopy, { topic: topic.name, partition: 0, withQueuePositions: true });
+  assert.deepEqual(Object.fromEntries(queuePositions.map(({ group, offset }) => [group, offset])), Object.fromEntries(groups.map((group) => [group, 3])));
 });
 
 test("aborted and compacted records leave gaps in the copy, and tombstones are copied", async () => {

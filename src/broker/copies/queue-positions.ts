@@ -1,6 +1,7 @@
 /** The positions of queue groups, which are all of their state that a copy has. */
 import type { QueuePosition } from "../../base/copied-batch.js";
 import { EntryKind } from "../../base/entry-kind.js";
+import { QuireError } from "../../base/errors.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import type { Proposal, Replica } from "../../replica/replica-ports.js";
 import { findState } from "../partition-state.js";
@@ -17,13 +18,20 @@ export function queuePositionsOf(replica: Replica, groups: readonly QueueGroupIn
   });
 }
 
-/** Returns the entry that moves groups forward to their positions, or none if it would change nothing. */
+/**
+ * Returns the entry that moves groups forward to their positions, or none if it would change nothing.
+ *
+ * @throws QuireError NOT_READY if a new group has not begun in the partition yet
+ */
 export function queuePositionEntries(replica: Replica, groups: readonly QueueGroupInfo[], positions: readonly QueuePosition[]): Proposal[] {
   const states = findState(replica, QueueState)?.groups;
   const steps = positions.flatMap(({ group: name, offset }): QueueStep[] => {
     const id = groups.find((group) => group.name === name)?.id;
-    const state = id === undefined ? undefined : states?.get(id);
-    return id !== undefined && state?.isUnworked === true && state.nextUnfinished(0) < offset ? [{ kind: "follow", group: id, before: offset }] : [];
+    if (id === undefined) return [];
+    const state = states?.get(id);
+    if (state === undefined)
+      throw new QuireError("NOT_READY", `queue group ${name} is just beginning; try again in a moment`, { details: { group: name }, retryAfterMs: 20 });
+    return state.isUnworked && state.nextUnfinished(0) < offset ? [{ kind: "follow", group: id, before: offset }] : [];
   });
   return steps.length === 0 ? [] : [{ kind: EntryKind.queueSteps, body: encodeSteps(steps) }];
 }
