@@ -68,8 +68,6 @@ export interface AppendOptions {
   readonly batchBytesMax: number;
   /** The time in milliseconds that a new batch waits for more records when no other batch is in flight. */
   readonly lingerMs: number;
-  /** Whether to close the batch after this record, even if the batch is not full. True if further records without a key go to another partition. */
-  readonly isLast: boolean;
   /** The window of the topic. The batches of transactions have none. */
   readonly window?: SendWindow | undefined;
 }
@@ -117,25 +115,32 @@ export class PartitionProducer {
     return this.#queue.size;
   }
 
-  /** Adds a record to the open batch, or to a new one. The caller must first check the size of the record and whether the send buffer has room. */
-  append(record: OutgoingRecord, completion: Completion, { sentMs, bytesAtMost, batchBytesMax, lingerMs, isLast, window }: AppendOptions): void {
+  /**
+   * Adds a record to the open batch, or to a new one, and returns its encoded size in bytes. The caller must first check the size of the record and whether the
+   * send buffer has room.
+   */
+  append(record: OutgoingRecord, completion: Completion, { sentMs, bytesAtMost, batchBytesMax, lingerMs, window }: AppendOptions): number {
     const { options, buffer, onChange } = this.#parts;
     let batch = this.#queue.open;
-    let hasChanged = false;
     if (batch === undefined || batch.bytes + bytesAtMost > batchBytesMax || sentMs + options.deliveryTimeoutMs * TIMEOUT_PART_MIN > batch.deadlineMs) {
       if (batch !== undefined && window !== undefined) window.fullBatches += 1;
       batch = this.#begin(record, sentMs, lingerMs);
       batch.window = window;
-      hasChanged = true;
+      onChange(this);
     }
-    buffer.add(batch.add(record, completion));
-    if (isLast || batch.bytes >= Math.min(options.batchBytes, batchBytesMax) || batch.records >= limits.batchRecords) {
-      this.#queue.close();
-      if (window !== undefined) window.fullBatches += 1;
-      hasChanged = true;
-    }
-    // One more record in an open batch does not change when the batch can be sent.
-    if (hasChanged) onChange(this);
+    const bytes = batch.add(record, completion);
+    buffer.add(bytes);
+    if (batch.bytes >= Math.min(options.batchBytes, batchBytesMax) || batch.records >= limits.batchRecords) this.closeBatch();
+    return bytes;
+  }
+
+  /** Treats the open batch, if there is one, as full. */
+  closeBatch(): void {
+    const batch = this.#queue.open;
+    if (batch === undefined) return;
+    this.#queue.close();
+    if (batch.window !== undefined) batch.window.fullBatches += 1;
+    this.#parts.onChange(this);
   }
 
   /**

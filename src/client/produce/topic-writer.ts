@@ -10,7 +10,7 @@ import type { MetadataCache, TopicRoute } from "../connection/metadata-cache.js"
 import type { Verdict } from "../schema/topic-schema.js";
 import { AdaptiveLinger } from "./adaptive-linger.js";
 import type { Completion, OutgoingRecord } from "./outgoing-batch.js";
-import type { PartitionProducer } from "./partition-producer.js";
+import type { AppendOptions, PartitionProducer } from "./partition-producer.js";
 import { Partitioner } from "./partitioner.js";
 import type { Producer } from "./producer.js";
 import { RECORD_ENVELOPE_BYTES, recordSize, recordSizeAtMost } from "./record-size.js";
@@ -168,13 +168,11 @@ export class TopicWriter {
       // If the send buffer is empty, the program may wait for the acknowledgement of each record before it sends the next one. A batch that waits for more
       // records would then only lose time.
       const adaptiveMs = this.#producer.buffer.bytes > 0 ? Math.max(this.#adaptiveLinger.lingerMs(sentMs), window?.lingerMs(sentMs) ?? 0) : 0;
-      const chosen = this.#chooseAny(bytesAtMost, sentMs, partitions);
-      const isLast = chosen !== this.#partitioner.sticky;
-      const options = { sentMs, bytesAtMost, batchBytesMax: batchBytesMaxOf(route), lingerMs: Math.max(lingerMs, adaptiveMs), isLast, window };
-      this.#partition(chosen).append(request, completion, options);
+      const options = { sentMs, bytesAtMost, batchBytesMax: batchBytesMaxOf(route), lingerMs: Math.max(lingerMs, adaptiveMs), window };
+      this.#appendAnywhere(request, completion, options, partitions);
     } else {
       const chosen = this.#partition(partition ?? this.#partitioner.choose(key, partitions));
-      chosen.append(request, completion, { sentMs, bytesAtMost, batchBytesMax: batchBytesMaxOf(route), lingerMs, isLast: false, window });
+      chosen.append(request, completion, { sentMs, bytesAtMost, batchBytesMax: batchBytesMaxOf(route), lingerMs, window });
     }
   }
 
@@ -186,17 +184,16 @@ export class TopicWriter {
     return this.#lookups.hasPartition(partition) || (Number.isSafeInteger(partition) && partition >= route.partitions.length);
   }
 
-  /**
-   * Chooses the partition of a record without a key. If the record fills a batch and the topic has several partitions, `Partitioner.sticky` differs from the
-   * returned partition afterwards.
-   */
-  #chooseAny(bytes: number, sentMs: number, partitions: number): number {
+  /** Adds a record without a key to the sticky partition. Counts its encoded size, because the upper bound is three times too high for ASCII text. */
+  #appendAnywhere(request: WriteRequest, completion: Completion, options: AppendOptions, partitions: number): void {
     // Chooses another partition if the sticky one has no batches. This makes no batch smaller, and spreads the records of a slow producer over all partitions.
     if (this.#partitions[this.#partitioner.sticky]?.isEmpty === true) this.#partitioner.move(partitions);
-    const partition = this.#partitioner.choose(undefined, partitions);
-    this.#adaptiveLinger.add(bytes, sentMs);
+    const chosen = this.#partition(this.#partitioner.choose(undefined, partitions));
+    const bytes = chosen.append(request, completion, options);
+    this.#adaptiveLinger.add(bytes, options.sentMs);
     this.#partitioner.add(bytes, partitions);
-    return partition;
+    // No further records would fill the batch.
+    if (chosen.partition !== this.#partitioner.sticky) chosen.closeBatch();
   }
 
   #partition(partition: number): PartitionProducer {

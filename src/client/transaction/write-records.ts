@@ -70,9 +70,8 @@ function append({ metadata, clock }: WriteParts, sender: PartitionProducer, reco
   const route = metadata.cache.topic(sender.topic);
   const batchBytesMax = route === undefined ? limits.batchBytes : batchBytesMaxOf(route);
   const sentMs = clock.monotonicMs();
-  const last = records.at(-1);
-  for (const record of records)
-    sender.append(record.request, completion, { sentMs, bytesAtMost: record.bytes, batchBytesMax, lingerMs: 0, isLast: record === last });
+  for (const { request, bytes } of records) sender.append(request, completion, { sentMs, bytesAtMost: bytes, batchBytesMax, lingerMs: 0 });
+  sender.closeBatch();
 }
 
 /** Receives the outcomes of the batches of one partition, which are acknowledged in order. */

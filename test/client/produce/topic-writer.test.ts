@@ -12,6 +12,7 @@ const RECORD_BYTES = 500;
 
 interface Appended extends AppendOptions {
   readonly partition: number;
+  isLast: boolean;
 }
 
 /** Returns a function that writes a record and returns the options with which the producer gets it. */
@@ -27,9 +28,14 @@ function writing({
     isStopped: false,
     buffer: { hasRoom: true, bytes: bufferedBytes },
     partition: (_: string, partition: number) => ({
+      partition,
       isEmpty: false,
       size: 0,
-      append: (_record: unknown, _completion: unknown, appendOptions: AppendOptions) => appended.push({ partition, ...appendOptions }),
+      append(_record: unknown, _completion: unknown, appendOptions: AppendOptions): number {
+        appended.push({ partition, isLast: false, ...appendOptions });
+        return RECORD_BYTES;
+      },
+      closeBatch: () => Object.assign(appended.at(-1) ?? {}, { isLast: true }),
     }),
   };
   const route = { partitions: Array.from({ length: PARTITIONS }), batchBytesMax: 0 };
@@ -57,6 +63,15 @@ test("records without a key that come fast wait for a full batch, which is sent 
     [0, 0, 0, 0, 0, 0, 0, 0, 4, 4, 4, 4],
   );
   assert.equal(write(20).lingerMs, 0, "a later single record does not wait");
+});
+
+test("text fills a batch with its encoded size, although it could need three bytes for a character", () => {
+  const write = writing({});
+  const value = "x".repeat(RECORD_BYTES);
+  assert.deepEqual(
+    [1, 2, 3, 4].map((sentMs) => write(sentMs, { value }).isLast),
+    [false, false, false, true],
+  );
 });
 
 test("no record waits if nothing is in flight", () => {
