@@ -6,6 +6,7 @@ import java.util.concurrent.*;
 import javax.management.*;
 import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.producer.*;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.tools.*;
 
@@ -57,6 +58,7 @@ public class KafkaPerformance {
       var consumer = CompletableFuture.runAsync(() -> ConsumerPerformance.main(new String[] {
         "--bootstrap-server", brokers, "--topic", name, "--num-records", records, "--timeout", "60000", "--group", name}));
       untilAssigned(admin, name);
+      untilLed(admin, name);
       var system = (com.sun.management.OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
       var steady = new FutureTask<>(() -> steadyRate(Long.parseLong(records), consumer));
       new Thread(steady).start();
@@ -108,6 +110,13 @@ public class KafkaPerformance {
       }
     }
     throw new TimeoutException("the consumer has got no partitions");
+  }
+
+  /** A leader of Kafka that is not ready refuses the first batches of a producer and accepts a later one. The first ones then stay out of order until they expire. */
+  static void untilLed(Admin admin, String topic) throws Exception {
+    var ends = new HashMap<TopicPartition, OffsetSpec>();
+    for (int partition = 0; partition < PARTITIONS; partition++) ends.put(new TopicPartition(topic, partition), OffsetSpec.latest());
+    admin.listOffsets(ends).all().get();
   }
 
   /** Returns the median time in milliseconds from sending a record of 1 KiB to its acknowledgement. */
