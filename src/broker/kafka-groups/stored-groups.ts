@@ -107,11 +107,15 @@ export class StoredGroups implements ModuleState {
     this.#bytes = 0;
   }
 
-  /** Counts the growth of a group, and creates the group if necessary. Returns undefined without room. A step that needs no more room is never refused. */
-  #grow(id: string, bytes: number): StoredGroup | undefined {
+  /**
+   * Counts the growth of a group, and creates the group if necessary. Returns undefined without room. A step that needs no more room is never refused.
+   *
+   * @param isRemoval true if members only leave. The others may need more room for those partitions, which nobody would read after a refusal
+   */
+  #grow(id: string, bytes: number, isRemoval = false): StoredGroup | undefined {
     const known = this.#groups.get(id);
     const growth = known === undefined ? bytes + textBytes(id) : bytes;
-    if (growth > 0 && this.#bytes + growth > kafkaGroupLimits.storedBytesPerCoordinator) return undefined;
+    if (growth > 0 && !isRemoval && this.#bytes + growth > kafkaGroupLimits.storedBytesPerCoordinator) return undefined;
     this.#bytes += growth;
     if (known !== undefined) return known;
     const group = { membership: undefined, offsets: new Map(), held: new Map() };
@@ -130,7 +134,9 @@ export class StoredGroups implements ModuleState {
       kept === undefined
         ? membershipBytes(before)
         : memberBytes(kept.protocolType, kept.head) + sumOf(gone, (memberId) => memberBytes(memberId, members.get(memberId) as string));
-    const group = this.#grow(id, membershipBytes({ type, protocolType, head, members: put, changedMs: nowMs }) - freed);
+    const staying = members.size - gone.size + put.size;
+    const isRemoval = before !== undefined && staying < before.members.size && [...put.keys()].every((memberId) => before.members.has(memberId));
+    const group = this.#grow(id, membershipBytes({ type, protocolType, head, members: put, changedMs: nowMs }) - freed, isRemoval);
     if (group === undefined) return "full";
     for (const memberId of gone) if (!put.has(memberId)) members.delete(memberId);
     for (const [memberId, json] of put) members.set(memberId, json);

@@ -51,6 +51,28 @@ test("a full coordinator refuses new offsets, but still replaces those that it h
   assert.deepEqual(after([commit(3, "y".repeat(room - 2))], state).results, ["done"]);
 });
 
+test("a full coordinator removes a member even if the others then need more room, but takes no new one", () => {
+  const members = (put: [string, string][], remove: string[] | "others"): GroupStep => {
+    return { kind: "members", group: "g", type: "consumer", protocolType: "consumer", head: null, put, remove, nowMs: 0 };
+  };
+  const long = "x".repeat(1_000);
+  const resultOf = (change: GroupStep) => {
+    const state = after([
+      members(
+        ["m1", "m2"].map((id) => [id, ""]),
+        [],
+      ),
+      commit(1),
+    ]);
+    after([commit(2, "x".repeat(kafkaGroupLimits.storedBytesPerCoordinator - state.bytes - 2))], state);
+    return after([change], state).results[0];
+  };
+  assert.equal(resultOf(members([["m1", long]], ["m2"])), "done");
+  assert.equal(resultOf(members([["m1", long]], "others")), "done");
+  assert.equal(resultOf(members([["m1", long]], [])), "full");
+  assert.equal(resultOf(members([["m3", long]], ["m1", "m2"])), "full");
+});
+
 test("an entry with an unknown or incomplete step stops only its replica", () => {
   for (const json of ['{"kind":"dance"}', '{"kind":"commit"}']) {
     assert.throws(() => new StoredGroups().apply({ body: encodeSteps([json]), index: logIndex(1) }), { reason: "LOG_CORRUPT" });
