@@ -43,6 +43,8 @@ export class MetadataFeed {
   #controller = 0;
   #unwatchView: (() => void) | undefined;
   #pause: Timer | undefined;
+  /** The duration of the last report. */
+  #lastSpentMs = 0;
   /** The changes since the last report. */
   #pending: { all: boolean; readonly topics: Set<string>; readonly leaders: Set<ReplicaSetId> } | undefined;
   /** The pages of all topics at one version of the view. The key is the topic name after which a page begins. */
@@ -96,7 +98,10 @@ export class MetadataFeed {
     const beginMs = this.#clock.monotonicMs();
     this.#report(change);
     const spentMs = this.#clock.monotonicMs() - beginMs;
-    this.#pause = this.#clock.after(Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, PAUSE_FACTOR * spentMs)), () => {
+    // One slow report can mean that the process has lost its core. A long pause after it would keep clients from their new leaders.
+    const costMs = Math.min(spentMs, this.#lastSpentMs);
+    this.#lastSpentMs = spentMs;
+    this.#pause = this.#clock.after(Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, PAUSE_FACTOR * costMs)), () => {
       this.#pause = undefined;
       const pending = this.#pending;
       this.#pending = undefined;

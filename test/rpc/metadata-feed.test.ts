@@ -29,11 +29,19 @@ test("reports take a small part of a broker's time, however many changes there a
 
 test("a change is reported within a second, even if reports take long", () => {
   const { view, clock, reports } = watched(400);
+  for (const partition of [0, 1, 2]) {
+    view.setLeader({ topic: "orders", partition }, 2, 1);
+    if (partition > 0) clock.advance(1_000);
+    assert.deepEqual(reports[partition]?.leaders.get("orders"), [partition]);
+  }
+});
+
+test("a single slow report does not delay the next one", () => {
+  const { view, clock, reports } = watched(40);
   view.setLeader({ topic: "orders", partition: 0 }, 2, 1);
   view.setLeader({ topic: "orders", partition: 1 }, 2, 1);
-  assert.deepEqual(reports[0]?.leaders.get("orders"), [0]);
-  clock.advance(1_000);
-  assert.deepEqual(reports[1]?.leaders.get("orders"), [1]);
+  clock.advance(10);
+  assert.equal(reports.length, 2);
 });
 
 test("all watchers of a change send the same message", () => {
