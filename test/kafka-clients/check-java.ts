@@ -10,6 +10,7 @@ import { CLIENT_FOLDER, type Stage, stageTest } from "./stage.js";
 
 const IS_3_9 = CLIENT_FOLDER === CLIENTS["java-3.9"].folder;
 const [ACL_COMMAND, CONFIG_COMMAND] = IS_3_9 ? ["kafka.admin.AclCommand", "kafka.admin.ConfigCommand"] : ["AclCommand", "ConfigCommand"];
+/** Needs `--sync`: it closes its producer only when the JVM ends, and the tools share one JVM. */
 const CONSOLE_PRODUCER = IS_3_9 ? "kafka.tools.ConsoleProducer" : "ConsoleProducer";
 const [PRODUCER_FILE, CONSUMER_FILE] = IS_3_9 ? ["--producer.config", "--consumer.config"] : ["--command-config", "--command-config"];
 const GROUP_COMMAND = "consumer.group.ConsumerGroupCommand";
@@ -57,7 +58,7 @@ async function checkCompatibility(stage: Stage, tool: RunTool): Promise<void> {
 }
 
 async function checkRecordsAndGroups(stage: Stage, tool: RunTool): Promise<void> {
-  for (const codec of ["gzip", "snappy", "lz4", "zstd"]) await tool(CONSOLE_PRODUCER, `--topic Orders --compression-codec ${codec}`, { input: codec });
+  for (const codec of ["gzip", "snappy", "lz4", "zstd"]) await tool(CONSOLE_PRODUCER, `--sync --topic Orders --compression-codec ${codec}`, { input: codec });
   await stage.quire.topic("Orders", { serializer: text }).send("quire");
   const values = ["gzip", "snappy", "lz4", "zstd", "quire"];
   assert.deepEqual(
@@ -127,7 +128,8 @@ stageTest(
   async (stage) => {
     await createUser(stage);
     const tool = startTools(stage);
-    for (const mechanism of MECHANISMS) await tool(CONSOLE_PRODUCER, `--topic Input ${PRODUCER_FILE} ${javaLogin(stage, mechanism)}`, { input: mechanism });
+    for (const mechanism of MECHANISMS)
+      await tool(CONSOLE_PRODUCER, `--sync --topic Input ${PRODUCER_FILE} ${javaLogin(stage, mechanism)}`, { input: mechanism });
     const read = (file: string) => tool("consumer.ConsoleConsumer", `--topic Input --from-beginning --max-messages 3 --group Shop ${CONSUMER_FILE} ${file}`);
     assert.deepEqual((await read(javaLogin(stage, "SCRAM-SHA-256"))).match(/^[A-Z\d-]+$/gm)?.sort(), MECHANISMS);
     const list = (file: string, code = 0) => tool("TopicCommand", `--list --command-config ${file}`, { code });
