@@ -1,18 +1,20 @@
 /** Why a row does not reach its goal, by the name of the row. The page shows the text only while the goal is missed. */
 export const missedGoals: Readonly<Record<string, string>> = {
-  "many-producers": `For clients that share nothing, 20,000 records/s are the most that Node, gRPC and this disk allow. The baseline of this row has the same 64 clients, one connection and one
-message for each record, and three processes that only append, replicate, sync and acknowledge. It reached 17,100/s in these runs, and 9,200 to 20,000/s in others, because the speed of
-this machine varies. Without replication and disk, gRPC exchanges 54,000/s. Clients that shared their connections would raise the baseline to 19,000 to 24,000/s. 64 senders of one client, whose
-records travel together, reach 41,000/s (next row).
+  "end-to-end-100": `All five processes share two slow cores. The clients take more than two fifths of the time, with an object for each record, where the baseline only copies bytes. A broker pays for each batch as
+well as for each byte: a message, three writes and a sync, each with a switch of threads. The window of \`sendAll\` keeps few batches in flight, so fewer of them share these steps than in the released version,
+whose acknowledgements take 400 to 700 ms. In two pairs of runs, \`--batch-bytes 512KiB\` took a tenth off the brokers' share of the time. In \`npm run profile\`, a broker spends 27 % on appending, 14 % in the
+thread pool, 13 % in Node's native code, 9 % on receiving, 6 % on sending and 6 % in V8's threads; apart from system calls, no function takes 2 %.`,
+  "end-to-end-1k": `The profile of a broker is flat (\`perf record\`): JavaScript 32 %, kernel 24 %, Node and nghttp2 10 %, V8's compiler 9 %, copies 9 %, checksums 2 %. Even without the first of these, more than half of the
+released version's time would remain. Further copies can be avoided only with another implementation of HTTP/2. These changes brought nothing: large pages, garbage collection in one thread, and other sizes
+of the space for new objects.`,
+  "end-to-end-16k": "Brokers do not look into batches, so the reasons are those of end-to-end-1k.",
+  "more-partitions": "The ranges of the three figures overlap, so three rounds do not show whether the cost grows.",
+  "many-producers": `Both cores are fully used. The baseline has the same 64 clients, with one connection and one message for each record, and three processes that only append, replicate, sync and acknowledge.
+A record takes about 200 µs of processor time in each broker, and as much in the clients. A broker handles about 1,300 messages and 210 syncs a second. The work that the baseline does not have (terms, offsets,
+sequences of producers, journal and segments, checks) is spread over many functions. Senders that share a client are much faster, because their records travel together (next row).
 
-The brokers reach 0.45 of the baseline. Both cores are fully used: a record takes about 250 µs of processor time, 60 in each of three brokers and 65 in the clients, compared with 26 and 30 in the
-baseline. With \`perf record\` of all processes at 5,800 records/s, the shares of brokers and clients are: JavaScript and V8's builtins 26 % and 12 %; sockets and thread switches 12 % and 5 %; garbage
-collection 7 % and 1 %; fdatasync and the writes before it 8 %; V8, Node and nghttp2 in C++ 7 % and 4 %; idle 3 %. In a broker, no function takes more than 3.4 % (writing the header of a frame),
-and none allocates more than 5.6 % of the 12 kB of garbage for each record. The work that the baseline does not have (terms, offsets, sequences of producers, journal and segments, checks) is
-spread over all functions. The p99 follows from the queues of a fully used machine; it was 16.9 ms at 9,335/s when the machine was faster.
-
-These changes made a difference of less than a tenth, which is noise, in pairs of runs: journal files with O_DSYNC instead of write and fdatasync (2 %), waiting 1 ms before a group of the
-journal, passing on all logs in one turn of the event loop, 8 or 16 MiB for new objects, garbage collection in one thread, 2 or 4 threads for files, fewer objects in the client's send path.`,
+These changes made a difference of less than a tenth in pairs of runs: journal files with O_DSYNC instead of write and fdatasync, waiting 1 ms before a group of the journal, passing on all logs in one turn of
+the event loop, 8 or 16 MiB for new objects, garbage collection in one thread, 2 or 4 threads for files, and fewer objects in the client's send path.`,
   "half-rate": `Half of the peak takes 70 to 80 % of both cores, in five processes that wait for each other's turns. Equal runs had a p99 of 16 to 32 ms, because the machine needed 3.8 to 5.3 CPU seconds for a
 gigabyte in a broker. The remaining late records come in bursts of 20 to 40 ms, when V8 collects a broker's whole heap, every 5 s in each broker. V8 did so 1.6 times per second, with a p99 of 32 to
 84 ms, while recent batches became old objects of the heap (\`storage/cache/tail-cache.ts\`). The p99 was 78 ms before batches of fast producers waited until they were full.
