@@ -28,7 +28,7 @@ class Flood {
   }
 
   static async connect(scenario: Scenario, options: Omit<ConnectOptions, "brokers"> = {}, roundTripMs = 0): Promise<Flood> {
-    const { quire, topic, process } = await scenario.connect({ batchBytes: 8 * KIB, bufferBytesMax: MIB, ...options });
+    const { quire, topic, process } = await scenario.connect({ batchBytes: 3 * KIB, bufferBytesMax: MIB, ...options });
     for (const broker of scenario.brokers) {
       const link = scenario.network.link(process.machine.name, broker.process?.machine.name ?? "");
       link.bytesPerMs = BYTES_PER_MS;
