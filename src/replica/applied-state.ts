@@ -1,8 +1,10 @@
+import { QuireError } from "../base/errors.js";
 import { type LogIndex, logIndex, type Offset, offset, type ReplicaId, type ReplicaSetId, type Term } from "../base/ids.js";
 import { EntryKind, type LogPosition, type SnapshotMeta } from "../consensus/types.js";
 import type { Frame, Log } from "../storage/log.js";
 import type { ReplicaStore, Snapshot } from "../storage/replica-store.js";
 import { Applier } from "./applier.js";
+import { LOST_ENTRIES_ADVICE } from "./frames.js";
 import type { SnapshotPayload, StateMachine } from "./replica-ports.js";
 import type { ReplicationBudget } from "./replication-budget.js";
 import type { CutPolicy } from "./snapshot-plan.js";
@@ -105,8 +107,21 @@ export class AppliedState {
     return this.#snapshots.forFollower();
   }
 
-  /** Replaces the snapshots and the log on disk with the given snapshot. No entries are applied until `restore` is called. */
+  /**
+   * Replaces the snapshots and the log on disk with the given snapshot. No entries are applied until `restore` is called.
+   *
+   * @throws QuireError REPLICA_FAILED if the snapshot ends before the applied records. The disk is then left as it is,
+   * because it may have the only copy of these records.
+   */
   install(meta: SnapshotMeta, payload: SnapshotPayload): Promise<void> {
+    const { nextOffset } = this;
+    if (payload.nextOffset < nextOffset) {
+      throw new QuireError(
+        "REPLICA_FAILED",
+        `the leader's snapshot at entry ${meta.index} ends at offset ${payload.nextOffset}, but this replica has committed records up to offset ${nextOffset}: ${LOST_ENTRIES_ADVICE}`,
+        { details: { index: meta.index, term: meta.term, offset: payload.nextOffset, nextOffset } },
+      );
+    }
     this.#applier.pause();
     return this.#snapshots.install(meta, payload);
   }

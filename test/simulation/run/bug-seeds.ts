@@ -20,6 +20,7 @@ const IN_QUIRE: readonly BugSeeds[] = [
   { bug: "a group that begins at the latest offset did not commit after a trim", seeds: [40009] },
   { bug: "an assertion failed after two disks were restored from old copies", seeds: [70116] },
   { bug: "a coordinator kept assigning partitions of a deleted group", seeds: [1357914719] },
+  { bug: "a snapshot from a leader that had lost records replaced them, and an assertion failed", seeds: [1938856617] },
 ];
 
 const IN_THE_SIMULATION: readonly BugSeeds[] = [
