@@ -184,7 +184,17 @@ export class ProtoReader {
     return start;
   }
 
+  /** Small enough for V8 to inline it. Most numbers have one byte. */
   #varint(): void {
+    const byte = this.buffer[this.position] as number;
+    if (byte < 0x80 && this.position < this.end) {
+      this.position += 1;
+      this.#low = byte;
+      this.#high = 0;
+    } else this.#longVarint();
+  }
+
+  #longVarint(): void {
     let low = 0;
     let high = 0;
     let position = this.position;

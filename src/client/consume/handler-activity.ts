@@ -5,18 +5,25 @@ const RUNNING = 1;
 /**
  * Counts handler calls in shared memory. The thread of the group member reads the counts and detects a handler that hangs, even if the handler blocks the main
  * thread. The memory has two numbers: a counter of starts and ends, which wraps around, and the number of running calls.
+ *
+ * Only one thread writes, and a reader never sees half of an element of an `Int32Array`. The writes therefore need no `Atomics`, which would take a tenth of
+ * the time of a small record.
  */
 export class HandlerActivity {
   readonly memory = new Int32Array(new SharedArrayBuffer(8));
 
   started(): void {
-    Atomics.add(this.memory, RUNNING, 1);
-    Atomics.add(this.memory, CHANGES, 1);
+    this.#change(1);
   }
 
   ended(): void {
-    Atomics.sub(this.memory, RUNNING, 1);
-    Atomics.add(this.memory, CHANGES, 1);
+    this.#change(-1);
+  }
+
+  #change(running: number): void {
+    const { memory } = this;
+    memory[RUNNING] = (memory[RUNNING] as number) + running;
+    memory[CHANGES] = (memory[CHANGES] as number) + 1;
   }
 }
 

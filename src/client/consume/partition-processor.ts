@@ -42,6 +42,8 @@ export class PartitionProcessor<Value> implements HandledPartition {
   readonly #parts: PartitionProcessorParts<Value>;
   readonly #decompressor: BodyDecompressor;
   readonly #abort = new AbortController();
+  /** Aborted only after `isStopping` is set. */
+  readonly signal: AbortSignal = this.#abort.signal;
   readonly #transactions: PartitionTransactions | undefined;
   /** The transaction of the latest handler call. */
   #tx: Transaction | undefined;
@@ -50,6 +52,7 @@ export class PartitionProcessor<Value> implements HandledPartition {
   #ended: Promise<void> | undefined;
   #drainTimer: Timer | undefined;
   #wake: () => void = () => {};
+  readonly #releaseSlot = (): void => this.#parts.slots.release();
   #turnMs = 0;
   #recordsInTurn = 0;
   /** With `commit: "before"`: the last committed offset. Records before this offset must be handled even if the processor is stopped. */
@@ -79,10 +82,6 @@ export class PartitionProcessor<Value> implements HandledPartition {
 
   get highWatermark(): number {
     return this.#highWatermark;
-  }
-
-  get signal(): AbortSignal {
-    return this.#abort.signal;
   }
 
   get isStopping(): boolean {
@@ -213,7 +212,11 @@ export class PartitionProcessor<Value> implements HandledPartition {
       if (record === undefined) return true;
       const newer = schema?.tooNew(record);
       if (newer !== undefined) return await this.#leaveForNewer(record, newer);
-      if (!(await this.#mayBegin(record, end)) || !(await this.#handle(record))) return false;
+      // Each promise costs as much as decoding a small record, so the usual path has none.
+      const mustPrepare = this.#isPaused || this.#isStopping || options.commit === "before";
+      if (mustPrepare && !(await this.#mayBegin(record, end))) return false;
+      const isHandled = this.#handle(record);
+      if (isHandled !== true && !(await isHandled)) return false;
       // The program never sees an invalid record, so it cannot commit it.
       if (options.commit === "manual" && schema?.refusalOf(record) !== undefined) commits.markGap(record.offset, record.offset + 1);
       this.#tx?.end();
@@ -271,18 +274,28 @@ export class PartitionProcessor<Value> implements HandledPartition {
     return !this.signal.aborted;
   }
 
-  async #handle(record: ReceivedRecord<Value>): Promise<boolean> {
-    const { slots, runner } = this.#parts;
-    const slot = slots.acquire();
-    if (slot !== undefined && !(await this.#waitForSlot(record, slot))) return false;
-    try {
-      if (this.#isGivenUp(record)) return false;
-      this.offset = record.offset;
-      this.#position = record.offset;
-      return await runner.handle(record, this);
-    } finally {
-      slots.release();
-    }
+  /** Returns whether the record was handled. Returns a promise only if it must wait for a slot or for the handler. */
+  #handle(record: ReceivedRecord<Value>): boolean | Promise<boolean> {
+    const slot = this.#parts.slots.acquire();
+    return slot === undefined ? this.#handleInSlot(record) : this.#handleLater(record, slot);
+  }
+
+  async #handleLater(record: ReceivedRecord<Value>, slot: Promise<void>): Promise<boolean> {
+    return (await this.#waitForSlot(record, slot)) && (await this.#handleInSlot(record));
+  }
+
+  /** Calls the handler, and then releases the slot. */
+  #handleInSlot(record: ReceivedRecord<Value>): boolean | Promise<boolean> {
+    const isHandled = !this.#isGivenUp(record) && this.#callHandler(record);
+    if (typeof isHandled === "boolean") this.#releaseSlot();
+    else isHandled.then(this.#releaseSlot, this.#releaseSlot);
+    return isHandled;
+  }
+
+  #callHandler(record: ReceivedRecord<Value>): true | Promise<boolean> {
+    this.offset = record.offset;
+    this.#position = record.offset;
+    return this.#parts.runner.handle(record, this);
   }
 
   /**
@@ -295,8 +308,9 @@ export class PartitionProcessor<Value> implements HandledPartition {
       let hasSlot = next === undefined;
       const taken = next?.then(() => {
         hasSlot = true;
+        this.#wake();
       });
-      while (!hasSlot && !this.#isGivenUp(record)) await Promise.race([taken, this.#change()]);
+      while (!hasSlot && !this.#isGivenUp(record)) await this.#change();
       if (hasSlot && !this.#isGivenUp(record) && !this.#isPausedAt(record)) return true;
       if (hasSlot) slots.release();
       else void taken?.then(() => slots.release());
@@ -310,7 +324,7 @@ export class PartitionProcessor<Value> implements HandledPartition {
   }
 
   #isGivenUp(record: ReceivedRecord<Value>): boolean {
-    return this.signal.aborted || (this.#isStopping && record.offset >= this.#committedAhead);
+    return this.#isStopping && (this.signal.aborted || record.offset >= this.#committedAhead);
   }
 
   /** Moves past aborted or compacted records. With `commit: "manual"`, the program may not have finished the records before them. */
