@@ -48,8 +48,8 @@ export const groupMutants: readonly Mutant[] = [
   ),
   mutant("with commits after processing, a record is committed too early", [
     "client/consume/partition-processor.js",
-    "return await runner.handle(record, this);",
-    "this.#handled(record.offset + 1);\n            return await runner.handle(record, this);",
+    "return this.#parts.runner.handle(record, this);",
+    "this.#handled(record.offset, record.offset + 1);\n        return this.#parts.runner.handle(record, this);",
   ]),
   mutant("with commits before processing, a record is processed too early", [
     "client/consume/partition-processor.js",
