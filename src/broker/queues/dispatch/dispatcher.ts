@@ -181,6 +181,11 @@ export class Dispatcher implements GroupObserver {
     this.group.removed(this);
   }
 
+  started(offsets: readonly number[]): void {
+    if (!this.#events.isWatched) return;
+    for (const offset of offsets) this.#events.add("started", offset, { attempt: (this.state.tried.get(offset)?.attempts ?? 0) + 1 });
+  }
+
   finished(offset: number, how: Finish, job: TriedJob | undefined): void {
     if (this.leases.progress.size > 0) this.leases.progress.delete(offset);
     // The job may have kept a limit from being free.

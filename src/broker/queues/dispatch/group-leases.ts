@@ -152,11 +152,9 @@ export class GroupLeases {
   }
 
   #granted(draft: LeaseDraft, lease: Pick<Lease, "worker" | "id">, refused: readonly number[]): void {
-    const { events, granted, state } = this.#parts;
     forEachRun(draft.offsets, (from, to) => this.granting.delete(from, to));
-    granted(refused.map((offset) => draft.keyOf(offset)));
+    this.#parts.granted(refused.map((offset) => draft.keyOf(offset)));
     if (refused.length === draft.offsets.length) this.ended(lease);
-    if (events.isWatched) events.started(draft, refused, state);
     const waiting = this.#proposed.get(lease.id) ?? [];
     this.#proposed.delete(lease.id);
     for (const run of waiting) run();

@@ -2,8 +2,6 @@ import { Fifo } from "../../../base/fifo.js";
 import { abortedOffsets, readableOffset } from "../../readable-range.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { JobEvent, JobEventKind, JobWatcher } from "../queues-port.js";
-import type { GroupState } from "../state/group-state.js";
-import type { LeaseDraft } from "./lease-draft.js";
 
 /** The maximum number of events that wait for a read from disk, and of the appended records for which events are made at once. */
 const WAITING_MAX = 20_000;
@@ -41,10 +39,6 @@ export class JobEvents {
       for (let offset = aborted.nextGap(this.#next); offset < end; offset = aborted.nextGap(offset + 1)) this.#push("waiting", offset, {});
     }
     this.#next = end;
-  }
-
-  started({ offsets }: LeaseDraft, refused: readonly number[], { tried }: GroupState): void {
-    for (const offset of offsets) if (!refused.includes(offset)) this.add("started", offset, { attempt: (tried.get(offset)?.attempts ?? 0) + 1 });
   }
 
   add(kind: JobEventKind, offset: number, details: Details = {}): void {

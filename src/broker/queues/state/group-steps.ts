@@ -10,6 +10,8 @@ import { type TriedJob, UNTRIED } from "./tried-jobs.js";
 
 /** Tells the leader what the steps have changed. Its methods are called while an entry is applied, so they must not propose entries. */
 export interface GroupObserver {
+  /** These jobs are leased. A later step of the same entry may already settle them. */
+  started(offsets: readonly number[]): void;
   /** `job` is the history that the job had, if any. */
   finished(offset: number, how: Finish, job: TriedJob | undefined): void;
   /** The job waits again, or is on its way to the dead letters. */
@@ -164,6 +166,7 @@ export class GroupSteps {
     if (count === 0) return;
     const jobs = refused.length === 0 ? step : someJobs(step, (offset) => !refused.includes(offset));
     group.leases.set(step.lease, new Lease({ id: step.lease, worker: step.worker, leaseMs: step.leaseMs, sinceMs: this.#context.timeMs }, jobs));
+    this.#context.observer?.started(jobs.offsets);
   }
 
   #settle(step: SettleStep): void {
