@@ -2,8 +2,9 @@
 export const missedGoals: Readonly<Record<string, string>> = {
   "end-to-end-100": `All five processes share two slow cores. The clients take more than two fifths of the time, with an object for each record, where the baseline only copies bytes. A broker pays for each batch as
 well as for each byte: a message, three writes and a sync, each with a switch of threads. The window of \`sendAll\` keeps few batches in flight, so fewer of them share these steps than in the released version,
-whose acknowledgements take 400 to 700 ms. In two pairs of runs, \`--batch-bytes 512KiB\` took a tenth off the brokers' share of the time. In \`npm run profile\`, a broker spends 27 % on appending, 14 % in the
-thread pool, 13 % in Node's native code, 9 % on receiving, 6 % on sending and 6 % in V8's threads; apart from system calls, no function takes 2 %.`,
+whose acknowledgements take 400 to 700 ms. \`--batch-bytes 512KiB\` takes 5 to 10 % off the brokers' share of the time, and 1 MiB 15 %. The default stays, because acknowledgements and readers then
+have a higher p99, and the gain in throughput is lost in the noise. In \`npm run profile\`, a broker spends 27 % on appending, 14 % in the thread pool, 13 % in Node's native code, 9 % on receiving, 6
+% on sending and 6 % in V8's threads; apart from system calls, no function takes 2 %.`,
   "end-to-end-1k": `The profile of a broker is flat (\`perf record\`): JavaScript 32 %, kernel 24 %, Node and nghttp2 10 %, V8's compiler 9 %, copies 9 %, checksums 2 %. Even without the first of these, more than half of the
 released version's time would remain. Further copies can be avoided only with another implementation of HTTP/2. These changes brought nothing: large pages, garbage collection in one thread, and other sizes
 of the space for new objects.`,
@@ -41,7 +42,9 @@ the peak was measured, jobs queue up. At 50,000 jobs/s, the p99 of single second
   "jobs-delayed": `Brokers, sender and worker share two cores, and a job that is due waits for the turns of its broker and its worker.`,
   "jobs-million": `The failover without jobs takes most of the limit on this machine. With running jobs, the new leaders also list a third of a million of them to their workers, in slices between other work.`,
   "transactions-transform": `Quire syncs every batch, and the loop is slower than Kafka without fsync even when it has no transactions; three brokers and the client
-share two cores. The share varies more between rounds than it misses its goal. The loop has not been profiled.`,
+share two cores. The rates of both vary by a factor of two between rounds. In \`npm run profile\`, the client takes half a core and each broker two fifths. A third of the client's time goes to garbage
+collection and V8's threads. It copies each byte four times, once because a transaction keeps its records until the commit.`,
   "transactions-held": `Readers wait for two rounds of replication and the delivery of the decision. At this load, five processes share two cores, and the p99 of a single acknowledged record, which
-waits for no transaction, is already above the goal.`,
+waits for no transaction, is already above the goal. Brokers report the waits of up to two minutes, so one stall of the machine can set the p99 of all rounds. A repetition with a new cluster, at
+1,288 transactions/s, had 26 to 29 ms.`,
 };
