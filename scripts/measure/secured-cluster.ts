@@ -13,7 +13,7 @@ const QUIRE = fileURLToPath(new URL("../../src/cli/quire.js", import.meta.url));
 const NODE_IDS = [1, 2, 3];
 const COMPLETE_TIMEOUT_MS = 300_000;
 /** The flags of deploy/quire.service. */
-const NODE_ARGUMENTS = ["--max-semi-space-size=4", "--heap-growing-percent=30", "--initial-old-space-size=72", "--no-allocation-site-pretenuring"];
+const NODE_ARGUMENTS = ["--max-semi-space-size=4", "--heap-growing-percent=30", "--initial-old-space-size=96", "--no-allocation-site-pretenuring"];
 
 /** `logins` includes TLS. */
 export type Protection = "none" | "tls" | "logins";

@@ -14,17 +14,17 @@ const MAIN = fileURLToPath(new URL("../main.js", import.meta.url));
  *
  * - `max-semi-space-size`: half of the memory for new objects. With Node's default of 16 MiB, a broker needs 24 MiB
  *   more memory and is not faster.
- * - `initial-old-space-size`: the memory for old objects before V8 first collects all objects. Buffers count as old
- *   objects. Without this option, V8 collected all objects twenty times a second with a heap of 18 MiB and 100 MB of
- *   messages per second. This took half of a broker's time. 96 MiB would save another tenth of the time at full speed,
- *   but needs 25 MB more with a hundred busy partitions.
+ * - `initial-old-space-size`: the memory for old objects below which V8 does not collect all objects. Buffers count as
+ *   old objects, also the up to 32 MiB of dead ones that wait for the next collection of new objects. If the heap (about
+ *   30 MiB) leaves no more room than that, V8 collects everything many times a second, which takes a third to a half of
+ *   a busy broker's time. It does so after 64 MiB of further buffers in any case, so more room brings little.
  * - `heap-growing-percent`: how much the heap may grow between two collections of all objects. Without this limit, V8
  *   lets a heap that changes slowly grow to several times its size: a broker with 10,000 partitions that uses 130 MiB
  *   grows to 430 MiB.
  * - `no-allocation-site-pretenuring`: V8 otherwise creates objects as old ones if earlier objects from the same place
  *   in the code lived long. Only a collection of all objects then frees the messages to which they refer.
  */
-const MEMORY_ARGUMENTS = ["--no-allocation-site-pretenuring", "--max-semi-space-size=4", "--initial-old-space-size=72", "--heap-growing-percent=30"];
+const MEMORY_ARGUMENTS = ["--no-allocation-site-pretenuring", "--max-semi-space-size=4", "--initial-old-space-size=96", "--heap-growing-percent=30"];
 /** If a broker does not start, the error message shows this many lines from the end of its output. */
 const LAST_LINES_MAX = 10;
 const STOP_TIMEOUT_MS = 15_000;
