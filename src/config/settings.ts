@@ -147,7 +147,7 @@ export const settings = {
     doc: "How often leaders look for expired records and for partitions to compact.",
   }),
   "compaction.memoryBytes": bytes({
-    default: 96 * MIB,
+    default: 128 * MIB,
     min: 1024,
     max: 4 * GIB,
     doc: "Memory for keys while a partition is compacted, at about 13 bytes for each key. A partition with more new keys takes several passes.",

@@ -6,6 +6,7 @@
 import { QuireError } from "../base/errors.js";
 import type { Frame } from "../base/frame.js";
 import type { LogIndex, Offset, Term } from "../base/ids.js";
+import { KIB } from "../base/limits.js";
 import type { Moment } from "../base/ports.js";
 import type { Doubt, LogPosition, TermRun } from "../consensus/types.js";
 
@@ -60,9 +61,10 @@ export interface Log {
    * Reads frames from memory or disk, beginning with `from` and ending with `through` at the latest. Their size is at most `bytesMax`, unless the first frame
    * alone is larger. Verifies the checksums of frames from disk. Bodies may be slices of one large buffer: copy a body that is kept for long.
    *
+   * @param memory the log may read into it instead of a new buffer, so the frames are valid only until it is used again; see `memoryForReads`
    * @throws QuireError LOG_CORRUPT, OFFSET_OUT_OF_RANGE, SHUTTING_DOWN
    */
-  read(from: LogIndex, through: LogIndex, bytesMax: number, detail?: ReadDetail): Promise<Frame[]>;
+  read(from: LogIndex, through: LogIndex, bytesMax: number, detail?: ReadDetail, memory?: Buffer): Promise<Frame[]>;
 
   /**
    * Allows the log to remove the frames through this log index from memory as soon as they are in its segments. Called for frames that are unlikely to be read
@@ -122,6 +124,15 @@ export interface Log {
  * `outline`: the bodies of record batches may be omitted (see `Frame.omittedBytes`). Omitted bodies are not checked, and do not count towards `bytesMax`.
  */
 export type ReadDetail = "whole" | "outline";
+
+/**
+ * The number of bytes that are read in addition to the requested ones. They are needed because a read begins at a place from the offset index, often before the
+ * first requested frame.
+ */
+export const READ_SLACK_BYTES = 32 * KIB;
+
+/** Returns memory that is large enough for a `Log.read` with this `bytesMax`. */
+export const memoryForReads = (bytesMax: number): Buffer => Buffer.allocUnsafeSlow(bytesMax + READ_SLACK_BYTES);
 
 export interface SegmentInfo {
   readonly last: LogPosition;

@@ -6,7 +6,7 @@ import { frameBytes } from "../base/frame-codec.js";
 import { type LogIndex, logIndex, type Offset, offset, type Term, term } from "../base/ids.js";
 import type { Clock, ClusterTime, Moment } from "../base/ports.js";
 import type { Doubt, LogPosition, TermRun } from "../consensus/types.js";
-import { dropped, type Log, type LogCallbacks, type LogSettings, type SegmentInfo } from "./log.js";
+import { dropped, type Log, type LogCallbacks, type LogSettings, type ReadDetail, type SegmentInfo } from "./log.js";
 import { LogState } from "./segments/log-state.js";
 import { SEGMENT_HEADER_BYTES } from "./segments/segment.js";
 
@@ -98,8 +98,14 @@ export class MemoryLog implements Log {
     return found;
   }
 
-  async read(from: LogIndex, through: LogIndex, bytesMax: number): Promise<Frame[]> {
-    return this.readCached(from, through, bytesMax);
+  /** Copies bodies to `memory`, so that a caller who uses them for too long fails as it would with files. */
+  async read(from: LogIndex, through: LogIndex, bytesMax: number, _detail?: ReadDetail, memory?: Buffer): Promise<Frame[]> {
+    let used = 0;
+    return this.readCached(from, through, bytesMax).map((frame) => {
+      if (memory === undefined || used + frame.body.length > memory.length) return frame;
+      used += frame.body.copy(memory, used);
+      return { ...frame, body: memory.subarray(used - frame.body.length, used) };
+    });
   }
 
   /** Does nothing: all frames stay in memory. */

@@ -5,6 +5,7 @@ import { indexPlus, type LogIndex, offset } from "../../base/ids.js";
 import { MIB } from "../../base/limits.js";
 import type { Counter } from "../../base/ports.js";
 import { EntryKind, type Placed, type Proposal, type Replica } from "../../replica/replica-ports.js";
+import { memoryForReads } from "../../storage/log.js";
 import type { RecordCodec } from "../queues/record-codec.js";
 import type { ReadPace } from "../read-pace.js";
 import { abortedOffsets } from "../readable-range.js";
@@ -40,6 +41,8 @@ const interrupted = (why: string): QuireError => new QuireError("CANCELLED", why
 export class PassLog {
   readonly #options: PassLogOptions;
   readonly #proposed: Promise<Placed | Error>[] = [];
+  /** Reads of a long range take turns with two buffers. New ones would live long enough to stay until V8 collects its whole heap. */
+  readonly #memories: Buffer[] = [];
   #pass = 0;
   #sequence = 0;
 
@@ -82,17 +85,17 @@ export class PassLog {
     );
   }
 
-  /** Returns the batches from `from` on that begin before `to`, except aborted ones. Reads ahead while the caller works. */
+  /** Returns the batches from `from` on that begin before `to`, except aborted ones. Reads ahead while the caller works, and later reuses their memory. */
   async *batches(from: number, to: number): AsyncGenerator<readonly Fragment[]> {
     const { replica } = this.#options;
     const start = Math.max(from, replica.log.startOffset);
     if (start >= to) return;
     let reading: Promise<Frame[]> | undefined = this.#read(await replica.log.indexOfOffset(offset(start)));
     try {
-      while (reading !== undefined) {
+      for (let turn = 0; reading !== undefined; turn = 1 - turn) {
         const frames: Frame[] = await reading;
         const last = frames.at(-1);
-        reading = last !== undefined && endOffsetOf(last) < to ? this.#readAfter(last) : undefined;
+        reading = last !== undefined && endOffsetOf(last) < to ? this.#readAfter(last, turn) : undefined;
         // The failure of the next read is thrown when that read is awaited.
         reading?.catch(() => undefined);
         const aborted = abortedOffsets(replica);
@@ -105,15 +108,17 @@ export class PassLog {
   }
 
   /** Passes over the chunks of earlier passes without reading them all. */
-  async #readAfter(last: Frame): Promise<Frame[]> {
+  async #readAfter(last: Frame, turn: number): Promise<Frame[]> {
     const { log } = this.#options.replica;
-    return await this.#read(last.kind === EntryKind.compactionStep ? await log.indexOfOffset(last.baseOffset) : indexPlus(last.index, 1));
+    this.#memories[turn] ??= memoryForReads(READ_BYTES);
+    const from = last.kind === EntryKind.compactionStep ? await log.indexOfOffset(last.baseOffset) : indexPlus(last.index, 1);
+    return await this.#read(from, this.#memories[turn]);
   }
 
-  #read(from: LogIndex): Promise<Frame[]> {
+  #read(from: LogIndex, memory?: Buffer): Promise<Frame[]> {
     const { replica } = this.#options;
     return this.#paced(
-      () => replica.log.read(from, replica.appliedIndex, READ_BYTES),
+      () => replica.log.read(from, replica.appliedIndex, READ_BYTES, "whole", memory),
       (frames) => frames.reduce((sum, frame) => sum + frameBytes(frame), 0),
     );
   }

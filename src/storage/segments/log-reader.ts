@@ -14,18 +14,13 @@ import { indexPlus, type LogIndex } from "../../base/ids.js";
 import { KIB, MIB } from "../../base/limits.js";
 import type { TailWindow } from "../cache/tail-window.js";
 import { type OpenFile, readFully } from "../files.js";
-import type { ReadDetail } from "../log.js";
+import { READ_SLACK_BYTES, type ReadDetail } from "../log.js";
 import type { LogState } from "./log-state.js";
 import type { OffsetIndex, Place } from "./offset-index.js";
 import type { OpenSegments } from "./open-segments.js";
 import { corruptSegment, type Segment } from "./segment.js";
 import { walkHeaders } from "./segment-walk.js";
 
-/**
- * The number of bytes that are read in addition to the requested ones. They are needed because a read begins at a place from the offset index, often before the
- * first requested frame.
- */
-const SLACK_BYTES = 32 * KIB;
 /** The maximum size of a read call, in bytes. Only a single larger frame exceeds it. */
 const CHUNK_BYTES_MAX = 4 * MIB;
 /** The usual size of a read call for an outline (`ReadDetail`), in bytes. All chunks of an outline use the same memory. */
@@ -64,7 +59,7 @@ export class LogReader {
   }
 
   /** Returns the frames from `from` through `through` that fit into `bytesMax`, but at least one. */
-  async read(from: LogIndex, through: LogIndex, bytesMax: number, detail: ReadDetail): Promise<Frame[]> {
+  async read(from: LogIndex, through: LogIndex, bytesMax: number, detail: ReadDetail, memory: Buffer = NO_MEMORY): Promise<Frame[]> {
     const { state, window } = this.#options;
     const found: Frame[] = [];
     let bytesLeft = bytesMax;
@@ -73,7 +68,8 @@ export class LogReader {
       const segment = state.segmentOf(next);
       if (segment === undefined) break;
       const last = Math.min(through, segment.last, this.writtenIndex) as LogIndex;
-      const frames = await this.#readSegment(segment, { from: next, through: last, bytesMax: bytesLeft, atLeastOne: found.length === 0, detail });
+      const request = { from: next, through: last, bytesMax: bytesLeft, atLeastOne: found.length === 0, detail };
+      const frames = await this.#readSegment(segment, request, found.length === 0 ? memory : NO_MEMORY);
       for (const frame of frames) bytesLeft -= frameBytes(frame);
       found.push(...frames);
       next = indexPlus(next, frames.length);
@@ -106,11 +102,13 @@ export class LogReader {
     });
   }
 
-  #readSegment(segment: Segment, request: FrameRequest): Promise<Frame[]> {
+  #readSegment(segment: Segment, request: FrameRequest, memory: Buffer): Promise<Frame[]> {
     const { folder, openSegments, state } = this.#options;
     // A complete segment is usually read once, by a consumer of old records or by a follower that catches up.
     const isReadOnce = segment !== state.head;
-    return openSegments.use(folder, segment, (file, index) => readFrames(file, { segment, start: index.atOrBeforeIndex(request.from), isReadOnce }, request));
+    return openSegments.use(folder, segment, (file, index) =>
+      readFrames(file, { segment, start: index.atOrBeforeIndex(request.from), isReadOnce, memory }, request),
+    );
   }
 }
 
@@ -119,22 +117,24 @@ interface SegmentRead {
   /** The place at which the read begins, at or before the first requested entry. */
   readonly start: Place;
   readonly isReadOnce: boolean;
+  /** Used for chunks that fit into it, until one contains a requested frame. */
+  readonly memory: Buffer;
 }
 
 /**
  * Reads the requested frames in chunks. If the first frame is intact and a later one is damaged, the result ends before the damage, and the next read reports
  * it. If frames are missing at the end of the file, the whole read fails, even if it has found intact frames.
  */
-async function readFrames(file: OpenFile, { segment, start, isReadOnce }: SegmentRead, request: FrameRequest): Promise<Frame[]> {
+async function readFrames(file: OpenFile, { segment, start, isReadOnce, memory: given }: SegmentRead, request: FrameRequest): Promise<Frame[]> {
   const isOutline = request.detail === "outline";
   const found: Frame[] = [];
   let { position, index: expected } = start;
   let bytesLeft = request.bytesMax;
-  let memory = NO_MEMORY;
-  let chunkBytes = isOutline ? OUTLINE_BYTES : Math.min(CHUNK_BYTES_MAX, SLACK_BYTES + bytesLeft, segment.bytes - position);
+  let memory = given;
+  let chunkBytes = isOutline ? OUTLINE_BYTES : Math.min(CHUNK_BYTES_MAX, READ_SLACK_BYTES + bytesLeft, segment.bytes - position);
   while (expected <= request.through) {
     const bytes = Math.max(0, Math.min(chunkBytes, segment.bytes - position));
-    if (!isOutline || memory.length < bytes) memory = Buffer.allocUnsafeSlow(bytes);
+    if ((!isOutline && found.length > 0) || memory.length < bytes) memory = Buffer.allocUnsafeSlow(bytes);
     const chunk = await readFully(file, memory.subarray(0, bytes), position, isReadOnce && !isOutline);
     const part = framesIn(chunk, { ...request, expected, bytesMax: bytesLeft, atLeastOne: request.atLeastOne && found.length === 0 });
     if (part.problem !== undefined && found.length + part.frames.length === 0) throw corruptSegment(segment, position + part.bytes, part.problem);
@@ -145,7 +145,7 @@ async function readFrames(file: OpenFile, { segment, start, isReadOnce }: Segmen
     if (part.problem !== undefined || part.isFull) break;
     if (part.bytes === 0 && chunk.length < part.bytesNeeded && chunk.length < chunkBytes) throw corruptSegment(segment, position, "the file ends");
     const outlineBytes = part.bytes >= SKIPPED_BODY_BYTES_MIN * part.count ? HEADER_READ_BYTES : OUTLINE_BYTES;
-    chunkBytes = Math.max(part.bytesNeeded, isOutline ? outlineBytes : Math.min(CHUNK_BYTES_MAX, SLACK_BYTES + bytesLeft));
+    chunkBytes = Math.max(part.bytesNeeded, isOutline ? outlineBytes : Math.min(CHUNK_BYTES_MAX, READ_SLACK_BYTES + bytesLeft));
   }
   return found;
 }

@@ -49,14 +49,14 @@ export class LogReads {
   }
 
   /** See `Log.read`. */
-  async read(from: LogIndex, through: LogIndex, bytesMax: number, detail: ReadDetail): Promise<Frame[]> {
+  async read(from: LogIndex, through: LogIndex, bytesMax: number, detail: ReadDetail, memory?: Buffer): Promise<Frame[]> {
     const cached = this.readCached(from, through, bytesMax, detail);
     if (cached !== undefined) return cached;
     const { state, reader } = this.#options;
     return this.#repeated(async () => {
       this.#assertKept(from);
       const last = logIndex(Math.min(through, state.lastIndex));
-      return from > last ? [] : reader.read(from, last, bytesMax, detail);
+      return from > last ? [] : reader.read(from, last, bytesMax, detail, memory);
     });
   }
 

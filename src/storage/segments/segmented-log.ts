@@ -186,8 +186,8 @@ export class SegmentedLog implements Log {
     return this.#reads.readCached(from, through, bytesMax, detail);
   }
 
-  read(from: LogIndex, through: LogIndex, bytesMax: number, detail: ReadDetail = "whole"): Promise<Frame[]> {
-    return this.#reads.read(from, through, bytesMax, detail);
+  read(from: LogIndex, through: LogIndex, bytesMax: number, detail: ReadDetail = "whole", memory?: Buffer): Promise<Frame[]> {
+    return this.#reads.read(from, through, bytesMax, detail, memory);
   }
 
   release(through: LogIndex): void {

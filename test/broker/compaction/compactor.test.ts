@@ -314,3 +314,16 @@ test("a batch with a record without a key is refused", async () => {
   const outcome = await new Promise((done) => cluster.dataPlane.produce({ ...AT, batch: { ...batch, body }, acks: "quorum", timeoutMs: 1_000 }, done));
   assert.match(String(outcome), /topic prices is compacted, and record 1 of the batch has no key/);
 });
+
+test("a pass over many reads, which share their memory, keeps the right bytes of each record", async () => {
+  const cluster = await CompactedCluster.start();
+  const record = (at: number): string => `key-${at % 40}=${String(at).padEnd(100 * KIB, `;${at}`)}`;
+  for (let at = 0; at < 70; at++) await cluster.write(record(at));
+  await cluster.compact();
+  const expected = times(40, (at) => `${30 + at}:${record(30 + at)}`);
+  const read = await cluster.read();
+  assert.deepEqual(
+    read.map((each, at) => each === expected[at]),
+    times(40, () => true),
+  );
+});

@@ -4,7 +4,7 @@ import { EntryKind } from "../../../src/base/entry-kind.js";
 import type { Frame } from "../../../src/base/frame.js";
 import { headerBytesOf } from "../../../src/base/frame-codec.js";
 import { logIndex } from "../../../src/base/ids.js";
-import type { Log } from "../../../src/storage/log.js";
+import { type Log, memoryForReads } from "../../../src/storage/log.js";
 import { SEGMENT_HEADER_BYTES } from "../../../src/storage/segments/segment.js";
 import { FaultyFiles } from "../../support/faulty-files.js";
 import { frame } from "../../support/frames.js";
@@ -51,6 +51,22 @@ test("in an outline only the headers of record batches count towards the limit",
   const two = await log.read(logIndex(1), log.lastIndex, 2 * headerBytesOf(1), "outline");
   assert.deepEqual(two, outlined(written.slice(0, 2)));
   await log.close();
+});
+
+test("a read uses the memory that it is given, and its frames are right even if they do not fit into it", async () => {
+  for (const segmentBytes of [1e9, 200_000]) {
+    const { log } = await openWritten(segmentBytes);
+    const memory = memoryForReads(200_000);
+    for (let from = 1; from <= COUNT; from++) {
+      for (const bytesMax of [1, 200_000, 1e9]) {
+        const read = await log.read(logIndex(from), log.lastIndex, bytesMax, "whole", memory);
+        assert.deepEqual(read, written.slice(from - 1, from - 1 + Math.max(1, read.length)));
+      }
+    }
+    const [first] = await log.read(logIndex(2), log.lastIndex, 200_000, "whole", memory);
+    assert.ok(first?.body.buffer === memory.buffer);
+    await log.close();
+  }
 });
 
 test("an outline does not read large bodies that it skips", async () => {
