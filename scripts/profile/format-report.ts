@@ -45,12 +45,15 @@ function processParts({ name, loopKernelShare, time, objects, buffers, copies, c
   ];
 }
 
-export function formatReport(title: string, { trafficPerSecond, processes }: Report): string {
-  const { batches, records, bytes } = trafficPerSecond;
-  const traffic =
-    batches === 0
-      ? "The brokers got no batches."
-      : `${shown(bytes, 1e-6, 1)} MB/s and ${shown(records, 1, 0)} records/s, in ${shown(batches, 1, 0)} batches/s of ${shown(bytes / batches, 1, 0)} bytes. ` +
-        "All figures are per batch and byte of the whole cluster; ns/byte equals s/GB.";
-  return [`${title}\n${traffic}`, ...processes.flatMap(processParts)].join("\n\n");
+function trafficText(traffic: Report["trafficPerSecond"]): string {
+  if (traffic === undefined) return "A broker has ended during the profile, and its count of batches is lost. There are no figures per batch and byte.";
+  const { batches, records, bytes } = traffic;
+  if (batches === 0) return "The brokers got no batches.";
+  return (
+    `${shown(bytes, 1e-6, 1)} MB/s and ${shown(records, 1, 0)} records/s, in ${shown(batches, 1, 0)} batches/s of ${shown(bytes / batches, 1, 0)} bytes. ` +
+    "All figures are per batch and byte of the whole cluster; ns/byte equals s/GB."
+  );
 }
+
+export const formatReport = (title: string, { trafficPerSecond, processes }: Report): string =>
+  [`${title}\n${trafficText(trafficPerSecond)}`, ...processes.flatMap(processParts)].join("\n\n");

@@ -15,6 +15,8 @@ interface Probe {
 export class ProbeServer extends EventEmitter implements AsyncDisposable {
   readonly #server = createServer((socket) => this.#accept(socket));
   readonly #probes = new Set<Probe>();
+  /** The number of brokers that have ended so far. */
+  endedBrokers = 0;
 
   /** Returns the option of Node that loads a probe. */
   async listen(): Promise<string> {
@@ -45,6 +47,7 @@ export class ProbeServer extends EventEmitter implements AsyncDisposable {
     socket.on("error", () => {});
     socket.on("close", () => {
       this.#probes.delete(probe);
+      if (probe.name.startsWith("broker ")) this.endedBrokers += 1;
       probe.onAnswer?.(undefined);
     });
   }

@@ -45,6 +45,7 @@ async function recordPhase(probes: ProbeServer, seconds: number): Promise<Record
     hasEnded = true;
   });
   await once(probes, "phase began");
+  const endedBefore = probes.endedBrokers;
   const record = <Name extends Instrument>(instrument: Name, share: number): Promise<Map<string, Recorded<Name>>> =>
     probes.record(instrument, () => Promise.race([ended, sleep(seconds * share * 1e3, undefined, { ref: false })]));
   return {
@@ -52,5 +53,6 @@ async function recordPhase(probes: ProbeServer, seconds: number): Promise<Record
     heap: hasEnded ? new Map() : await record("heap", COUNTING_SHARE),
     // This comes last, because V8 discards optimized code when the functions of buffers are replaced.
     bytes: hasEnded ? new Map() : await record("bytes", COUNTING_SHARE),
+    lacksTraffic: probes.endedBrokers > endedBefore,
   };
 }

@@ -4,10 +4,10 @@ import type { Instrument, Recorded, Recordings, Traffic } from "./probe/probe-me
 import type { SourceFiles } from "./source-files.js";
 import { STAGES } from "./stages.js";
 
-/** The recordings of each instrument, by the names of the processes. */
-export type Recording = { readonly [Name in Instrument]: ReadonlyMap<string, Recorded<Name>> };
+/** The recordings of each instrument, by the names of the processes. `lacksTraffic`: a broker has ended meanwhile, and its count of batches is lost. */
+export type Recording = { readonly [Name in Instrument]: ReadonlyMap<string, Recorded<Name>> } & { readonly lacksTraffic?: boolean };
 
-/** Seconds or bytes, for each second, batch and byte of the cluster's traffic. The last two are undefined without traffic. */
+/** Seconds or bytes, for each second, batch and byte of the cluster's traffic. The last two are undefined if there is no traffic, or it is unknown. */
 export interface Rates {
   readonly perSecond: number;
   readonly perBatch: number | undefined;
@@ -34,8 +34,8 @@ export interface ProcessReport {
 }
 
 export interface Report {
-  /** While the time was measured. */
-  readonly trafficPerSecond: Traffic;
+  /** While the time was measured. Undefined if it is unknown. */
+  readonly trafficPerSecond: Traffic | undefined;
   readonly processes: readonly ProcessReport[];
 }
 
@@ -55,12 +55,13 @@ export function createReport(recording: Recording, { sources, average, sitesMax 
     name !== "benchmark" || time.recording.cpuSeconds / time.seconds >= BENCHMARK_SHARE_MIN;
   const names = [...recording.time].filter(isShown).map(([name]) => name);
   const groupOf = (name: string): string => (average && name.startsWith("broker ") ? "mean of the brokers" : name);
+  const trafficOf = (all: ReadonlyMap<string, Recorded<Instrument>>): Traffic | undefined => (recording.lacksTraffic ? undefined : trafficPerSecond(all));
   const processes = [...new Set(names.sort().map(groupOf))].map((group): ProcessReport => {
     const members = names.filter((name) => groupOf(name) === group);
     const tableFrom = <Name extends Instrument>(all: ReadonlyMap<string, Recorded<Name>>, costs: (recorded: Recordings[Name]) => readonly Cost[]): Table => {
       const own = members.flatMap((name) => all.get(name) ?? []);
       const perSecond = own.flatMap((each) => costs(each.recording).map((cost) => ({ ...cost, amount: cost.amount / each.seconds / own.length })));
-      return tableOf(perSecond, trafficPerSecond(all), sitesMax);
+      return tableOf(perSecond, trafficOf(all), sitesMax);
     };
     const bytes = (what: keyof Recordings["bytes"]) =>
       recording.bytes.size === 0 ? undefined : tableFrom(recording.bytes, (all) => costsOf(all[what], sources));
@@ -74,7 +75,7 @@ export function createReport(recording: Recording, { sources, average, sitesMax 
       checksums: bytes("checksums"),
     };
   });
-  return { trafficPerSecond: trafficPerSecond(recording.time), processes };
+  return { trafficPerSecond: trafficOf(recording.time), processes };
 }
 
 /** Each process has recorded for a slightly different time. */
@@ -90,7 +91,8 @@ function loopKernelShare(threads: Recordings["time"]["threads"]): number | undef
   return all > 0 ? kernel / all : undefined;
 }
 
-function tableOf(costs: readonly Cost[], { batches, bytes }: Traffic, sitesMax: number): Table {
+function tableOf(costs: readonly Cost[], traffic: Traffic | undefined, sitesMax: number): Table {
+  const { batches = 0, bytes = 0 } = traffic ?? {};
   const rates = (perSecond: number): Rates => ({
     perSecond,
     perBatch: batches > 0 ? perSecond / batches : undefined,

@@ -104,6 +104,12 @@ test("the mean of the brokers is shown per batch and byte of the whole cluster",
   assert.match(text, /Time by site\n +200\.0 +2\.00 +25\.0 {2}check +crc32 < checkBatch \(broker\/check-batch\.ts\)$/);
 });
 
+test("no figures per batch are shown if a broker has ended with its count", () => {
+  const time = new Map([["broker 1", { seconds: 10, traffic: { batches: 10, records: 10, bytes: 1e6 }, recording: timeOf(6, THREADS) }]]);
+  const report = createReport({ time, heap: new Map(), bytes: new Map(), lacksTraffic: true }, { sources: new SourceFiles(), average: false, sitesMax: 1 });
+  assert.match(formatReport("row", report), /count of batches is lost[\s\S]+– +– +100\.0 {2}total\n/);
+});
+
 test("a thread's times are read even if its name contains spaces and parentheses", () => {
   assert.deepEqual(parseThreadTime("7 (a) b) S 1 1 1 0 -1 0 0 0 0 0 250 50 0 0", 9), { kind: "pool", userSeconds: 2.5, kernelSeconds: 0.5 });
 });
