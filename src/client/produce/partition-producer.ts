@@ -66,6 +66,8 @@ export interface AppendOptions {
   /** An upper bound for the encoded size of the record, in bytes. */
   readonly bytesAtMost: number;
   readonly batchBytesMax: number;
+  /** The size at which the batch is full. Default: the client's `batchBytes`. */
+  readonly batchBytes?: number;
   /** The time in milliseconds that a new batch waits for more records when no other batch is in flight. */
   readonly lingerMs: number;
   /** The window of the topic. The batches of transactions have none. */
@@ -119,7 +121,7 @@ export class PartitionProducer {
    * Adds a record to the open batch, or to a new one, and returns its encoded size in bytes. The caller must first check the size of the record and whether the
    * send buffer has room.
    */
-  append(record: OutgoingRecord, completion: Completion, { sentMs, bytesAtMost, batchBytesMax, lingerMs, window }: AppendOptions): number {
+  append(record: OutgoingRecord, completion: Completion, { sentMs, bytesAtMost, batchBytesMax, batchBytes, lingerMs, window }: AppendOptions): number {
     const { options, buffer, onChange } = this.#parts;
     let batch = this.#queue.open;
     if (batch === undefined || batch.bytes + bytesAtMost > batchBytesMax || sentMs + options.deliveryTimeoutMs * TIMEOUT_PART_MIN > batch.deadlineMs) {
@@ -130,7 +132,7 @@ export class PartitionProducer {
     }
     const bytes = batch.add(record, completion);
     buffer.add(bytes);
-    if (batch.bytes >= Math.min(options.batchBytes, batchBytesMax) || batch.records >= limits.batchRecords) this.closeBatch();
+    if (batch.bytes >= Math.min(batchBytes ?? options.batchBytes, batchBytesMax) || batch.records >= limits.batchRecords) this.closeBatch();
     return bytes;
   }
 

@@ -11,19 +11,14 @@ import type { Random } from "../../base/ports.js";
  */
 export class Partitioner {
   readonly #random: Random;
-  readonly #batchBytes: number;
   readonly #pendingBatches: (partition: number) => number;
   #sticky = -1;
   /** The size in bytes of the records without a key since the sticky partition was chosen. */
   #bytes = 0;
 
-  /**
-   * @param batchBytes the size after which records without a key move to another partition
-   * @param pendingBatches returns how many batches of a partition are not answered yet
-   */
-  constructor(random: Random, batchBytes: number, pendingBatches: (partition: number) => number) {
+  /** @param pendingBatches returns how many batches of a partition are not answered yet */
+  constructor(random: Random, pendingBatches: (partition: number) => number) {
     this.#random = random;
-    this.#batchBytes = batchBytes;
     this.#pendingBatches = pendingBatches;
   }
 
@@ -40,9 +35,9 @@ export class Partitioner {
   }
 
   /** Counts the bytes of a record in the sticky partition, and chooses another partition after `batchBytes`. */
-  add(bytes: number, partitions: number): void {
+  add(bytes: number, partitions: number, batchBytes: number): void {
     this.#bytes += bytes;
-    if (this.#bytes >= this.#batchBytes) this.move(partitions);
+    if (this.#bytes >= batchBytes) this.move(partitions);
   }
 
   /** Chooses another sticky partition, if there is one. */

@@ -8,6 +8,8 @@ const BATCHES_MIN = 2;
 const OVERDUE_DELAYS = 3;
 /** The fraction of the target for which a batch may wait for more records. */
 const LINGER_PART = 0.25;
+/** Batches are large only while the bytes of this many are in flight. With fewer, brokers would be idle while the next one fills. */
+const LARGE_BATCHES_MIN = 2;
 
 /** A batch's stay in the window. */
 export interface WindowEntry {
@@ -19,7 +21,7 @@ export interface WindowEntry {
   isStalled: boolean;
 }
 
-export type SendWindowOptions = Pick<ClientOptions, "sendDelayTargetMs" | "batchBytes" | "bufferBytesMax">;
+export type SendWindowOptions = Pick<ClientOptions, "sendDelayTargetMs" | "batchBytes" | "fullSpeedBatchBytes" | "bufferBytesMax">;
 
 /**
  * Counts the bytes of one topic's batches from their closing to their outcome, and tells `sendAll` when to take no further values. It never delays or refuses a
@@ -46,8 +48,12 @@ export class SendWindow {
   #timer: Timer | undefined;
   #openedMs = Number.NEGATIVE_INFINITY;
   readonly #lingerMs: number;
+  readonly #batchBytes: number;
+  readonly #largeBatchBytes: number;
 
-  constructor({ sendDelayTargetMs, batchBytes, bufferBytesMax }: SendWindowOptions, clock: Clock) {
+  constructor({ sendDelayTargetMs, batchBytes, fullSpeedBatchBytes, bufferBytesMax }: SendWindowOptions, clock: Clock) {
+    this.#batchBytes = batchBytes;
+    this.#largeBatchBytes = Math.max(batchBytes, fullSpeedBatchBytes);
     this.#clock = clock;
     this.#lingerMs = sendDelayTargetMs * LINGER_PART;
     this.#controller = new WindowController({ targetMs: sendDelayTargetMs, bytesMin: BATCHES_MIN * batchBytes, bytesMax: bufferBytesMax });
@@ -86,6 +92,14 @@ export class SendWindow {
    */
   lingerMs(nowMs: number): number {
     return nowMs - this.#openedMs < this.#controller.expectedDelayMs ? this.#lingerMs : 0;
+  }
+
+  /**
+   * The size at which a batch without keys is full. The window keeps few batches in flight, so few of them share a message and a sync. Larger ones make up for
+   * that while the brokers have enough to do.
+   */
+  get batchBytes(): number {
+    return this.#bytes >= LARGE_BATCHES_MIN * this.#largeBatchBytes ? this.#largeBatchBytes : this.#batchBytes;
   }
 
   /**

@@ -53,7 +53,7 @@ export class TopicWriter {
     this.#producer = producer;
     this.window = options.sendDelayTargetMs === 0 ? undefined : new SendWindow(options, ports.clock);
     this.#adaptiveLinger = new AdaptiveLinger(options.batchBytes);
-    this.#partitioner = new Partitioner(ports.random, options.batchBytes, (partition) => this.#partitions[partition]?.size ?? 0);
+    this.#partitioner = new Partitioner(ports.random, (partition) => this.#partitions[partition]?.size ?? 0);
     this.#lookups = new RouteLookups(topic, options, metadata, producer.buffer);
     this.#validations = new ValidationQueue(topic, options, ports.clock);
   }
@@ -168,7 +168,8 @@ export class TopicWriter {
       // If the send buffer is empty, the program may wait for the acknowledgement of each record before it sends the next one. A batch that waits for more
       // records would then only lose time.
       const adaptiveMs = this.#producer.buffer.bytes > 0 ? Math.max(this.#adaptiveLinger.lingerMs(sentMs), window?.lingerMs(sentMs) ?? 0) : 0;
-      const options = { sentMs, bytesAtMost, batchBytesMax: batchBytesMaxOf(route), lingerMs: Math.max(lingerMs, adaptiveMs), window };
+      const batchBytes = window?.batchBytes ?? this.#options.batchBytes;
+      const options = { sentMs, bytesAtMost, batchBytesMax: batchBytesMaxOf(route), batchBytes, lingerMs: Math.max(lingerMs, adaptiveMs), window };
       this.#appendAnywhere(request, completion, options, partitions);
     } else {
       const chosen = this.#partition(partition ?? this.#partitioner.choose(key, partitions));
@@ -185,13 +186,13 @@ export class TopicWriter {
   }
 
   /** Adds a record without a key to the sticky partition. Counts its encoded size, because the upper bound is three times too high for ASCII text. */
-  #appendAnywhere(request: WriteRequest, completion: Completion, options: AppendOptions, partitions: number): void {
+  #appendAnywhere(request: WriteRequest, completion: Completion, options: Required<AppendOptions>, partitions: number): void {
     // Chooses another partition if the sticky one has no batches. This makes no batch smaller, and spreads the records of a slow producer over all partitions.
     if (this.#partitions[this.#partitioner.sticky]?.isEmpty === true) this.#partitioner.move(partitions);
     const chosen = this.#partition(this.#partitioner.choose(undefined, partitions));
     const bytes = chosen.append(request, completion, options);
     this.#adaptiveLinger.add(bytes, options.sentMs);
-    this.#partitioner.add(bytes, partitions);
+    this.#partitioner.add(bytes, partitions, options.batchBytes);
     // No further records would fill the batch.
     if (chosen.partition !== this.#partitioner.sticky) chosen.closeBatch();
   }

@@ -7,15 +7,15 @@ import { Partitioner } from "../../../src/client/produce/partitioner.js";
 test("property: a key always has the same partition, and records without a key change theirs only after a full batch", () => {
   fc.assert(
     fc.property(fc.uint8Array(), fc.integer({ min: 1, max: 50 }), (key, partitions) => {
-      const partitioner = new Partitioner(systemRandom, 1_000, (partition) => partition % 3);
+      const partitioner = new Partitioner(systemRandom, (partition) => partition % 3);
       const chosen = partitioner.choose(key, partitions);
       assert.ok(chosen >= 0 && chosen < partitions);
       assert.equal(partitioner.choose(key, partitions), chosen);
       const sticky = partitioner.choose(undefined, partitions);
       assert.equal(partitioner.choose(undefined, partitions), sticky);
-      partitioner.add(999, partitions);
+      partitioner.add(999, partitions, 1_000);
       assert.equal(partitioner.choose(undefined, partitions), sticky);
-      partitioner.add(1, partitions);
+      partitioner.add(1, partitions, 1_000);
       const next = partitioner.choose(undefined, partitions);
       assert.ok(next >= 0 && next < partitions);
       assert.equal(next === sticky, partitions === 1);
@@ -27,12 +27,12 @@ test("of the records without keys, a slow partition gets fewer, and equally fast
   const sent = (drainedEach: readonly number[]): number[] => {
     const waiting = drainedEach.map(() => 0);
     const counts = drainedEach.map(() => 0);
-    const partitioner = new Partitioner(systemRandom, 1, (partition) => waiting[partition] ?? 0);
+    const partitioner = new Partitioner(systemRandom, (partition) => waiting[partition] ?? 0);
     for (let at = 0; at < 6_000; at++) {
       const chosen = partitioner.choose(undefined, drainedEach.length);
       counts[chosen] = (counts[chosen] ?? 0) + 1;
       waiting[chosen] = (waiting[chosen] ?? 0) + 1;
-      partitioner.add(1, drainedEach.length);
+      partitioner.add(1, drainedEach.length, 1);
       if (at % 6 === 5) for (const [partition, drained] of drainedEach.entries()) waiting[partition] = Math.max(0, (waiting[partition] ?? 0) - drained);
     }
     return counts;

@@ -5,7 +5,7 @@ import { FakeClock } from "../../support/fake-clock.js";
 
 function fullWindow() {
   const clock = new FakeClock();
-  const window = new SendWindow({ sendDelayTargetMs: 50, batchBytes: 100, bufferBytesMax: 1_000 }, clock);
+  const window = new SendWindow({ sendDelayTargetMs: 50, batchBytes: 100, fullSpeedBatchBytes: 100, bufferBytesMax: 1_000 }, clock);
   const entry = window.enter(0, 5_000);
   assert.equal(window.isFull, true);
   return { clock, window, entry, rooms: Promise.all([window.room(), window.room()]) };
@@ -28,6 +28,16 @@ test("a wait ends when the batches are overdue, but the window stays full if no 
   await rooms;
   window.enter(1, 100);
   assert.equal(window.isFull, true);
+});
+
+test("batches are large only while the bytes of two large ones are in flight", () => {
+  const window = new SendWindow({ sendDelayTargetMs: 50, batchBytes: 100, fullSpeedBatchBytes: 250, bufferBytesMax: 1_000 }, new FakeClock());
+  window.enter(0, 499);
+  assert.equal(window.batchBytes, 100);
+  const entry = window.enter(1, 1);
+  assert.equal(window.batchBytes, 250);
+  window.leave(entry, "acknowledged");
+  assert.equal(window.batchBytes, 100);
 });
 
 test("batches linger only shortly after a wait for the window", () => {
