@@ -16,8 +16,10 @@ const STREAM_BYTES_MIN = 20e6;
 /** The time for the brokers to reconnect after a suspension, or to delete the files of a topic. */
 const SETTLE_MS = 1_000;
 
-interface Stream {
+/** The answer of `KafkaPerformance.java` to the command `stream`. */
+export interface Stream {
   readonly seconds: number;
+  readonly cpuSeconds: number;
   /** Without the start and the end of the tools, which take about a second. */
   readonly steadyRecordsPerSecond: number | null;
 }
@@ -66,7 +68,7 @@ export class KafkaStreams implements AsyncDisposable {
     for (;;) {
       const bytes = this.#streamBytes.get(kind) ?? STREAM_BYTES_MIN;
       const records = Math.ceil(bytes / recordBytes);
-      const { seconds, steadyRecordsPerSecond } = await this.#tools.ask<Stream>(`stream-prepared ${this.#peer.addresses.join(",")} ${kind} ${records}`);
+      const { seconds, steadyRecordsPerSecond } = await this.#tools.ask<Stream>(`stream ${this.#peer.addresses.join(",")} ${kind} ${records}`);
       this.#streamBytes.set(kind, Math.max(STREAM_BYTES_MIN, (bytes * wantedSeconds) / seconds));
       // No write may be left that slows down the next measurement.
       await sleep(SETTLE_MS);

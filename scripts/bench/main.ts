@@ -23,6 +23,8 @@ const PAGE = join(HERE, "RESULTS.md");
 const QUIRE = fileURLToPath(new URL("../../src/cli/quire.js", import.meta.url));
 const QUEUE_BENCH = join("dist", HERE, "queues", "main.js");
 const TRANSACTION_BENCH = join("dist", HERE, "transactions", "main.js");
+/** That program is itself the client, and gets the same room as all other clients (docs/performance.md). */
+const TRANSACTION_COMMAND = ["--initial-old-space-size=96", TRANSACTION_BENCH];
 const ALL_ROWS = [...rows, ...queueRows, ...transactionRows];
 const QUICK_SHARE = 0.1;
 const OUTPUT_BYTES_MAX = 64 * 1024 * 1024;
@@ -173,7 +175,7 @@ async function measureAndKeep(row: Row | QueueRow): Promise<void> {
 /** One process measures all chosen rows of transactions with all their rounds, because they share Kafka. */
 async function measureAndKeepTransactions(chosen: readonly QueueRow[]): Promise<void> {
   const args = [
-    TRANSACTION_BENCH,
+    ...TRANSACTION_COMMAND,
     chosen.map(({ name }) => name).join(","),
     String(share),
     String(rounds),
@@ -185,7 +187,7 @@ async function measureAndKeepTransactions(chosen: readonly QueueRow[]): Promise<
   for await (const line of createInterface(child.stdout)) {
     const measured = JSON.parse(line) as MeasuredRow;
     const row = chosen.find(({ name }) => name === measured.name);
-    if (row !== undefined) keep(namedOutcome(row, TRANSACTION_BENCH, measured));
+    if (row !== undefined) keep(namedOutcome(row, TRANSACTION_COMMAND.join(" "), measured));
   }
   const [code] = await ended;
   if (code !== 0) process.exitCode = 1;

@@ -124,7 +124,16 @@ const besideKafka = (mode: string, field: keyof KafkaResult, atLeast: number): F
 const endToEnd = (size: string, bytes: number, figures: readonly FigureRow[]): Row => ({
   name: `end-to-end-${size}`,
   title: `end to end, ${bytes.toLocaleString("en")} B records, 6 partitions, N=3 W=2, fsync, one producer, one consumer`,
-  baseline: (scale) => ["--record-bytes", String(bytes), "--warm-up", baselineWarmUp(scale), "--duration", seconds(10, scale).slice(0, -1)],
+  baseline: (scale) => [
+    "--record-bytes",
+    String(bytes),
+    "--batch-bytes",
+    "524288",
+    "--warm-up",
+    baselineWarmUp(scale),
+    "--duration",
+    seconds(10, scale).slice(0, -1),
+  ],
   bench: (scale) => ["end-to-end", "--cluster", "3", "--record-bytes", String(bytes), "--warm-up", warmUp(scale), "--duration", seconds(10, scale)],
   runsReleased: true,
   kafkaRecordBytes: bytes,

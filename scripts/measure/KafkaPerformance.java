@@ -23,8 +23,7 @@ public class KafkaPerformance {
       for (String line; (line = input.readLine()) != null; ) {
         var words = line.split(" ");
         answers.println(switch (words[0]) {
-          case "stream" -> stream(words[1], Boolean.parseBoolean(words[2]), words[4], "--record-size", words[3]);
-          case "stream-prepared" -> streamPrepared(words[1], Boolean.parseBoolean(words[2]), words[4], Integer.parseInt(words[3]));
+          case "stream" -> streamPrepared(words[1], Boolean.parseBoolean(words[2]), words[4], Integer.parseInt(words[3]));
           case "single" -> single(words[1], words[2], Integer.parseInt(words[3]));
           default -> throw new IllegalArgumentException("there is no command " + words[0]);
         });
@@ -40,14 +39,14 @@ public class KafkaPerformance {
     var file = Files.createTempFile("quire-values-", ".txt");
     try {
       Files.writeString(file, "x".repeat(recordBytes));
-      return stream(brokers, fsync, records, "--payload-file", file.toString());
+      return stream(brokers, fsync, records, file.toString());
     } finally {
       Files.delete(file);
     }
   }
 
   /** Runs Kafka's two tools at once. The time ends when the consumer has all records. */
-  static String stream(String brokers, boolean fsync, String records, String valuesFlag, String values) throws Exception {
+  static String stream(String brokers, boolean fsync, String records, String valuesFile) throws Exception {
     var name = "load-" + runs++;
     try (var admin = Admin.create(Map.of("bootstrap.servers", brokers, "default.api.timeout.ms", 180_000))) {
       while (admin.describeCluster().nodes().get().size() < 3) Thread.sleep(200);
@@ -64,8 +63,8 @@ public class KafkaPerformance {
       new Thread(steady).start();
       long cpuBegan = system.getProcessCpuTime(), began = System.nanoTime();
       ProducerPerformance.main(new String[] {
-        "--bootstrap-server", brokers, "--topic", name, "--num-records", records, valuesFlag, values, "--throughput", "-1",
-        "--command-property", "acks=all", "batch.size=262144", "linger.ms=5", "buffer.memory=67108864"});
+        "--bootstrap-server", brokers, "--topic", name, "--num-records", records, "--payload-file", valuesFile, "--throughput", "-1",
+        "--command-property", "acks=all", "batch.size=524288", "linger.ms=5", "buffer.memory=67108864"});
       consumer.get();
       double seconds = (System.nanoTime() - began) / 1e9, cpuSeconds = (system.getProcessCpuTime() - cpuBegan) / 1e9;
       if (!printed.toString().contains(", " + records + ", ")) throw new IllegalStateException("the consumer lacks records:\n" + printed);

@@ -1,15 +1,20 @@
 /** Measures the listener for Kafka's clients: beside Kafka itself, beside Quire's own client, and without a client. Each figure compares the runs of one round. */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { BenchResult } from "../../src/cli/bench/result.js";
 import type { LocalCluster } from "../../src/cli/local/local-cluster.js";
 import { KafkaPeer, prepareJava, startJava } from "../bench/kafka-peer.js";
+import type { Stream } from "../bench/kafka-streams.js";
 import { cpuSeconds, median, peakMemory, printFigure, printRounds } from "./figures.js";
 import { runQuire } from "./secured-cluster.js";
 import { withCluster } from "./with-cluster.js";
 
 const PROGRAM = join("scripts", "measure", "KafkaPerformance.java");
-const STREAM_ROUNDS = 3;
+/** Java needs more than a minute to compile Kafka's brokers on two cores. */
+const STREAMS = { warmUpRounds: 3, rounds: 3 };
+/** The time for Kafka's brokers to reconnect after a suspension, or to delete the files of a topic. */
+const SETTLE_MS = 1_000;
 /** The turns are short, because the speed of a machine can change by more than the measured difference within seconds. */
 const LATENCY = { warmUpRounds: 50, rounds: 50, sendsPerTurn: 100 };
 const UNUSED = { rounds: 4, bench: ["bench", "end-to-end", "--record-bytes", "1KiB", "--warm-up", "4s", "--duration", "5s", "--json"] };
@@ -27,21 +32,33 @@ export async function measureKafkaThroughput({ recordBytes, records }: { readonl
     async ({ cluster }) => {
       const stream = async (addresses: readonly string[], pids: readonly number[], fsync: boolean) => {
         const cpuBefore = cpuSeconds(pids);
-        const client = await java.ask<{ seconds: number; cpuSeconds: number }>(`stream ${addresses.join(",")} ${fsync} ${recordBytes} ${records}`);
+        const client = await java.ask<Stream>(`stream ${addresses.join(",")} ${fsync} ${recordBytes} ${records}`);
         // No write may be left that slows down the next run.
+        await sleep(SETTLE_MS);
         execFileSync("sync");
         const gigabytes = (recordBytes * records) / 1e9;
-        return { rate: (1_000 * gigabytes) / client.seconds, cpu: (cpuSeconds(pids) - cpuBefore) / gigabytes, clientCpu: client.cpuSeconds / gigabytes };
+        const rate = (1_000 * gigabytes) / client.seconds;
+        const steadyRate = ((client.steadyRecordsPerSecond ?? Number.NaN) * recordBytes) / 1e6;
+        return { rate, steadyRate, cpu: (cpuSeconds(pids) - cpuBefore) / gigabytes, clientCpu: client.cpuSeconds / gigabytes };
+      };
+      // Even an idle Kafka takes processor time.
+      const withoutKafka = async <Result>(measure: () => Promise<Result>): Promise<Result> => {
+        peer.signal("SIGSTOP");
+        const result = await measure().finally(() => peer.signal("SIGCONT"));
+        await sleep(SETTLE_MS);
+        return result;
       };
       const round = async () => ({
         kafka: await stream(peer.addresses, peer.pids, false),
-        quire: await stream(cluster.kafkaAddresses, pidsOf(cluster), true),
+        quire: await withoutKafka(() => stream(cluster.kafkaAddresses, pidsOf(cluster), true)),
         kafkaFsync: await stream(peer.addresses, peer.pids, true),
       });
-      const rounds = await repeat(1, STREAM_ROUNDS, round);
+      const rounds = await repeat(STREAMS.warmUpRounds, STREAMS.rounds, round);
       printRounds(`${name}: MB/s through Quire, with fsync`, rounds, ({ quire }) => quire.rate);
       printRounds(`${name}: times Kafka with fsync`, rounds, ({ quire, kafkaFsync }) => quire.rate / kafkaFsync.rate);
       printRounds(`${name}: times Kafka without fsync`, rounds, ({ quire, kafka }) => quire.rate / kafka.rate);
+      printRounds(`${name}: without the tools' start and end, with fsync`, rounds, ({ quire, kafkaFsync }) => quire.steadyRate / kafkaFsync.steadyRate);
+      printRounds(`${name}: the same, without fsync`, rounds, ({ quire, kafka }) => quire.steadyRate / kafka.steadyRate);
       printRounds(`${name}: processor seconds per GB, Quire's brokers`, rounds, ({ quire }) => quire.cpu);
       printRounds(`${name}: the same, Kafka's brokers with fsync`, rounds, ({ kafkaFsync }) => kafkaFsync.cpu);
       printRounds(`${name}: the same, Kafka's brokers without fsync`, rounds, ({ kafka }) => kafka.cpu);
