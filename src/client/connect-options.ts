@@ -34,8 +34,9 @@ const NUMBERS = {
   /** The size in bytes at which a batch is full, before compression. Default 262,144; 1,024 to 2,097,152. */
   batchBytes: { value: 256 * KIB, min: KIB, max: limits.batchBytes },
   /**
-   * The size in bytes at which a batch without keys is full while twice as many bytes of its topic are unacknowledged. It has no effect below `batchBytes`,
-   * or if `sendDelayTargetMs` is 0. Default 524,288; 1,024 to 2,097,152. If only `batchBytes` is set, that is the default.
+   * The size in bytes at which a batch of a transaction is full. Unless `sendDelayTargetMs` is 0, it also applies to records without a key while twice as many
+   * bytes of their topic are unacknowledged. It has no effect below `batchBytes`.
+   * Default 524,288; 1,024 to 2,097,152. If only `batchBytes` is set, that is the default.
    */
   fullSpeedBatchBytes: { value: 512 * KIB, min: KIB, max: limits.batchBytes },
   /**

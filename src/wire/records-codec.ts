@@ -43,9 +43,12 @@ export class RecordsEncoder {
     this.#usualBytes = usualBytes;
   }
 
-  /** Whether the body fills less than half of the buffer. A copy of such a body takes less memory than the buffer while the batch is sent. */
+  /**
+   * Whether the body fills less than two fifths of the buffer. A copy of such a body takes less memory than the buffer while the batch is sent. A full batch
+   * is not copied if the buffer has doubled for a larger one.
+   */
   get isRoomy(): boolean {
-    return this.#length * 2 < this.#buffer.length;
+    return this.#length * 5 < this.#buffer.length * 2;
   }
 
   /** The encoded records since the last call to `clear` or `take`. The slice is valid until the next call to one of these methods. */

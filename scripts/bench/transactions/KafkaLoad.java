@@ -21,7 +21,7 @@ public class KafkaLoad {
   static final int TRANSFORM_THREADS = 3;
   static final long TRANSACTION_NANOS = 100_000_000;
   static final int SMALL_PRODUCERS = 64;
-  static final Map<String, Object> LARGE_BATCHES = Map.of("batch.size", 262_144, "linger.ms", 5, "send.buffer.bytes", -1);
+  static final Map<String, Object> LARGE_BATCHES = Map.of("batch.size", 524_288, "linger.ms", 5, "send.buffer.bytes", -1);
 
   static String brokers;
   static Admin admin;

@@ -162,6 +162,7 @@ export class TopicWriter {
     }
     const { lingerMs } = this.#options;
     const { window } = this;
+    const batchBytesMax = batchBytesMaxOf(this.#metadata.cache, route);
     const partitions = route.partitions.length;
     const key = request.key ?? (request.job?.jobId ? Buffer.from(request.job.jobId) : undefined);
     if (partition === undefined && key === undefined) {
@@ -169,11 +170,11 @@ export class TopicWriter {
       // records would then only lose time.
       const adaptiveMs = this.#producer.buffer.bytes > 0 ? Math.max(this.#adaptiveLinger.lingerMs(sentMs), window?.lingerMs(sentMs) ?? 0) : 0;
       const batchBytes = window?.batchBytes ?? this.#options.batchBytes;
-      const options = { sentMs, bytesAtMost, batchBytesMax: batchBytesMaxOf(route), batchBytes, lingerMs: Math.max(lingerMs, adaptiveMs), window };
+      const options = { sentMs, bytesAtMost, batchBytesMax, batchBytes, lingerMs: Math.max(lingerMs, adaptiveMs), window };
       this.#appendAnywhere(request, completion, options, partitions);
     } else {
       const chosen = this.#partition(partition ?? this.#partitioner.choose(key, partitions));
-      chosen.append(request, completion, { sentMs, bytesAtMost, batchBytesMax: batchBytesMaxOf(route), lingerMs, window });
+      chosen.append(request, completion, { sentMs, bytesAtMost, batchBytesMax, lingerMs, window });
     }
   }
 
@@ -222,10 +223,12 @@ export class TopicWriter {
   }
 }
 
-export const batchBytesMaxOf = (route: TopicRoute): number => Math.min(route.batchBytesMax || limits.batchBytes, limits.batchBytes);
+/** The limit of the brokers can be lower than that of a topic, if it was lowered after the topic was created. */
+export const batchBytesMaxOf = (cache: MetadataCache, route: TopicRoute): number =>
+  Math.min(cache.limits?.batchBytesMax || limits.batchBytes, route.batchBytesMax || limits.batchBytes, limits.batchBytes);
 
 export const recordBytesMaxOf = (cache: MetadataCache, route: TopicRoute): number =>
-  Math.min(cache.limits?.recordBytesMax || limits.recordBytes, limits.recordBytes, batchBytesMaxOf(route));
+  Math.min(cache.limits?.recordBytesMax || limits.recordBytes, limits.recordBytes, batchBytesMaxOf(cache, route));
 
 export function recordTooLarge(topic: string, bytes: number, limit: number): QuireError {
   const message = `a record of ${bytes} bytes is too large for topic ${topic}; the limit is ${limit}; store large data elsewhere and send its location`;

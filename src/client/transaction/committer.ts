@@ -64,11 +64,11 @@ export class Committer {
   #isStopped = false;
 
   constructor(parts: CommitterParts) {
-    const { ports, metadata, producer } = parts;
+    const { options, ports, metadata, producer } = parts;
     this.#streams = new EndStreams(parts.connections, ports.clock);
     const producers = new RegisteredProducers({ ...parts, streams: this.#streams, named: () => producer.namedInstance() });
     this.#parts = parts;
-    this.#attemptParts = { producer, metadata, producers, clock: ports.clock };
+    this.#attemptParts = { producer, metadata, producers, clock: ports.clock, batchBytes: Math.max(options.batchBytes, options.fullSpeedBatchBytes) };
     metadata.onChange(() => this.#waiting.length > 0 && this.#schedule());
   }
 

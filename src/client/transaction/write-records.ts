@@ -14,6 +14,8 @@ export interface WriteParts {
   readonly producer: Producer;
   readonly metadata: Metadata;
   readonly clock: Clock;
+  /** The size of a full batch. All records are there at once, so none waits for a large batch to fill. */
+  readonly batchBytes: number;
 }
 
 /** The first failure of a write. */
@@ -66,11 +68,11 @@ function byPartition(requests: readonly CommitRequest[]): StagedRecord[][] {
   return [...topics.values()].flatMap((partitions) => [...partitions.values()]);
 }
 
-function append({ metadata, clock }: WriteParts, sender: PartitionProducer, records: readonly StagedRecord[], completion: Completion): void {
+function append({ metadata, clock, batchBytes }: WriteParts, sender: PartitionProducer, records: readonly StagedRecord[], completion: Completion): void {
   const route = metadata.cache.topic(sender.topic);
-  const batchBytesMax = route === undefined ? limits.batchBytes : batchBytesMaxOf(route);
+  const batchBytesMax = route === undefined ? limits.batchBytes : batchBytesMaxOf(metadata.cache, route);
   const sentMs = clock.monotonicMs();
-  for (const { request, bytes } of records) sender.append(request, completion, { sentMs, bytesAtMost: bytes, batchBytesMax, lingerMs: 0 });
+  for (const { request, bytes } of records) sender.append(request, completion, { sentMs, bytesAtMost: bytes, batchBytesMax, batchBytes, lingerMs: 0 });
   sender.closeBatch();
 }
 

@@ -19,9 +19,11 @@ interface Appended extends AppendOptions {
 function writing({
   lingerMs = 0,
   bufferedBytes = 1,
+  limits,
 }: {
   readonly lingerMs?: number;
   readonly bufferedBytes?: number;
+  readonly limits?: { readonly batchBytesMax: number };
 }): (sentMs: number, where?: Partial<WriteRequest>) => Appended {
   const appended: Appended[] = [];
   const producer = {
@@ -39,7 +41,7 @@ function writing({
     }),
   };
   const route = { partitions: Array.from({ length: PARTITIONS }), batchBytesMax: 0 };
-  const metadata = { cache: { topic: () => route, limits: undefined } } as unknown as Metadata;
+  const metadata = { cache: { topic: () => route, limits } } as unknown as Metadata;
   const options = resolveOptions({ brokers: ["127.0.0.1:1"], batchBytes: 4 * RECORD_BYTES, lingerMs });
   const writer = new TopicWriter("t", options, systemClientPorts, metadata, producer as unknown as Producer);
   return (sentMs, where = {}) => {
@@ -63,6 +65,10 @@ test("records without a key that come fast wait for a full batch, which is sent 
     [0, 0, 0, 0, 0, 0, 0, 0, 4, 4, 4, 4],
   );
   assert.equal(write(20).lingerMs, 0, "a later single record does not wait");
+});
+
+test("batches keep the limit of the brokers if it is below that of the topic", () => {
+  assert.equal(writing({ limits: { batchBytesMax: 1_500 } })(0).batchBytesMax, 1_500);
 });
 
 test("text fills a batch with its encoded size, although it could need three bytes for a character", () => {
