@@ -136,6 +136,15 @@ export class PartitionProducer {
     return bytes;
   }
 
+  /** Adds a record to the open batch if that has less than `bytesMax` so far, and room for further records. Returns its encoded size, or 0 if it was not added. */
+  extend(record: OutgoingRecord, completion: Completion, bytesMax: number): number {
+    const batch = this.#queue.open;
+    if (batch === undefined || batch.bytes >= bytesMax || batch.records + 1 >= limits.batchRecords) return 0;
+    const bytes = batch.add(record, completion);
+    this.#parts.buffer.add(bytes);
+    return bytes;
+  }
+
   /** Treats the open batch, if there is one, as full. */
   closeBatch(): void {
     const batch = this.#queue.open;

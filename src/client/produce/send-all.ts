@@ -113,17 +113,20 @@ async function sendSync<Value>(
     const isTurnOver = ++records % RECORDS_PER_TURN === 0;
     if (isTurnOver) await new Promise<void>((resolve) => clock.soon(resolve));
     signal?.throwIfAborted();
-    const mustWait = !writer.hasRoom;
+    const canExtend = wallMs >= 0 && !isTurnOver && writer.canExtend;
+    const mustWait = !canExtend && !writer.hasRoom;
     if (mustWait) await room(writer, signal);
     if (outcome.failure !== undefined) return;
     // The first record can wait for the lookup of the topic, which `flush` also waits for.
     isPaced ||= isTurnOver || (mustWait && records > 1);
     const nowMs = mustWait || isTurnOver || wallMs < 0 || records % RECORDS_PER_CLOCK_READ === 1 ? clock.wallMs() : wallMs;
-    if (nowMs !== wallMs) sentMs = clock.monotonicMs();
+    const isSameMoment = nowMs === wallMs;
+    if (!isSameMoment) sentMs = clock.monotonicMs();
     wallMs = nowMs;
     const request = bulkRequest(value, serializer, nowMs, options);
     outcome.add();
-    writer.write(addHeaders?.(request) ?? request, outcome, sentMs);
+    if (canExtend && isSameMoment) writer.extend(addHeaders?.(request) ?? request, outcome, sentMs);
+    else writer.write(addHeaders?.(request) ?? request, outcome, sentMs);
     if (isPaced && pace.mustWait()) {
       await pace.wait();
       wallMs = -1;

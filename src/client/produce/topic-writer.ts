@@ -28,6 +28,14 @@ export interface WriteRequest extends OutgoingRecord {
   readonly validation?: Verdict;
 }
 
+/** What was decided for a record without a key, and holds for the next ones until the event loop goes on. */
+interface Run {
+  readonly producer: PartitionProducer;
+  readonly partitions: number;
+  readonly recordBytesMax: number;
+  readonly options: Required<AppendOptions>;
+}
+
 /** Writes the records of one topic: waits for room in the send buffer, checks the size of each record, and chooses its partition. */
 export class TopicWriter {
   /** Undefined if `sendDelayTargetMs` is 0. */
@@ -44,6 +52,7 @@ export class TopicWriter {
   readonly #partitions: PartitionProducer[] = [];
   readonly #lookups: RouteLookups;
   readonly #validations: ValidationQueue;
+  #run: Run | undefined;
 
   constructor(topic: string, options: ClientOptions, ports: ClientPorts, metadata: Metadata, producer: Producer) {
     this.#topic = topic;
@@ -79,12 +88,30 @@ export class TopicWriter {
    * @param sentMs the monotonic time at which the program sent the record
    */
   write(request: WriteRequest, completion: Completion, sentMs: number): void {
+    this.#run = undefined;
     if (request.validation !== undefined || !this.#validations.isEmpty) this.#writeValidated(request, completion, sentMs);
     else if (this.#isOpen) this.#append(request, completion, sentMs);
     else {
       const admit = (): void => this.#append(request, completion, sentMs);
       this.#wait({ sentMs, admit, refuse: (error: QuireError) => completion.rejected(error, 1) }, request);
     }
+  }
+
+  /** Whether `extend` may be called. Implies `hasRoom`. Counts only if the event loop has not gone on since the last `write`. */
+  get canExtend(): boolean {
+    return this.#run !== undefined && !this.#producer.isStopped && this.#producer.buffer.hasRoom;
+  }
+
+  /** Like `write`, but much faster for a record that just joins the batch of the one before it. */
+  extend(request: WriteRequest, completion: Completion, sentMs: number): void {
+    const run = this.#run;
+    const isPlain = request.key === undefined && request.partition === undefined && request.job === undefined && request.validation === undefined;
+    const bytesAtMost = recordSizeAtMost(request);
+    if (run === undefined || !isPlain || bytesAtMost > run.recordBytesMax) return this.write(request, completion, sentMs);
+    const { batchBytes, batchBytesMax } = run.options;
+    const bytes = run.producer.extend(request, completion, Math.min(batchBytes, batchBytesMax) - bytesAtMost);
+    if (bytes === 0) this.write(request, completion, sentMs);
+    else this.#count(run, bytes);
   }
 
   /**
@@ -171,7 +198,7 @@ export class TopicWriter {
       const adaptiveMs = this.#producer.buffer.bytes > 0 ? Math.max(this.#adaptiveLinger.lingerMs(sentMs), window?.lingerMs(sentMs) ?? 0) : 0;
       const batchBytes = window?.batchBytes ?? this.#options.batchBytes;
       const options = { sentMs, bytesAtMost, batchBytesMax, batchBytes, lingerMs: Math.max(lingerMs, adaptiveMs), window };
-      this.#appendAnywhere(request, completion, options, partitions);
+      this.#appendAnywhere(request, completion, options, route);
     } else {
       const chosen = this.#partition(partition ?? this.#partitioner.choose(key, partitions));
       chosen.append(request, completion, { sentMs, bytesAtMost, batchBytesMax, lingerMs, window });
@@ -187,15 +214,23 @@ export class TopicWriter {
   }
 
   /** Adds a record without a key to the sticky partition. Counts its encoded size, because the upper bound is three times too high for ASCII text. */
-  #appendAnywhere(request: WriteRequest, completion: Completion, options: Required<AppendOptions>, partitions: number): void {
+  #appendAnywhere(request: WriteRequest, completion: Completion, options: Required<AppendOptions>, route: TopicRoute): void {
+    const partitions = route.partitions.length;
     // Chooses another partition if the sticky one has no batches. This makes no batch smaller, and spreads the records of a slow producer over all partitions.
     if (this.#partitions[this.#partitioner.sticky]?.isEmpty === true) this.#partitioner.move(partitions);
-    const chosen = this.#partition(this.#partitioner.choose(undefined, partitions));
-    const bytes = chosen.append(request, completion, options);
+    const producer = this.#partition(this.#partitioner.choose(undefined, partitions));
+    const run = { producer, partitions, recordBytesMax: recordBytesMaxOf(this.#metadata.cache, route), options };
+    this.#run = this.#lookups.hasRoom && this.#validations.isEmpty ? run : undefined;
+    this.#count(run, producer.append(request, completion, options));
+  }
+
+  #count({ producer, partitions, options }: Run, bytes: number): void {
     this.#adaptiveLinger.add(bytes, options.sentMs);
     this.#partitioner.add(bytes, partitions, options.batchBytes);
+    if (producer.partition === this.#partitioner.sticky) return;
     // No further records would fill the batch.
-    if (chosen.partition !== this.#partitioner.sticky) chosen.closeBatch();
+    this.#run = undefined;
+    producer.closeBatch();
   }
 
   #partition(partition: number): PartitionProducer {

@@ -245,3 +245,18 @@ test("Node warns of no memory leak when many sends share a signal", async (conte
   await Promise.all(Array.from({ length: 50 }, () => quire.topic<string>("t").send("x", { signal })));
   assert.deepEqual(warnings, []);
 });
+
+test("sendAll keeps the order, the keys and the size of batches while records of all sizes follow each other closely", async (context) => {
+  const { cluster, quire } = await connected(context, { batchBytes: 2_000 });
+  cluster.createTopic("t", 3);
+  const values = Array.from({ length: 3_000 }, (_, at) => String(at).padEnd((at * 37) % 300));
+  const hasKey = (value: string): boolean => Number(value) % 11 === 0;
+  await quire.topic<string>("t").sendAll(values, { key: (value) => (hasKey(value) ? "key" : undefined) });
+  const stored = [0, 1, 2].map((partition) => cluster.records("t", partition).map(({ value }) => value ?? ""));
+  const inOrder = (list: readonly string[]): string[] => list.toSorted((a, b) => Number(a) - Number(b));
+  assert.deepEqual(inOrder(stored.flat()), values);
+  assert.deepEqual(stored, stored.map(inOrder));
+  assert.equal(stored.filter((list) => list.some(hasKey)).length, 1, "the records with the key are in one partition");
+  const largest = Math.max(...cluster.received.map(({ batch }) => batch.batch?.body.length ?? 0));
+  assert.ok(largest >= 2_000 && largest < 2_320, `the largest batch has ${largest} bytes`);
+});
