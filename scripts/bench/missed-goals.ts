@@ -1,13 +1,12 @@
 /** Why a row does not reach its goal, by the name of the row. The page shows the text only while the goal is missed. */
 export const missedGoals: Readonly<Record<string, string>> = {
-  "end-to-end-100": `All five processes share two slow cores. The clients take more than two fifths of the time, with an object for each record, where the baseline only copies bytes. A broker pays for each batch as
+  "end-to-end-100": `All five processes share two slow cores. The clients take two fifths of the time, with an object for each record, where the baseline only copies bytes. A broker pays for each batch as
 well as for each byte: a message, three writes and a sync, each with a switch of threads. The window of \`sendAll\` keeps few batches in flight, so fewer of them share these steps than in the released version,
-whose acknowledgements take 400 to 700 ms. \`--batch-bytes 512KiB\` takes 5 to 10 % off the brokers' share of the time, and 1 MiB 15 %. The default stays, because acknowledgements and readers then
-have a higher p99, and the gain in throughput is lost in the noise. In \`npm run profile\`, a broker spends 27 % on appending, 14 % in the thread pool, 13 % in Node's native code, 9 % on receiving, 6
-% on sending and 6 % in V8's threads; apart from system calls, no function takes 2 %.`,
-  "end-to-end-1k": `The profile of a broker is flat (\`perf record\`): JavaScript 32 %, kernel 24 %, Node and nghttp2 10 %, V8's compiler 9 %, copies 9 %, checksums 2 %. Even without the first of these, more than half of the
-released version's time would remain. Further copies can be avoided only with another implementation of HTTP/2. These changes brought nothing: large pages, garbage collection in one thread, and other sizes
-of the space for new objects.`,
+whose acknowledgements take 400 to 700 ms. Larger batches at full speed make up for a part of that. The profile of a broker is that of end-to-end-1k.`,
+  "end-to-end-1k": `The profile of a broker is flat (\`perf record\`, with batches of 256 KiB): JavaScript with V8's builtins 32 %, kernel 31 %, copies 10 %, other native code of Node and V8 22 %, V8's compiler and
+garbage collection 5 %. Even without any JavaScript, more than half of the released version's time would remain. Receiving through Node's HTTP/2 and grpc-js takes 18 % and sending 12 %, most of
+the latter in the kernel, so another implementation of HTTP/2 could save about 15 %. Kafka without fsync leaves its writes in the page cache, and the baseline shows that this machine allows about
+95 MB/s with fsync. These changes brought nothing: large pages, garbage collection in one thread, and other sizes of the space for new objects.`,
   "end-to-end-16k": "Brokers do not look into batches, so the reasons are those of end-to-end-1k.",
   "more-partitions": "The ranges of the three figures overlap, so three rounds do not show whether the cost grows.",
   "many-producers": `Both cores are fully used. The baseline has the same 64 clients, with one connection and one message for each record, and three processes that only append, replicate, sync and acknowledge.
@@ -38,13 +37,12 @@ a peer, a quarter of the heartbeats, O_DSYNC instead of write and fdatasync, lar
 factor of 2.5 within minutes: the three peaks that the row for half of the peak measured in the same way were 92,000, 155,000 and 211,000 jobs/s.`,
   "jobs-one-at-a-time": `A job needs a grant and a settlement in the log, which travel with a later batch, and two more messages than a record. Each p99 rests on about twenty samples.`,
   "jobs-half-rate": `At a fixed rate, batches and leases are small, and half of the peak takes 80 % or more of both cores. Plain records at this rate only just keep the goal. When the machine slows down after
-the peak was measured, jobs queue up. At 50,000 jobs/s, the p99 of single seconds was 24 to 118 ms.`,
+the peak was measured, jobs queue up. On an AMD EPYC at 110,000 jobs/s, most late jobs followed a sync of 25 to 70 ms or a collection of a whole heap, and the
+queue needed up to 300 ms to drain. A sender with \`lingerMs\` of 6 or 12 freed a tenth of the time, but the p99 stayed above 60 ms.`,
   "jobs-delayed": `Brokers, sender and worker share two cores, and a job that is due waits for the turns of its broker and its worker.`,
   "jobs-million": `The failover without jobs takes most of the limit on this machine. With running jobs, the new leaders also list a third of a million of them to their workers, in slices between other work.`,
-  "transactions-transform": `Quire syncs every batch, and the loop is slower than Kafka without fsync even when it has no transactions; three brokers and the client
-share two cores. The rates of both vary by a factor of two between rounds. In \`npm run profile\`, the client takes half a core and each broker two fifths. A third of the client's time goes to garbage
-collection and V8's threads. It copies each byte four times, once because a transaction keeps its records until the commit.`,
+  "transactions-transform": `Quire syncs every batch, and three brokers and the client share two cores. The loop is slower than Kafka without fsync even when it has no transactions. A quarter of the client's time goes to
+garbage collection. It copies each byte four times, once because a transaction keeps its records until the commit.`,
   "transactions-held": `Readers wait for two rounds of replication and the delivery of the decision. At this load, five processes share two cores, and the p99 of a single acknowledged record, which
-waits for no transaction, is already above the goal. Brokers report the waits of up to two minutes, so one stall of the machine can set the p99 of all rounds. A repetition with a new cluster, at
-1,288 transactions/s, had 26 to 29 ms.`,
+waits for no transaction, is already above the goal.`,
 };
