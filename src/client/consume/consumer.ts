@@ -21,6 +21,7 @@ import { HandlerRunner, type HandlerRunnerParts } from "./handler-runner.js";
 import type { MemberHandle, MemberHandles } from "./member-handles.js";
 import { fromErrorMessage, type MemberEvent } from "./member-messages.js";
 import { OffsetCommitter } from "./offset-committer.js";
+import type { PartitionProcessor } from "./partition-processor.js";
 import { PartitionProcessors } from "./partition-processors.js";
 import { TransactionalCommits } from "./transactional-commits.js";
 
@@ -261,7 +262,7 @@ export class Consumer implements AsyncDisposable {
         break;
       case "ended":
         this.#memberEnded.abort();
-        if (this.#closing === undefined) this.#expel(event.error === undefined ? closedError() : fromErrorMessage(event.error));
+        if (this.#closing === undefined) this.#expel(event.error === undefined ? closedError() : this.#withRecord(fromErrorMessage(event.error)));
         break;
       default:
         unreachable(event);
@@ -297,15 +298,25 @@ export class Consumer implements AsyncDisposable {
 
   /** Ends the consumer if a handler call hangs. The thread of the group member also detects such calls, but cannot name the record. */
   #checkHanging(): void {
+    const hang = this.#findHang();
+    if (hang === undefined) return;
+    this.#partitions.abandon(hang.processor, hang.error);
+    this.#fail(hang.error);
+  }
+
+  /** If the member has detected a hanging call first, the error still names its record. */
+  #withRecord(error: QuireError): QuireError {
+    return (error.reason === "DEADLINE" ? this.#findHang()?.error : undefined) ?? error;
+  }
+
+  #findHang(): { readonly processor: PartitionProcessor<unknown>; readonly error: QuireError } | undefined {
     const nowMs = this.#parts.ports.clock.monotonicMs();
     const { progressTimeoutMs } = this.#options;
     const hanging = this.#partitions.findHanging(nowMs, progressTimeoutMs);
-    if (hanging === undefined) return;
+    if (hanging === undefined) return undefined;
     const { topic, partition, offset } = hanging;
     const runningMs = Math.round(nowMs - hanging.attemptSinceMs);
     const message = `the handler has been processing offset ${offset} of ${topic}/${partition} for ${runningMs} ms; the limit is ${progressTimeoutMs} ms (progressTimeoutMs)`;
-    const error = new QuireError("DEADLINE", message, { details: { group: this.group, topic, partition, offset, progressTimeoutMs } });
-    this.#partitions.abandon(hanging, error);
-    this.#fail(error);
+    return { processor: hanging, error: new QuireError("DEADLINE", message, { details: { group: this.group, topic, partition, offset, progressTimeoutMs } }) };
   }
 }

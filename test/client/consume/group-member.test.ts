@@ -142,7 +142,7 @@ test("a handler that hangs ends the consumer with an error that names the record
     assert.deepEqual([error.reason, error.details["topic"], error.details["partition"], error.details["offset"]], ["DEADLINE", "t", 0, 0]);
     return true;
   });
-  assert.equal(cluster.groups.group("g").members.size, 0);
+  await until(() => cluster.groups.group("g").members.size === 0, "the member has left");
 });
 
 test("a member in its own thread survives a handler that blocks the event loop, unless it exceeds the limit", async (context) => {
