@@ -148,9 +148,10 @@ export function resolveOptions(given: ConnectOptions): ClientOptions {
   checkNames("connect", given, CONNECT_NAMES);
   const numbers: Record<string, number> = {};
   for (const [name, option] of Object.entries(NUMBERS)) numbers[name] = checkNumber(name, given[name as keyof NumberOptions] ?? option.value, option);
-  numbers["fullSpeedBatchBytes"] = given.fullSpeedBatchBytes ?? given.batchBytes ?? NUMBERS.fullSpeedBatchBytes.value;
+  const { batchBytes, fullSpeedBatchBytes } = numbers as NumberOptions;
   const resolved: ClientOptions = {
     ...(numbers as NumberOptions),
+    fullSpeedBatchBytes: Math.max(batchBytes, given.fullSpeedBatchBytes ?? given.batchBytes ?? fullSpeedBatchBytes),
     brokers: checkBrokers(given.brokers),
     ...resolveSecurity(given),
     acks: given.acks ?? "quorum",

@@ -48,4 +48,5 @@ test("the comment of each numeric option states its default and its limits", () 
 test("a program that sets batchBytes gets no larger batches at full speed, unless it asks for them", () => {
   const sizeWith = (options: Omit<ConnectOptions, "brokers">): number => resolveOptions({ brokers, ...options }).fullSpeedBatchBytes;
   assert.deepEqual([{}, { batchBytes: 2_000 }, { batchBytes: 2_000, fullSpeedBatchBytes: 8_000 }].map(sizeWith), [524_288, 2_000, 8_000]);
+  assert.equal(sizeWith({ batchBytes: 8_000, fullSpeedBatchBytes: 2_000 }), 8_000, "they are never smaller");
 });

@@ -53,7 +53,7 @@ export class SendWindow {
 
   constructor({ sendDelayTargetMs, batchBytes, fullSpeedBatchBytes, bufferBytesMax }: SendWindowOptions, clock: Clock) {
     this.#batchBytes = batchBytes;
-    this.#largeBatchBytes = Math.max(batchBytes, fullSpeedBatchBytes);
+    this.#largeBatchBytes = fullSpeedBatchBytes;
     this.#clock = clock;
     this.#lingerMs = sendDelayTargetMs * LINGER_PART;
     this.#controller = new WindowController({ targetMs: sendDelayTargetMs, bytesMin: BATCHES_MIN * batchBytes, bytesMax: bufferBytesMax });
