@@ -9,7 +9,6 @@ import { PartitionState } from "../partition-state.js";
 import type { LocalQueues } from "../queues/local-queues.js";
 import type { RecordCodec } from "../queues/record-codec.js";
 import type { ReadPace } from "../read-pace.js";
-import { KeyMemory } from "./key-map.js";
 import { Pass, type PassResult } from "./pass.js";
 import { PassLog } from "./pass-log.js";
 import { type PassPlan, planPass } from "./pass-plan.js";
@@ -53,7 +52,6 @@ interface Due {
 /** Compacts the partitions that this broker leads, one pass at a time. */
 export class Compactor {
   readonly #options: CompactorOptions;
-  readonly #memory: KeyMemory;
   /** The monotonic time before which a partition gets no pass. */
   readonly #waitingUntilMs = new WeakMap<Replica, number>();
   #isRunning = false;
@@ -61,7 +59,6 @@ export class Compactor {
 
   constructor(options: CompactorOptions) {
     this.#options = options;
-    this.#memory = new KeyMemory(options.memoryBytes);
   }
 
   /** Runs the passes that are due, unless an earlier call still does. The partial passes of a large partition take turns with the other partitions. */
@@ -143,7 +140,7 @@ export class Compactor {
       log,
       partition,
       records,
-      memory: this.#memory,
+      memoryBytes: this.#options.memoryBytes,
       random,
       pause,
       now: time.now(),

@@ -8,41 +8,21 @@ const LOAD_USUAL = 0.5;
 /** Offsets are stored in 32 bits, as their distance from the first one plus 1. */
 const DISTANCE_MAX = 2 ** 32 - 2;
 
-/** The memory of the maps of a broker, of which one is in use at a time. */
-export class KeyMemory {
-  readonly bytesMax: number;
-  /** Used again until it is collected. Otherwise two arrays could exist at once. */
-  #last: WeakRef<Int32Array> | undefined;
-
-  constructor(bytesMax: number) {
-    this.bytesMax = bytesMax;
-  }
-
-  /** Returns zeros. The former result must no longer be in use. */
-  take(words: number): Int32Array {
-    const last = this.#last?.deref();
-    if (last !== undefined && last.length >= words) return last.subarray(0, words).fill(0);
-    const array = new Int32Array(words);
-    this.#last = new WeakRef(array);
-    return array;
-  }
-}
-
 /**
  * The newest offset of each key, in a hash table with linear probing. A slot has 64 bits of the key's hash, and the third word of the hash chooses the first
  * slot. A search compares at most about 50 slots on average, so it confuses two keys with a probability below 2^-58.
  */
 export class KeyMap {
-  readonly #words: Int32Array;
+  readonly #words: Int32Array<ArrayBuffer>;
   readonly #slots: number;
   readonly #firstOffset: number;
   #size = 0;
 
   /** The map has room for `keys.min` keys even if that exceeds the memory, because a batch cannot be divided between passes. */
-  constructor(memory: KeyMemory, firstOffset: number, keys: { readonly min: number; readonly max: number }) {
-    const slots = Math.min(Math.ceil(keys.max / LOAD_USUAL), Math.floor(memory.bytesMax / SLOT_BYTES));
+  constructor(bytesMax: number, firstOffset: number, keys: { readonly min: number; readonly max: number }) {
+    const slots = Math.min(Math.ceil(keys.max / LOAD_USUAL), Math.floor(bytesMax / SLOT_BYTES));
     this.#slots = Math.max(slots, Math.ceil(keys.min / LOAD_MAX) + 1);
-    this.#words = memory.take(this.#slots * SLOT_WORDS);
+    this.#words = new Int32Array(this.#slots * SLOT_WORDS);
     this.#firstOffset = firstOffset;
   }
 
@@ -51,20 +31,32 @@ export class KeyMap {
     return this.#size + records <= this.#slots * LOAD_MAX && endOffset - this.#firstOffset <= DISTANCE_MAX;
   }
 
-  /** The hash of the key begins at `at` in `hashes`. */
-  set(hashes: Int32Array, at: number, offset: number): void {
+  /** The hash of the key begins at `at` in `hashes`. Returns the former offset of the key, or -1. */
+  set(hashes: Int32Array, at: number, offset: number): number {
     assert(this.#size < this.#slots - 1, "a key map has an empty slot");
     const words = this.#words;
     const place = this.#find(hashes, at);
-    if (words[place + 2] === 0) this.#size += 1;
+    const former = this.#offsetAt(place);
+    if (former < 0) this.#size += 1;
     words[place] = hashes[at] as number;
     words[place + 1] = hashes[at + 1] as number;
     words[place + 2] = offset - this.#firstOffset + 1;
+    return former;
   }
 
   /** Returns -1 for an unknown key. */
   get(hashes: Int32Array, at: number): number {
-    const stored = (this.#words[this.#find(hashes, at) + 2] as number) >>> 0;
+    return this.#offsetAt(this.#find(hashes, at));
+  }
+
+  /** Gives the memory to a new object, so that V8 frees it with the next collection of new objects. The map must not be used afterwards. */
+  free(): void {
+    const { buffer } = this.#words;
+    structuredClone(buffer, { transfer: [buffer] });
+  }
+
+  #offsetAt(place: number): number {
+    const stored = (this.#words[place + 2] as number) >>> 0;
     return stored === 0 ? -1 : this.#firstOffset + stored - 1;
   }
 

@@ -8,9 +8,10 @@ import { type Chunk, ChunkDirectory } from "./chunk-directory.js";
 import { CHUNK_BYTES, ChunkWriter } from "./chunk-writer.js";
 import { endOfFragment, type Fragment, isCompressedFragment } from "./fragments.js";
 import { HASH_WORDS, KeyHash } from "./key-hash.js";
-import { KeyMap, type KeyMemory } from "./key-map.js";
+import { KeyMap } from "./key-map.js";
 import type { PassLog } from "./pass-log.js";
 import { PassState } from "./pass-state.js";
+import { ReplacedRecords } from "./replaced-records.js";
 import { RecordType, ScannedRecords, SLICE_RECORDS } from "./scanned-records.js";
 import { Fate, splitFragment } from "./split-fragment.js";
 
@@ -18,7 +19,8 @@ export interface PassOptions {
   readonly log: PassLog;
   readonly partition: PartitionState;
   readonly records: RecordCodec;
-  readonly memory: KeyMemory;
+  /** The memory for keys. */
+  readonly memoryBytes: number;
   readonly random: Random;
   readonly pause: () => Promise<void>;
   readonly now: Moment;
@@ -48,6 +50,7 @@ export class Pass {
   /** The log start offset when the pass was planned. A later trim only makes some of the work needless. */
   readonly #start: number;
   #keys: KeyMap | undefined;
+  #replaced = new ReplacedRecords(0, 0);
   #fates = new Uint8Array(0);
   /** No record before this offset is needed by a queue group, as far as the pass has come. */
   #nextNeeded = -1;
@@ -69,23 +72,33 @@ export class Pass {
     const { log, partition, tombstonesTo } = this.#options;
     const nextOffset = await log.begin();
     const end = Math.min(nextOffset, partition.find(OpenTransactions)?.firstNeededOffset() ?? nextOffset);
-    const cleanTo = await this.#noteKeys(Math.max(this.#start, this.#state.cleanTo), end);
-    await this.#rewrite(Math.max(cleanTo, this.#directory.compactedTo));
-    await log.write({ kind: "end", cleanTo, tombstonesTo, hasTombstones: this.#hasTombstones, isPartial: this.#isPartial });
-    return { cleanTo, removedRecords: this.#removedRecords, isPartial: this.#isPartial };
+    try {
+      const cleanTo = await this.#noteKeys(Math.max(this.#start, this.#state.cleanTo), end);
+      await this.#rewrite(Math.max(cleanTo, this.#directory.compactedTo));
+      await log.write({ kind: "end", cleanTo, tombstonesTo, hasTombstones: this.#hasTombstones, isPartial: this.#isPartial });
+      return { cleanTo, removedRecords: this.#removedRecords, isPartial: this.#isPartial };
+    } finally {
+      this.#freeKeys();
+    }
+  }
+
+  #freeKeys(): void {
+    this.#keys?.free();
+    this.#keys = undefined;
   }
 
   /** Returns the offset before which all keys are noted. */
   async #noteKeys(from: number, to: number): Promise<number> {
-    const { memory, isOldEnough } = this.#options;
+    const { memoryBytes, isOldEnough } = this.#options;
+    this.#replaced = new ReplacedRecords(from, Math.max(from, to));
     for await (const fragments of this.#fragments(from, to)) {
       for (const fragment of fragments) {
         if (fragment.isHidden || endOfFragment(fragment) <= from) continue;
         if (!isOldEnough(fragment)) return Math.max(from, fragment.baseOffset);
-        this.#keys ??= new KeyMap(memory, fragment.baseOffset, { min: fragment.recordCount, max: to - fragment.baseOffset });
+        this.#keys ??= new KeyMap(memoryBytes, fragment.baseOffset, { min: fragment.recordCount, max: to - fragment.baseOffset });
         this.#isPartial = !this.#keys.hasRoom(fragment.recordCount, endOfFragment(fragment));
         if (this.#isPartial) return fragment.baseOffset;
-        if (await this.#scanned.scan(fragment)) await this.#inSlices(fragment, (first, end) => this.#noteSlice(fragment, first, end));
+        if (await this.#scanned.scan(fragment, { hashesKeys: true })) await this.#inSlices(fragment, (first, end) => this.#noteSlice(fragment, first, end));
       }
     }
     return Math.max(from, to);
@@ -102,7 +115,7 @@ export class Pass {
   #noteSlice({ baseOffset }: Fragment, first: number, end: number): void {
     const { types, hashes } = this.#scanned;
     for (let at = first; at < end; at++) {
-      if (types[at] !== RecordType.keyless) this.#keys?.set(hashes, at * HASH_WORDS, baseOffset + at);
+      if (types[at] !== RecordType.keyless) this.#replaced.add(this.#keys?.set(hashes, at * HASH_WORDS, baseOffset + at) ?? -1);
       if (types[at] === RecordType.tombstone) this.#hasTombstones = true;
     }
   }
@@ -122,6 +135,7 @@ export class Pass {
       const mayStay = chunk.index > this.#state.freshAfter && chunk.index <= lastIndex && chunk.bytes >= CHUNK_BYTES / 16;
       await this.#rewriteChunk(chunk, writer, mayStay);
     }
+    if (this.#replaced.covers(Math.max(this.#start, directory.compactedTo), to)) this.#freeKeys();
     await this.#rewriteBatches(to, writer);
   }
 
@@ -179,7 +193,8 @@ export class Pass {
 
   /** Sets `#fates`. Returns false for a malformed fragment, which stays as it is, because its keys are unknown. */
   async #judge(fragment: Fragment): Promise<boolean> {
-    if (!(await this.#scanned.scan(fragment))) return false;
+    const hashesKeys = !this.#replaced.covers(Math.max(this.#start, fragment.baseOffset), endOfFragment(fragment));
+    if (!(await this.#scanned.scan(fragment, { hashesKeys }))) return false;
     if (this.#fates.length < fragment.recordCount) this.#fates = new Uint8Array(this.#scanned.ends.length);
     await this.#inSlices(fragment, (first, end) => {
       for (let at = first; at < end; at++) this.#fates[at] = this.#fateOf(fragment, at);
@@ -199,6 +214,7 @@ export class Pass {
     const { types, hashes } = this.#scanned;
     if (types[at] === RecordType.keyless) return false;
     if (types[at] === RecordType.tombstone && offset < this.#options.tombstonesTo) return true;
+    if (this.#replaced.covers(offset, offset + 1)) return this.#replaced.has(offset);
     return (this.#keys?.get(hashes, at * HASH_WORDS) ?? -1) > offset;
   }
 

@@ -18,11 +18,13 @@ export class ScannedRecords {
   /** The position after each record. */
   ends = new Int32Array(0);
   types = new Uint8Array(0);
+  /** Valid only after a scan with `hashesKeys`. */
   hashes = new Int32Array(0);
   timestampDeltasMs = new Float64Array(0);
   readonly #codec: RecordCodec;
   readonly #hash: KeyHash;
   readonly #pause: () => Promise<void>;
+  #hashesKeys = false;
 
   constructor(codec: RecordCodec, hash: KeyHash, pause: () => Promise<void>) {
     this.#codec = codec;
@@ -31,7 +33,8 @@ export class ScannedRecords {
   }
 
   /** Returns false if the fragment is malformed. @throws QuireError UNSUPPORTED if this broker lacks its compression */
-  async scan(fragment: Fragment): Promise<boolean> {
+  async scan(fragment: Fragment, { hashesKeys }: { readonly hashesKeys: boolean }): Promise<boolean> {
+    this.#hashesKeys = hashesKeys;
     try {
       if (fragment.isKafkaBatch) this.body = await this.#codec.fromKafka(fragment, this.#pause);
       else if (fragment.compression === Compression.none) this.body = fragment.body;
@@ -67,7 +70,7 @@ export class ScannedRecords {
       types[at] = RecordType.keyless;
       if (cursor.keyStart < 0) continue;
       types[at] = cursor.valueStart < 0 ? RecordType.tombstone : RecordType.value;
-      this.#hash.write(body, cursor.keyStart, cursor.keyEnd, hashes, at * HASH_WORDS);
+      if (this.#hashesKeys) this.#hash.write(body, cursor.keyStart, cursor.keyEnd, hashes, at * HASH_WORDS);
     }
     return at;
   }

@@ -6,7 +6,8 @@ const PASS = "broker/compaction/pass.js";
 const STATE = "broker/compaction/pass-state.js";
 
 const leftToTests = [
-  mutant("compaction removes the latest record of a key", [PASS, "?? -1) > offset;", "?? -1) >= offset;"]),
+  mutant("compaction removes the latest record of a key", [PASS, "this.#replaced.has(offset)", "true"]),
+  mutant("compaction keeps new records that were replaced", [PASS, "this.#replaced.has(offset)", "false"]),
   mutant("compaction removes unfinished jobs", [PASS, "this.#nextNeeded === offset ? Fate.hide : Fate.remove", "Fate.remove"]),
   mutant("a pass continues after a queue group has begun", [STATE, " && running.newestGroup === this.#newestGroup", ""]),
   mutant("the log is cut after chunks that are still needed", ["broker/compaction/chunk-directory.js", "Math.min(oldest, index)", "oldest"]),
@@ -14,7 +15,7 @@ const leftToTests = [
 
 export const compactionMutants: readonly Mutant[] = [
   mutant("a tombstone is removed together with the earlier records of its key", [PASS, "&& offset < this.#options.tombstonesTo", ""]),
-  mutant("compaction removes no record that was replaced", [PASS, "?? -1) > offset;", "?? -1) > offset + 1e9;"]),
+  mutant("compaction keeps older records that were replaced", [PASS, "?? -1) > offset;", "?? -1) > offset + 1e9;"]),
   mutant("compaction keeps aborted records", ["broker/compaction/pass-log.js", "frame.isTransactional && aborted", "false && aborted"]),
   leftTo(
     "test/client/table/table.test.ts",
