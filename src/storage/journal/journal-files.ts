@@ -1,4 +1,5 @@
 import { type Files, type OpenFile, syncFile, writeFully } from "../files.js";
+import { removeInSteps } from "../remove-in-steps.js";
 import { encodeFileHeader, JOURNAL_HEADER_BYTES } from "./journal-codec.js";
 import type { JournalEndsFile } from "./journal-ends.js";
 import { type JournalList, journalName } from "./journal-list.js";
@@ -138,6 +139,6 @@ export class JournalFiles {
       ends.forget(number);
     }
     await list.remove(unneeded, group());
-    for (const number of unneeded) await files.remove(`${folder}/${journalName(number)}`);
+    for (const number of unneeded) await removeInSteps(files, `${folder}/${journalName(number)}`);
   }
 }
