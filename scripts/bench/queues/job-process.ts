@@ -56,6 +56,12 @@ export class JobProcess implements AsyncDisposable {
     this.#child.send(jobs);
   }
 
+  /** Makes a worker forget its latencies. Sending those of a warm-up would block it for long enough to spoil the next ones. */
+  async reset(): Promise<void> {
+    this.#child.send("reset");
+    await this.#answer();
+  }
+
   counts(): Promise<JobCounts> {
     this.#child.send("counts");
     return this.#answer();

@@ -49,7 +49,7 @@ function atFixedRate(plan: Partial<JobPlan>, measure: (worker: JobProcess, measu
     // Until V8 has compiled their code, the processes may fall behind. A rate that is too high for good is measured after a minute.
     const queue = measured.quire.topic("jobs").queue("workers");
     for (let left = 60; left > 0 && (await queue.describe()).oldestWaitingMs > 100; left--) await sleep(1_000);
-    await worker.counts();
+    await worker.reset();
     return await measure(worker, measured);
   });
 }

@@ -24,7 +24,8 @@ async function work(): Promise<void> {
     if (keeps === "all" || (keeps === "every second" && number % 2 === 1)) await never;
   };
   await Promise.all(Array.from({ length: workers }, () => topic.work("workers", handler, { concurrency, ...(leaseMs && { leaseMs }) })));
-  process.on("message", () => {
+  process.on("message", (question) => {
+    if (question === "reset") latenciesMs = [];
     process.send?.({ jobs, repeats: jobs - seen.size, latenciesMs } satisfies JobCounts);
     latenciesMs = [];
   });
