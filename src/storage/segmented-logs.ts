@@ -49,7 +49,7 @@ export class SegmentedLogs {
 
   constructor(options: SegmentedLogsOptions) {
     this.#options = options;
-    this.#tailCache = new TailCache(options.cacheBytes);
+    this.#tailCache = new TailCache(options.cacheBytes, options.clock);
     this.#files = new RetryingFiles(options.files, options.clock);
     this.#openSegments = new OpenSegments(this.#files, OPEN_SEGMENTS_MAX);
     this.#syncSeconds = options.metrics.histogram("quire_log_sync_duration_seconds", {});

@@ -109,7 +109,7 @@ const open = (folder: string): Promise<Log> =>
     time: wallTime(systemClock),
     settings: { segmentBytes: 128 * 1024 * 1024, segmentAgeMs: 0, flush: "batch", flushIntervalMs: 1_000 },
     callbacks: { onSynced: () => undefined, onFailed: () => undefined },
-    tailCache: new TailCache(0),
+    tailCache: new TailCache(0, systemClock),
     syncSeconds: noOpMetrics.histogram("quire_log_sync_duration_seconds", {}),
     openSegments: new OpenSegments(nodeFiles, 64),
     isNew: false,

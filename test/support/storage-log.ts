@@ -71,7 +71,7 @@ export async function openTestLog({
       },
       onDamaged: (error) => damages.push(error),
     },
-    tailCache: new TailCache(cacheBytes),
+    tailCache: new TailCache(cacheBytes, clock),
     openSegments: new OpenSegments(files, 3),
     isNew,
     bootId,

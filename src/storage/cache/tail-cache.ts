@@ -1,3 +1,4 @@
+import type { Clock } from "../../base/ports.js";
 import { TailBlocks } from "./tail-blocks.js";
 import { TailRing } from "./tail-ring.js";
 import { type SyncedFrames, TailWindow } from "./tail-window.js";
@@ -9,6 +10,8 @@ const RECEIVED_SHARE = 1 / 8;
  * than large ones.
  */
 const RECEIVED_GROUPS_MAX = 128;
+/** The age at which such frames are copied. A busy broker collects its new objects about every 100 ms, and an object that outlives two collections is old. */
+const RECEIVED_MS_MAX = 50;
 
 /**
  * The newest frames of all logs of a broker in memory, within one budget. The oldest frames are removed first, whichever log they belong to. Released
@@ -22,18 +25,20 @@ const RECEIVED_GROUPS_MAX = 128;
  * limited by the bytes that producers and leaders may have in flight, and by the limits for unwritten entries.
  */
 export class TailCache {
+  readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #ring: TailRing;
   /** Copies of unwritten entries. */
   readonly #blocks = new TailBlocks();
   readonly #receivedBytesMax: number;
   /** Received frames that are in a segment or in the journal and not copied yet, oldest first. */
-  #received: SyncedFrames[] = [];
+  #received: { readonly frames: SyncedFrames; readonly syncedMs: number }[] = [];
   #receivedBytes = 0;
   /** The windows of logs that may have frames in the ring. */
   readonly #copied = new Set<TailWindow>();
   #lap = 0;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, clock: Pick<Clock, "monotonicMs">) {
+    this.#clock = clock;
     this.#receivedBytesMax = Math.floor(bytesMax * RECEIVED_SHARE);
     this.#ring = new TailRing(bytesMax - this.#receivedBytesMax);
   }
@@ -56,13 +61,15 @@ export class TailCache {
   }
 
   #onSynced(frames: SyncedFrames): void {
-    this.#received.push(frames);
+    const nowMs = this.#clock.monotonicMs();
+    this.#received.push({ frames, syncedMs: nowMs });
     this.#receivedBytes += frames.bytes;
-    while (this.#receivedBytes > this.#receivedBytesMax || this.#received.length > RECEIVED_GROUPS_MAX) {
-      const oldest = this.#received.shift();
-      if (oldest === undefined) break;
-      this.#receivedBytes -= oldest.bytes;
-      oldest.window.copyThrough(oldest.through);
+    for (let oldest = this.#received[0]; oldest !== undefined; oldest = this.#received[0]) {
+      const isFull = this.#receivedBytes > this.#receivedBytesMax || this.#received.length > RECEIVED_GROUPS_MAX;
+      if (!isFull && nowMs - oldest.syncedMs < RECEIVED_MS_MAX) break;
+      this.#received.shift();
+      this.#receivedBytes -= oldest.frames.bytes;
+      oldest.frames.window.copyThrough(oldest.frames.through);
     }
     if (this.#ring.lap !== this.#lap) this.#sweep();
   }

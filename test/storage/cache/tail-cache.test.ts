@@ -19,8 +19,10 @@ function write(window: TailWindow, added: readonly Frame[]): void {
   if (last !== undefined) window.writtenIndex = last.index;
 }
 
+const STOPPED_CLOCK = { monotonicMs: () => 0 };
+
 test("the oldest frames leave the shared budget first, whichever log they belong to", () => {
-  const cache = new TailCache(40 * BYTES);
+  const cache = new TailCache(40 * BYTES, STOPPED_CLOCK);
   const [a, b] = [cache.window(), cache.window()];
   for (const frame of thousand(1, 20)) write(a, [frame]);
   for (const frame of thousand(1, 20)) write(b, [frame]);
@@ -33,7 +35,7 @@ test("the oldest frames leave the shared budget first, whichever log they belong
 });
 
 test("an outline of copied frames omits their bodies, which still count towards the limit", () => {
-  const window = new TailCache(40 * BYTES).window();
+  const window = new TailCache(40 * BYTES, STOPPED_CLOCK).window();
   for (const frame of thousand(1, 30)) write(window, [frame]);
   const outlines = thousand(1, 3).map((frame) => ({ ...frame, body: Buffer.alloc(0), omittedBytes: 1_000 }));
   assert.deepEqual(window.read(at(1), at(30), 3 * BYTES, "outline"), outlines);
@@ -41,7 +43,7 @@ test("an outline of copied frames omits their bodies, which still count towards 
 });
 
 test("frames stay until they are written, whatever the budget, and may leave then", () => {
-  const cache = new TailCache(0);
+  const cache = new TailCache(0, STOPPED_CLOCK);
   const window = cache.window();
   for (const frame of frames(1, 100)) window.push(frame);
   assert.equal(window.size, 100);
@@ -55,7 +57,7 @@ test("frames stay until they are written, whatever the budget, and may leave the
 });
 
 test("a new frame is returned as it was received, and an older one as a copy that later frames do not change", () => {
-  const cache = new TailCache(8 * BYTES);
+  const cache = new TailCache(8 * BYTES, STOPPED_CLOCK);
   const window = cache.window();
   const [first, ...rest] = thousand(1, 8);
   assert.ok(first);
@@ -71,7 +73,7 @@ test("a new frame is returned as it was received, and an older one as a copy tha
 });
 
 test("small frames are copied after a number of writes, whatever their bytes", () => {
-  const cache = new TailCache(1_000_000);
+  const cache = new TailCache(1_000_000, STOPPED_CLOCK);
   const window = cache.window();
   const all = frames(1, 400);
   for (const frame of all) write(window, [frame]);
@@ -80,8 +82,23 @@ test("small frames are copied after a number of writes, whatever their bytes", (
   assert.equal(window.get(at(400)), all[399]);
 });
 
+test("frames are copied 50 ms after their write, so that their buffers do not grow old", () => {
+  let nowMs = 0;
+  const window = new TailCache(1_000_000, { monotonicMs: () => nowMs }).window();
+  const all = frames(1, 4);
+  for (const frame of all) {
+    write(window, [frame]);
+    nowMs += 20;
+  }
+  assert.deepEqual(
+    all.map((frame) => window.get(frame.index) === frame),
+    [false, true, true, true],
+  );
+  assert.deepEqual(window.get(at(1)), all[0]);
+});
+
 test("unwritten frames are copied too, stay whatever the budget, and are kept like the others once they are written", () => {
-  const cache = new TailCache(10 * BYTES);
+  const cache = new TailCache(10 * BYTES, STOPPED_CLOCK);
   const [window, other] = [cache.window(), cache.window()];
   const all = thousand(1, 1_000);
   for (const frame of all) {
@@ -102,7 +119,7 @@ test("unwritten frames are copied too, stay whatever the budget, and are kept li
 });
 
 test("a frame that is larger than the budget leaves when it is written, together with all before it, so that there is no gap", () => {
-  const cache = new TailCache(10 * BYTES);
+  const cache = new TailCache(10 * BYTES, STOPPED_CLOCK);
   const window = cache.window();
   for (const frame of thousand(1, 5)) write(window, [frame]);
   write(window, frames(6, 6, { bodyBytes: 20_000 }));
@@ -112,7 +129,7 @@ test("a frame that is larger than the budget leaves when it is written, together
 });
 
 test("an idle log keeps no position of an overwritten frame", () => {
-  const cache = new TailCache(50_000);
+  const cache = new TailCache(50_000, STOPPED_CLOCK);
   const quiet = cache.window();
   for (const frame of frames(1, 300)) write(quiet, [frame]);
   assert.ok(quiet.size > 100);
@@ -125,7 +142,7 @@ test("an idle log keeps no position of an overwritten frame", () => {
 });
 
 test("released frames leave memory once they are written", () => {
-  const cache = new TailCache(1_000_000);
+  const cache = new TailCache(1_000_000, STOPPED_CLOCK);
   const [follower, leader] = [cache.window(), cache.window()];
   for (const frame of frames(1, 10)) follower.push(frame);
   follower.release(at(8));
@@ -163,7 +180,7 @@ const step = fc.record({
 test("after any calls, the window has the appended frames without a gap up to the last one, and every frame that is not written", () => {
   fc.assert(
     fc.property(fc.nat(30_000), fc.array(step, { minLength: 50, maxLength: 200 }), (budget, steps) => {
-      const cache = new TailCache(budget);
+      const cache = new TailCache(budget, STOPPED_CLOCK);
       const models: Model[] = [0, 1, 2].map(() => ({ window: cache.window(), frames: [], written: 0, journaled: 0, released: 0 }));
       for (const { log, what, size } of steps) {
         carryOut(models[log] as Model, what, size);

@@ -50,7 +50,7 @@ for (const [name, cacheBytes, hasJournal] of [
 ] as const) {
   const shared = {
     files: nodeFiles,
-    tailCache: new TailCache(cacheBytes),
+    tailCache: new TailCache(cacheBytes, journalClock),
     openSegments: new OpenSegments(nodeFiles, 4),
     isNew: true,
     bootId: "",

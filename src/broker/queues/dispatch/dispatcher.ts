@@ -154,6 +154,7 @@ export class Dispatcher implements GroupObserver {
 
   grant(draft: LeaseDraft, taker: Taker): void {
     this.leases.grant(draft, taker);
+    this.partition.granted();
     // The look-ahead has room again.
     if (this.#queue?.finder.isWaitingForRoom === true) this.wake();
   }

@@ -29,6 +29,8 @@ export class JobBatches {
   #tail: { readonly offset: number; readonly index: LogIndex };
   /** `QueueState.newestGroup` when the cached batches were read. A later group must not get those that compaction has removed since. */
   #newestGroup: number;
+  /** `retainNew` drops no batch before this offset, so that a batch that is read again for a retry serves further retries too. */
+  #newFrom: number;
   #isClosed = false;
 
   constructor(replica: Replica, state: QueueState, services: QueueServices, writer: Pick<StepWriter, "write">) {
@@ -37,6 +39,7 @@ export class JobBatches {
     this.#services = services;
     this.#writer = writer;
     this.#newestGroup = state.newestGroup;
+    this.#newFrom = replica.highWatermark;
     this.#tail = { offset: replica.highWatermark, index: indexPlus(replica.appliedIndex, 1) };
   }
 
@@ -74,6 +77,19 @@ export class JobBatches {
   /** Drops the batches for which `isWanted` is false, so that an idle group takes no memory. */
   retain(isWanted: (batch: JobBatch) => boolean): void {
     for (const batch of this.#cached.filter((cached) => !isWanted(cached)).reverse()) this.#drop(batch);
+  }
+
+  /**
+   * Drops the newest batches, from the oldest of them on, until one is wanted. They keep the buffers of network messages alive. If these outlive two collections
+   * of new objects, V8 has to collect its whole heap every few seconds, which delays jobs by tens of milliseconds.
+   */
+  retainNew(isWanted: (batch: JobBatch) => boolean): void {
+    for (let at = this.#place(this.#newFrom); at < this.#cached.length; ) {
+      const batch = this.#cached[at] as JobBatch;
+      if (isWanted(batch)) return;
+      this.#newFrom = batch.to;
+      this.#drop(batch);
+    }
   }
 
   close(): void {

@@ -16,4 +16,6 @@ export interface LedQueuePartition {
   readonly writer: StepWriter;
   readonly batches: JobBatches;
   readonly services: QueueServices;
+  /** Must be called after jobs were granted. */
+  granted(): void;
 }

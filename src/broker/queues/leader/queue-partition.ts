@@ -9,6 +9,7 @@ import { Dispatcher, type DispatcherOwner } from "../dispatch/dispatcher.js";
 import type { QueueServices } from "../queue-services.js";
 import { QueueState } from "../state/queue-state.js";
 import type { QueueStep } from "../state/queue-steps.js";
+import type { JobBatch } from "./job-batch.js";
 import { JobBatches } from "./job-batches.js";
 import { JobIntake } from "./job-intake.js";
 import type { LedQueuePartition } from "./led-partition.js";
@@ -102,9 +103,20 @@ export class QueuePartition implements LedQueuePartition {
     if (!this.isLed) return;
     this.#sweeper.tick();
     for (const dispatcher of this.dispatchers.values()) dispatcher.tick();
-    const groups = [...this.state.groups.values()];
-    this.batches.retain(({ from, to }) => groups.some((group) => group.countUnfinished(from, to) > group.leased.count(from, to)));
+    this.batches.retain(this.#hasWaitingJobs);
   }
+
+  granted(): void {
+    this.batches.retainNew(this.#hasWaitingJobs);
+  }
+
+  readonly #hasWaitingJobs = ({ from, to }: JobBatch): boolean => {
+    for (const [id, group] of this.state.groups) {
+      const granting = this.dispatchers.get(id)?.leases.granting.count(from, to) ?? 0;
+      if (group.countUnfinished(from, to) > group.leased.count(from, to) + granting) return true;
+    }
+    return false;
+  };
 
   close(): void {
     if (this.#isClosed) return;

@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QUEUES_LEVEL } from "../../../../src/base/feature-level.js";
 import { defaultQueueSettings } from "../../../../src/base/queue-settings.js";
+import { systemRandom } from "../../../../src/base/system-ports.js";
+import { takeJobs } from "../../../../src/broker/queues/take-jobs.js";
 import { Queues } from "../../../../src/cluster/metadata/queues.js";
 import type { PartitionInfo } from "../../../../src/cluster/view.js";
 import { settle } from "../../../support/fake-clock.js";
@@ -33,4 +35,19 @@ test("the partition of a deleted topic does not take the group of a new topic wi
   await settle();
   former.stepDown(null);
   assert.equal(dataPlane.queues.dispatcher(2, 0).partition.replica.replicaSetId, replicaSetId);
+});
+
+test("a new batch leaves the cache as soon as its last job is handed out", async () => {
+  const queues = withGroup(1);
+  const { dataPlane, view, replica } = fixture({ queues: () => queues });
+  view.featureLevel = QUEUES_LEVEL;
+  view.changed();
+  await settle();
+  replica.add(["a", "b"]);
+  await settle();
+  const takeOne = () => takeJobs(dataPlane.queues.queue(1), { countMax: 1, leaseMs: 10_000 }, systemRandom);
+  assert.deepEqual((await takeOne())[0]?.offsets, [0]);
+  assert.ok(dataPlane.queues.cacheBytes > 0);
+  assert.deepEqual((await takeOne())[0]?.offsets, [1]);
+  assert.equal(dataPlane.queues.cacheBytes, 0);
 });
