@@ -49,11 +49,14 @@ export class LocalCluster {
     const peers = ports.map(({ peer }, at) => `${at + 1}@127.0.0.1:${peer}`).join(",");
     const cluster = new LocalCluster(options);
     for (const one of ports) cluster.#add(one, ["--peers", peers]);
-    const started = await Promise.allSettled(cluster.brokers.map((broker) => broker.start()));
-    const failure = started.find((outcome) => outcome.status === "rejected");
-    if (failure === undefined) return cluster;
-    await cluster.stop();
-    throw failure.reason;
+    try {
+      // The first failure ends the wait, because the founders of a new cluster would wait for the missing one for ever.
+      await Promise.all(cluster.brokers.map((broker) => broker.start()));
+      return cluster;
+    } catch (thrown) {
+      await cluster.stop();
+      throw thrown;
+    }
   }
 
   /** The founders, then the brokers that joined later. */
