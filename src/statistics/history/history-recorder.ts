@@ -19,6 +19,9 @@ export interface HistoryRecorderOptions {
 
 /** The time between the end of a step and its recording. Timers may fire a little early. */
 const DELAY_MS = 100;
+/** Brokers record in turns, because a quorum hides the pause of one broker but not that of all. The last turn still gets the reports that were made for the first. */
+const TURNS = 4;
+const TURN_MS = 120;
 /** A timer that fires later than this belongs to a process that was paused, which has an old view of the cluster. */
 const LATE_MS_MAX = 2_000;
 /** The time after which an incomplete state is requested again. By then, a broker that has just started or was busy has usually reported. */
@@ -27,8 +30,8 @@ const REPEAT_MS = 1_100;
 const FIRST_COPY_MS = 1_000;
 
 /**
- * Records the state of the cluster at the end of each step. All brokers do this at the same time, so each of them makes one report for all. A broker copies the
- * steps that it has missed, for example while it was down, from the broker that has run for the longest time.
+ * Records the state of the cluster at the end of each step. All brokers do this at about the same time, so each of them makes one report for all. A broker copies
+ * the steps that it has missed, for example while it was down, from the broker that has run for the longest time.
  */
 export class HistoryRecorder {
   readonly #options: HistoryRecorderOptions;
@@ -57,8 +60,8 @@ export class HistoryRecorder {
   }
 
   #schedule(): void {
-    const { clock } = this.#options;
-    const delayMs = FINE.stepMs - (clock.wallMs() % FINE.stepMs) + DELAY_MS;
+    const { clock, view } = this.#options;
+    const delayMs = FINE.stepMs - (clock.wallMs() % FINE.stepMs) + DELAY_MS + ((view.self - 1) % TURNS) * TURN_MS;
     this.#dueMs = clock.monotonicMs() + delayMs;
     this.#timer = clock.after(delayMs, () => void this.#record());
   }

@@ -18,6 +18,8 @@ class Cluster {
   readonly cutOff = new Set<number>();
   /** By how much the system clocks of brokers are fast. */
   readonly aheadMs = new Map<number, number>();
+  /** The times at which brokers have requested the state of the cluster. */
+  readonly askedMs: number[] = [];
   readonly #recorders = new Map<number, HistoryRecorder>();
   readonly #startedMs: number[];
   readonly #firstMs = this.clock.wallMs();
@@ -63,6 +65,7 @@ class Cluster {
   /** Returns the state of the cluster. Its traffic is unknown in the first second of each step, as if a broker reported late. */
   #snapshot(): Snapshot {
     const passedMs = this.clock.wallMs() - this.#firstMs;
+    this.askedMs.push(passedMs);
     const snapshot = snapshotOf({ topics: { orders: Math.floor(passedMs / 10_000) }, startedMs: this.#startedMs });
     return passedMs % 10_000 < 1_000 ? { ...snapshot, traffic: undefined } : snapshot;
   }
@@ -131,4 +134,10 @@ test("a broker whose clock was wrong for a moment has the whole history again", 
   cluster.aheadMs.delete(1);
   await cluster.pass(30);
   assert.deepEqual(cluster.traffic(1, 15), cluster.traffic(2, 15));
+});
+
+test("brokers record a step one after the other, within half a second", async (t) => {
+  const cluster = new Cluster(t, 3);
+  await cluster.pass(11);
+  assert.deepEqual(cluster.askedMs.slice(-3), [10_100, 10_220, 10_340]);
 });
