@@ -69,7 +69,11 @@ export class AppendedBatch implements JobBatch {
     const jobs = index === undefined ? [] : decodeJobIndex(index).jobs;
     if (jobs.length > 0) {
       this.#jobs = new Array(recordCount);
-      for (const job of jobs) this.#jobs[job.position] = job;
+      for (const job of jobs) {
+        // The producer of a compressed batch may have omitted the hash of the key.
+        const key = job.key || this.key(job.position);
+        this.#jobs[job.position] = key === job.key ? job : { ...job, key };
+      }
     }
     this.bytes = BATCH_BYTES + this.#body.length + recordCount * RECORD_BYTES + jobs.length * OBJECT_BYTES;
   }

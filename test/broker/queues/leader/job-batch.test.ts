@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CarriedBatch } from "../../../../src/broker/queues/leader/job-batch.js";
+import { AppendedBatch, CarriedBatch, laidOut } from "../../../../src/broker/queues/leader/job-batch.js";
 import { encodeCarried } from "../../../../src/broker/queues/state/carried-entry.js";
+import { encodeJobIndex } from "../../../../src/broker/queues/state/job-index.js";
 import { recordCodec } from "../../../../src/node/record-codec.js";
 import { frame } from "../../../support/frames.js";
 
@@ -13,4 +14,12 @@ test("a carried batch has only the records of its piece, which may have become s
     [1, 2, 3, 4].filter((offset) => batch.positionOf(offset) >= 0),
     [2, 3],
   );
+});
+
+test("a job whose producer has omitted the hash of its key gets it from the record", () => {
+  const body = recordCodec.encode({ key: Buffer.from("customer-7"), value: undefined, headers: [], timestampDeltaMs: 0 });
+  const job = { position: 0, priority: 0, dueMs: 0, expiresMs: 0, key: 0, tenant: 0, jobId: "welcome", uniqueUntilMs: 1, isDuplicate: false };
+  const recordIndex = { bytes: encodeJobIndex({ occurrence: undefined, jobs: [job] }), crc32: 0 };
+  const batch = new AppendedBatch({ ...frame({ index: 1, baseOffset: 0, body }), recordIndex }, laidOut(body, 1, recordCodec));
+  assert.deepEqual(batch.job(0), { ...job, key: recordCodec.layout(body, 1).keys[0] });
 });
