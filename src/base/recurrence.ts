@@ -17,6 +17,8 @@ const CRON_FIELDS_MAX = 6;
 const QUARTER_MS = 900_000;
 /** An expression never fires if summer time skips this many of its quarters of an hour in a row. */
 const SKIPPED_QUARTERS_MAX = 40;
+/** Among these years, a common year and a leap year begin on each day of the week. */
+const YEARS_OF_EVERY_CALENDAR = "2001-2028";
 
 /** Returns the first occurrence after `afterMs`, or undefined if there is none. Intervals count from `sinceMs`. */
 export function nextOccurrence({ cron, timeZone, everyMs, sinceMs }: Recurrence & { readonly sinceMs: number }, afterMs: number): number | undefined {
@@ -69,12 +71,22 @@ export function checkRecurrence(recurrence: Recurrence, nowMs: number): void {
   if (fields > CRON_FIELDS_MAX) refuse("cron", `${shown} has ${fields} fields; use five, or six of which the first are seconds`);
   checkTimeZone(timeZone);
   let next: number | undefined;
+  let hasDay: boolean;
   try {
-    next = nextOccurrence({ ...recurrence, sinceMs: 0 }, nowMs);
+    hasDay = daysCoincide(cron, fields);
+    if (hasDay) next = nextOccurrence({ ...recurrence, sinceMs: 0 }, nowMs);
   } catch (thrown) {
     refuse("cron", `${shown} is not a cron expression (${thrown instanceof Error ? thrown.message.replace(/^CronPattern: /, "") : thrown}); ${example}`);
   }
+  if (!hasDay) refuse("cron", `the cron expression ${shown} never fires, because none of its days falls on one of its weekdays`);
   if (next === undefined) refuse("cron", `the cron expression ${shown} never fires; check its day and month, and that summer time does not skip its hour`);
+}
+
+/** Returns false if `+` joins days and weekdays that never coincide. croner alone would search 400 years for them, which takes 0.4 seconds. */
+function daysCoincide(cron: string, fields: number): boolean {
+  if (!new CronPattern(cron).useAndLogic) return true;
+  const withYears = `${fields < CRON_FIELDS_MAX ? "0 " : ""}${cron.trim()} ${YEARS_OF_EVERY_CALENDAR}`;
+  return new Cron(withYears, { utcOffset: 0 }).nextRun(new Date(0)) !== null;
 }
 
 function checkTimeZone(timeZone: string): void {

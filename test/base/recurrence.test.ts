@@ -36,6 +36,8 @@ test("a schedule that cannot work is refused with the reason", () => {
   const refusals = [
     [{ cron: "0 0 30 2 *" }, /never fires/],
     [{ cron: "* * 2 * 3 0L", timeZone: "Europe/Berlin" }, /never fires/],
+    [{ cron: "0 0 1 * +1#5" }, /never fires, because none of its days/],
+    [{ cron: "* * * 15W * +sun" }, /never fires, because none of its days/],
     [{ cron: "* * * 1 * +1#5 2027-9999" }, /has 7 fields/],
     [{ cron: "61 * * * *" }, /not a cron expression/],
     [{ cron: "2030-01-01T00:00:00" }, /not a cron expression/],
@@ -47,4 +49,8 @@ test("a schedule that cannot work is refused with the reason", () => {
   for (const [given, message] of refusals) {
     assert.throws(() => checkRecurrence({ cron: "", timeZone: "", everyMs: 0, ...given }, Date.parse("2027-01-01")), { reason: "INVALID_SCHEDULE", message });
   }
+});
+
+test("a day and a weekday that coincide only once in 28 years are accepted", () => {
+  for (let weekday = 0; weekday < 7; weekday++) checkRecurrence({ cron: `0 0 29 2 +${weekday}`, timeZone: "", everyMs: 0 }, Date.parse("2027-01-01"));
 });
