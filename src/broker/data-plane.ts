@@ -39,7 +39,7 @@ import { LocalMultiFetcher } from "./multi-fetcher.js";
 import type { ModuleServices } from "./partition-module.js";
 import { TrafficCounters } from "./partition-traffic.js";
 import { PartitionWatch } from "./partition-watch.js";
-import { type ProduceOptions, produce } from "./produce.js";
+import { checkRoom, type ProduceOptions, produce } from "./produce.js";
 import { RefusedBatches } from "./producers/refused-batches.js";
 import { LocalQueues } from "./queues/local-queues.js";
 import type { QueueOptions } from "./queues/queue-services.js";
@@ -98,7 +98,14 @@ export class LocalDataPlane implements DataPlane {
     this.#inflight = new InflightBytes(inflightBytesMax, clock);
     this.#confirm = { partitions: this.#partitions, deadlines: this.#deadlines, confirmMsMax: CONFIRM_MS_MAX };
     const logger = options.logger.child({ part: "queues" });
-    this.queues = new LocalQueues({ ...options, logger, partitions: this.#partitions, deadlines: this.#deadlines, traffic: this.traffic });
+    this.queues = new LocalQueues({
+      ...options,
+      logger,
+      partitions: this.#partitions,
+      deadlines: this.#deadlines,
+      traffic: this.traffic,
+      checkRoom: (at, bytes, replica) => checkRoom(this.#produce, at, bytes, replica),
+    });
     const shared = { ...this.#confirm, watch: this.#watch, clock, pace: this.pace, leaderships: this.leaderships, traffic: this.traffic };
     this.#groupOffsets = new LocalGroupOffsets({ ...shared, groups });
     this.transactions = new LocalTransactions({ ...options, ...this.#confirm, groupOffsets: this.#groupOffsets, queues: this.queues });

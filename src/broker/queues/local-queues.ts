@@ -28,6 +28,7 @@ export interface LocalQueuesOptions extends QueueOptions {
   readonly partitions: ServedPartitions;
   readonly deadlines: Deadlines;
   readonly traffic: TrafficCounters;
+  readonly checkRoom: QueueServices["checkRoom"];
 }
 
 const CACHE_BYTES = 32 * MIB;

@@ -1,7 +1,8 @@
 import { QuireError } from "../../base/errors.js";
 import type { Clock, ClusterTime, Logger, Random } from "../../base/ports.js";
 import type { QueuesView } from "../../cluster/queue-info.js";
-import type { ClusterView } from "../../cluster/view.js";
+import type { ClusterView, TopicPartition } from "../../cluster/view.js";
+import type { Replica } from "../../replica/replica-ports.js";
 import type { Deadlines } from "../deadlines.js";
 import type { TrafficCounters } from "../partition-traffic.js";
 import type { BatchCache } from "./leader/batch-cache.js";
@@ -24,6 +25,8 @@ export interface QueueServices extends QueueOptions {
   readonly cache: BatchCache;
   readonly deadlines: Deadlines;
   readonly traffic: TrafficCounters;
+  /** @throws QuireError DISK_FULL if the partition accepts no records */
+  readonly checkRoom: (at: TopicPartition, bytes: number, replica: Replica) => void;
   /** Returns the `queueTime`. */
   readonly nowMs: () => number;
 }

@@ -1,4 +1,4 @@
-import { toQuireError } from "../../../base/errors.js";
+import { QuireError, toQuireError } from "../../../base/errors.js";
 import { NO_JOB_OPTIONS } from "../../../base/job-options.js";
 import type { Timer } from "../../../base/ports.js";
 import { plainHeader } from "../../../base/record-batch.js";
@@ -84,6 +84,14 @@ export class ScheduleRunner {
       { key: "quire-schedule", value: Buffer.from(name) },
     ];
     const body = services.records.encode({ key: bytesOf(record.key), value: bytesOf(record.value), headers, timestampDeltaMs: 0 });
+    try {
+      services.checkRoom(this.#partition, body.length, replica);
+    } catch (thrown) {
+      if (!(thrown instanceof QuireError)) throw thrown;
+      services.logger.debug({ topic, schedule: name, why: thrown.message }, "an occurrence waits for disk space");
+      this.#wait(PAUSE_MS_MAX);
+      return;
+    }
     const batch = plainHeader(body, { recordCount: 1, baseTimestampMs: timeMs, maxTimestampMs: timeMs });
     const job = { position: 0, options: { ...NO_JOB_OPTIONS, priority, tenant } };
     const { recordIndex } = this.#intake.index({ ...batch, body }, [job], { scheduleId: id, timeMs });

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QUEUES_LEVEL } from "../../../../src/base/feature-level.js";
+import { nodeId, replicaId } from "../../../../src/base/ids.js";
 import { defaultQueueSettings } from "../../../../src/base/queue-settings.js";
 import { systemRandom } from "../../../../src/base/system-ports.js";
 import { takeJobs } from "../../../../src/broker/queues/take-jobs.js";
@@ -51,3 +52,29 @@ test("a new batch leaves the cache as soon as its last job is handed out", async
   assert.deepEqual((await takeOne())[0]?.offsets, [1]);
   assert.equal(dataPlane.queues.cacheBytes, 0);
 });
+
+for (const [disks, option] of [
+  ["the leader's disk is", "hasRoom"],
+  ["the followers' disks are", "hasRoomAt"],
+] as const) {
+  test(`a schedule waits while ${disks} full, and then appends its occurrence`, async () => {
+    const queues = new Queues();
+    let hasRoom = false;
+    const { view, replica, clock } = fixture({ queues: () => queues, [option]: () => hasRoom });
+    const voters = [1, 2, 3].map((broker) => ({ replicaId: replicaId(broker), nodeId: nodeId(broker) }));
+    replica.configuration = { voters, learners: [], w: 2, r: 2 };
+    const recurrence = { cron: "", timeZone: "", everyMs: 5_000, sinceMs: clock.wallMs() };
+    const schedule = { ...AT, ...recurrence, id: 1, name: "ping", record: { headers: [] }, priority: 0, tenant: "" };
+    queues.restore({ queues: { nextId: 2, version: 1, groups: [], schedules: [schedule] } });
+    view.featureLevel = QUEUES_LEVEL;
+    view.changed();
+    await settle();
+    clock.advance(6_000);
+    await settle();
+    assert.equal(replica.highWatermark, 0);
+    hasRoom = true;
+    clock.advance(1_000);
+    await settle();
+    assert.equal(replica.highWatermark, 1);
+  });
+}
