@@ -50,11 +50,12 @@ export async function removeSegment(files: Files, folder: string, openSegments: 
 }
 
 async function shorten(files: Files, folder: string, openSegments: OpenSegments, segment: Segment, position: number): Promise<void> {
-  openSegments.forget(segment);
   await files.remove(`${folder}/${indexName(segment.first)}`);
   const file = await files.open(`${folder}/${segmentName(segment.first)}`, "write");
   try {
     await file.truncate(position);
+    // Until now, a read could load or rebuild an offset index with the places of truncated entries.
+    openSegments.forget(segment);
     await syncFile(file);
   } finally {
     await file.close();

@@ -41,3 +41,26 @@ test("a segment may be dropped before a truncation has shortened its file, and t
     await log.close();
   }
 });
+
+test("an offset index that a read rebuilds before the file is shortened is not used for the new entries", async () => {
+  const files = new FaultyFiles();
+  const { log, settled, damages } = await openTestLog({ files, settings: { segmentBytes: 500_000 }, cacheBytes: 8e6 });
+  const readFromDisk = (index: number) => {
+    log.release(logIndex(index));
+    return log.read(logIndex(index), logIndex(index), 0);
+  };
+  log.append(frames(1, 9, { term: 1, bodyBytes: 70_000 }));
+  await settled();
+  const remove = files.remove.bind(files);
+  files.remove = async (path) => {
+    await remove(path);
+    if (path.endsWith("01.index")) await readFromDisk(1);
+  };
+  log.truncate(logIndex(2));
+  const newer = frames(2, 6, { term: 2, bodyBytes: 60_000 });
+  log.append(newer);
+  await settled();
+  const [last] = await readFromDisk(6);
+  assert.deepEqual([last?.body, damages], [newer.at(-1)?.body, []]);
+  await log.close();
+});
