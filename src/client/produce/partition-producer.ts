@@ -301,12 +301,13 @@ export class PartitionProducer {
   }
 
   #refused(batch: OutgoingBatch, error: QuireError, nodeId: number): void {
-    const { options, metadata, onFenced } = this.#parts;
+    const { options, metadata, identity, onFenced } = this.#parts;
     batch.lastError = error;
     if (error.status === "RESOURCE_EXHAUSTED") this.#leaderless.reset();
     if (error.retry === "idempotent") batch.outcomeUnknown = true;
     const { sequence, outcomeUnknown } = batch;
-    const isCurrent = sequence !== undefined && this.#sequences.isCurrent(sequence);
+    // Another partition may have renewed the epochs, which fences the earlier ones of a named producer in all partitions.
+    const isCurrent = sequence !== undefined && this.#sequences.isCurrent(sequence) && sequence.epochs === identity?.epochs();
     const verdict = verdictOnWrite(error, { hasSequence: sequence !== undefined, isCurrent, outcomeUnknown, retryUnknown: options.retryUnknown });
     if (!batch.isSettled && (verdict === "resend" || verdict === "renumber")) {
       if (verdict === "renumber") {

@@ -45,10 +45,7 @@ export class SequenceCounter {
     if (sequence !== undefined && this.isCurrent(sequence)) this.#isBroken = true;
   }
 
-  /**
-   * Whether the sequence has the newest epoch that this client has used in the partition. If a broker refuses such a sequence because of a newer epoch, another
-   * client uses the same producer name.
-   */
+  /** Whether the sequence has the newest epoch that this client has used in the partition. */
   isCurrent({ epochs, epoch }: BatchSequence): boolean {
     return epochs === this.#epochs && epoch === this.#epoch;
   }

@@ -14,7 +14,7 @@ export type WriteVerdict = "resend" | "renumber" | "reject" | "unknown" | "fence
 export interface WriteFacts {
   /** Whether the batch has a sequence, which idempotent producers assign. */
   readonly hasSequence: boolean;
-  /** Whether the epoch of the sequence is the newest that this client has used in the partition. */
+  /** Whether the epoch of the sequence is the newest that this client has used in the partition, and the client has not requested new epochs since. */
   readonly isCurrent: boolean;
   /** Whether an attempt may have written the batch. */
   readonly outcomeUnknown: boolean;

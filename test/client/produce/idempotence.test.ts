@@ -3,7 +3,7 @@ import { type TestContext, test } from "node:test";
 import { connect, QuireError } from "../../../src/client/index.js";
 import type { FakeCluster } from "../../support/fake-cluster.js";
 import { withLongerLimits } from "../../support/longer-limits.js";
-import { connected, until } from "../harness.js";
+import { connected, gate, until } from "../harness.js";
 
 /** Connects a second client, which is closed after the test. */
 async function connectAnother(context: TestContext, cluster: FakeCluster, producer: string) {
@@ -137,6 +137,29 @@ test("a client that has used all of its epochs gets a new producer id", async (c
   }
   assert.deepEqual(cluster.values("t"), ["a", "b", "c", "d"]);
   assert.deepEqual(cluster.startedProducers, ["", ""]);
+});
+
+test("a named producer that renews its epochs is not fenced by the refusal of a batch with an earlier one", async (context) => {
+  const { cluster, quire } = await connected(context, { producer: "billing-1" });
+  cluster.createTopic("t", 2);
+  cluster.epochsPerStart = 1;
+  const topic = quire.topic<string>("t");
+  await topic.send("a", { partition: 0 });
+  const [arrived, renewed] = [gate(), gate()];
+  cluster.onBatch = async () => {
+    cluster.onBatch = () => undefined;
+    arrived.open();
+    await renewed.opened;
+    return new QuireError("PRODUCER_FENCED", "the name has a newer epoch");
+  };
+  const refused = assert.rejects(topic.send("b", { partition: 1 }), { reason: "WRITE_OUTCOME_UNKNOWN" });
+  await arrived.opened;
+  cluster.forgetProducers();
+  await topic.send("c", { partition: 0 });
+  renewed.open();
+  await refused;
+  await topic.send("d", { partition: 1 });
+  assert.deepEqual(cluster.startedProducers, ["billing-1", "billing-1"]);
 });
 
 test("a named producer fences the earlier one, whose sends are all rejected from then on", async (context) => {
