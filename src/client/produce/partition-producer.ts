@@ -82,6 +82,10 @@ const REPLACED_LEADER_MS = 200;
  */
 const TIMEOUT_PART_MIN = 0.9;
 
+/** A broker accepts no gap within an epoch, so it has written the earlier batch too. A retry of that batch only returns its offset. */
+const provesWritten = ({ sequence }: OutgoingBatch, earlier: OutgoingBatch): boolean =>
+  earlier.outcomeUnknown && sequence !== undefined && earlier.sequence?.epochs === sequence.epochs && earlier.sequence.epoch === sequence.epoch;
+
 /** Sends the records of one partition to its leader in batches. Retries until each record is acknowledged or rejected. */
 export class PartitionProducer {
   readonly topic: string;
@@ -191,7 +195,7 @@ export class PartitionProducer {
     if (result.error !== null) this.#refused(batch, fromStatus(result.error), nodeId);
     else {
       this.#leaderless.reset();
-      const overtaken = this.#queue.acknowledged(batch);
+      const overtaken = this.#queue.acknowledged(batch, provesWritten);
       this.#parts.onAccepted?.(result.participant);
       batch.acknowledge(result.baseOffset, result.duplicates);
       this.#release(batch);

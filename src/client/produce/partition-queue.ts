@@ -121,12 +121,14 @@ export class PartitionQueue<Batch extends QueuedBatch> {
   /**
    * Removes a batch that was written. Also removes and returns the earlier batches that have failed: those whose outcome the broker reported as unknown, and
    * refused ones if the broker ignores run numbers. The caller must reject them, because a retry could write them out of order.
+   *
+   * @param provesWritten whether an earlier batch stays for a retry, because the broker will recognise it as written
    */
-  acknowledged(batch: Batch): readonly Batch[] {
+  acknowledged(batch: Batch, provesWritten?: (acknowledged: Batch, earlier: Batch) => boolean): readonly Batch[] {
     this.#removeInFlight(batch);
     this.#failuresInRow = 0;
-    const overtaken = this.#failed.filter((failed) => failed.order < batch.order);
-    if (overtaken.length > 0) this.#failed = this.#failed.filter((failed) => failed.order > batch.order);
+    const overtaken = this.#failed.filter((failed) => failed.order < batch.order && provesWritten?.(batch, failed) !== true);
+    if (overtaken.length > 0) this.#failed = this.#failed.filter((failed) => !overtaken.includes(failed));
     this.#window = this.#isRunBroken ? 1 : this.#options.inFlightMax;
     return overtaken;
   }

@@ -210,3 +210,20 @@ test("several batches in flight keep their order and sequences through refusals"
     "no epoch was lost",
   );
 });
+
+test("a batch with an unknown outcome gets its offset although a later batch is acknowledged first", async (context) => {
+  const { cluster, quire } = await connected(context, { batchBytes: 1_024 });
+  cluster.createTopic("t");
+  const topic = quire.topic<string>("t");
+  await topic.send("warm");
+  cluster.acceptsAfterRefusal = true;
+  cluster.onBatch = ({ batch }) => {
+    cluster.onBatch = () => undefined;
+    if (batch !== null) cluster.append("t", 0, batch);
+    return new QuireError("WRITE_OUTCOME_UNKNOWN", "not committed in time");
+  };
+  const values = ["a", "b", "c"].map((letter) => letter.repeat(1_100));
+  const offsets = await Promise.all(values.map(async (value) => (await topic.send(value)).offset));
+  assert.deepEqual(offsets, [1, 2, 3]);
+  assert.deepEqual(cluster.values("t"), ["warm", ...values]);
+});
