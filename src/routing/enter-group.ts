@@ -22,8 +22,8 @@ export interface GroupEntry extends Omit<MemberRequest, "holding"> {
 /** A checked request to enter a group, for the group coordinator. */
 export interface PreparedEntry {
   readonly request: MemberRequest;
-  /** Whether the start offsets that the consumer requested are committed. */
-  readonly hasStartOffsets: boolean;
+  /** Whether the start offsets that the consumer requested are committed. Must be called when the consumer has entered. */
+  readonly hasStartOffsets: () => boolean;
 }
 
 /**
@@ -42,9 +42,10 @@ export async function prepareEntry(routing: Routing, startOffsets: StartOffsets,
     checkTopics(view, member.topics, groups.group(group)?.members.get(member.memberId)?.topics ?? []);
     return { group, member, strategy, holding: [...replicaSetsOf(view, entry.holding)] };
   });
-  if (begin === undefined) return { request, hasStartOffsets: false };
+  if (begin === undefined) return { request, hasStartOffsets: () => false };
   coordinator.check(group);
-  return { request, hasStartOffsets: await startOffsets.begin(request, begin) };
+  const areCommitted = await startOffsets.begin(request, begin);
+  return { request, hasStartOffsets: areCommitted ? startOffsets.stillExist(group) : () => false };
 }
 
 /** Returns the replica sets of `partitions`. Leaves out partitions that do not exist. */

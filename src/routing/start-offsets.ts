@@ -50,6 +50,14 @@ export class StartOffsets {
     return work;
   }
 
+  /** Returns a check of whether the present start offsets of a group still exist. The group can be deleted until a member has entered it. */
+  stillExist(name: string): () => boolean {
+    const group = this.#group(name);
+    if (group === undefined) return () => true;
+    const { begunAfter } = group;
+    return () => this.#exists({ name, begunAfter });
+  }
+
   async #begin(name: string, member: GroupSubscription, at: Position, context: CallContext): Promise<boolean> {
     const before = this.#group(name);
     // A commit needs a generation. A group with members gets its first generation only with their first assignment.
@@ -64,13 +72,16 @@ export class StartOffsets {
       if (refusal?.reason === "GROUP_NOT_EMPTY") return this.#missing(name, member).marks.length === 0;
       if (refusal !== undefined) throw refusal.retry === "never" ? changedMeanwhile(name, refusal) : refusal;
     }
-    await this.#mark(name, marks, context);
+    await this.#mark(group, marks, context);
+    this.#checkExists(group);
     return true;
   }
 
   /** Adds `marks` to `GroupInfo.topics` after the start offsets are committed. Tries again if another request changes the group at the same time. */
-  async #mark(name: string, marks: readonly string[], context: CallContext): Promise<void> {
+  async #mark(group: GroupInfo, marks: readonly string[], context: CallContext): Promise<void> {
+    const { name } = group;
     for (let attempt = 1; ; attempt++) {
+      this.#checkExists(group);
       try {
         await changeGroup(this.#routing, { name, before: this.#group(name) }, { topics: marks }, context);
         return;
@@ -79,6 +90,15 @@ export class StartOffsets {
         await awaitView(this.#routing, CONFLICT_PAUSE_MS, context.signal, () => false);
       }
     }
+  }
+
+  /** Start offsets end with their group. A new group of the same name would read the marked topics from their first records. */
+  #checkExists(group: GroupInfo): void {
+    if (!this.#exists(group)) throw changedMeanwhile(group.name, new QuireError("GROUP_NOT_FOUND", "the group was deleted"));
+  }
+
+  #exists({ name, begunAfter }: Pick<GroupInfo, "name" | "begunAfter">): boolean {
+    return this.#group(name)?.begunAfter === begunAfter;
   }
 
   /** Returns the newest state of a group. The group coordinator knows its own changes before the cluster view shows them. */

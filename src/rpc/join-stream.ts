@@ -37,7 +37,7 @@ export class JoinStream implements BidiHandler<JoinRequest>, MemberStream {
   /** Whether the member is being prepared to enter its group. No messages are read during this time. */
   #isEntering = false;
   /** Whether the start offsets that the member requested are committed. */
-  #hasStartOffsets = false;
+  #hasStartOffsets = (): boolean => false;
   /** The newest assignment; undefined after it has been sent. */
   #unsentAssignment: { readonly version: number; readonly partitions: readonly Owned[] } | undefined;
 
@@ -63,7 +63,7 @@ export class JoinStream implements BidiHandler<JoinRequest>, MemberStream {
   entered({ sessionTimeoutMs, strategy }: Parameters<MemberStream["entered"]>[0]): void {
     const heartbeatIntervalMs = Math.min(HEARTBEAT_MS_MAX, Math.floor(sessionTimeoutMs / HEARTBEATS_PER_TIMEOUT));
     const terms = { heartbeatIntervalMs, sessionTimeoutMs, strategy: strategyCode(strategy), coordinatorNodeId: this.#edge.view.self };
-    const entered = this.#hasStartOffsets ? { ...terms, begun: true } : terms;
+    const entered = this.#hasStartOffsets() ? { ...terms, begun: true } : terms;
     this.#write({ step: "entered", entered }, CONTROL_BYTES);
   }
 

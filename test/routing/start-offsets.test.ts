@@ -115,3 +115,25 @@ test("a group cannot begin at one offset in all partitions", async (context) => 
   const { enter } = await started(context);
   await enter({ begin: { offset: 1 } }).endsWith("INVALID_FIELD");
 });
+
+test("a member enters again if its group is deleted together with the new start offsets", async (context) => {
+  const { enter, entered, committed, dataPlane, groups } = await started(context, { orders: 1 });
+  const commitOffset = dataPlane.commitOffset.bind(dataPlane);
+  dataPlane.commitOffset = (...args) => {
+    dataPlane.commitOffset = commitOffset;
+    return commitOffset(...args).finally(() => groups.delete("billing"));
+  };
+  await enter().endsWith("CONFLICT");
+  assert.equal(await entered(enter()), true);
+  assert.deepEqual(await committed(), [3]);
+});
+
+test("a member learns that it has no start offsets if its group is deleted just before it enters", async (context) => {
+  const { enter, entered, coordinator, groups } = await started(context);
+  const enterGroup = coordinator.enter.bind(coordinator);
+  coordinator.enter = (...args) => {
+    groups.delete("billing");
+    return enterGroup(...args);
+  };
+  assert.equal(await entered(enter()), undefined);
+});
