@@ -22,6 +22,8 @@ export async function sendDeadLetter(
   { group, replaced, tx }: DeadLetterParts,
 ): Promise<void> {
   const { keyBytes, valueBytes, headers, topic, partition, offset, timestampMs } = record;
+  // The pattern of a consumer may match its dead-letter topic. Each copy would then fail and be copied again.
+  if (topic === deadLetterTopic.name) return;
   const error = messageOf(failure.cause).slice(0, ERROR_LENGTH_MAX);
   const origin = { topic, partition, offset, "timestamp-ms": timestampMs, group, attempts: failure.attempts, error };
   const kept = headers.filter(({ key }) => !replaced.includes(key));
