@@ -127,6 +127,13 @@ export async function makeLastingFolder(files: Files, path: string): Promise<voi
   await files.syncFolder(dirname(path));
 }
 
+/** Like `makeLastingFolder`, for a folder whose parent folders may be missing too. */
+export async function makeLastingPath(files: Files, path: string): Promise<void> {
+  const parent = dirname(path);
+  if (parent !== path && (await files.list(parent)) === undefined) await makeLastingPath(files, parent);
+  await makeLastingFolder(files, path);
+}
+
 /** Replaces the contents of a file atomically. Resolves when the new contents are on disk. */
 export async function replaceFile(files: Files, folder: string, name: string, bytes: Buffer): Promise<void> {
   const temporary = `${folder}/${name}.tmp`;

@@ -1,5 +1,5 @@
 import { QuireError } from "../base/errors.js";
-import { type Files, makeLastingFolder, writeFile } from "./files.js";
+import { type Files, makeLastingPath, writeFile } from "./files.js";
 import type { OpenStore, ReplicaStore } from "./replica-store.js";
 
 const DATABASE = "db";
@@ -21,7 +21,7 @@ export interface LockOptions {
  * @throws QuireError DATA_FOLDER_IN_USE if another process has the folder open; LOG_CORRUPT if the database is damaged beyond repair
  */
 export async function lockFolder({ files, openStore, folder, pid, onDamaged }: LockOptions): Promise<ReplicaStore> {
-  await makeLastingFolder(files, folder);
+  await makeLastingPath(files, folder);
   try {
     const store = await openStore(`${folder}/${DATABASE}`, onDamaged);
     await writeFile(files, `${folder}/${NOTE}`, Buffer.from(`${pid}\n`), { sync: false }).catch(async (error: unknown) => {

@@ -12,6 +12,8 @@ import { encodeCheckedJson } from "../../src/storage/checked-json.js";
 import { type DataFolder, openDataFolder } from "../../src/storage/data-folder.js";
 import { openLevelStore } from "../../src/storage/database/level-store.js";
 import { nodeFiles } from "../../src/storage/disk/node-files.js";
+import { makeLastingPath } from "../../src/storage/files.js";
+import { FaultyFiles } from "../support/faulty-files.js";
 
 const folder = await mkdtemp(join(tmpdir(), "quire-data-"));
 after(() => rm(folder, { recursive: true }));
@@ -148,4 +150,10 @@ test("another process is refused while the first one lives, and accepted at once
   const data = await open(path);
   assert.equal(data.identity.incarnation, "other");
   await data.close();
+});
+
+test("a new folder survives a power cut together with its new parent folders", async () => {
+  const files = new FaultyFiles();
+  await makeLastingPath(files, "/data/quire/brokers/1");
+  assert.deepEqual(await files.crash((count) => count - 1).list("/data/quire/brokers"), ["1"]);
 });
