@@ -37,7 +37,8 @@ function numeric(kind: {
     default: kind.default,
     doc: kind.doc,
     parse(raw) {
-      const value = typeof raw === "number" ? raw : typeof raw === "string" ? kind.unit(raw) : undefined;
+      // Release 0.1.0 accepts a comma after any digit, and a broker must start with the same values after an upgrade.
+      const value = typeof raw === "number" ? raw : typeof raw === "string" ? kind.unit(raw.replaceAll(",", "_")) : undefined;
       if (value === undefined || !Number.isSafeInteger(value)) return { problem: `is not ${kind.example}` };
       return isWithin(value, kind.bounds) ? { value } : { problem: `is outside ${range}` };
     },

@@ -13,7 +13,8 @@ const BYTE_UNITS: Readonly<Record<string, number>> = {
 };
 const DURATION_UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, min: 60_000, h: 3_600_000, d: 86_400_000 };
 
-const NUMBER_AND_UNIT = /^(\d[\d_,]*(?:\.\d+)?)\s*([a-z]*)$/i;
+/** Commas must separate thousands, because `1,5GiB` would otherwise mean 15 GiB. */
+const NUMBER_AND_UNIT = /^((?:\d[\d_]*|[1-9]\d{0,2}(?:,\d{3})+)(?:\.\d+)?)\s*([a-z]*)$/i;
 
 /** Parses a size, such as `64MiB`, `64 MiB` or `64MB`. A plain number means bytes. Returns undefined for any other text. */
 export const parseBytes = (text: string): number | undefined => parseWithUnit(text, BYTE_UNITS, "b");

@@ -228,3 +228,10 @@ test("the example in deploy/ is valid on each of its three machines", () => {
     assert.ok(config.peers.some((founder) => founder.nodeId === nodeId));
   }
 });
+
+test("a decimal comma is refused, except in the settings with which a broker has always started", () => {
+  for (const text of ["1,5GiB", "1,50GiB", "0,500GiB", "1,5000GiB"]) assert.equal(parseBytes(text), undefined, text);
+  assert.equal(parseDuration("1,5h"), undefined);
+  assert.deepEqual(["1,048,576", "1_048_576", "1,024.0 KiB"].map(parseBytes), [MIB, MIB, MIB]);
+  assert.equal(resolve({ flags: { "disk-reserve-bytes": "1,5MiB" } }).config.disk.reserveBytes, 15 * MIB);
+});
