@@ -64,6 +64,7 @@ export class Transactions {
 
   /**
    * Aborts a transaction. Its readers go on within a moment. Returns `committed` if the transaction was committed before.
+   * Take `id` from `list`: the abort also ends all lower epochs of the producer, even those that have not begun yet.
    *
    * @throws QuireError INVALID_FIELD, PRODUCER_NOT_FOUND, FEATURE_LEVEL_UNSUPPORTED
    */

@@ -40,7 +40,8 @@ export interface ConsumeOptions {
   /**
    * Determines when the offset of a record is committed.
    * - `after` (default): after the record is processed. Each record is processed at least once. After a crash, some records may be processed again.
-   * - `before`: before the handler is called, for up to 100 records at a time. Each record is processed at most once. After a crash, some may be lost.
+   * - `before`: before the handler is called, for up to 100 records at a time. Each record is processed at most once. Some may be lost after a crash,
+   *   at the end of the session, or when `drainTimeoutMs` passes.
    * - `manual`: when the program calls `HandlerContext.commit`, which also commits all earlier records of the partition.
    */
   readonly commit?: "after" | "before" | "manual";
