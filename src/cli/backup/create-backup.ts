@@ -21,6 +21,7 @@ import {
 } from "./manifest.js";
 import { namePatterns } from "./name-patterns.js";
 import { type CopyRun, PartitionCopy } from "./partition-copy.js";
+import { UnfinishedJobs } from "./unfinished-jobs.js";
 import { withLock } from "./with-lock.js";
 
 export interface BackupOptions {
@@ -137,8 +138,12 @@ class BackupRun implements CopyRun {
     try {
       const captured = await capture(this.calls, isWanted);
       const { topics, outdated } = await this.#copy(captured);
+      if (outdated.length > 0 && !isLast) return undefined;
+      for (const { name } of outdated.filter(({ lacksJobs }) => lacksJobs)) {
+        this.warnings.add(`the backup may lack jobs of ${name} whose records were deleted while it ran; pause the queue groups, and back up again`);
+      }
       const compacted = outdated.find(({ outdatedBy }) => outdatedBy === "compaction");
-      if (!isLast || compacted === undefined) return isLast || outdated.length === 0 ? { topics, captured } : undefined;
+      if (compacted === undefined) return { topics, captured };
       throw new QuireError("NOT_READY", `compaction of ${compacted.name} has overtaken ${CAPTURES_MAX} captures; raise compactionLagMs of the topic`);
     } catch (thrown) {
       if (isLast || !(thrown instanceof QuireError && (thrown.reason === "TOPIC_NOT_FOUND" || thrown.reason === "GROUP_NOT_FOUND"))) throw thrown;
@@ -150,7 +155,9 @@ class BackupRun implements CopyRun {
     const schedules = await this.calls.schedules();
     const total = sumOf(topics, ({ partitions }) => sumOf(partitions, ({ startOffset, endOffset }) => endOffset - startOffset));
     this.#offsets = { done: 0, total };
-    const copies = topics.map(({ description, partitions }) => partitions.map((captured, at) => new PartitionCopy(this, description, at, captured, beganMs)));
+    const copies = topics.map(({ description, partitions, queues }) =>
+      partitions.map((captured, at) => new PartitionCopy(this, description, at, { ...captured, unfinished: new UnfinishedJobs(queues, at) }, beganMs)),
+    );
     const copied = new Map<PartitionCopy, PartitionBackup>();
     await forEachLimited(copies.flat(), PARTITIONS_AT_ONCE, (copy) => copy.copyCarried());
     await forEachLimited(copies.flat(), PARTITIONS_AT_ONCE, async (copy) => void copied.set(copy, await copy.copyLog()));
@@ -161,7 +168,9 @@ class BackupRun implements CopyRun {
         schedules: schedules.filter(({ topic }) => topic === name).map(scheduleBackup),
       })),
       // Retention only matters for unfinished jobs, which it carries out of the log.
-      outdated: copies.flatMap((ofTopic, at) => ofTopic.filter(({ outdatedBy }) => outdatedBy === "compaction" || (outdatedBy && topics[at]?.queues.length))),
+      outdated: copies.flatMap((ofTopic, at) =>
+        ofTopic.filter(({ outdatedBy, lacksJobs }) => lacksJobs || outdatedBy === "compaction" || (outdatedBy && topics[at]?.queues.length)),
+      ),
     };
   }
 }

@@ -1,3 +1,4 @@
+import { batchEnd } from "../../base/copied-batch.js";
 import { QuireError } from "../../base/errors.js";
 import { formatCount } from "../../base/format.js";
 import { systemClock } from "../../base/system-ports.js";
@@ -6,6 +7,7 @@ import type { TopicDescription } from "../../client/index.js";
 import { ChunkWriter } from "./chunk-writer.js";
 import { type Chain, type Chains, type Chunk, chainName, chunkKey, type PartitionBackup, type Range, sumOf } from "./manifest.js";
 import type { Store } from "./stores/store.js";
+import type { UnfinishedJobs } from "./unfinished-jobs.js";
 import { mayLackTombstone, usableChain } from "./usable-chain.js";
 
 /** What all partitions of a backup share. */
@@ -23,21 +25,25 @@ export interface CopyRun {
   advance(offsets: number, bytes: number): void;
 }
 
+type Captured = CapturedPartition & { readonly unfinished: UnfinishedJobs };
+
 /** Copies one partition up to the end that the capture has found. */
 export class PartitionCopy {
   /** Set if this copy does not fit its capture any more. The next copy needs a new capture, and continues with the chunks of this one. */
   outdatedBy: "compaction" | "retention" | undefined;
+  /** Whether a job that the capture has as unfinished had no record any more. A new capture has that job as finished or hidden. */
+  lacksJobs = false;
   readonly #run: CopyRun;
   readonly #topic: TopicDescription;
   readonly #place: BackupPartition;
-  readonly #captured: CapturedPartition;
+  readonly #captured: Captured;
   readonly #capturedMs: number;
   readonly #name: string;
   readonly #settledOffset: number;
   #startOffset: number;
   #carried: Chunk[] = [];
 
-  constructor(run: CopyRun, topic: TopicDescription, partition: number, captured: CapturedPartition, capturedMs: number) {
+  constructor(run: CopyRun, topic: TopicDescription, partition: number, captured: Captured, capturedMs: number) {
     this.#run = run;
     this.#topic = topic;
     this.#place = { topic: topic.name, topicId: topic.topicId, partition };
@@ -54,7 +60,9 @@ export class PartitionCopy {
 
   /** Copies the records that only queue groups keep. They disappear when their jobs are finished, so this comes first. */
   async copyCarried(): Promise<void> {
-    if (this.#captured.hasCarriedRecords) this.#carried = await this.#copy({ from: 0, to: this.#startOffset }, { carried: true });
+    const range = { from: 0, to: this.#startOffset };
+    if (this.#captured.hasCarriedRecords) this.#carried = await this.#copy(range, { carried: true });
+    else this.lacksJobs ||= this.#captured.unfinished.hasAnyIn(range);
   }
 
   async copyLog(): Promise<PartitionBackup> {
@@ -135,6 +143,7 @@ export class PartitionCopy {
       onPage?.(page, offset);
       // A record after the capture may have replaced one before it, whose key would be missing.
       if (page.replacingOffset > this.#settledOffset) this.outdatedBy = "compaction";
+      if (carried || offset < page.compactedOffset) this.lacksJobs ||= gapsOf(page, offset).some((gap) => this.#captured.unfinished.hasAnyIn(gap));
       writer.add(page.batches);
       run.advance(carried ? 0 : page.nextOffset - offset, 0);
       offset = page.nextOffset;
@@ -160,6 +169,12 @@ export class PartitionCopy {
   #lost(from: number, to: number, when: string): string {
     return `offsets ${formatCount(from)} to ${formatCount(to - 1)} of ${this.name} were deleted ${when}, before they were copied`;
   }
+}
+
+/** Returns the ranges before, between and after the batches of a page that begins at `offset`. They may be empty. */
+function gapsOf({ batches, nextOffset }: ExportedPage, offset: number): Range[] {
+  const starts = [offset, ...batches.map(({ batch }) => batchEnd(batch))];
+  return starts.map((from, at) => ({ from, to: batches[at]?.batch.baseOffset ?? nextOffset }));
 }
 
 class TombstoneMissed extends Error {}

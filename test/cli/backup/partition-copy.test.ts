@@ -6,6 +6,7 @@ import { plainHeader } from "../../../src/base/record-batch.js";
 import { Destination } from "../../../src/cli/backup/destination.js";
 import { type Chains, chunkKey, chunksOf } from "../../../src/cli/backup/manifest.js";
 import { PartitionCopy } from "../../../src/cli/backup/partition-copy.js";
+import { UnfinishedJobs } from "../../../src/cli/backup/unfinished-jobs.js";
 import type { ExportedPage } from "../../../src/client/backup/backup-calls.js";
 import type { TopicDescription, TopicSettings } from "../../../src/client/index.js";
 import { MemoryStore } from "./memory-store.js";
@@ -66,6 +67,7 @@ class Partition {
       hasTransactions: false,
       hasCarriedRecords: false,
       hasHiddenJobs: false,
+      unfinished: new UnfinishedJobs([], 0),
     };
     const copy = new PartitionCopy({ ...run, advance, signal: new AbortController().signal }, topic, 0, captured, Date.now());
     const values: string[] = [];

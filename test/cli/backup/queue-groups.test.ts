@@ -1,0 +1,63 @@
+/** Backups and restores of queue groups, in a cluster with simulated time. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { createBackup } from "../../../src/cli/backup/create-backup.js";
+import { Destination } from "../../../src/cli/backup/destination.js";
+import { planRestore } from "../../../src/cli/backup/restore-plan.js";
+import { pointAt } from "../../../src/cli/backup/restore-point.js";
+import { runRestore } from "../../../src/cli/backup/run-restore.js";
+import type { Topic, TopicSettings } from "../../../src/client/index.js";
+import { clusterWithTopic } from "../../testing/support.js";
+import { MemoryStore } from "./memory-store.js";
+
+const { signal } = new AbortController();
+
+async function setUp(context: TestContext, settings?: TopicSettings) {
+  const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1, now: Date.UTC(2030, 0) });
+  if (settings !== undefined) await topic.update({ settings });
+  const destination = new Destination(new MemoryStore());
+  const calls = await quire.backupCalls();
+  context.mock.method(quire, "backupCalls", async () => calls);
+  const work = async (on: Topic<number>): Promise<void> => {
+    const worker = await on.work("run", () => {});
+    await cluster.clock.advance("1 second");
+    await worker.close();
+  };
+  await work(topic);
+  /** Runs `meanwhile` between the first capture and the copying of its records, which is when a backup lists the schedules. */
+  const backUp = (meanwhile?: () => Promise<void>) => {
+    if (meanwhile !== undefined) context.mock.method(calls, "schedules", () => meanwhile().then(() => []), { times: 1 });
+    return createBackup(quire, destination, { topics: [topic.name], full: false, signal });
+  };
+  const restore = async (): Promise<Topic<number>> => {
+    const choices = { topics: [], renames: new Map([[topic.name, "restored"]]), replicasMax: 1, groups: true, access: false };
+    await runRestore(quire, destination, await planRestore(quire, destination, await pointAt(destination, Number.POSITIVE_INFINITY), choices), { signal });
+    return quire.topic("restored");
+  };
+  return { clock: cluster.clock, quire, calls, topic, work, backUp, restore };
+}
+
+test("a job that is finished and deleted during a backup is in it with its output", async (context) => {
+  const { clock, topic, work, backUp, restore } = await setUp(context, { retentionMs: 60_000, segmentAgeMs: 60_000 });
+  await topic.send(1);
+  await clock.advance("5 minutes");
+  assert.equal((await topic.offsets("earliest")).get(0), 1);
+  const { warnings } = await backUp(async () => {
+    await work(topic);
+    await topic.send(2);
+    await clock.advance("5 minutes");
+  });
+  const waiting = await (await restore()).queue("run").jobs("waiting");
+  assert.deepEqual(
+    waiting.map(({ offset }) => offset),
+    [1],
+  );
+  assert.doesNotMatch(warnings.join(), /lack/);
+});
+
+test("a backup warns about a job that compaction hides after the capture", async (context) => {
+  const { clock, topic, backUp } = await setUp(context, { cleanup: "compact" });
+  for (const value of [1, 2]) await topic.send(value, { key: "k" });
+  const { warnings } = await backUp(() => clock.advance("10 minutes"));
+  assert.deepEqual(warnings, ["the backup lacks the unfinished jobs of numbers/0 whose records compaction has replaced"]);
+});
