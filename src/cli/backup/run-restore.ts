@@ -1,6 +1,6 @@
 /** Carries out the plan of a restore. Every step can be repeated, so the same command continues after an interruption. README.md explains the order. */
 import { QuireError } from "../../base/errors.js";
-import type { BackupCalls, RawQueue } from "../../client/backup/backup-calls.js";
+import type { BackupCalls, RawQueue, RawSchedule } from "../../client/backup/backup-calls.js";
 import type { CopyWriter } from "../../client/copy/copy-writer.js";
 import type { Quire } from "../../client/index.js";
 import type { Destination } from "./destination.js";
@@ -36,7 +36,11 @@ export async function runRestore(quire: Quire, destination: Destination, plan: R
   }
   for (const topic of topics) await topic.setOffsets(signal);
   await restoreKafkaOffsets(calls, plan.topics, signal);
-  for (const topic of topics) await topic.startJobs(signal);
+  const schedules = plan.topics.some(({ source }) => source.schedules.length > 0) ? await calls.schedules() : [];
+  for (const topic of topics) {
+    await topic.addSchedules(schedules, signal);
+    await topic.startJobs(signal);
+  }
   return plan.access === undefined ? [] : await restoreAccess(quire.security, plan.access);
 }
 
@@ -82,8 +86,8 @@ class TopicRestore {
         });
     });
     const hasRecords = this.#writers.some((writer) => writer === undefined || writer.endOffset > 0);
-    for (const queue of hasRecords ? [] : source.queues) {
-      const id = await this.#calls.configureQueue(this.#queueOf(queue, true));
+    for (const queue of hasRecords ? [] : await this.#queuesToSetUp()) {
+      const id = await this.#calls.configureQueue(this.#pausedQueue(queue));
       await forEachLimited(queue.jobs.entries(), CALLS_AT_ONCE, async ([partition, pages]) => {
         for (const page of pages) await this.#calls.restoreJobs({ id, topic: name }, partition, page);
       });
@@ -116,11 +120,22 @@ class TopicRestore {
     }
   }
 
+  /** Ends the pause of `begin`. A group that has done jobs was started by an earlier run, so its present pause is that of an operator. */
   async startJobs(signal: AbortSignal): Promise<void> {
     const { name: topic, source } = this.planned;
     signal.throwIfAborted();
-    for (const queue of source.queues) await this.#calls.configureQueue(this.#queueOf(queue, queue.settings.paused === true));
-    for (const { key, value, headers, ...schedule } of source.schedules) {
+    for (const { group } of source.queues.filter(({ settings }) => settings.paused !== true)) {
+      const queue = this.#quire.topic(topic).queue(group);
+      if (this.planned.action !== "continue" || (await queue.describe({ signal })).totals.done === 0) await queue.resume({ signal });
+    }
+  }
+
+  /** Leaves existing schedules alone, because they may have been changed since an earlier run. */
+  async addSchedules(existing: readonly RawSchedule[], signal: AbortSignal): Promise<void> {
+    const { name: topic, source } = this.planned;
+    signal.throwIfAborted();
+    const names = new Set(existing.filter((schedule) => schedule.topic === topic).map(({ name }) => name));
+    for (const { key, value, headers, ...schedule } of source.schedules.filter(({ name }) => !names.has(name))) {
       await this.#calls.setSchedule({
         ...schedule,
         topic,
@@ -131,12 +146,20 @@ class TopicRestore {
     }
   }
 
+  /** A topic that is empty in the backup stays empty, so only its groups show how far an earlier run has come. */
+  async #queuesToSetUp(): Promise<readonly QueueBackup[]> {
+    const { name: topic, source, action } = this.planned;
+    if (action !== "continue" || source.partitions.some(({ endOffset }) => endOffset > 0)) return source.queues;
+    const existing = await this.#quire.queues({ topic });
+    return source.queues.filter(({ group }) => !existing.some((queue) => queue.group === group));
+  }
+
   /** The dead letters follow a renamed topic: the restored one, or else the default for the new name. */
-  #queueOf({ group, settings }: QueueBackup, paused: boolean): Omit<RawQueue, "id"> {
+  #pausedQueue({ group, settings }: QueueBackup): Omit<RawQueue, "id"> {
     const { name: topic, source } = this.planned;
     const { deadLetterTopic: saved, ...others } = settings;
     const restored = this.#plan.topics.find((each) => each.source.name === saved)?.name;
     const deadLetterTopic = restored ?? (saved === `${source.name}.${group}.dead` ? undefined : saved);
-    return { topic, group, settings: { ...others, paused, ...(deadLetterTopic !== undefined && { deadLetterTopic }) } };
+    return { topic, group, settings: { ...others, paused: true, ...(deadLetterTopic !== undefined && { deadLetterTopic }) } };
   }
 }

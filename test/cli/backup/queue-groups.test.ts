@@ -61,3 +61,35 @@ test("a backup warns about a job that compaction hides after the capture", async
   const { warnings } = await backUp(() => clock.advance("10 minutes"));
   assert.deepEqual(warnings, ["the backup lacks the unfinished jobs of numbers/0 whose records compaction has replaced"]);
 });
+
+for (const records of [0, 1]) {
+  test(`a repeated restore of ${records} records keeps changed settings and schedules`, async (context) => {
+    const { calls, topic, backUp, restore } = await setUp(context);
+    if (records > 0) await topic.send(1);
+    await topic.schedule("report", 1, { cron: "0 0 1 6 *" });
+    await backUp();
+    const restored = await restore();
+    await (await restored.work("run", () => {}, { retries: { attempts: 9 } })).close();
+    await restored.schedule("report", 2, { cron: "0 0 1 7 *" });
+    const changed = [await calls.queues(), await calls.schedules()];
+    await restore();
+    assert.deepEqual([await calls.queues(), await calls.schedules()], changed);
+  });
+}
+
+test("a repeated restore ends its own pause, but not that of a group that has worked since", async (context) => {
+  const { quire, calls, topic, work, backUp, restore } = await setUp(context);
+  await topic.send(1);
+  await work(topic);
+  await topic.send(2);
+  await topic.schedule("report", 1, { cron: "0 0 1 6 *" });
+  await backUp();
+  const queue = quire.topic("restored").queue("run");
+  context.mock.method(calls, "setSchedule", () => Promise.reject(new Error("interrupted")), { times: 1 });
+  await assert.rejects(restore(), /interrupted/);
+  await work(await restore());
+  assert.deepEqual([(await queue.describe()).totals.done, (await quire.schedules({ topic: "restored" })).length], [1, 1]);
+  await queue.pause();
+  await restore();
+  assert.equal((await queue.describe()).paused, true);
+});
