@@ -1,16 +1,20 @@
-import { QuireError, toQuireError } from "../../base/errors.js";
+import { type QuireError, toQuireError } from "../../base/errors.js";
 import { formatCount } from "../../base/format.js";
 import { pause } from "../../client/abortable.js";
 import type { CopiedPartition, ReadCopyOptions, ReadRange } from "../../client/copy/copier.js";
 import type { CopyWriter } from "../../client/copy/copy-writer.js";
+import { checkSameHistory, lostRecords } from "./check-same-history.js";
 import { at, type MirrorContext } from "./mirror-context.js";
 
 /** The time for which an idle partition waits for records. It then checks that nobody else has written to the copy. */
 const IDLE_MS = 30_000;
 const RETRY_MS = 1_000;
+/** After this time between two ranges, the source may have restarted and lost records. The client hides such an outage, because it repeats its requests. */
+const OUTAGE_MS_MIN = 1_000;
 
 export interface PartitionMirrorOptions {
   readonly source: CopiedPartition;
+  readonly copy: CopiedPartition;
   readonly writer: CopyWriter;
   /** Ends the copying. */
   readonly signal: AbortSignal;
@@ -55,6 +59,15 @@ export class PartitionMirror {
     return this.#read(0, { bytesMax: 0, withQueuePositions });
   }
 
+  /** Finds the lag. A copy without lag is compared with its source now, and any other before its first write. @throws QuireError NOT_A_COPY */
+  async open(): Promise<void> {
+    const { ranges } = this.#context;
+    const { endOffset } = await this.look();
+    if (this.lag > 0 || endOffset === 0) return;
+    await ranges.acquire();
+    await checkSameHistory(this.#context, this.#options, endOffset).finally(() => ranges.release());
+  }
+
   /** Resolves when the signal is aborted. */
   async run(): Promise<void> {
     const { clock, findings } = this.#context;
@@ -76,8 +89,9 @@ export class PartitionMirror {
 
   /** Reads each range while the previous one is written. */
   async #copy(): Promise<void> {
-    const { ranges } = this.#context;
+    const { ranges, clock } = this.#context;
     const { signal } = this.#options;
+    let readMs = Number.NEGATIVE_INFINITY;
     let writing = Promise.resolve();
     let next = this.writer.endOffset;
     try {
@@ -93,7 +107,9 @@ export class PartitionMirror {
           ranges.release();
           throw thrown;
         });
-        writing = this.#write(range).finally(() => ranges.release());
+        const mayFollowOutage = clock.monotonicMs() - readMs >= OUTAGE_MS_MIN;
+        readMs = clock.monotonicMs();
+        writing = this.#write(range, mayFollowOutage).finally(() => ranges.release());
         // The failure is thrown where `writing` is awaited, which may be after the wait for a slot.
         writing.catch(() => {});
         next = Math.max(range.nextOffset, this.writer.endOffset);
@@ -120,9 +136,10 @@ export class PartitionMirror {
     return range;
   }
 
-  async #write(range: ReadRange): Promise<void> {
+  async #write(range: ReadRange, mayFollowOutage: boolean): Promise<void> {
     const { copied, findings } = this.#context;
     const { writer } = this;
+    if (mayFollowOutage) await checkSameHistory(this.#context, this.#options, writer.endOffset);
     if (this.#options.signal.aborted) return;
     // Another mirror may have copied what the source has deleted.
     if (range.logStartOffset > writer.endOffset) await at("target", writer.findEnd());
@@ -151,8 +168,5 @@ export class PartitionMirror {
 function explain(error: QuireError): QuireError {
   if (error.reason !== "OFFSET_OUT_OF_RANGE") return error;
   const { partition, offset, latest } = error.details;
-  return new QuireError(
-    "NOT_A_COPY",
-    `the copy of partition ${partition} ends at offset ${offset}, but the source only at ${latest}: the source has lost records that were copied; switch to the copy, or delete it to begin again`,
-  );
+  return lostRecords(`the copy of partition ${partition} ends at offset ${offset}, but the source only at ${latest}`);
 }

@@ -74,14 +74,16 @@ export class TopicMirror {
 
   async #openPartition(partition: number): Promise<PartitionMirror> {
     const { source, copy } = this;
-    const writer = await at("target", this.#context.target.copier().writer({ topic: copy.name, topicId: copy.topicId, partition }, this.#origins));
+    const place = { topic: copy.name, topicId: copy.topicId, partition };
+    const writer = await at("target", this.#context.target.copier().writer(place, this.#origins));
     const mirror = new PartitionMirror(this.#context, {
       source: { topic: source.name, topicId: source.topicId, partition },
+      copy: place,
       writer,
       signal: this.#stop.signal,
       halt: (error) => this.#halt(error),
     });
-    await mirror.look();
+    await mirror.open();
     return mirror;
   }
 

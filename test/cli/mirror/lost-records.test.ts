@@ -1,0 +1,80 @@
+/** A source that loses records is played by two topics with the same beginning. The mirror reads the second one in place of the first. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { Findings } from "../../../src/cli/mirror/findings.js";
+import { Mirror } from "../../../src/cli/mirror/mirror.js";
+import type { MirrorSource } from "../../../src/cli/mirror/mirror-source.js";
+import { quireSource } from "../../../src/cli/mirror/quire-source.js";
+import { topicChoice } from "../../../src/cli/mirror/topic-choice.js";
+import { FakeClock } from "../../support/fake-clock.js";
+import { clusterWithTopic } from "../../testing/support.js";
+
+const LOST = /^numbers: offset 1 of partition 0 has another record in the source than in the copy: the source has lost records/;
+
+/** Returns a running mirror that has copied the values 1 and 2. */
+async function setUp(context: TestContext) {
+  const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1 });
+  const real = quireSource({ source: quire, target: quire });
+  let name = topic.name;
+  const source: MirrorSource = { ...real, read: ({ partition }, offset, options) => real.read({ topic: name, partition }, offset, options) };
+  const lines: string[] = [];
+  const clock = new FakeClock();
+  const start = async (): Promise<Mirror> => {
+    const choice = topicChoice({ topics: [topic.name], exclude: [], groups: [], prefix: "copy." });
+    const mirror = new Mirror({ source, target: quire, choice, followsSettings: true, clock, findings: new Findings((line) => lines.push(line)) });
+    context.after(() => mirror.stop());
+    await mirror.followTopics(true);
+    await cluster.clock.advance(0);
+    return mirror;
+  };
+  const replaceWith = async (values: readonly number[]): Promise<void> => {
+    await quire.topic("after").create({ partitions: 1 });
+    for (const value of values) await quire.topic("after").send(value, { timestampMs: value });
+    name = "after";
+  };
+  const copyEnd = async () => (await quire.topic("copy.numbers").offsets("latest")).get(0);
+  await Promise.all([1, 2].map((value) => topic.send(value, { timestampMs: value })));
+  return { cluster, quire, topic, clock, lines, start, replaceWith, copyEnd, mirror: await start() };
+}
+
+for (const [how, values] of Object.entries({ "to the end of": [1, 7], beyond: [1, 7, 8] })) {
+  test(`a mirror does not continue from a source that has lost records and grown ${how} the copy`, async (context) => {
+    const { mirror, lines, start, replaceWith, copyEnd } = await setUp(context);
+    mirror.stop();
+    await replaceWith(values);
+    await start();
+    assert.match(lines.join("\n"), LOST);
+    assert.equal(await copyEnd(), 2);
+  });
+}
+
+test("a running mirror notices the loss although no request fails", async (context) => {
+  const { cluster, topic, clock, lines, replaceWith, copyEnd } = await setUp(context);
+  await replaceWith([1, 7, 8]);
+  await clock.advance(1_000);
+  await topic.send(8);
+  await cluster.clock.advance(0);
+  assert.match(lines.join("\n"), LOST);
+  assert.equal(await copyEnd(), 2);
+});
+
+test("a copy that ends with unused offsets is compared before them", async (context) => {
+  const { quire, topic, mirror, lines, start, replaceWith } = await setUp(context);
+  mirror.stop();
+  const writer = await quire.copier().writer({ topic: "copy.numbers", partition: 0 }, [(await topic.describe()).topicId]);
+  await writer.write({ batches: [], nextOffset: 4 });
+  await replaceWith([1, 7, 8, 9, 10]);
+  await start();
+  assert.match(lines.join("\n"), LOST);
+});
+
+for (const [what, trimmed] of Object.entries({ "the same records": 0, "trimmed records": 2 })) {
+  test(`${what} are no loss`, async (context) => {
+    const { quire, mirror, lines, start, replaceWith, copyEnd } = await setUp(context);
+    mirror.stop();
+    await replaceWith([1, 2, 3]);
+    await quire.topic("after").trim(0, trimmed);
+    await start();
+    assert.deepEqual([lines, await copyEnd()], [[], 3]);
+  });
+}
