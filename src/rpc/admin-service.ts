@@ -34,7 +34,10 @@ export async function createTopic(edge: Edge, request: CreateTopicRequest, conte
 }
 
 export async function getTopic(edge: Edge, request: GetTopicRequest, context: CallContext): Promise<Init<GetTopicResponse>> {
-  const topic = await routing.findTopic(edge, topicName(request.name, "name"), context);
+  const name = topicName(request.name, "name");
+  // A partition can have records before this broker knows it. `Table.sync` relies on this answer to find all of them.
+  await edge.topicLookup.catchUp([name], context);
+  const topic = await routing.findTopic(edge, name, context);
   const message = topicMessage(routing.describeTopic(edge.view, topic));
   if (!request.replicaStates) return { topic: message };
   return { topic: { ...message, partitionStates: partitionStates(edge.view, topic, await edge.completeness.ofTopic(topic)) } };

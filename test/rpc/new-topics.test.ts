@@ -42,6 +42,11 @@ for (const [name, [method, request]] of Object.entries(QUESTIONS))
     if (metadata !== undefined) assert.equal(metadata.topics[0].partitions.length, 4);
   });
 
+test("the description of a topic has the partitions that were just added, so that a table syncs them too", async (context) => {
+  const { ask } = await behind(context);
+  assert.equal((await ask("AdminService.GetTopic", { name: "orders" })).topic.partitions, 4);
+});
+
 test("metadata of a topic that was created again does not describe the old topic", async (context) => {
   const { asked, leader } = await startPair(context);
   for (const { view } of [asked, leader]) view.controller = nodeId(2);
