@@ -119,6 +119,20 @@ test("a replica stays while the partition's leader has not applied the switch", 
   assert.deepEqual({ voters: voters(cluster), holders: holders(cluster) }, { voters: [1, 2, 3], holders: [1, 2, 3] });
 });
 
+test("a move returns to its leaving replica after the new one has lost its disk and its broker", async () => {
+  const { cluster, one } = await sixBrokers();
+  await one.controller.startMoves(to(1, 2, 4));
+  await cluster.clock.until(() => voters(cluster).includes(4));
+  await cluster.stop(node(4));
+  await one.controller.registerBroker({ ...broker(4), incarnation: "new disk" }, NEWEST_FEATURE_LEVEL);
+  await cluster.clock.advance(5_000);
+  assert.deepEqual([voters(cluster), (await one.controller.listMoves()).moves[0]?.phase], [[1, 2, 4], "switching"]);
+
+  await one.controller.startMoves(to(1, 2, 3));
+  await settle(cluster, one);
+  assert.deepEqual({ voters: voters(cluster), holders: holders(cluster) }, { voters: [1, 2, 3], holders: [1, 2, 3] });
+});
+
 test("a topic gets more replicas and then fewer, and keeps its former quorums until each partition switches", async () => {
   const { cluster, one } = await sixBrokers({ replicas: 1 });
   const set = cluster.set(id(1));

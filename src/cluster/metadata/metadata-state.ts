@@ -91,7 +91,9 @@ export class MetadataState {
     if (found === undefined) return undefined;
     const { replicas, move } = found.partition;
     const { writeQuorum: w, readQuorum: r } = quorumsOf(found.topic, found.partition);
-    return { voters: replicas, w, r, learners: move?.joining ?? [], ...(move?.switchedAt !== undefined && { basis: move.switchedAt }) };
+    // A leaving replica that the target names again may have left the configuration. It must catch up before the move can switch back to it.
+    const learners = move === undefined ? [] : [...move.joining, ...move.leaving.filter(({ nodeId }) => move.target.includes(nodeId))];
+    return { voters: replicas, w, r, learners, ...(move?.switchedAt !== undefined && { basis: move.switchedAt }) };
   }
 
   /**

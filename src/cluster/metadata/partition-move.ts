@@ -4,7 +4,7 @@
  * | Phase | `replicas` | Ends when |
  * | --- | --- | --- |
  * | waiting | the present ones | the controller creates the joining replicas |
- * | copying | the present ones; the joining ones are learners | the joining replicas have caught up |
+ * | copying | the present ones; the joining ones are learners, like leaving ones that the target names again | the joining replicas have caught up |
  * | switching | those of the target; the leaving ones may still vote | a configuration without the leaving replicas is committed |
  *
  * A replica is deleted as soon as no list names it. A joining replica was never meant to vote, so it can be dropped at any time. A leaving replica is dropped

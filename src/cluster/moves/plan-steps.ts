@@ -71,7 +71,6 @@ function isSwitched({ partition: { replicas }, move: { switchedAt } }: MovingPar
 function maySwitch({ partition, move, quorums }: MovingPartition, { members }: MoveReport, { isAlive }: MoveEvidence): boolean {
   const ready = everyReplica(partition).filter(({ nodeId, replicaId }) => {
     if (!move.target.includes(nodeId) || !isAlive(nodeId)) return false;
-    // A leaving replica that has left the configuration is removed by the next step, and its broker then gets a new one.
     return members.some((member) => member.replicaId === replicaId && member.isCaughtUp);
   });
   const isReady = (nodeId: NodeId): boolean => ready.some((replica) => replica.nodeId === nodeId);
