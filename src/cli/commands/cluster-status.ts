@@ -11,7 +11,7 @@ import { jsonOption } from "../options/shared-options.js";
 import { paragraph, plural, print, printJson, printMessage, table } from "../output/print.js";
 import { showProgressBar } from "../output/progress-bar.js";
 import { changesUnderWay } from "../status/changes-under-way.js";
-import { isComplete, isUnreported, missingInCluster } from "../status/incomplete-replicas.js";
+import { isComplete, isUnreported, metadataNote, missingInCluster } from "../status/incomplete-replicas.js";
 import { kafkaAdvice } from "../status/kafka-advice.js";
 import { type SecurityWarning, securityWarnings, warningLine } from "../status/security-warnings.js";
 import { untilComplete } from "../status/until-complete.js";
@@ -123,7 +123,7 @@ function statusText(cluster: Status): string {
   const hasMachines = brokers.some(({ machine }) => machine !== undefined);
   return [
     `Cluster ${clusterId}: ${plural(topics, "topic")}, ${plural(partitions, "partition")}, feature level ${featureLevel}`,
-    ...[...missing, missing.length === 0 ? COMPLETE : isUnreported(cluster) ? UNREPORTED : INCOMPLETE].map(paragraph),
+    ...[...missing, ...metadataNote(cluster), missing.length === 0 ? COMPLETE : isUnreported(cluster) ? UNREPORTED : INCOMPLETE].map(paragraph),
     ...(changes.length === 0 ? [] : ["", ...changes.map(paragraph)]),
     ...(upgrade.length === 0 ? [] : ["", ...upgrade.map(paragraph)]),
     ...kafkaAdvice(brokers).flatMap((advice) => ["", paragraph(advice)]),

@@ -60,6 +60,12 @@ export function missingInCluster(cluster: ClusterDescription): string[] {
   return lines;
 }
 
+/** Explains a number of incomplete replicas that exceeds the broker's `replicas`, which counts only partitions. */
+export const metadataNote = ({ brokers }: ClusterDescription): string[] =>
+  brokers.some(({ replicas, incompleteReplicas = 0 }) => incompleteReplicas > replicas)
+    ? ["These numbers include a broker's replica of the cluster metadata. The column REPLICAS counts only partitions."]
+    : [];
+
 /**
  * Returns the names of the partitions with incomplete replicas on a broker. The text is empty for more than
  * `PLACES_MAX` partitions, or if the description of the cluster does not list all incomplete replicas.

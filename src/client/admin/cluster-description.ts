@@ -41,7 +41,7 @@ export interface BrokerDescription {
   readonly replicas: number;
   /** The number of partitions that the broker leads. */
   readonly leaders: number;
-  /** The number of replicas on the broker that are not known to be complete. Missing if the release of the responding broker does not report it. */
+  /** The number of replicas on the broker that are not known to be complete, including that of the cluster metadata. Missing if the release of the responding broker does not report it. */
   readonly incompleteReplicas?: number;
   /** The approximate total number of records that the replicas on the broker lack. Missing if the number is unknown for any replica. */
   readonly missingRecords?: number;

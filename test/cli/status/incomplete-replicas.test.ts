@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isComplete, isUnreported, missingInCluster, missingInTopic } from "../../../src/cli/status/incomplete-replicas.js";
+import { isComplete, isUnreported, metadataNote, missingInCluster, missingInTopic } from "../../../src/cli/status/incomplete-replicas.js";
 import type { ClusterDescription, ReplicaCondition, TopicDescription } from "../../../src/client/index.js";
 
 type Broker = ClusterDescription["brokers"][number];
@@ -50,6 +50,11 @@ test("each broker with incomplete replicas has one line, with the remaining time
   assert.deepEqual(missingInCluster(clusterOf([behind], { incomplete: where })), ["Broker 1: 1 replica incomplete, 3 records missing (behind): orders/2"]);
   const internal = where.map((replica) => ({ ...replica, topic: "$transactions" }));
   assert.match(missingInCluster(clusterOf([behind], { incomplete: internal })).join(), /: transaction coordinator 2$/);
+});
+
+test("more incomplete replicas than partitions are explained by the cluster metadata", () => {
+  assert.match(metadataNote(clusterOf([{}, { incompleteReplicas: 5 }])).join(), /replica of the cluster metadata/);
+  assert.deepEqual(metadataNote(clusterOf([{}, { incompleteReplicas: 4 }])), []);
 });
 
 test("the incomplete replicas of a topic are added up for each broker, and unknown ones are not called incomplete", () => {
