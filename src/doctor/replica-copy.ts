@@ -105,8 +105,11 @@ async function replay(log: Log, snapshot: Snapshot, machine: StateMachine): Prom
     });
   }
   const doubt = damage === undefined ? log.doubt?.kind : "damaged";
-  // Compaction keeps records in later entries, so a log may have records before its first batch.
-  const startOffset = log.startOffset > (machine.firstBatchOffset?.() ?? 0) ? log.startOffset : (machine.logStartOffset?.() ?? log.startOffset);
+  // Compaction keeps records in later entries, so a log may have records before its first batch. If damage has removed these entries, the state still
+  // names the batches or chunks that they had replaced, which are dropped.
+  const lacksRecords =
+    log.startOffset > (machine.firstBatchOffset?.() ?? 0) || (machine.oldestNeededIndex?.() ?? Number.POSITIVE_INFINITY) <= log.logStart.index;
+  const startOffset = lacksRecords ? log.startOffset : (machine.logStartOffset?.() ?? log.startOffset);
   const { logStart: start, termRuns, bytes } = log;
   return { start, committed, last, termRuns: [...termRuns], startOffset, endOffset, bytes, lastAcceptedMs, configuration, ...(doubt && { doubt }), damage };
 }

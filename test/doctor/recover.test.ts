@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import { noOpMetrics, silentLogger } from "../../src/base/ports.js";
 import type { Quire } from "../../src/client/index.js";
@@ -11,6 +12,7 @@ import { decodeSurvey } from "../../src/doctor/recovery/survey.js";
 import { startBroker } from "../../src/node/broker.js";
 import { systemPorts } from "../../src/node/broker-ports.js";
 import { openDisk } from "../../src/node/disk.js";
+import { until } from "../support/until.js";
 import { folderDigest } from "./folder-digest.js";
 import { configOf, copyOfFolder, earlyMetadataBytes, LOGS, segmentOf, withBroker } from "./stopped-broker.js";
 
@@ -97,3 +99,51 @@ test("after an interruption at any write to the database, the broker does not st
   }
   assert.equal(outcomes.size, 1);
 });
+
+/** The topic `prices` has offset 1 in a chunk, and 4 and 5 in batches after it. Its log ends before the text `lostFrom`. */
+async function compactedFolder(lostFrom: string): Promise<string> {
+  compacted ??= compact(copyOfFolder());
+  const folder = copyOfFolder(await compacted);
+  const log = join(folder, "logs", "3-4");
+  const segment = join(log, fs.readdirSync(log).findLast((name) => name.endsWith(".log")) ?? "");
+  fs.truncateSync(segment, fs.readFileSync(segment).indexOf(lostFrom));
+  return folder;
+}
+let compacted: Promise<string> | undefined;
+
+async function compact(folder: string): Promise<string> {
+  const fill = async (quire: Quire): Promise<void> => {
+    const topic = quire.topic("prices");
+    await topic.create({ partitions: 1 });
+    await Promise.all([topic.send("old", { key: "a" }), topic.send("compacted", { key: "a" }), topic.send("old", { key: "b" }), topic.sendTombstone("b")]);
+    await topic.update({ settings: { cleanup: "compact", tombstoneRetentionMs: 1_000 } });
+    // The second pass removes the tombstone, and then the segment with the chunk of the first pass.
+    await until(async () => (await valuesOf(quire, "prices")).length === 1);
+    await until(() => fs.readdirSync(join(folder, "logs", "3-4")).filter((name) => name.endsWith(".log")).length === 1);
+    await topic.update({ settings: { compactionLagMs: 3_600_000 } });
+    await topic.send("later", { key: "c" });
+    await topic.send("newest", { key: "a" });
+  };
+  await withBroker(folder, fill, { "retention-check-ms": 100, "journal-append-bytes-max": 0 });
+  return folder;
+}
+
+for (const { what, lostFrom, name, kept, rows } of [
+  { what: "its last record", lostFrom: "newest", name: "prices", kept: [0, 5], rows: { a: "compacted", c: "later" } },
+  { what: "its last record and its metadata", lostFrom: "newest", name: "recovered-3", kept: [0, 5], rows: { a: "compacted", c: "later" } },
+  { what: "its compacted records", lostFrom: "compacted", name: "prices", kept: [4, 4], rows: {} },
+]) {
+  test(`a compacted topic that has lost ${what} keeps what the report says`, async () => {
+    const folder = await compactedFolder(lostFrom);
+    if (name !== "prices") fs.truncateSync(segmentOf(folder, LOGS.metadata), earlyMetadataBytes);
+    const { report } = await recoverIn(folder);
+    const { keptFrom, keptTo, loss } = report?.partitions.find(({ topic }) => topic === name) ?? assert.fail();
+    assert.deepEqual([keptFrom, keptTo, loss], [...kept, "certain"]);
+    assert.equal((await recoverIn(folder, report?.code)).state, "recovered");
+    await withBroker(folder, async (quire) => {
+      const table = await quire.topic(name).table();
+      await table.set("d", "new");
+      assert.deepEqual(Object.fromEntries(table), { ...rows, d: "new" });
+    });
+  });
+}

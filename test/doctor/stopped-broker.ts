@@ -19,8 +19,8 @@ export function configOf(folder: string, flags: Readonly<Record<string, unknown>
   return resolve({ flags: { "data-folder": folder, "disk-reserve-bytes": 0, ...addresses, ...flags } }).config;
 }
 
-export async function withBroker<T>(folder: string, use: (quire: Quire) => Promise<T>): Promise<T> {
-  const broker = await startBroker(configOf(folder));
+export async function withBroker<T>(folder: string, use: (quire: Quire) => Promise<T>, flags: Readonly<Record<string, unknown>> = {}): Promise<T> {
+  const broker = await startBroker(configOf(folder, flags));
   try {
     const quire = await connect({ brokers: [broker.address], connectTimeoutMs: WAIT_MS_MAX });
     return await use(quire).finally(() => quire.close());
