@@ -173,6 +173,7 @@ export class PartitionProducer {
     if (this.#queue.inFlight.length > 0 && this.#connection !== connection) return Number.POSITIVE_INFINITY;
     if (!connection.isWritable) return connection.open(nowMs);
     this.#connection = connection;
+    if (leader.term > this.#leaderTerm) this.#queue.forgetFailures();
     this.#leaderNodeId = leader.nodeId;
     this.#leaderTerm = leader.term;
     while (connection.isWritable) {
@@ -331,12 +332,12 @@ export class PartitionProducer {
     if (verdict === "fenced") onFenced(error);
   }
 
-  /** Queues the batch for a retry after a pause. The first failure causes no pause if another broker leads the partition now. */
+  /** Queues the batch for a retry after a pause. There is no pause if a later leader is known, or after the first failure if another broker leads. */
   #retry(batch: OutgoingBatch, error: QuireError, nodeId: number): void {
     const { options, ports, metadata } = this.#parts;
     this.#queue.failed(batch);
     const leader = metadata.cache.leader(this.topic, this.partition);
-    if (leader !== undefined && leader.nodeId !== nodeId && this.#queue.failuresInRow <= 1) return;
+    if (leader !== undefined && (leader.term > this.#leaderTerm || (leader.nodeId !== nodeId && this.#queue.failuresInRow <= 1))) return;
     this.#queue.pauseUntil(ports.clock.monotonicMs() + retryDelayMs(this.#queue.failuresInRow, options, ports.random, error));
   }
 

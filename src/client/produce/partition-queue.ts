@@ -156,6 +156,11 @@ export class PartitionQueue<Batch extends QueuedBatch> {
     this.#resumeMs = resumeMs;
   }
 
+  /** Lets the pauses begin with the shortest again. A new leader often refuses its first batch, but is ready a moment later. */
+  forgetFailures(): void {
+    this.#failuresInRow = 0;
+  }
+
   resume(): void {
     this.#resumeMs = 0;
   }

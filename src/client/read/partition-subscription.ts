@@ -97,6 +97,11 @@ export class PartitionSubscription {
     const leader = metadata.cache.leader(topic, this.partition);
     if (this.#connection !== undefined && leader !== undefined && leader.address !== this.#connection.address && leader.term > this.#term) this.#unsubscribe();
     if (this.#connection !== undefined) return Number.POSITIVE_INFINITY;
+    // Refusals during an election say nothing about its winner.
+    if (leader !== undefined && leader.term > this.#term) {
+      this.#failuresInRow = 0;
+      this.#resumeMs = 0;
+    }
     if (this.#resumeMs > nowMs) return this.#resumeMs;
     if (leader === undefined) return Number.POSITIVE_INFINITY;
     const connection = connectionTo(leader.address);

@@ -1,0 +1,41 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { connectWith, systemClientPorts } from "../../../src/client/connect.js";
+import { QuireError } from "../../../src/client/index.js";
+import { startFakeCluster } from "../../support/fake-broker.js";
+
+/** Connects a client to a topic that broker 1 leads. `pausesMs` has the upper limit of each pause after a failure, as its draw of the jitter shows it. */
+async function setUp(context: TestContext) {
+  const retryDelayMsMin = 10;
+  const { cluster, stop } = await startFakeCluster(3);
+  const pausesMs: number[] = [];
+  const below = (bound: number): number => {
+    if (bound > retryDelayMsMin / 2) pausesMs.push(2 * (bound - 1));
+    return bound - 1;
+  };
+  const ports = { ...systemClientPorts, random: { ...systemClientPorts.random, below } };
+  const quire = await connectWith({ brokers: cluster.addresses, retryDelayMsMin, stallMs: 60_000 }, ports);
+  context.after(async () => {
+    await quire.close({ timeoutMs: 0 });
+    await stop();
+  });
+  cluster.createTopic("t");
+  cluster.elect("t", 0, 1);
+  const topic = quire.topic<string>("t");
+  await topic.send("first");
+  pausesMs.length = 0;
+  return { cluster, topic, pausesMs };
+}
+
+test("after refusals during an election, a producer tries the new leader at once, and again after the shortest pause", async (context) => {
+  const { cluster, topic, pausesMs } = await setUp(context);
+  const reasons = ["LEADER_UNKNOWN", "LEADER_UNKNOWN", "LEADER_UNKNOWN", "NOT_LEADER", "NOT_READY"] as const;
+  let attempts = 0;
+  cluster.onBatch = () => {
+    const reason = reasons[attempts++];
+    if (reason === "NOT_LEADER") cluster.elect("t", 0, 2, true);
+    return reason && new QuireError(reason, "refused");
+  };
+  await topic.send("second");
+  assert.deepEqual(pausesMs, [10, 20, 40, 10]);
+});

@@ -1,0 +1,30 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { QuireError } from "../../../src/base/errors.js";
+import { PartitionSubscription, type PartitionSubscriptionParts } from "../../../src/client/read/partition-subscription.js";
+import { earliest } from "../../../src/client/read/topic-position.js";
+import { toStatus } from "../../../src/wire/status.js";
+
+test("a new leader ends the pause after refusals, and its own refusal causes the shortest pause", () => {
+  let leader = { nodeId: 1, term: 1, address: "one" };
+  let nowMs = 0;
+  const subscribedAt: string[] = [];
+  const parts = {
+    options: { retryDelayMsMin: 20, retryDelayMsMax: 1_000 },
+    ports: { clock: { monotonicMs: () => nowMs }, random: { below: (bound: number) => bound - 1 } },
+    metadata: { cache: { leader: () => leader } },
+    connectionTo: (address: string) => ({ address, isOpen: true, subscribe: () => subscribedAt.push(address) }),
+    onChange: () => {},
+  };
+  const subscription = new PartitionSubscription(0, earliest, 10, parts as unknown as PartitionSubscriptionParts);
+  const pauseAfterRefusal = (afterMs: number): number => {
+    nowMs += afterMs;
+    subscription.subscribe(nowMs);
+    subscription.onEnd({ subscriptionId: 0, error: toStatus(new QuireError("NOT_READY", "refused")), leader: null }, leader.address);
+    return subscription.subscribe(nowMs) - nowMs;
+  };
+  assert.deepEqual([0, 20, 40].map(pauseAfterRefusal), [20, 40, 80]);
+  leader = { nodeId: 2, term: 2, address: "two" };
+  assert.equal(pauseAfterRefusal(0), 20);
+  assert.deepEqual(subscribedAt, ["one", "one", "one", "two"]);
+});
