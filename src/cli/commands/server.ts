@@ -55,7 +55,9 @@ async function serve(args: Parameters<typeof resolveBrokerSettings>[0]): Promise
     const broker = await startBroker(config, options).catch((thrown: unknown) => {
       // It is not an error if the broker was stopped while it started.
       if (stop.signal.aborted) return undefined;
-      throw thrown;
+      if (!isRemoval(thrown)) throw thrown;
+      reportRemoval(thrown, logger);
+      return undefined;
     });
     if (broker === undefined) return;
     server.attach(broker);
@@ -69,15 +71,20 @@ async function serve(args: Parameters<typeof resolveBrokerSettings>[0]): Promise
 async function runUntilStopped(broker: RunningBroker, stopRequested: Promise<undefined>, logger: Logger): Promise<void> {
   tellParent("ready");
   const failure = await Promise.race([broker.failed, stopRequested]);
-  // A removal is no failure: a supervisor that restarts failed processes must leave this broker off.
-  const isRemoved = failure instanceof QuireError && failure.reason === "BROKER_REMOVED";
-  if (isRemoved) tellParent("removed");
   if (failure === undefined) logger.info({}, "stopping");
-  else if (isRemoved) logger.warn({ why: failure.message }, "this broker was removed from the cluster, and stops");
+  else if (isRemoval(failure)) reportRemoval(failure, logger);
   else logger.error({ error: failure }, "the broker cannot continue");
   await broker.stop();
   logger.info({}, "stopped");
-  if (failure !== undefined && !isRemoved) throw failure;
+  if (failure !== undefined && !isRemoval(failure)) throw failure;
+}
+
+/** A removal is no failure: a supervisor that restarts failed processes must leave this broker off. */
+const isRemoval = (thrown: unknown): thrown is QuireError => thrown instanceof QuireError && thrown.reason === "BROKER_REMOVED";
+
+function reportRemoval({ message }: QuireError, logger: Logger): void {
+  tellParent("removed");
+  logger.warn({ why: message }, "this broker was removed from the cluster, and stops");
 }
 
 /** Tells a parent process that the broker now serves clients, or that it must not be started again. */

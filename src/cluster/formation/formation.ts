@@ -73,7 +73,7 @@ export class Formation implements FormationHandler {
     return this.#membership;
   }
 
-  /** Resolves when this broker belongs to a cluster. Waits for other brokers without a time limit. @throws QuireError SHUTTING_DOWN when aborted */
+  /** Resolves when this broker belongs to a cluster. Waits for other brokers without a time limit. @throws QuireError SHUTTING_DOWN when aborted; BROKER_REMOVED */
   async form(signal: AbortSignal): Promise<ClusterMembership> {
     const stop = (): void => this.#wake();
     signal.addEventListener("abort", stop);
@@ -166,6 +166,8 @@ export class Formation implements FormationHandler {
       await this.#become({ founding, nodeId: self.nodeId, incarnation: self.incarnation, metadataReplicaId });
       logger.info({ clusterId: founding.clusterId, through: address, metadataReplicaId }, "joined a cluster");
     } catch (error) {
+      // An earlier attempt has succeeded without an answer, and an operator has removed this broker since.
+      if (toQuireError(error).reason === "BROKER_REMOVED") throw error;
       // Another attempt is safe, because registration is idempotent.
       this.#log({ kind: "problem", why: `registering through ${address}: ${toQuireError(error).message}` });
     } finally {

@@ -108,6 +108,8 @@ export class Founders {
   readonly all = new Map<string, Founder>();
   readonly cut = new Set<string>();
   readonly violations: string[] = [];
+  /** The incarnations of removed brokers. */
+  readonly removed = new Set<string>();
   readonly #registered = new Map<string, ReplicaId>();
 
   constructor(...ids: number[]) {
@@ -156,6 +158,7 @@ export class Founders {
         const { founder } = await reach(address);
         const founding = founder.membership?.founding;
         if (founding === undefined || !this.#hasController(founding)) throw new QuireError("LEADER_UNKNOWN", "no controller");
+        if (this.removed.has(info.incarnation)) throw new QuireError("BROKER_REMOVED", "removed");
         const metadataReplicaId = this.#registered.get(info.incarnation) ?? ((this.#registered.size + 101) as ReplicaId);
         this.#registered.set(info.incarnation, metadataReplicaId);
         return { metadataReplicaId };

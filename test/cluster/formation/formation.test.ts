@@ -87,6 +87,17 @@ test("a founder with a new disk joins with a new replica, and founds no second c
   assert.equal(net.at(1).disk, undefined, "the broker founds no other cluster");
 });
 
+test("a broker that is removed before it has learnt of its registration gives up", async () => {
+  const net = new Founders(1, 2, 3);
+  await net.startAll();
+  await net.clock.until(() => net.formed);
+  net.at(2).wipe();
+  net.removed.add(net.at(2).incarnation);
+  await net.at(2).start();
+  await net.clock.advance(5_000);
+  assert.ok(refusal("BROKER_REMOVED")(net.at(2).outcome));
+});
+
 test("a founder that lost its disk after sending the record joins the cluster that it founded", async () => {
   const net = new Founders(1, 2, 3);
   net.cut.add("host3:9801");
