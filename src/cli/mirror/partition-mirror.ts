@@ -112,6 +112,8 @@ export class PartitionMirror {
         writing = this.#write(range, mayFollowOutage).finally(() => ranges.release());
         // The failure is thrown where `writing` is awaited, which may be after the wait for a slot.
         writing.catch(() => {});
+        // The source has lost records that were not copied yet. Without a wait, this loop would ask for them without a pause.
+        if (range.endOffset <= next) await writing.then(() => this.#untilRecords(next));
         next = Math.max(range.nextOffset, this.writer.endOffset);
       }
     } finally {

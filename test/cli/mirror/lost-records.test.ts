@@ -16,7 +16,14 @@ async function setUp(context: TestContext) {
   const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1 });
   const real = quireSource({ source: quire, target: quire });
   let name = topic.name;
-  const source: MirrorSource = { ...real, read: ({ partition }, offset, options) => real.read({ topic: name, partition }, offset, options) };
+  let reads = 0;
+  const source: MirrorSource = {
+    ...real,
+    read({ partition }, offset, options) {
+      assert.ok(++reads < 100, "the mirror reads without a pause");
+      return real.read({ topic: name, partition }, offset, options);
+    },
+  };
   const lines: string[] = [];
   const clock = new FakeClock();
   const start = async (): Promise<Mirror> => {
@@ -78,3 +85,13 @@ for (const [what, trimmed] of Object.entries({ "the same records": 0, "trimmed r
     assert.deepEqual([lines, await copyEnd()], [[], 3]);
   });
 }
+
+test("a mirror waits for further records if the source has lost only some that were not copied", async (context) => {
+  const { cluster, quire, topic, lines, replaceWith, copyEnd } = await setUp(context);
+  await replaceWith([1, 2]);
+  await topic.send(3);
+  await cluster.clock.advance(0);
+  await quire.topic("after").send(4);
+  await cluster.clock.advance(0);
+  assert.deepEqual([lines, await copyEnd()], [[], 3]);
+});
