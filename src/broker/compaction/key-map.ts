@@ -37,6 +37,7 @@ export class KeyMap {
     const words = this.#words;
     const place = this.#find(hashes, at);
     const former = this.#offsetAt(place);
+    assert(former < offset, "a record replaces only earlier ones");
     if (former < 0) this.#size += 1;
     words[place] = hashes[at] as number;
     words[place + 1] = hashes[at + 1] as number;

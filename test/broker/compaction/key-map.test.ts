@@ -30,7 +30,7 @@ test("a full map finds the newest offset of each key, and no other key", () => {
   const hash = new KeyHash(systemRandom);
   const of = (key: number): Int32Array => hashOf(hash, Buffer.from(`${key}`.padEnd(key % 50, "\0")));
   const first = 2 ** 40;
-  const offsetOf = (key: number): number => first + key * 400_000;
+  const offsetOf = (key: number): number => first + 1 + key * 400_000;
   const map = new KeyMap(120_000, first, { min: 1, max: 1e9 });
   let keys = 0;
   for (; map.hasRoom(1, offsetOf(keys) + 1); keys++) for (const offset of [first, offsetOf(keys)]) map.set(of(keys), 0, offset);
