@@ -42,8 +42,8 @@ test("with W=3, no record is acknowledged or read while one of three brokers is 
     assert.ok(outcome.reason instanceof QuireError && ["WRITE_OUTCOME_UNKNOWN", "LEADER_UNKNOWN"].includes(outcome.reason.reason), String(outcome.reason));
   }
   // A leader that does not reach W replicas steps down, and none that could not commit is elected. So no broker knows
-  // the latest offset.
-  await assert.rejects(valuesOf(topic), (error: QuireError) => ["LEADER_UNKNOWN", "QUORUM_UNAVAILABLE"].includes(error.reason));
+  // the latest offset. A broker waits for a leader until just before the deadline, so its refusal can arrive too late.
+  await assert.rejects(valuesOf(topic), (error: QuireError) => ["LEADER_UNKNOWN", "QUORUM_UNAVAILABLE", "DEADLINE"].includes(error.reason));
   await cluster.broker(down).start();
   await patient.send("after");
   const values = await valuesOf(patient);
