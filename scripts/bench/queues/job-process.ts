@@ -13,8 +13,6 @@ export interface JobPlan {
   readonly libraries?: string;
   readonly topic?: string;
   readonly keys?: number;
-  /** Jobs per second. Default: as many as the workers complete. */
-  readonly rate?: number;
   readonly delayMs?: readonly [min: number, max: number];
   readonly workers?: number;
   readonly concurrency?: number;
@@ -56,6 +54,11 @@ export class JobProcess implements AsyncDisposable {
     this.#child.send(jobs);
   }
 
+  /** Makes a sender of Quire send this many jobs a second, until the next call to `allow`. */
+  pace(rate: number): void {
+    this.#child.send({ rate });
+  }
+
   /** Makes a worker forget its latencies. Sending those of a warm-up would block it for long enough to spoil the next ones. */
   async reset(): Promise<void> {
     this.#child.send("reset");
@@ -87,18 +90,25 @@ export interface Times {
   readonly durationMs: number;
 }
 
-/** Returns the jobs per second of a sender and a worker that run at the same time. The sender stays at most `backlog` jobs ahead. */
+export interface JobPair {
+  readonly worker: JobProcess;
+  readonly sender: JobProcess;
+}
+
+/** Runs a sender and a worker at full speed, and returns their jobs per second. The sender stays at most `backlog` jobs ahead. */
+export async function atFullSpeed({ worker, sender }: JobPair, backlog: number, forMs: number): Promise<number> {
+  const { jobs: before } = await worker.counts();
+  for (const startMs = nowMs(); ; await sleep(50)) {
+    const { jobs } = await worker.counts();
+    sender.allow(jobs + backlog);
+    if (nowMs() >= startMs + forMs) return ((jobs - before) * 1_000) / (nowMs() - startMs);
+  }
+}
+
+/** Starts a sender and a worker, and returns their jobs per second after a warm-up. */
 export async function peakRate(program: URL | string, plan: Omit<JobPlan, "role">, backlog: number, { warmUpMs, durationMs }: Times): Promise<number> {
   await using worker = await JobProcess.start(program, { ...plan, role: "worker" });
   await using sender = await JobProcess.start(program, { ...plan, role: "sender" });
-  const runFor = async (forMs: number): Promise<{ jobs: number; atMs: number }> => {
-    for (const endMs = nowMs() + forMs; ; await sleep(50)) {
-      const { jobs } = await worker.counts();
-      sender.allow(jobs + backlog);
-      if (nowMs() >= endMs) return { jobs, atMs: nowMs() };
-    }
-  };
-  const first = await runFor(warmUpMs);
-  const last = await announcePhase("measured", () => runFor(durationMs));
-  return ((last.jobs - first.jobs) * 1_000) / (last.atMs - first.atMs);
+  await atFullSpeed({ worker, sender }, backlog, warmUpMs);
+  return await announcePhase("measured", () => atFullSpeed({ worker, sender }, backlog, durationMs));
 }

@@ -9,7 +9,7 @@ import type { BenchResult } from "../../../src/cli/bench/result.js";
 import { bytes, type QueueOptions } from "../../../src/client/index.js";
 import { type MeasuredCluster, withCluster } from "../../measure/with-cluster.js";
 import { measured as measuredPhase } from "../rows.js";
-import { JOB_BYTES, type JobPlan, JobProcess, nowMs, peakRate, type Times } from "./job-process.js";
+import { atFullSpeed, JOB_BYTES, type JobPair, type JobPlan, JobProcess, nowMs, peakRate, type Times } from "./job-process.js";
 import { measureMillion, QUIRE } from "./million.js";
 import { bullmqRate, rabbitmqRate } from "./peers.js";
 import type { Figures } from "./rows.js";
@@ -21,6 +21,7 @@ const times: Times = { warmUpMs: 15_000 * share, durationMs: 10_000 * share };
 const loadedTimes: Times = { ...times, warmUpMs: 40_000 * share };
 const COMMAND_LINE = fileURLToPath(new URL("../../../src/cli/quire.js", import.meta.url));
 const BACKLOG = 200_000;
+const HALF_RATE_TURNS = 6;
 
 const quantile = (values: readonly number[], part: number): number => [...values].sort((a, b) => a - b)[Math.floor((values.length - 1) * part)] ?? Number.NaN;
 const ratio = (value: number, to: number | undefined): number | undefined => (to === undefined ? undefined : value / to);
@@ -39,19 +40,43 @@ async function withQueue<Result>(measure: (measured: MeasuredCluster) => Promise
 const quireRate = (plan: Partial<JobPlan>, options?: QueueOptions): Promise<number> =>
   withQueue(({ cluster }) => peakRate(QUIRE, { ...plan, addresses: cluster.addresses }, BACKLOG, loadedTimes), options);
 
-/** Runs a sender at a fixed rate and a worker. Calls `measure` after the warm-up. */
-function atFixedRate(plan: Partial<JobPlan>, measure: (worker: JobProcess, measured: MeasuredCluster) => Promise<Figures>): Promise<Figures> {
+/** Runs `measure` with a worker and a sender that does not send yet. */
+function withPair(plan: Partial<JobPlan>, measure: (pair: JobPair, measured: MeasuredCluster) => Promise<Figures>): Promise<Figures> {
   return withQueue(async (measured) => {
     const { addresses } = measured.cluster;
     await using worker = await JobProcess.start(QUIRE, { ...plan, addresses, role: "worker" });
-    await using _sender = await JobProcess.start(QUIRE, { ...plan, addresses, role: "sender" });
-    await sleep(loadedTimes.warmUpMs);
-    // Until V8 has compiled their code, the processes may fall behind. A rate that is too high for good is measured after a minute.
-    const queue = measured.quire.topic("jobs").queue("workers");
-    for (let left = 60; left > 0 && (await queue.describe()).oldestWaitingMs > 100; left--) await sleep(1_000);
-    await worker.reset();
-    return await measure(worker, measured);
+    await using sender = await JobProcess.start(QUIRE, { ...plan, addresses, role: "sender" });
+    return await measure({ worker, sender }, measured);
   });
+}
+
+/** Returns the latencies of jobs at a fixed rate. The sender goes on afterwards. */
+async function atFixedRate({ worker, sender }: JobPair, rate: number, { warmUpMs, durationMs }: Times): Promise<readonly number[]> {
+  sender.pace(rate);
+  await sleep(warmUpMs);
+  await worker.reset();
+  await sleep(durationMs);
+  return (await worker.counts()).latenciesMs ?? [];
+}
+
+/** Measures the peak, lets the worker finish the backlog, and then sends at half of that peak. */
+async function halfOfPeak(pair: JobPair, { warmUpMs, durationMs }: Times): Promise<{ readonly rate: number; readonly latenciesMs: readonly number[] }> {
+  await atFullSpeed(pair, BACKLOG, warmUpMs);
+  const rate = (await atFullSpeed(pair, BACKLOG, durationMs)) / 2;
+  const { jobs } = await pair.worker.counts();
+  pair.sender.allow(jobs + BACKLOG);
+  while ((await pair.worker.counts()).jobs < jobs + BACKLOG) await sleep(50);
+  return { rate, latenciesMs: await atFixedRate(pair, rate, { warmUpMs, durationMs }) };
+}
+
+/** The peak and its half take turns, because the speed of a shared machine can halve within a minute. The quantiles are those of all turns together. */
+async function halfRateInTurns(pair: JobPair): Promise<Figures> {
+  const turnTimes = { warmUpMs: 1_000 * share, durationMs: 4_000 * share };
+  await halfOfPeak(pair, { ...turnTimes, warmUpMs: loadedTimes.warmUpMs / 2 });
+  const turns = [];
+  while (turns.length < HALF_RATE_TURNS) turns.push(await halfOfPeak(pair, turnTimes));
+  const latenciesMs = turns.flatMap((turn) => turn.latenciesMs);
+  return { rate: turns.reduce((sum, { rate }) => sum + rate, 0) / turns.length, p50: quantile(latenciesMs, 0.5), p99: quantile(latenciesMs, 0.99) };
 }
 
 /** Returns the p99 of plain records at a fixed rate, from the time at which each was due to a reader. */
@@ -114,23 +139,17 @@ const ROWS: Readonly<Record<string, () => Promise<Figures>>> = {
   },
   "jobs-one-at-a-time": () => withQueue(oneAtATime),
   async "jobs-half-rate"() {
-    const rate = Math.round((await quireRate({})) / 2);
-    const jobs = await atFixedRate({ rate }, async (worker) => {
-      await sleep(2 * times.durationMs);
-      const { latenciesMs = [] } = await worker.counts();
-      return { rate, p50: quantile(latenciesMs, 0.5), p99: quantile(latenciesMs, 0.99) };
-    });
-    const plainP99 = await recordsP99(rate);
+    const jobs = await withPair({}, halfRateInTurns);
+    const plainP99 = await recordsP99(Math.round(jobs["rate"] ?? Number.NaN));
     return { ...jobs, plainP99, timesP99: ratio(jobs["p99"] ?? Number.NaN, plainP99) };
   },
   "jobs-million": () => measureMillion(1_000_000 * share),
   "jobs-delayed": () =>
-    atFixedRate({ rate: 2_000, delayMs: [1_000, 3_000] }, async (worker, { cluster }) => {
-      await sleep(times.durationMs + 3_000);
-      const { latenciesMs: steady = [] } = await worker.counts();
+    withPair({ delayMs: [1_000, 3_000] }, async (pair, { cluster }) => {
+      const steady = await atFixedRate(pair, 2_000, { ...loadedTimes, durationMs: times.durationMs + 3_000 });
       cluster.broker(1).signal("SIGKILL");
       await sleep(6_000);
-      const { latenciesMs = [], repeats } = await worker.counts();
+      const { latenciesMs = [], repeats } = await pair.worker.counts();
       return { p99: quantile(steady, 0.99), failoverMax: quantile(latenciesMs, 1), failoverRepeats: repeats };
     }),
   async "jobs-ordered"() {
