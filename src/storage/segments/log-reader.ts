@@ -106,16 +106,13 @@ export class LogReader {
     const { folder, openSegments, state } = this.#options;
     // A complete segment is usually read once, by a consumer of old records or by a follower that catches up.
     const isReadOnce = segment !== state.head;
-    return openSegments.use(folder, segment, (file, index) =>
-      readFrames(file, { segment, start: index.atOrBeforeIndex(request.from), isReadOnce, memory }, request),
-    );
+    return openSegments.use(folder, segment, (file, index) => readFrames(file, { segment, index, isReadOnce, memory }, request));
   }
 }
 
 interface SegmentRead {
   readonly segment: Segment;
-  /** The place at which the read begins, at or before the first requested entry. */
-  readonly start: Place;
+  readonly index: OffsetIndex;
   readonly isReadOnce: boolean;
   /** Used for chunks that fit into it, until one contains a requested frame. */
   readonly memory: Buffer;
@@ -125,13 +122,14 @@ interface SegmentRead {
  * Reads the requested frames in chunks. If the first frame is intact and a later one is damaged, the result ends before the damage, and the next read reports
  * it. If frames are missing at the end of the file, the whole read fails, even if it has found intact frames.
  */
-async function readFrames(file: OpenFile, { segment, start, isReadOnce, memory: given }: SegmentRead, request: FrameRequest): Promise<Frame[]> {
+async function readFrames(file: OpenFile, { segment, index, isReadOnce, memory: given }: SegmentRead, request: FrameRequest): Promise<Frame[]> {
   const isOutline = request.detail === "outline";
   const found: Frame[] = [];
+  const start = index.atOrBeforeIndex(request.from);
   let { position, index: expected } = start;
   let bytesLeft = request.bytesMax;
   let memory = given;
-  let chunkBytes = isOutline ? OUTLINE_BYTES : Math.min(CHUNK_BYTES_MAX, READ_SLACK_BYTES + bytesLeft, segment.bytes - position);
+  let chunkBytes = isOutline ? OUTLINE_BYTES : Math.min(CHUNK_BYTES_MAX, usefulBytes(index, start, request));
   while (expected <= request.through) {
     const bytes = Math.max(0, Math.min(chunkBytes, segment.bytes - position));
     if ((!isOutline && found.length > 0) || memory.length < bytes) memory = Buffer.allocUnsafeSlow(bytes);
@@ -148,6 +146,18 @@ async function readFrames(file: OpenFile, { segment, start, isReadOnce, memory: 
     chunkBytes = Math.max(part.bytesNeeded, isOutline ? outlineBytes : Math.min(CHUNK_BYTES_MAX, READ_SLACK_BYTES + bytesLeft));
   }
   return found;
+}
+
+/**
+ * Estimates how many bytes from `start` on contain the requested frames and the next header. Without the index, a read would also fetch most of a large frame
+ * that does not fit into `bytesMax`, and the next read would fetch it again.
+ */
+function usefulBytes(index: OffsetIndex, start: Place, { from, bytesMax }: FrameRequest): number {
+  const limit = start.position + bytesMax + (start.index < from ? READ_SLACK_BYTES : 0);
+  const last = index.atOrBeforePosition(limit);
+  const endsBeyondLimit = index.atOrBeforeIndex(last.index + 1).index > last.index;
+  const end = endsBeyondLimit && last.index > from ? last.position + FRAME_HEADER_BYTES_MAX : Number.POSITIVE_INFINITY;
+  return Math.min(end - start.position, READ_SLACK_BYTES + bytesMax);
 }
 
 interface FrameRequest {

@@ -54,6 +54,10 @@ export class OffsetIndex {
     return this.#last((entry) => this.#at(entry, 0) <= index);
   }
 
+  atOrBeforePosition(position: number): Place {
+    return this.#last((entry) => this.#at(entry, 2) <= position);
+  }
+
   /** Returns the last known place whose base offset is at most `offset`. The frame that contains `offset` is at this place or after it. */
   atOrBeforeOffset(offset: number): Place {
     return this.#last((entry) => this.#at(entry, 1) <= offset);

@@ -1,0 +1,26 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { logIndex } from "../../../src/base/ids.js";
+import { KIB, MIB } from "../../../src/base/limits.js";
+import { FaultyFiles } from "../../support/faulty-files.js";
+import { frames } from "../../support/frames.js";
+import { openTestLog } from "../../support/storage-log.js";
+
+for (const bodyBytes of [KIB, 20 * KIB, 256 * KIB, 512 * KIB]) {
+  test(`reading a log with bodies of ${bodyBytes} bytes fetches each byte about once, with one call for each read`, async (context) => {
+    const files = new FaultyFiles();
+    const { log, settled } = await openTestLog({ files, cacheBytes: 0, settings: { segmentBytes: 16 * MIB } });
+    context.after(() => log.close());
+    log.append(frames(1, Math.ceil((8 * MIB) / bodyBytes), { bodyBytes }));
+    await settled();
+    let [calls, reads] = [0, 0];
+    files.bytesRead = 0;
+    files.fault = (operation) => {
+      if (operation === "read") calls += 1;
+      return undefined;
+    };
+    for (let next = 1; next <= log.lastIndex; reads++) next += (await log.read(logIndex(next), log.lastIndex, MIB)).length;
+    assert.ok(files.bytesRead < 1.1 * log.bytes, `${files.bytesRead} bytes were read for ${log.bytes}`);
+    assert.equal(calls, reads);
+  });
+}
