@@ -78,7 +78,8 @@ export class PassLog {
   }
 
   async chunk(chunk: Chunk): Promise<ReadChunk> {
-    const { replica, records } = this.#options;
+    const { replica, records, pause } = this.#options;
+    await pause();
     return await this.#paced(
       () => readChunk(replica.log, chunk, records),
       () => chunk.bytes,
@@ -87,7 +88,7 @@ export class PassLog {
 
   /** Returns the batches from `from` on that begin before `to`, except aborted ones. Reads ahead while the caller works, and later reuses their memory. */
   async *batches(from: number, to: number): AsyncGenerator<readonly Fragment[]> {
-    const { replica } = this.#options;
+    const { replica, pause } = this.#options;
     const start = Math.max(from, replica.log.startOffset);
     if (start >= to) return;
     let reading: Promise<Frame[]> | undefined = this.#read(await replica.log.indexOfOffset(offset(start)));
@@ -98,6 +99,8 @@ export class PassLog {
         reading = last !== undefined && endOffsetOf(last) < to ? this.#readAfter(last, turn) : undefined;
         // The failure of the next read is thrown when that read is awaited.
         reading?.catch(() => undefined);
+        // Lets other work run, and lets the next read reach the disk before the caller occupies the event loop.
+        await pause();
         const aborted = abortedOffsets(replica);
         const isCommitted = (frame: Frame): boolean => !(frame.isTransactional && aborted.has(endOffsetOf(frame) - 1));
         yield frames.filter((frame) => frame.kind === EntryKind.records && frame.baseOffset < to && isCommitted(frame)).map(fragmentOfFrame);
@@ -125,8 +128,7 @@ export class PassLog {
 
   /** Reads from memory are paced too, because the work on their records competes with producers as well. */
   async #paced<Result>(read: () => Promise<Result>, bytesOf: (result: Result) => number): Promise<Result> {
-    const { replica, pace, pause, readBytes } = this.#options;
-    await pause();
+    const { replica, pace, readBytes } = this.#options;
     const turn = await pace.turn(replica, READ_BYTES * PACED_SHARE, () => true);
     let bytes = 0;
     try {
