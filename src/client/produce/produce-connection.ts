@@ -2,6 +2,7 @@ import type * as grpc from "@grpc/grpc-js";
 import type { Throttle } from "../../base/access.js";
 import { assert } from "../../base/assert.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
+import { InFlightMap } from "../../base/in-flight-map.js";
 import type { BatchJob } from "../../base/job-options.js";
 import { limits, MIB } from "../../base/limits.js";
 import type { RecordBatchHeader } from "../../base/record-batch.js";
@@ -61,13 +62,13 @@ type Call = grpc.ClientDuplexStream<Init<ProduceRequest>, ProduceResponse>;
  * Sends batches to one broker on a `Produce` stream, and finds the attempt to which each result belongs. `PartitionProducer` orders the batches and retries
  * them.
  */
-export class ProduceConnection<Token> {
+export class ProduceConnection<Token extends object> {
   readonly nodeId: number;
   readonly address: string;
   readonly #parts: ProduceConnectionParts;
   readonly #events: ProduceConnectionEvents<Token>;
   /** The attempts without a result, by correlation id. */
-  readonly #unanswered = new Map<number, Token>();
+  readonly #unanswered = new InFlightMap<number, Token>();
   #call: Call | undefined;
   /** The header `authorization` with which the stream was opened. */
   #header = "";

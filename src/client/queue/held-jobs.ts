@@ -1,4 +1,5 @@
 import { QuireError } from "../../base/errors.js";
+import { InFlightMap } from "../../base/in-flight-map.js";
 import type { LeasedJobsMessage, LeaseMessage } from "../../wire/queue-messages.js";
 import type { Serializer } from "../serializers.js";
 import { HeldLease, type LeaseOwner, type LeaseSource } from "./held-lease.js";
@@ -28,7 +29,7 @@ export class HeldJobs implements LeaseOwner {
   readonly serializer: Serializer<unknown>;
   readonly isTransactional: boolean;
   readonly #parts: HeldJobsParts;
-  readonly #leases = new Map<string, HeldLease>();
+  readonly #leases = new InFlightMap<string, HeldLease>();
   /** The leases that have ended before the worker received them, oldest first. They may still arrive on the stream of a former leader. */
   readonly #unreceived = new Set<string>();
   /** The partitions whose leader has sent reminders since the last check. It may not have come to all leases yet. */

@@ -1,3 +1,4 @@
+import { InFlightMap } from "../../base/in-flight-map.js";
 import { queueLimits } from "../../base/limits.js";
 import { OUTCOMES, type SettlementResult } from "../../wire/queue-messages.js";
 import { fromStatus } from "../../wire/status.js";
@@ -44,8 +45,8 @@ export class ResultSender {
   /** Settlements that a broker has refused. They wait for the next `retry`. */
   #refused: Settlement[] = [];
   /** The unsent settlement of each lease to which further jobs with the same result are added. */
-  readonly #open = new Map<HeldLease, Settlement & { readonly jobs: SettledJobs }>();
-  readonly #unanswered = new Map<number, Settlement>();
+  #open = new Map<HeldLease, Settlement & { readonly jobs: SettledJobs }>();
+  readonly #unanswered = new InFlightMap<number, Settlement>();
   readonly #progressed = new Set<Job<unknown>>();
   #nextId = 1;
 
@@ -86,7 +87,8 @@ export class ResultSender {
   /** Passes the settlements to the streams. Those of partitions without a leader stay. */
   flush(): void {
     for (const job of this.#progressed) this.#sendProgress(job);
-    this.#open.clear();
+    // `clear` would keep the leases in memory for long (see `InFlightMap`).
+    if (this.#open.size > 0) this.#open = new Map();
     if (this.#unsent.length === 0) return;
     this.#unsent = this.#unsent.filter((settlement) => {
       const { partition, leaseId, offsets, result } = settlement;
