@@ -76,7 +76,7 @@ export class GroupLeases {
     const deliver = (refused: readonly number[]): void => {
       taker.reserve(-draft.offsets.length, -draft.bytes);
       if (refused.length === draft.offsets.length) return;
-      const delivery = draft.delivery(partition.partition, id, refused);
+      const delivery = draft.takeDelivery(partition.partition, id, refused);
       partition.services.traffic.sent(partition.replica.replicaSetId, delivery.offsets.length, delivery.records.length);
       taker.deliver(delivery);
     };

@@ -6,12 +6,26 @@ import type { LeasedJobs } from "../state/lease.js";
 /** The approximate size of what a message says about a job, without its record and id. */
 const JOB_BYTES = 16;
 
+/** Jobs with consecutive offsets, whose records are one slice of their batch. `first` and `last` are positions in that batch. */
+interface Run {
+  readonly batch: JobBatch;
+  readonly first: number;
+  last: number;
+}
+
+/** Sets the value of job number `at` in a list that stays empty while all values are `blank`. */
+function note<Value>(values: Value[], at: number, value: Value, blank: Value): void {
+  if (value === blank && values.length === 0) return;
+  while (values.length < at) values.push(blank);
+  values.push(value);
+}
+
 /** The jobs that are collected for one lease, in the order in which they should begin. */
 export class LeaseDraft {
   /** A lease is full at this size. Two such leases and the largest record still fit into the 4 MiB of gRPC. */
   static readonly BYTES_MAX = 512 * KIB;
   readonly offsets: number[] = [];
-  readonly #batches: JobBatch[] = [];
+  readonly #runs: Run[] = [];
   readonly #priorities: number[] = [];
   readonly #keys: number[] = [];
   readonly #earlierAttempts: number[] = [];
@@ -26,13 +40,15 @@ export class LeaseDraft {
 
   /** `key` is the key that the job has taken in an ordered group, or 0. */
   add(batch: JobBatch, offset: number, priority: number, key: number, earlierAttempts: number): void {
-    const at = batch.positionOf(offset);
-    this.offsets.push(offset);
-    this.#batches.push(batch);
-    this.#priorities.push(priority);
-    this.#keys.push(key);
-    this.#earlierAttempts.push(earlierAttempts);
-    this.bytes += JOB_BYTES + batch.size(at) + (batch.job(at)?.jobId.length ?? 0);
+    const position = batch.positionOf(offset);
+    const at = this.offsets.push(offset) - 1;
+    const run = this.#runs.at(-1);
+    if (run?.batch === batch && batch.isContiguous && position === run.last + 1) run.last = position;
+    else this.#runs.push({ batch, first: position, last: position });
+    note(this.#priorities, at, priority, 0);
+    note(this.#keys, at, key, 0);
+    note(this.#earlierAttempts, at, earlierAttempts, 0);
+    this.bytes += JOB_BYTES + batch.size(position) + (batch.job(position)?.jobId.length ?? 0);
   }
 
   keyOf(offset: number): number {
@@ -45,40 +61,45 @@ export class LeaseDraft {
     const isSorted = offsets.every((offset, at) => at === 0 || offset > (offsets[at - 1] as number));
     const order = isSorted ? undefined : offsets.map((_, at) => at).sort((a, b) => (offsets[a] as number) - (offsets[b] as number));
     const sort = (values: number[]): number[] => order?.map((at) => values[at] as number) ?? values;
-    const unlessZero = (values: number[]): number[] | undefined => (values.some(Boolean) ? sort(values) : undefined);
+    const unlessZero = (values: number[]): number[] | undefined => (values.length > 0 ? sort(values) : undefined);
     return { offsets: sort(offsets), priorities: unlessZero(this.#priorities), keys: unlessZero(this.#keys) };
   }
 
-  /** Returns the jobs for the worker, without the `refused` ones. */
-  delivery(partition: number, leaseId: number, refused: readonly number[]): LeaseDelivery {
-    const kept = <Item>(items: Item[]): Item[] => (refused.length === 0 ? items : items.filter((_, at) => !refused.includes(this.offsets[at] as number)));
-    const unlessEmpty = <Item>(items: Item[]): Item[] => (items.some(Boolean) ? items : []);
-    const offsets = kept(this.offsets);
-    const batches = kept(this.#batches);
+  /**
+   * Returns the jobs for the worker, without the `refused` ones. May be called once: the draft lets go of its batches, because it may live until its grant is
+   * committed, and their buffers would grow old meanwhile.
+   */
+  takeDelivery(partition: number, leaseId: number, refused: readonly number[]): LeaseDelivery {
+    if (refused.length > 0) return this.#without(new Set(refused)).takeDelivery(partition, leaseId, []);
     const baseTimestampsMs: number[] = [];
     const jobIds: string[] = [];
-    const slices: Buffer[] = [];
-    let first = -1;
-    offsets.forEach((offset, at) => {
-      const batch = batches[at] as JobBatch;
-      const position = batch.positionOf(offset);
-      baseTimestampsMs.push(batch.baseTimestampMs(position));
-      jobIds.push(batch.job(position)?.jobId ?? "");
-      if (first < 0) first = position;
-      if (batch.isContiguous && batches[at + 1] === batch && offsets[at + 1] === offset + 1) return;
-      slices.push(batch.slice(first, position));
-      first = -1;
+    const slices = this.#runs.splice(0).map(({ batch, first, last }) => {
+      for (let position = first; position <= last; position++) {
+        note(jobIds, baseTimestampsMs.length, batch.job(position)?.jobId ?? "", "");
+        baseTimestampsMs.push(batch.baseTimestampMs(position));
+      }
+      return batch.slice(first, last);
     });
     return {
       partition,
       leaseId,
-      offsets,
+      offsets: this.offsets,
       baseTimestampsMs,
-      earlierAttempts: unlessEmpty(kept(this.#earlierAttempts)),
-      priorities: unlessEmpty(kept(this.#priorities)),
-      jobIds: unlessEmpty(jobIds),
+      earlierAttempts: this.#earlierAttempts,
+      priorities: this.#priorities,
+      jobIds,
       records: slices.length === 1 ? (slices[0] as Buffer) : Buffer.concat(slices),
       alone: this.isAlone,
     };
+  }
+
+  #without(refused: ReadonlySet<number>): LeaseDraft {
+    const rest = new LeaseDraft();
+    rest.isAlone = this.isAlone;
+    const batches = this.#runs.splice(0).flatMap(({ batch, first, last }) => Array<JobBatch>(last - first + 1).fill(batch));
+    this.offsets.forEach((offset, at) => {
+      if (!refused.has(offset)) rest.add(batches[at] as JobBatch, offset, this.#priorities[at] ?? 0, this.#keys[at] ?? 0, this.#earlierAttempts[at] ?? 0);
+    });
+    return rest;
   }
 }
