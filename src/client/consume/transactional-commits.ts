@@ -3,7 +3,8 @@ import { MIB } from "../../base/limits.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Clock, Timer } from "../../base/ports.js";
 import type { Committer } from "../transaction/committer.js";
-import type { StagedRecord, Transaction } from "../transaction/transaction.js";
+import type { StagedRecord } from "../transaction/staged-record.js";
+import type { Transaction } from "../transaction/transaction.js";
 import type { PartitionCommits } from "./partition-commits.js";
 
 export interface TransactionalCommitsParts {

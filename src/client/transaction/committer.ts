@@ -16,7 +16,7 @@ import type { CommitRequest, Fate } from "./commit-request.js";
 import { EndStreams } from "./end-streams.js";
 import { RecordPlacer } from "./record-placer.js";
 import { RegisteredProducers } from "./registered-producers.js";
-import type { StagedRecord } from "./transaction.js";
+import type { StagedRecord } from "./staged-record.js";
 
 export interface CommitterParts {
   readonly options: ClientOptions;
@@ -158,7 +158,7 @@ export class Committer {
     }
   }
 
-  async #awaitLookup(waiting: Waiting, { topic, request: { partition = 0 } }: StagedRecord): Promise<void> {
+  async #awaitLookup(waiting: Waiting, { topic, chosenPartition: partition = 0 }: StagedRecord): Promise<void> {
     const key = `${partition}/${topic}`;
     const lookup = this.#lookups.get(key) ?? this.#lookUp(topic, partition).finally(() => this.#lookups.delete(key));
     this.#lookups.set(key, lookup);

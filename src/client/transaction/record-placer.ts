@@ -4,7 +4,7 @@ import { partitionNotFound } from "../../base/refusals.js";
 import type { Metadata } from "../connection/metadata.js";
 import { recordBytesMaxOf, recordTooLarge } from "../produce/topic-writer.js";
 import type { CommitRequest } from "./commit-request.js";
-import type { StagedRecord } from "./transaction.js";
+import type { StagedRecord } from "./staged-record.js";
 
 /** Chooses the partitions of the records in one attempt. The records of a topic without a key share a partition, which keeps the participants few. */
 export class RecordPlacer {
@@ -30,11 +30,10 @@ export class RecordPlacer {
     let isReady = source === undefined || cache.topic(source.topic) === undefined || cache.leader(source.topic, source.partition) !== undefined;
     let previous: StagedRecord | undefined;
     for (const record of records) {
-      const { topic, request, bytes } = record;
+      const { topic, key, bytes, chosenPartition: partition } = record;
       const route = cache.topic(topic);
       if (route === undefined) return record;
       const partitions = route.partitions.length;
-      const { partition, key } = request;
       if (partition !== undefined && (!Number.isSafeInteger(partition) || partition < 0)) throw partitionNotFound(topic, partition, partitions);
       if (partition !== undefined && partition >= partitions) return record;
       if (bytes > recordBytesMaxOf(cache, route)) throw recordTooLarge(topic, bytes, recordBytesMaxOf(cache, route));

@@ -101,7 +101,7 @@ export class TransactionRunner {
       }
     }
     if (tx.records.length > 0 || tx.offset !== undefined) await this.#commit(tx, signal);
-    return { value, records: tx.records.map(({ partition, offset, request }) => ({ partition, offset, timestampMs: request.timestampMs })) };
+    return { value, records: tx.records.map(({ partition, offset, timestampMs }) => ({ partition, offset, timestampMs })) };
   }
 
   #within<Returned>(returned: PromiseLike<Returned>, timeoutMs: number, signal: AbortSignal | undefined): Promise<Returned> {

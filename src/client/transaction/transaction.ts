@@ -8,22 +8,13 @@ import { type Key, type SendOptions, withTombstoneKey } from "../produce/send-op
 import { recordTooLarge, type WriteRequest } from "../produce/topic-writer.js";
 import type { Topic } from "../topic.js";
 import type { OffsetProgress } from "./commit-request.js";
+import { StagedRecord } from "./staged-record.js";
 
 /** The options of `Topic.send`, except those that a transaction cannot keep. */
 export type TransactionSendOptions = Omit<SendOptions, "signal" | "jobId" | "deduplicateMs">;
 
 /** Keeps the compiler from widening `Value` to fit a wrong value, like `NoInfer` of TypeScript 5.4. */
 type Exactly<Value> = [Value][Value extends unknown ? 0 : never];
-
-/** A record that waits for the commit of its transaction. @internal */
-export interface StagedRecord {
-  readonly topic: string;
-  readonly request: WriteRequest;
-  readonly bytes: number;
-  /** Its position in the latest attempt to commit. */
-  partition: number;
-  offset: number;
-}
 
 /** The client keeps all records of a transaction until it is committed, so that it can repeat the transaction after a failure of the cluster. */
 const RECORDS_MAX = 1_000_000;
@@ -71,7 +62,7 @@ export class Transaction {
     if (bytes > limits.recordBytes) throw recordTooLarge(topic, bytes, limits.recordBytes);
     if (this.records.length >= RECORDS_MAX) throw tooLarge(`more than ${RECORDS_MAX} records`);
     if (this.bytes + bytes > BYTES_MAX) throw tooLarge(`${this.bytes + bytes} bytes, and the limit is ${BYTES_MAX}`);
-    this.records.push({ topic, request: withOwnBytes(request), bytes, partition: -1, offset: -1 });
+    this.records.push(new StagedRecord(topic, request, bytes));
     this.bytes += bytes;
     if (given.validation instanceof Promise) {
       this.#validations ??= [];
@@ -115,18 +106,6 @@ export function withValidations(returned: unknown, txOf: () => Transaction | und
 function checkTopic<Value, Input>(topic: Topic<Value, Input>): void {
   if (typeof topic?.prepare !== "function") refuse("topic", `the topic must be the result of quire.topic(name), not ${JSON.stringify(topic)}`);
 }
-
-const ownBytes = <Content>(content: Content): Content | Buffer => (content instanceof Uint8Array ? Buffer.from(content) : content);
-
-/** The program may reuse its buffers before the commit. */
-const withOwnBytes = ({ key, value, headers, timestampMs, partition, job }: WriteRequest): WriteRequest => ({
-  key: ownBytes(key),
-  value: ownBytes(value),
-  headers: headers.length === 0 ? headers : headers.map((header) => ({ ...header, value: ownBytes(header.value) })),
-  timestampMs,
-  partition,
-  job,
-});
 
 const usedAfterEnd = (topic: string): QuireError =>
   new QuireError(

@@ -8,7 +8,7 @@ import type { Producer } from "../produce/producer.js";
 import { batchBytesMaxOf } from "../produce/topic-writer.js";
 import type { CommitRequest } from "./commit-request.js";
 import type { RegisteredProducer } from "./registered-producers.js";
-import type { StagedRecord } from "./transaction.js";
+import type { StagedRecord } from "./staged-record.js";
 
 export interface WriteParts {
   readonly producer: Producer;
@@ -72,7 +72,7 @@ function append({ metadata, clock, batchBytes }: WriteParts, sender: PartitionPr
   const route = metadata.cache.topic(sender.topic);
   const batchBytesMax = route === undefined ? limits.batchBytes : batchBytesMaxOf(metadata.cache, route);
   const sentMs = clock.monotonicMs();
-  for (const { request, bytes } of records) sender.append(request, completion, { sentMs, bytesAtMost: bytes, batchBytesMax, batchBytes, lingerMs: 0 });
+  for (const record of records) sender.append(record, completion, { sentMs, bytesAtMost: record.bytes, batchBytesMax, batchBytes, lingerMs: 0 });
   sender.closeBatch();
 }
 

@@ -1,0 +1,72 @@
+import type { JobOptions } from "../../base/job-options.js";
+import { KIB } from "../../base/limits.js";
+import type { Content, HeaderContent } from "../../wire/records-codec.js";
+import type { OutgoingRecord } from "../produce/outgoing-batch.js";
+import type { WriteRequest } from "../produce/topic-writer.js";
+
+/** Values share blocks of this size, because allocating a buffer costs more than copying some kilobytes. */
+const BLOCK_BYTES = 64 * KIB;
+const SHARED_BYTES_MAX = BLOCK_BYTES / 8;
+
+/** The block that is being filled. Its bytes never change once they are written. */
+let block = Buffer.alloc(0);
+let blockEnd = 0;
+
+const ownBytes = <Given>(content: Given): Given | Buffer => (content instanceof Uint8Array ? Buffer.from(content) : content);
+
+/**
+ * A record that waits for the commit of its transaction. It has copies of all bytes, because the program may reuse its buffers meanwhile. Records outlive
+ * garbage collections while they wait, so a plain one is a single object.
+ *
+ * @internal
+ */
+export class StagedRecord implements OutgoingRecord {
+  readonly topic: string;
+  readonly bytes: number;
+  readonly key: Uint8Array | undefined;
+  readonly headers: readonly HeaderContent[];
+  readonly timestampMs: number;
+  readonly job: JobOptions | undefined;
+  /** The partition that the program has chosen, if any. */
+  readonly chosenPartition: number | undefined;
+  /** Its position in the latest attempt to commit. */
+  partition: number;
+  offset: number;
+  /** The value, or the block that has it from `#start` to `#end`. */
+  readonly #content: Content;
+  readonly #start: number = 0;
+  readonly #end: number = 0;
+
+  constructor(topic: string, { key, value, headers, timestampMs, partition, job }: WriteRequest, bytes: number) {
+    this.topic = topic;
+    this.bytes = bytes;
+    this.key = ownBytes(key);
+    this.headers = headers.length === 0 ? headers : headers.map((header) => ({ ...header, value: ownBytes(header.value) }));
+    this.timestampMs = timestampMs;
+    this.job = job;
+    this.chosenPartition = partition;
+    this.partition = -1;
+    this.offset = -1;
+    if (typeof value !== "object") this.#content = value;
+    else if (value.length > SHARED_BYTES_MAX) {
+      this.#content = Buffer.from(value);
+      this.#end = value.length;
+    } else {
+      if (blockEnd + value.length > block.length) [block, blockEnd] = [Buffer.allocUnsafeSlow(BLOCK_BYTES), 0];
+      block.set(value, blockEnd);
+      this.#content = block;
+      this.#start = blockEnd;
+      blockEnd += value.length;
+      this.#end = blockEnd;
+    }
+  }
+
+  get value(): Content {
+    return typeof this.#content === "object" ? this.#content.subarray(this.#start, this.#end) : this.#content;
+  }
+
+  get request(): WriteRequest {
+    const { key, value, headers, timestampMs, chosenPartition, job } = this;
+    return { key, value, headers, timestampMs, partition: chosenPartition, job };
+  }
+}
