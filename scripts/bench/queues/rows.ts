@@ -40,7 +40,7 @@ export const queueRows: readonly QueueRow[] = [
   },
   {
     name: "jobs-half-rate",
-    title: "jobs at a fixed rate, half of the peak, from the time at which each was due to its handler",
+    title: "jobs at a fixed rate, half of the peak (both in six turns of 4 s), from the time at which each was due to its handler",
     figures: {
       p50: { label: "p50, ms", digits: 1 },
       p99: { label: "p99, ms", goal: { atMost: 30 }, digits: 1 },
