@@ -52,3 +52,17 @@ test("a leader may count the acknowledgements of a replica until it learns that 
   script.observe(1, { role: "leader", commit: 3, matches: { 2: 3, 3: 2 } });
   violates(script, /a leader counts only acknowledgements of its own term/, /counts 2; the last acknowledgement is 1\/1/);
 });
+
+test("a wiped disk completes the quorum only for the entries that it has acknowledged", () => {
+  const script = new ReplicaSetScript();
+  script.observe(1, { role: "leader" });
+  script.write([1, 3], entry(1, 1));
+  script.send(3, 1, acknowledges(1, 1));
+  script.write([1, 3], entry(2, 1));
+  script.checker.stopped(three);
+  script.checker.diskLost(three);
+  script.observe(1, { role: "leader", commit: 1, matches: { 2: 0, 3: 1 } });
+  isValid(script);
+  script.observe(1, { role: "leader", commit: 2, matches: { 2: 0, 3: 1 } });
+  violates(script, /a committed entry is on W disks/, /the number of disks with it is 1/);
+});

@@ -112,13 +112,19 @@ export function checkMovedAway(record: ReplicaSetRecord): void {
 const sequenceOf = (entry: EntryFacts): string =>
   `entry ${show(entry)} with ${entry.sequences?.map((part) => `sequence ${part.baseSequence} of producer ${part.producerId}, epoch ${part.producerEpoch}`).join("; ")}`;
 
+/** A disk may be wiped while its acknowledgement is on the way, which no leader can know. */
+function hadOnDisk({ replicas, lost }: ReplicaSetRecord, id: ReplicaId, through: LogPosition): boolean {
+  const acknowledged = lost.get(id);
+  return replicas.get(id)?.hadOnDisk(through) ?? (acknowledged?.term === through.term && acknowledged.index >= through.index);
+}
+
 /**
  * When an entry commits, W disks of each quorum set have it. The same event may have changed the configuration, so the
  * old or the new one will do.
  */
 function checkDisks(record: ReplicaSetRecord, through: LogPosition, configurations: readonly Configuration[], by: ReplicaId): void {
   if (record.options.isSyncDeferred) return;
-  const holders = ({ voters }: QuorumSet): number => voters.filter((voter) => record.replicas.get(voter.replicaId)?.hadOnDisk(through) === true).length;
+  const holders = ({ voters }: QuorumSet): number => voters.filter((voter) => hadOnDisk(record, voter.replicaId, through)).length;
   const setsOf = (configuration: Configuration): QuorumSet[] =>
     configuration.incoming === undefined ? [configuration] : [configuration, configuration.incoming];
   if (configurations.some((configuration) => setsOf(configuration).every((set) => holders(set) >= set.w))) return;
