@@ -62,14 +62,14 @@ export const metrics = {
     unit: "seconds",
     labels: [],
     buckets: SYNC_SECONDS,
-    help: "Duration of the journal's syncs to disk. Small appends are acknowledged after such a sync.",
+    help: "Duration of the journal's syncs to disk, including the write. Small appends are acknowledged after such a sync.",
   },
   quire_log_sync_duration_seconds: {
     type: "histogram",
     unit: "seconds",
     labels: [],
     buckets: SYNC_SECONDS,
-    help: "Duration of the syncs of segment files to disk. Large appends are acknowledged after such a sync.",
+    help: "Duration of the syncs of segment files to disk, including a write just before. Large appends are acknowledged after such a sync.",
   },
   quire_produce_duration_seconds: {
     type: "histogram",

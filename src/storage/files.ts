@@ -6,8 +6,12 @@ import { dirname } from "node:path";
 
 /** Methods on the hot path take callbacks, because a promise per write has a measurable cost. */
 export interface OpenFile {
-  /** Writes the chunks one after the other, beginning at `position`. Like the system call, it may write only a part; `writeFully` writes everything. */
-  write(chunks: readonly Buffer[], position: number, done: (error: Error | null, bytesWritten: number) => void): void;
+  /**
+   * Writes the chunks one after the other, beginning at `position`. Like the system call, it may write only a part; `writeFully` writes everything.
+   *
+   * @param isSyncNext the caller calls `sync` next, so the write may do the work of that sync, and may fail like it
+   */
+  write(chunks: readonly Buffer[], position: number, done: (error: Error | null, bytesWritten: number) => void, isSyncNext?: boolean): void;
   /** Syncs the file (fdatasync). When `done` is called without an error, all written bytes and the length of the file are on disk. */
   sync(done: (error: Error | null) => void): void;
   /**
@@ -57,14 +61,15 @@ export interface FileSystemSpace {
 }
 
 /** Writes all chunks, in several calls if necessary. */
-export function writeFully(file: OpenFile, chunks: readonly Buffer[], position: number, done: (error: Error | null) => void): void {
+export function writeFully(file: OpenFile, chunks: readonly Buffer[], position: number, done: (error: Error | null) => void, isSyncNext = false): void {
   const total = totalBytes(chunks);
-  file.write(chunks, position, (error, written) => {
+  const wrote = (error: Error | null, written: number): void => {
     if (error !== null) return done(error);
     if (written === total) return done(null);
     if (written === 0) return done(new Error(`a write of ${total} bytes at ${position} made no progress`));
     return writeFully(file, chunksAfter(chunks, written), position + written, done);
-  });
+  };
+  file.write(chunks, position, wrote, isSyncNext);
 }
 
 export function totalBytes(chunks: readonly Buffer[]): number {

@@ -2,7 +2,8 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 
-const CALLS = "fsync,fdatasync";
+/** A write to a busy file includes its sync, and strace cannot tell it from other writes. */
+const CALLS = "fsync,fdatasync,pwrite64,pwritev";
 
 /**
  * Makes the syncs of a running process fail with EIO: all of them, or the next one of each thread. The failing calls

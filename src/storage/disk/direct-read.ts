@@ -4,7 +4,8 @@
  * from new pages of the cache is also slow: in a cluster whose logs were read from the start, it took a sixth of the processor time (`perf record`).
  */
 import fs from "node:fs";
-import { AlignedBuffers, BLOCK_BYTES, DirectDescriptor } from "./direct-file.js";
+import { AlignedBuffers, BLOCK_BYTES } from "./aligned-buffers.js";
+import { SecondDescriptor } from "./second-descriptor.js";
 
 /** The size of the smallest direct read, in bytes. Smaller reads are faster through the page cache, because the operating system reads ahead. */
 export const DIRECT_READ_BYTES_MIN = 128 * 1_024;
@@ -16,10 +17,10 @@ const buffers = new AlignedBuffers(4, 17 * 64 * 1_024);
 
 /** Reads from an open file without the page cache, through a second descriptor. */
 export class DirectReader {
-  readonly #descriptor: DirectDescriptor;
+  readonly #descriptor: SecondDescriptor;
 
   constructor(file: number) {
-    this.#descriptor = new DirectDescriptor(file, fs.constants.O_RDONLY);
+    this.#descriptor = new SecondDescriptor(file, { flags: fs.constants.O_RDONLY | fs.constants.O_DIRECT });
   }
 
   /** Whether a direct read of this many bytes is possible, and faster than a read through the page cache. */

@@ -7,7 +7,8 @@
  * page cache. The file therefore has its exact length, and no block is written directly and through the page cache at the same time.
  */
 import fs from "node:fs";
-import { AlignedBuffers, BLOCK_BYTES, DirectDescriptor } from "./direct-file.js";
+import { AlignedBuffers, BLOCK_BYTES } from "./aligned-buffers.js";
+import { SecondDescriptor } from "./second-descriptor.js";
 
 /**
  * The size of the smallest direct write, in bytes. A direct write of this size is faster than a write through the page cache, although it takes up to three
@@ -19,10 +20,10 @@ const buffers = new AlignedBuffers(8, 1_024 * 1_024);
 
 /** Writes to an open file without the page cache, through a second descriptor. */
 export class DirectWriter {
-  readonly #descriptor: DirectDescriptor;
+  readonly #descriptor: SecondDescriptor;
 
   constructor(file: number) {
-    this.#descriptor = new DirectDescriptor(file, fs.constants.O_WRONLY);
+    this.#descriptor = new SecondDescriptor(file, { flags: fs.constants.O_WRONLY | fs.constants.O_DIRECT });
   }
 
   /** Whether a direct write of this many bytes is possible, and faster than a write through the page cache. */

@@ -3,9 +3,10 @@ import fsp from "node:fs/promises";
 import { freeBytesOf, sizeBytesOf } from "../../base/disk-room.js";
 import { holdProcess, systemClock } from "../../base/system-ports.js";
 import { type Files, firstBytesOf, type OpenFile, type OpenMode, totalBytes } from "../files.js";
-import { BLOCK_BYTES } from "./direct-file.js";
+import { BLOCK_BYTES } from "./aligned-buffers.js";
 import { DirectReader } from "./direct-read.js";
 import { DirectWriter } from "./direct-write.js";
+import { FileSyncer } from "./file-syncer.js";
 
 const FLAGS: Record<OpenMode, string> = { read: "r", write: "r+", create: "wx+", replace: "w+" };
 
@@ -27,23 +28,26 @@ class NodeFile implements OpenFile {
   readonly #descriptor: number;
   readonly #writer: DirectWriter;
   readonly #reader: DirectReader;
+  readonly #syncer: FileSyncer;
   #isClosed = false;
 
   constructor(descriptor: number) {
     this.#descriptor = descriptor;
     this.#writer = new DirectWriter(descriptor);
     this.#reader = new DirectReader(descriptor);
+    this.#syncer = new FileSyncer(descriptor, systemClock);
   }
 
-  write(chunks: readonly Buffer[], position: number, done: (error: Error | null, bytesWritten: number) => void): void {
-    if (!this.#writer.isFor(totalBytes(chunks))) return this.#throughCache(chunks, position, done);
-    const toBlock = position % BLOCK_BYTES === 0 ? 0 : BLOCK_BYTES - (position % BLOCK_BYTES);
-    if (toBlock > 0) return this.#throughCache(firstBytesOf(chunks, toBlock), position, done);
-    return this.#writer.write(chunks, position, done, () => this.#throughCache(chunks, position, done));
+  write(chunks: readonly Buffer[], position: number, done: (error: Error | null, bytesWritten: number) => void, isSyncNext?: boolean): void {
+    if (isSyncNext === true && this.#syncer.write(chunks, position, done)) return;
+    this.#withoutSync(chunks, position, (error, written) => {
+      this.#syncer.changed();
+      done(error, written);
+    });
   }
 
   sync(done: (error: Error | null) => void): void {
-    fs.fdatasync(this.#descriptor, done);
+    this.#syncer.sync(done);
   }
 
   read(into: Buffer, position: number, done: (error: Error | null, bytesRead: number) => void, isReadOnce?: boolean): void {
@@ -53,7 +57,7 @@ class NodeFile implements OpenFile {
   }
 
   async truncate(bytes: number): Promise<void> {
-    await settled((done) => fs.ftruncate(this.#descriptor, bytes, done));
+    await settled((done) => fs.ftruncate(this.#descriptor, bytes, done)).finally(() => this.#syncer.changed());
     // `fdatasync` may omit metadata that later reads do not need. `fsync` always saves the reduced length.
     await settled((done) => fs.fsync(this.#descriptor, done));
   }
@@ -63,7 +67,15 @@ class NodeFile implements OpenFile {
     this.#isClosed = true;
     this.#writer.close();
     this.#reader.close();
+    this.#syncer.close();
     await settled((done) => fs.close(this.#descriptor, done));
+  }
+
+  #withoutSync(chunks: readonly Buffer[], position: number, done: (error: Error | null, bytesWritten: number) => void): void {
+    if (!this.#writer.isFor(totalBytes(chunks))) return this.#throughCache(chunks, position, done);
+    const toBlock = position % BLOCK_BYTES === 0 ? 0 : BLOCK_BYTES - (position % BLOCK_BYTES);
+    if (toBlock > 0) return this.#throughCache(firstBytesOf(chunks, toBlock), position, done);
+    return this.#writer.write(chunks, position, done, () => this.#throughCache(chunks, position, done));
   }
 
   #throughCache(chunks: readonly Buffer[], position: number, done: (error: Error | null, bytesWritten: number) => void): void {

@@ -247,10 +247,10 @@ export class Journal {
     this.#stage ??= Buffer.allocUnsafeSlow(GROUP_BYTES_MAX);
     const parts = group.map(({ log: { record }, frames }): JournalPart => ({ replicaSetId: record.replicaSetId, replicaId: record.replicaId, frames }));
     const bytes = encodeGroup(this.#stage, this.#group, parts);
-    writeFully(into.file, [this.#stage.subarray(0, bytes)], into.bytes, (error) => {
+    const { clock } = this.#options;
+    const beginMs = clock.monotonicMs();
+    const sync = (error: Error | null): void => {
       if (error !== null) return this.#groupDone(group, error);
-      const { clock } = this.#options;
-      const beginMs = clock.monotonicMs();
       return into.file.sync((failure) => {
         if (failure !== null) return this.#groupDone(group, failure);
         this.syncs += 1;
@@ -260,7 +260,8 @@ export class Journal {
         for (const { log, frames, bytes: frameBytes } of group) this.#synced(into.number, log, frameBytes + frames.length * FRAME_OVERHEAD_BYTES);
         return this.#groupDone(group, "synced");
       });
-    });
+    };
+    writeFully(into.file, [this.#stage.subarray(0, bytes)], into.bytes, sync, true);
   }
 
   /** Registers unwritten entries of a log. `bytes` is the memory that they take. */

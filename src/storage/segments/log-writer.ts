@@ -271,7 +271,7 @@ export class LogWriter {
    * then writes the group.
    */
   #writeNext(): void {
-    const { state, window } = this.#options;
+    const { state, window, settings } = this.#options;
     const first = indexPlus(this.#writes.submitted, 1);
     const segment = state.segmentOf(first);
     assert(segment !== undefined, "every appended entry belongs to a segment");
@@ -287,7 +287,7 @@ export class LogWriter {
     const group = takeWriteGroup(segment, window, { first, through, position: written.place.position }, mark);
     this.#isBusy = true;
     this.#writes.submit(group);
-    this.#file.write(group.chunks, group.position, (error) => {
+    this.#file.write(group.chunks, group.position, settings().flush === "batch", (error) => {
       this.#writes.end();
       if (error !== null || this.#failure !== undefined) return this.#stepDone(error ?? undefined);
       this.#bytesSinceCheckpoint += group.bytes;

@@ -20,6 +20,8 @@ export class SegmentFile {
   readonly #options: SegmentFileOptions;
   #segment: Segment | undefined;
   #file: OpenFile | undefined;
+  /** The start of the last write, if that may have done the work of the next sync. */
+  #syncBeginMs: number | undefined;
   /** Whether the segment is missing from the checkpoint on disk. If so, entries that only this segment contains must not be reported yet. */
   isUnnamed = false;
 
@@ -44,13 +46,15 @@ export class SegmentFile {
     this.isUnnamed = begins;
   }
 
-  write(chunks: readonly Buffer[], position: number, done: (error: Error | null) => void): void {
-    writeFully(this.#opened, chunks, position, done);
+  write(chunks: readonly Buffer[], position: number, isSyncNext: boolean, done: (error: Error | null) => void): void {
+    this.#syncBeginMs = isSyncNext ? this.#options.clock.monotonicMs() : undefined;
+    writeFully(this.#opened, chunks, position, done, isSyncNext);
   }
 
   sync(done: (error: Error | null) => void): void {
     const { clock, syncSeconds } = this.#options;
-    const beginMs = clock.monotonicMs();
+    const beginMs = this.#syncBeginMs ?? clock.monotonicMs();
+    this.#syncBeginMs = undefined;
     this.#opened.sync((error) => {
       if (error === null) syncSeconds.record((clock.monotonicMs() - beginMs) / 1_000);
       done(error);

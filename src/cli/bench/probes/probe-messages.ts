@@ -16,7 +16,7 @@ export interface ProbeHello {
 export interface ProbeFigures {
   /** User and system time of all threads. */
   readonly cpuSeconds: number;
-  /** The number of calls to `fs.fsync` and `fs.fdatasync`. */
+  /** The number of calls to `fs.fsync` and `fs.fdatasync`, and of writes that include a sync. */
   readonly syncs: number;
   /** The number of gRPC messages that were sent. `messageBytes` is their total size. */
   readonly messages: number;

@@ -30,7 +30,26 @@ function countSyncs(): void {
     };
     Object.assign(fs, { [name]: counting });
   }
-  syncBuiltinESMExports();
+}
+
+/** Counts the writes that include a sync (`storage/disk/file-syncer.ts`). */
+function countSyncedWrites(): void {
+  const { open, writev } = fs;
+  const isSyncing = new Map<unknown, boolean>();
+  Object.assign(fs, {
+    open(path: fs.PathLike, ...args: unknown[]): void {
+      const done = args.pop() as (error: Error | null, descriptor: number) => void;
+      const opened: typeof done = (error, descriptor) => {
+        isSyncing.set(descriptor, (Number(args[0]) & fs.constants.O_DSYNC) !== 0);
+        done(error, descriptor);
+      };
+      Reflect.apply(open, fs, [path, ...args, opened]);
+    },
+    writev(...args: unknown[]): void {
+      if (isSyncing.get(args[0]) === true) counts.syncs += 1;
+      Reflect.apply(writev, fs, args);
+    },
+  });
 }
 
 /**
@@ -58,6 +77,8 @@ function countMessages(): void {
 }
 
 countSyncs();
+countSyncedWrites();
+syncBuiltinESMExports();
 countMessages();
 const loopDelay = monitorEventLoopDelay({ resolution: LOOP_RESOLUTION_MS });
 loopDelay.enable();
