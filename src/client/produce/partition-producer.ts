@@ -121,6 +121,11 @@ export class PartitionProducer {
     return this.#queue.size;
   }
 
+  /** Whether the open batch has room, and waits for at most one other batch. */
+  get keepsUp(): boolean {
+    return this.#queue.open !== undefined && this.#queue.size <= 2;
+  }
+
   /**
    * Adds a record to the open batch, or to a new one, and returns its encoded size in bytes. The caller must first check the size of the record and whether the
    * send buffer has room.

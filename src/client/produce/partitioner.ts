@@ -2,6 +2,19 @@ import { partitionOfKey } from "../../base/murmur2.js";
 import type { Random } from "../../base/ports.js";
 
 /**
+ * A partition that keeps up stays sticky for at least this time. Each change splits a batch in two small ones, and at a high fixed rate these would be a third
+ * of all batches. A longer time would leave the consumers of the other partitions idle.
+ */
+export const STICKY_MS_MIN = 100;
+
+interface StickyRecord {
+  /** The size at which a batch is full. */
+  readonly batchBytes: number;
+  /** Monotonic. */
+  readonly sentMs: number;
+}
+
+/**
  * Chooses a partition for each record of a topic. A record with a key goes to the same partition as with Kafka's default partitioner. Records without a key go
  * to one partition until they fill a batch, which makes batches large, and then to another one (the sticky partitioner of KIP-480, as improved by KIP-794).
  *
@@ -15,6 +28,8 @@ export class Partitioner {
   #sticky = -1;
   /** The size in bytes of the records without a key since the sticky partition was chosen. */
   #bytes = 0;
+  /** The time at which the first of these records was sent. */
+  #sinceMs = 0;
 
   /** @param pendingBatches returns how many batches of a partition are not answered yet */
   constructor(random: Random, pendingBatches: (partition: number) => number) {
@@ -34,10 +49,15 @@ export class Partitioner {
     return this.#sticky;
   }
 
-  /** Counts the bytes of a record in the sticky partition, and chooses another partition after `batchBytes`. */
-  add(bytes: number, partitions: number, batchBytes: number): void {
+  /**
+   * Counts the bytes of a record in the sticky partition, and chooses another partition after `batchBytes`.
+   *
+   * @param keepsUp whether the partition answers its batches before the next one is full
+   */
+  add(bytes: number, partitions: number, { batchBytes, sentMs }: StickyRecord, keepsUp: boolean): void {
+    if (this.#bytes === 0) this.#sinceMs = sentMs;
     this.#bytes += bytes;
-    if (this.#bytes >= batchBytes) this.move(partitions);
+    if (this.#bytes >= batchBytes && (!keepsUp || sentMs - this.#sinceMs >= STICKY_MS_MIN)) this.move(partitions);
   }
 
   /** Chooses another sticky partition, if there is one. */

@@ -226,7 +226,7 @@ export class TopicWriter {
 
   #count({ producer, partitions, options }: Run, bytes: number): void {
     this.#adaptiveLinger.add(bytes, options.sentMs);
-    this.#partitioner.add(bytes, partitions, options.batchBytes);
+    this.#partitioner.add(bytes, partitions, options, producer.keepsUp);
     if (producer.partition === this.#partitioner.sticky) return;
     // No further records would fill the batch.
     this.#run = undefined;

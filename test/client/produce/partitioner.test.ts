@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { systemRandom } from "../../../src/base/system-ports.js";
-import { Partitioner } from "../../../src/client/produce/partitioner.js";
+import { Partitioner, STICKY_MS_MIN } from "../../../src/client/produce/partitioner.js";
 
 test("property: a key always has the same partition, and records without a key change theirs only after a full batch", () => {
   fc.assert(
@@ -13,14 +13,26 @@ test("property: a key always has the same partition, and records without a key c
       assert.equal(partitioner.choose(key, partitions), chosen);
       const sticky = partitioner.choose(undefined, partitions);
       assert.equal(partitioner.choose(undefined, partitions), sticky);
-      partitioner.add(999, partitions, 1_000);
+      partitioner.add(999, partitions, { batchBytes: 1_000, sentMs: 0 }, false);
       assert.equal(partitioner.choose(undefined, partitions), sticky);
-      partitioner.add(1, partitions, 1_000);
+      partitioner.add(1, partitions, { batchBytes: 1_000, sentMs: 0 }, false);
       const next = partitioner.choose(undefined, partitions);
       assert.ok(next >= 0 && next < partitions);
       assert.equal(next === sticky, partitions === 1);
     }),
   );
+});
+
+test("a partition that keeps up gets more than the bytes of one batch, but only for a short time", () => {
+  const partitioner = new Partitioner(systemRandom, () => 0);
+  for (const beginMs of [500, 2_000]) {
+    const sticky = partitioner.choose(undefined, 6);
+    const stays = [0, 1, STICKY_MS_MIN - 1, STICKY_MS_MIN].map((laterMs) => {
+      partitioner.add(600, 6, { batchBytes: 1_000, sentMs: beginMs + laterMs }, true);
+      return partitioner.sticky === sticky;
+    });
+    assert.deepEqual(stays, [true, true, true, false]);
+  }
 });
 
 test("of the records without keys, a slow partition gets fewer, and equally fast ones get equally many", () => {
@@ -32,7 +44,7 @@ test("of the records without keys, a slow partition gets fewer, and equally fast
       const chosen = partitioner.choose(undefined, drainedEach.length);
       counts[chosen] = (counts[chosen] ?? 0) + 1;
       waiting[chosen] = (waiting[chosen] ?? 0) + 1;
-      partitioner.add(1, drainedEach.length, 1);
+      partitioner.add(1, drainedEach.length, { batchBytes: 1, sentMs: at }, false);
       if (at % 6 === 5) for (const [partition, drained] of drainedEach.entries()) waiting[partition] = Math.max(0, (waiting[partition] ?? 0) - drained);
     }
     return counts;
