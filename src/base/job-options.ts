@@ -20,7 +20,7 @@ export const NO_JOB_OPTIONS: JobOptions = { priority: 0, delayMs: 0, deliverAtMs
 export interface BatchJob {
   /** The position of the record in the batch, from 0. */
   readonly position: number;
-  /** The `murmur2` of the record's key. Only needed in a compressed batch, whose keys the leader does not read. */
+  /** The `murmur2` of the record's key, with 1 in place of 0, or 0 without a key. Required in a compressed batch, whose keys the leader does not read. */
   readonly keyHash?: number | undefined;
   readonly options: JobOptions | null;
 }

@@ -130,6 +130,7 @@ test("options out of range refuse their batch, and a batch that cannot be read b
   const batches = [
     { batch: plain, jobs: [{ position: 1 }] },
     { batch: plain, jobs: [{ options: { delayMs: -1 } }] },
+    { batch: { ...plain, compression: 1, uncompressedBytes: 2, records: gzipSync(plain.records) }, jobs: [{ options: { priority: 1 } }] },
     { batch: { recordCount: 2, compression: 1, uncompressedBytes: 7, records: gzipSync("garbage") } },
   ];
   for (const batch of batches) {

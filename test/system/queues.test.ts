@@ -172,6 +172,24 @@ test("a dead letter holds back the later jobs of its key until it is discarded, 
   await worker.close();
 });
 
+test("in a compressed batch, a priority lets no job overtake its key, and jobs without a key wait for none", async () => {
+  const { topic, queue } = await createJobs(await cluster.connect({ compression: "gzip" }), "compressed");
+  await queue.create({ order: "key" });
+  await topic.sendAll(numbers(4), {
+    key: (value) => (value < 2 ? "a" : undefined),
+    headers: () => ({ padding: "x".repeat(5_000) }),
+    job: (value) => (value === 0 ? undefined : { priority: 10 - value }),
+  });
+  const begun: number[] = [];
+  const end = gate();
+  const worker = await topic.work(GROUP, (value) => begun.push(value) && end.opened, { concurrency: 4 });
+  await until("three jobs run", () => begun.length >= 3);
+  assert.deepEqual(sorted(begun), [0, 2, 3]);
+  end.open();
+  await untilQueue(queue, ({ totals }) => totals.done === 4);
+  await worker.close();
+});
+
 test("a job id is a duplicate within its time, and cancels a waiting or running job", async () => {
   const { topic, queue } = await createJobs(quire, "ids", { partitions: 3 });
   await queue.create();

@@ -115,7 +115,7 @@ export class OutgoingBatch implements QueuedBatch {
     assert(this.#encoder !== undefined && this.#message === undefined, "a closed batch takes no records");
     let bytes = this.#encoder.append(record.key, record.value, record.timestampMs - this.#baseTimestampMs, record.headers);
     if (record.job !== undefined) {
-      const keyHash = this.#compression === undefined || record.key === undefined ? undefined : murmur2(record.key) >>> 0;
+      const keyHash = this.#compression && (record.key === undefined ? 0 : murmur2(record.key) >>> 0 || 1);
       this.jobs ??= [];
       this.jobs.push({ position: this.#records, keyHash, options: record.job });
       bytes += jobSize(record.job);

@@ -70,7 +70,7 @@ export class AppendedBatch implements JobBatch {
     if (jobs.length > 0) {
       this.#jobs = new Array(recordCount);
       for (const job of jobs) {
-        // The producer of a compressed batch may have omitted the hash of the key.
+        // The producer of a compressed batch may have wrongly claimed that the record has no key.
         const key = job.key || this.key(job.position);
         this.#jobs[job.position] = key === job.key ? job : { ...job, key };
       }

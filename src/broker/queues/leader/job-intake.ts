@@ -13,6 +13,9 @@ import type { LedQueuePartition } from "./led-partition.js";
 
 const CLOCK_TOLERANCE_MS = 3_600_000;
 
+const invalidField = (field: string, description: string): QuireError =>
+  new QuireError("INVALID_FIELD", `${field} ${description}`, { fields: [{ field, description }] });
+
 /** The record index of a batch that is about to be proposed. */
 export interface IndexedBatch {
   readonly recordIndex: RecordIndex;
@@ -50,7 +53,7 @@ export class JobIntake {
         priority,
         dueMs: delayMs > 0 ? nowMs + delayMs : deliverAtMs > nowMs ? deliverAtMs : 0,
         expiresMs: expiresAtMs,
-        key: keys?.[position] ?? (hash === undefined ? 0 : keyHash(hash)),
+        key: keys?.[position] ?? (hash ? keyHash(hash) : 0),
         tenant: tenant === "" ? 0 : keyHash(murmur2(Buffer.from(tenant))),
         jobId,
         uniqueUntilMs: nowMs + (deduplicateMs || queueLimits.deduplicateMs),
@@ -90,13 +93,19 @@ export class JobIntake {
     };
   }
 
-  #check({ recordCount }: OfferedBatch, given: readonly BatchJob[], nowMs: number): void {
+  #check({ recordCount, compression }: OfferedBatch, given: readonly BatchJob[], nowMs: number): void {
     if (nowMs === 0) throw timeUnknown();
     let first = 0;
-    for (const { position, options } of given) {
+    for (const { position, keyHash: hash, options } of given) {
       if (position < first || position >= recordCount) {
-        const description = `is ${position}; positions must rise, and be below the ${recordCount} records of the batch`;
-        throw new QuireError("INVALID_FIELD", `jobs.position ${description}`, { fields: [{ field: "jobs.position", description }] });
+        throw invalidField("jobs.position", `is ${position}; positions must rise, and be below the ${recordCount} records of the batch`);
+      }
+      // Without its key, a marked job would run outside the order of that key.
+      if (hash === undefined && compression !== Compression.none) {
+        throw invalidField(
+          "jobs.key_hash",
+          `is missing at position ${position} of a compressed batch; set it to the murmur2 of the key, or to 0 without a key`,
+        );
       }
       first = position + 1;
       // The client has checked the time by its own clock, which may be somewhat ahead.
