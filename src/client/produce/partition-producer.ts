@@ -116,14 +116,14 @@ export class PartitionProducer {
     return this.#queue.isEmpty;
   }
 
+  /** Whether a batch still accepts records. */
+  get hasOpenBatch(): boolean {
+    return this.#queue.open !== undefined;
+  }
+
   /** The number of batches in the queue, including those in flight. */
   get size(): number {
     return this.#queue.size;
-  }
-
-  /** Whether the open batch has room, and waits for at most one other batch. */
-  get keepsUp(): boolean {
-    return this.#queue.open !== undefined && this.#queue.size <= 2;
   }
 
   /**

@@ -1,18 +1,7 @@
 import { partitionOfKey } from "../../base/murmur2.js";
 import type { Random } from "../../base/ports.js";
 
-/**
- * A partition that keeps up stays sticky for at least this time. Each change splits a batch in two small ones, and at a high fixed rate these would be a third
- * of all batches. A longer time would leave the consumers of the other partitions idle.
- */
-export const STICKY_MS_MIN = 100;
-
-interface StickyRecord {
-  /** The size at which a batch is full. */
-  readonly batchBytes: number;
-  /** Monotonic. */
-  readonly sentMs: number;
-}
+const HANDOVER_MS_MAX = 5;
 
 /**
  * Chooses a partition for each record of a topic. A record with a key goes to the same partition as with Kafka's default partitioner. Records without a key go
@@ -28,8 +17,9 @@ export class Partitioner {
   #sticky = -1;
   /** The size in bytes of the records without a key since the sticky partition was chosen. */
   #bytes = 0;
-  /** The time at which the first of these records was sent. */
-  #sinceMs = 0;
+  /** Whether these records have reached the size of a batch. */
+  #hasShare = false;
+  #batchBeganMs = 0;
 
   /** @param pendingBatches returns how many batches of a partition are not answered yet */
   constructor(random: Random, pendingBatches: (partition: number) => number) {
@@ -50,19 +40,35 @@ export class Partitioner {
   }
 
   /**
-   * Counts the bytes of a record in the sticky partition, and chooses another partition after `batchBytes`.
+   * Must be called before a record without a key begins a batch, because another partition then makes no batch smaller. An idle partition is always left,
+   * which spreads the records of a slow producer.
    *
-   * @param keepsUp whether the partition answers its batches before the next one is full
+   * Returns how long the batch should wait for more records, in milliseconds. In a busy partition, it would have waited for the batch in flight. It waits about
+   * as long in the next one, because each change would otherwise cost a round of replication for a few records.
    */
-  add(bytes: number, partitions: number, { batchBytes, sentMs }: StickyRecord, keepsUp: boolean): void {
-    if (this.#bytes === 0) this.#sinceMs = sentMs;
+  beginBatch(partitions: number, nowMs: number): number {
+    const lastBatchMs = nowMs - this.#batchBeganMs;
+    this.#batchBeganMs = nowMs;
+    const isIdle = this.#pendingBatches(this.#sticky) === 0;
+    if (!isIdle && !this.#hasShare) return 0;
+    this.#move(partitions);
+    return isIdle || partitions < 2 ? 0 : Math.min(lastBatchMs, HANDOVER_MS_MAX);
+  }
+
+  /**
+   * Counts the bytes of a record in the sticky partition. After `batchBytes`, another partition is chosen: with the next batch if this one has room and leaves
+   * next, and otherwise at once.
+   */
+  add(bytes: number, partitions: number, batchBytes: number, hasOpenBatch: boolean): void {
     this.#bytes += bytes;
-    if (this.#bytes >= batchBytes && (!keepsUp || sentMs - this.#sinceMs >= STICKY_MS_MIN)) this.move(partitions);
+    this.#hasShare = this.#bytes >= batchBytes;
+    if (this.#hasShare && (!hasOpenBatch || this.#pendingBatches(this.#sticky) > 2)) this.#move(partitions);
   }
 
   /** Chooses another sticky partition, if there is one. */
-  move(partitions: number): void {
+  #move(partitions: number): void {
     this.#bytes = 0;
+    this.#hasShare = false;
     if (this.#sticky < 0 || partitions < 2) return;
     const [one, two] = [this.#other(partitions), this.#other(partitions)];
     this.#sticky = this.#pendingBatches(two) < this.#pendingBatches(one) ? two : one;

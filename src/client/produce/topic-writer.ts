@@ -196,8 +196,10 @@ export class TopicWriter {
       // If the send buffer is empty, the program may wait for the acknowledgement of each record before it sends the next one. A batch that waits for more
       // records would then only lose time.
       const adaptiveMs = this.#producer.buffer.bytes > 0 ? Math.max(this.#adaptiveLinger.lingerMs(sentMs), window?.lingerMs(sentMs) ?? 0) : 0;
+      const beginsBatch = this.#partitions[this.#partitioner.sticky]?.hasOpenBatch === false;
+      const handoverMs = beginsBatch ? this.#partitioner.beginBatch(partitions, sentMs) : 0;
       const batchBytes = window?.batchBytes ?? this.#options.batchBytes;
-      const options = { sentMs, bytesAtMost, batchBytesMax, batchBytes, lingerMs: Math.max(lingerMs, adaptiveMs), window };
+      const options = { sentMs, bytesAtMost, batchBytesMax, batchBytes, lingerMs: Math.max(lingerMs, adaptiveMs, handoverMs), window };
       this.#appendAnywhere(request, completion, options, route);
     } else {
       const chosen = this.#partition(partition ?? this.#partitioner.choose(key, partitions));
@@ -216,8 +218,6 @@ export class TopicWriter {
   /** Adds a record without a key to the sticky partition. Counts its encoded size, because the upper bound is three times too high for ASCII text. */
   #appendAnywhere(request: WriteRequest, completion: Completion, options: Required<AppendOptions>, route: TopicRoute): void {
     const partitions = route.partitions.length;
-    // Chooses another partition if the sticky one has no batches. This makes no batch smaller, and spreads the records of a slow producer over all partitions.
-    if (this.#partitions[this.#partitioner.sticky]?.isEmpty === true) this.#partitioner.move(partitions);
     const producer = this.#partition(this.#partitioner.choose(undefined, partitions));
     const run = { producer, partitions, recordBytesMax: recordBytesMaxOf(this.#metadata.cache, route), options };
     this.#run = this.#lookups.hasRoom && this.#validations.isEmpty ? run : undefined;
@@ -226,7 +226,7 @@ export class TopicWriter {
 
   #count({ producer, partitions, options }: Run, bytes: number): void {
     this.#adaptiveLinger.add(bytes, options.sentMs);
-    this.#partitioner.add(bytes, partitions, options, producer.keepsUp);
+    this.#partitioner.add(bytes, partitions, options.batchBytes, producer.hasOpenBatch);
     if (producer.partition === this.#partitioner.sticky) return;
     // No further records would fill the batch.
     this.#run = undefined;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { systemRandom } from "../../../src/base/system-ports.js";
-import { Partitioner, STICKY_MS_MIN } from "../../../src/client/produce/partitioner.js";
+import { Partitioner } from "../../../src/client/produce/partitioner.js";
 
 test("property: a key always has the same partition, and records without a key change theirs only after a full batch", () => {
   fc.assert(
@@ -13,9 +13,9 @@ test("property: a key always has the same partition, and records without a key c
       assert.equal(partitioner.choose(key, partitions), chosen);
       const sticky = partitioner.choose(undefined, partitions);
       assert.equal(partitioner.choose(undefined, partitions), sticky);
-      partitioner.add(999, partitions, { batchBytes: 1_000, sentMs: 0 }, false);
+      partitioner.add(999, partitions, 1_000, true);
       assert.equal(partitioner.choose(undefined, partitions), sticky);
-      partitioner.add(1, partitions, { batchBytes: 1_000, sentMs: 0 }, false);
+      partitioner.add(1, partitions, 1_000, false);
       const next = partitioner.choose(undefined, partitions);
       assert.ok(next >= 0 && next < partitions);
       assert.equal(next === sticky, partitions === 1);
@@ -23,16 +23,28 @@ test("property: a key always has the same partition, and records without a key c
   );
 });
 
-test("a partition that keeps up gets more than the bytes of one batch, but only for a short time", () => {
-  const partitioner = new Partitioner(systemRandom, () => 0);
-  for (const beginMs of [500, 2_000]) {
-    const sticky = partitioner.choose(undefined, 6);
-    const stays = [0, 1, STICKY_MS_MIN - 1, STICKY_MS_MIN].map((laterMs) => {
-      partitioner.add(600, 6, { batchBytes: 1_000, sentMs: beginMs + laterMs }, true);
-      return partitioner.sticky === sticky;
-    });
-    assert.deepEqual(stays, [true, true, true, false]);
-  }
+test("a busy partition is left between two batches, and the next batch waits about as long as the last one", () => {
+  let pending = 1;
+  const partitioner = new Partitioner(systemRandom, () => pending);
+  /** Adds a batch that is not full. Returns whether its partition is a new one, and its wait. */
+  const batchAt = (nowMs: number): [boolean, number] => {
+    const former = partitioner.choose(undefined, 6);
+    const waitMs = partitioner.beginBatch(6, nowMs);
+    const { sticky } = partitioner;
+    partitioner.add(600, 6, 1_000, true);
+    assert.equal(partitioner.sticky, sticky);
+    return [sticky !== former, waitMs];
+  };
+  assert.deepEqual([0, 3, 6, 9, 100].flatMap(batchAt), [false, 0, false, 0, true, 3, false, 0, true, 5]);
+  pending = 0;
+  assert.deepEqual(batchAt(103), [true, 0]);
+});
+
+test("a partition whose batches pile up is left although its last one has room", () => {
+  const partitioner = new Partitioner(systemRandom, () => 3);
+  const sticky = partitioner.choose(undefined, 6);
+  partitioner.add(1_000, 6, 1_000, true);
+  assert.notEqual(partitioner.sticky, sticky);
 });
 
 test("of the records without keys, a slow partition gets fewer, and equally fast ones get equally many", () => {
@@ -44,7 +56,7 @@ test("of the records without keys, a slow partition gets fewer, and equally fast
       const chosen = partitioner.choose(undefined, drainedEach.length);
       counts[chosen] = (counts[chosen] ?? 0) + 1;
       waiting[chosen] = (waiting[chosen] ?? 0) + 1;
-      partitioner.add(1, drainedEach.length, { batchBytes: 1, sentMs: at }, false);
+      partitioner.add(1, drainedEach.length, 1, false);
       if (at % 6 === 5) for (const [partition, drained] of drainedEach.entries()) waiting[partition] = Math.max(0, (waiting[partition] ?? 0) - drained);
     }
     return counts;
