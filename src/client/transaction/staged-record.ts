@@ -7,6 +7,7 @@ import type { WriteRequest } from "../produce/topic-writer.js";
 /** Values share blocks of this size, because allocating a buffer costs more than copying some kilobytes. */
 const BLOCK_BYTES = 64 * KIB;
 const SHARED_BYTES_MAX = BLOCK_BYTES / 8;
+const NO_HEADERS: readonly HeaderContent[] = [];
 
 /** The block that is being filled. Its bytes never change once they are written. */
 let block = Buffer.alloc(0);
@@ -41,7 +42,7 @@ export class StagedRecord implements OutgoingRecord {
     this.topic = topic;
     this.bytes = bytes;
     this.key = ownBytes(key);
-    this.headers = headers.length === 0 ? headers : headers.map((header) => ({ ...header, value: ownBytes(header.value) }));
+    this.headers = headers.length === 0 ? NO_HEADERS : headers.map((header) => ({ ...header, value: ownBytes(header.value) }));
     this.timestampMs = timestampMs;
     this.job = job;
     this.chosenPartition = partition;

@@ -25,3 +25,10 @@ test("the request has its own key and headers, and the partition that the progra
   record.partition = 4;
   assert.deepEqual(record.request, request(Buffer.from("first")));
 });
+
+test("an empty list of headers stays empty when the program adds to its own", () => {
+  const headers: { key: string; value: string }[] = [];
+  const record = new StagedRecord("orders", { ...PLAIN, value: "first", headers }, 0);
+  headers.push({ key: "trace", value: "second" });
+  assert.deepEqual(record.headers, []);
+});
