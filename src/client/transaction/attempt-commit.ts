@@ -2,7 +2,8 @@ import { type QuireError, type Reason, toQuireError } from "../../base/errors.js
 import type { CommitRequest, Fate } from "./commit-request.js";
 import { holdJobs, holdOffsets, type Refusal } from "./hold-progress.js";
 import type { RegisteredProducer, RegisteredProducers } from "./registered-producers.js";
-import { type WriteParts, writeRecords } from "./write-records.js";
+import type { StagedRecord } from "./staged-record.js";
+import { type WriteFailure, type WriteParts, writeRecords } from "./write-records.js";
 
 export interface AttemptParts extends WriteParts {
   readonly producers: RegisteredProducers;
@@ -54,7 +55,17 @@ async function prepare(
   }
   const { error } = failure;
   const fate: Fate = PASSING.has(error.reason) ? { kind: "again", error, isSuspect: true } : fateAfter(error);
-  return ({ records }) => (records.some(({ topic, partition }) => topic === failure.topic && partition === failure.partition) ? fate : innocent(error));
+  const causes = possibleCauses(requests, failure);
+  return (request) => (causes.has(request) ? fate : innocent(error));
+}
+
+/** Returns the requests that may have caused a failure. Requests share batches, and a compacted topic refuses a whole batch for one record without a key. */
+function possibleCauses(requests: readonly CommitRequest[], { topic, partition, error }: WriteFailure): ReadonlySet<CommitRequest> {
+  const isInPartition = (record: StagedRecord): boolean => record.topic === topic && record.partition === partition;
+  const writers = requests.filter(({ records }) => records.some(isInPartition));
+  const keyless = writers.filter(({ records }) => records.some((record) => isInPartition(record) && record.key === undefined));
+  const isRecordRefused = error.reason === "INVALID_FIELD" && error.fields.some(({ field }) => field === "batch.records");
+  return new Set(isRecordRefused && keyless.length > 0 ? keyless : writers);
 }
 
 const afterRefusal =

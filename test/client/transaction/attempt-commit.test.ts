@@ -1,0 +1,17 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { clusterWithTopic } from "../../testing/support.js";
+
+test("a record without a key for a compacted topic fails only its own transaction", async (context) => {
+  const { quire } = await clusterWithTopic(context, { brokers: 1 });
+  const prices = quire.topic<number>("prices");
+  await prices.create({ partitions: 1, settings: { cleanup: "compact" } });
+  const outcomes = await Promise.allSettled(["tea", undefined, "coffee"].map((key, at) => quire.transaction((tx) => tx.send(prices, at, { key }))));
+  assert.deepEqual(
+    outcomes.map((outcome) => (outcome.status === "rejected" ? outcome.reason.reason : "committed")),
+    ["committed", "INVALID_FIELD", "committed"],
+  );
+  const values: number[] = [];
+  for await (const { value } of prices.read({ to: "latest" })) values.push(value);
+  assert.deepEqual(values, [0, 2]);
+});
