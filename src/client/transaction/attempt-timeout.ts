@@ -2,6 +2,8 @@ import { MIB } from "../../base/limits.js";
 
 const TIMEOUT_MS_MIN = 1_000;
 const TIMEOUT_MS_MAX = 8_000;
+/** The highest power of two seconds that a coordinator accepts. */
+const THROTTLED_MS_MAX = 512_000;
 /** A larger attempt gets more time in proportion. */
 const USUAL_BYTES = 8 * MIB;
 
@@ -11,13 +13,23 @@ const USUAL_BYTES = 8 * MIB;
  */
 export class AttemptTimeout {
   #recentMs = 0;
+  /** The time that attempts need because of a quota. */
+  #throttledMs = 0;
 
-  forBytes(bytes: number): number {
-    const wantedMs = Math.min(TIMEOUT_MS_MAX, Math.max(TIMEOUT_MS_MIN, 4 * this.#recentMs)) * Math.max(1, bytes / USUAL_BYTES);
+  /** @param remainingMs the time until the last deadline of the attempt's requests */
+  forBytes(bytes: number, remainingMs = Number.POSITIVE_INFINITY): number {
+    const usualMs = Math.min(TIMEOUT_MS_MAX, Math.max(TIMEOUT_MS_MIN, 4 * this.#recentMs)) * Math.max(1, bytes / USUAL_BYTES);
+    const wantedMs = Math.max(usualMs, Math.min(this.#throttledMs, remainingMs));
     return TIMEOUT_MS_MIN * 2 ** Math.ceil(Math.log2(wantedMs / TIMEOUT_MS_MIN));
   }
 
   ended(durationMs: number): void {
     this.#recentMs = Math.min(TIMEOUT_MS_MAX / 4, Math.max(durationMs, this.#recentMs * 0.9));
+    this.#throttledMs = Math.min(this.#throttledMs, Math.max(4 * durationMs, this.#throttledMs * 0.9));
+  }
+
+  /** Notes that a quota has made an attempt fail. Without more time, each repetition would use up the quota and fail in the same way. */
+  throttled(durationMs: number): void {
+    this.#throttledMs = Math.min(THROTTLED_MS_MAX, Math.max(this.#throttledMs, 4 * durationMs));
   }
 }

@@ -183,10 +183,13 @@ export class Committer {
     const beginMs = clock.monotonicMs();
     this.#running[kind] += 1;
     const requests = taken.map(({ request }) => request);
-    const fateOf = await attemptCommit(this.#attemptParts, requests, this.#timeout.forBytes(bytes));
+    const remainingMs = requests.reduce((longest, { deadlineMs }) => Math.max(longest, deadlineMs - beginMs), 0);
+    const fateOf = await attemptCommit(this.#attemptParts, requests, this.#timeout.forBytes(bytes, remainingMs));
     this.#running[kind] -= 1;
-    this.#timeout.ended(clock.monotonicMs() - beginMs);
+    const durationMs = clock.monotonicMs() - beginMs;
+    this.#timeout.ended(durationMs);
     const again = taken.filter((waiting) => this.#meet(waiting, fateOf(waiting.request)));
+    if (again.some(({ lastError }) => isCausedByQuota(lastError))) this.#timeout.throttled(durationMs);
     this.#waiting = again.concat(this.#waiting);
     if (this.#waiting.length > 0) this.#schedule();
   }
@@ -216,6 +219,10 @@ export class Committer {
     request.done(error);
     if (this.#unsettled === 0) for (const resolve of this.#whenIdle.splice(0)) resolve();
   }
+}
+
+function isCausedByQuota(error: unknown): boolean {
+  return error instanceof QuireError && ((error.reason === "THROTTLED" && "quota" in error.details) || isCausedByQuota(error.cause));
 }
 
 /** A transaction has one offset for each group and partition. Two consumers of this client may both have one, if the former owner does not know its loss yet. */

@@ -13,3 +13,13 @@ test("the timeout grows with slow and large attempts, and returns to one second"
   for (let attempt = 0; attempt < 20; attempt++) timeout.ended(5);
   assert.equal(timeout.forBytes(0), 1_000);
 });
+
+test("a quota extends the timeout as far as deadlines and coordinators allow, until attempts are fast again", () => {
+  const timeout = new AttemptTimeout();
+  timeout.throttled(8_000);
+  assert.deepEqual([timeout.forBytes(0), timeout.forBytes(0, 15_000)], [32_000, 16_000]);
+  timeout.throttled(512_000);
+  assert.equal(timeout.forBytes(0), 512_000);
+  for (let attempt = 0; attempt < 60; attempt++) timeout.ended(5);
+  assert.equal(timeout.forBytes(0), 1_000);
+});
