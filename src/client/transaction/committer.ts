@@ -184,12 +184,15 @@ export class Committer {
     this.#running[kind] += 1;
     const requests = taken.map(({ request }) => request);
     const remainingMs = requests.reduce((longest, { deadlineMs }) => Math.max(longest, deadlineMs - beginMs), 0);
-    const fateOf = await attemptCommit(this.#attemptParts, requests, this.#timeout.forBytes(bytes, remainingMs));
+    const timeoutMs = this.#timeout.forBytes(bytes, remainingMs);
+    const fateOf = await attemptCommit(this.#attemptParts, requests, timeoutMs);
     this.#running[kind] -= 1;
     const durationMs = clock.monotonicMs() - beginMs;
     this.#timeout.ended(durationMs);
     const again = taken.filter((waiting) => this.#meet(waiting, fateOf(waiting.request)));
     if (again.some(({ lastError }) => isCausedByQuota(lastError))) this.#timeout.throttled(durationMs);
+    else if (durationMs >= timeoutMs && again.some(({ lastError }) => lastError?.status !== "RESOURCE_EXHAUSTED"))
+      this.#timeout.unanswered({ timeoutMs, bytes });
     this.#waiting = again.concat(this.#waiting);
     if (this.#waiting.length > 0) this.#schedule();
   }

@@ -23,3 +23,12 @@ test("a quota extends the timeout as far as deadlines and coordinators allow, un
   for (let attempt = 0; attempt < 60; attempt++) timeout.ended(5);
   assert.equal(timeout.forBytes(0), 1_000);
 });
+
+test("an unanswered attempt extends the timeout only if its size can be the cause", () => {
+  const timeout = new AttemptTimeout();
+  timeout.unanswered({ timeoutMs: 8_000, bytes: 10_000 });
+  timeout.unanswered({ timeoutMs: 1_000, bytes: 3_000_000 });
+  assert.equal(timeout.forBytes(0), 1_000);
+  timeout.unanswered({ timeoutMs: 8_000, bytes: 3_000_000 });
+  assert.equal(timeout.forBytes(0), 32_000);
+});
