@@ -104,7 +104,9 @@ export class Groups {
     checkNames("reset", options, RESET_NAMES);
     const { topics, to, validateOnly = false, kafka = false, ...limits } = options;
     const named = nameFields(group, kafka);
-    const list = Array.isArray(topics) ? topics.map((topic: string) => [topic, []] as const) : Object.entries(topics as Record<string, readonly number[]>);
+    const list = Array.isArray(topics)
+      ? topics.map((topic: string) => [topic, []] as const)
+      : Object.entries((topics ?? {}) as Record<string, readonly number[]>);
     if (list.length === 0) refuse("topics", "topics is empty; name at least one topic");
     const request = {
       ...named,
