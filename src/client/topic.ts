@@ -107,6 +107,11 @@ export class Topic<Value, Input = Value> {
     return await this.withoutValues().send(undefined, withTombstoneKey(key, options));
   }
 
+  /** @internal */
+  get clusterId(): string {
+    return this.#parts.metadata.cache.clusterId;
+  }
+
   /** Returns this topic with a serializer that writes no value. @internal */
   withoutValues(): Topic<undefined> {
     return new Topic({ ...this.#parts, serializer: { serialize: () => undefined, deserialize: () => undefined } });

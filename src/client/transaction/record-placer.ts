@@ -1,3 +1,4 @@
+import { QuireError } from "../../base/errors.js";
 import { partitionOfKey } from "../../base/murmur2.js";
 import type { Random } from "../../base/ports.js";
 import { partitionNotFound } from "../../base/refusals.js";
@@ -22,7 +23,7 @@ export class RecordPlacer {
    * Sets the partition of each record. Returns `ready` if all partitions of the request have leaders. A request that began without them would hold up the
    * readers of its other partitions. Returns a record whose topic or partition must be looked up first.
    *
-   * @throws QuireError RECORD_TOO_LARGE, PARTITION_NOT_FOUND
+   * @throws QuireError RECORD_TOO_LARGE, PARTITION_NOT_FOUND, INVALID_TRANSACTION
    */
   place({ records, offset, job }: CommitRequest): "ready" | "leaderless" | StagedRecord {
     const { cache } = this.#metadata;
@@ -31,6 +32,7 @@ export class RecordPlacer {
     let previous: StagedRecord | undefined;
     for (const record of records) {
       const { topic, key, bytes, chosenPartition: partition } = record;
+      if (record.clusterId && record.clusterId !== cache.clusterId) throw otherCluster(record, cache.clusterId);
       const route = cache.topic(topic);
       if (route === undefined) return record;
       const partitions = route.partitions.length;
@@ -53,3 +55,9 @@ export class RecordPlacer {
     return partition;
   }
 }
+
+const otherCluster = ({ topic, clusterId }: StagedRecord, ownId: string): QuireError =>
+  new QuireError(
+    "INVALID_TRANSACTION",
+    `topic ${topic} is from a client of cluster ${clusterId}, but the transaction runs in cluster ${ownId}; use topic.send for other clusters`,
+  );

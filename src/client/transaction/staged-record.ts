@@ -23,6 +23,8 @@ const ownBytes = <Given>(content: Given): Given | Buffer => (content instanceof 
  */
 export class StagedRecord implements OutgoingRecord {
   readonly topic: string;
+  /** The cluster of the `Topic` object that the program has passed, if any. */
+  readonly clusterId: string | undefined;
   readonly bytes: number;
   readonly key: Uint8Array | undefined;
   readonly headers: readonly HeaderContent[];
@@ -38,8 +40,9 @@ export class StagedRecord implements OutgoingRecord {
   readonly #start: number = 0;
   readonly #end: number = 0;
 
-  constructor(topic: string, { key, value, headers, timestampMs, partition, job }: WriteRequest, bytes: number) {
+  constructor(topic: string, { key, value, headers, timestampMs, partition, job }: WriteRequest, bytes: number, clusterId?: string) {
     this.topic = topic;
+    this.clusterId = clusterId;
     this.bytes = bytes;
     this.key = ownBytes(key);
     this.headers = headers.length === 0 ? NO_HEADERS : headers.map((header) => ({ ...header, value: ownBytes(header.value) }));

@@ -15,3 +15,17 @@ test("a record without a key for a compacted topic fails only its own transactio
   for await (const { value } of prices.read({ to: "latest" })) values.push(value);
   assert.deepEqual(values, [0, 2]);
 });
+
+test("a transaction accepts the topic of another client, but not that of another cluster", async (context) => {
+  const { cluster, topic } = await clusterWithTopic(context, { brokers: 1 });
+  const other = await clusterWithTopic(context, { brokers: 1, seed: 2 });
+  const quire = await cluster.connect();
+  await assert.rejects(
+    quire.transaction((tx) => tx.send(other.topic, 1)),
+    { reason: "INVALID_TRANSACTION" },
+  );
+  await quire.transaction((tx) => tx.send(topic, 2));
+  const values: number[] = [];
+  for await (const { value } of topic.read({ to: "latest" })) values.push(value);
+  assert.deepEqual(values, [2]);
+});
