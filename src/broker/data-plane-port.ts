@@ -171,7 +171,7 @@ export interface DataPlane extends GroupOffsets, Copies {
   /** @throws QuireError if this broker cannot read the partition at `start` */
   reader(at: ReadTarget, start: Offset): PartitionReader;
   /** Returns the offset of a position. For `latest` and for timestamps, the answer is linearizable: R replicas first confirm that this broker still leads. */
-  listOffset(at: TopicPartition, position: Position): Promise<{ offset: Offset; timestampMs: number | undefined; term: Term }>;
+  listOffset(at: ReadTarget, position: Position): Promise<{ offset: Offset; timestampMs: number | undefined; term: Term }>;
   /** Moves the log start offset forward to `before`, unless it is already at or after `before`. Jobs of queue groups before it are discarded. Resolves with the resulting log start offset. */
   trim(at: TopicPartition, before: Offset): Promise<Offset>;
 }

@@ -165,7 +165,7 @@ export class LocalDataPlane implements DataPlane {
     return new LocalReader(this.#fetch, at, start);
   }
 
-  listOffset(at: TopicPartition, position: Position): Promise<ListedOffset> {
+  listOffset(at: ReadTarget, position: Position): Promise<ListedOffset> {
     return withConfirmedRange(this.#confirm, at, () => listOffset(this.#confirm, at, position));
   }
 

@@ -9,7 +9,7 @@ import { ChunkDirectory } from "./compaction/chunk-directory.js";
 import { type Fragment, fragmentOfFrame } from "./compaction/fragments.js";
 import { findFragment } from "./compaction/read-chunk.js";
 import { type ConfirmOptions, confirm } from "./confirm-read.js";
-import type { OffsetRange, Position } from "./data-plane-port.js";
+import type { OffsetRange, Position, ReadTarget } from "./data-plane-port.js";
 import { findState } from "./partition-state.js";
 import { compactedOffset, earliestOffset, offsetRange, readableOffset } from "./readable-range.js";
 
@@ -24,7 +24,7 @@ export interface ListedOffset {
  * Returns the offset of a position. For `latest` and for timestamps, the answer is linearizable: it takes into account all records that were committed
  * before the call.
  */
-export async function listOffset(options: ConfirmOptions, at: TopicPartition, position: Position): Promise<ListedOffset> {
+export async function listOffset(options: ConfirmOptions, at: ReadTarget, position: Position): Promise<ListedOffset> {
   const { replica } = options.partitions.serving(at);
   switch (position.kind) {
     case "earliest":
@@ -37,7 +37,7 @@ export async function listOffset(options: ConfirmOptions, at: TopicPartition, po
       return { offset: checkExists(at, replica, position.offset), timestampMs: undefined, term: replica.term };
     case "timestamp":
       await confirm(options, at, replica);
-      return { ...(await atTimestamp(replica, position.timestampMs)), term: replica.term };
+      return { ...(await atTimestamp(at, replica, position.timestampMs)), term: replica.term };
     default:
       return unreachable(position);
   }
@@ -58,8 +58,8 @@ function checkExists(at: TopicPartition, replica: Replica, requested: Offset): O
   });
 }
 
-async function atTimestamp(replica: Replica, timestampMs: number): Promise<Omit<ListedOffset, "term">> {
-  const end = readableOffset(replica);
+async function atTimestamp({ uncommitted }: ReadTarget, replica: Replica, timestampMs: number): Promise<Omit<ListedOffset, "term">> {
+  const end = uncommitted === true ? replica.highWatermark : readableOffset(replica);
   const start = earliestOffset(replica);
   const found = start < end ? await findBatch(replica, timestampMs, start) : undefined;
   // The answer must not reveal records that consumers cannot read yet.

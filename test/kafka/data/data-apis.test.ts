@@ -159,3 +159,14 @@ test("a consumer of committed records waits for an open transaction, and a marke
   assert.ok(records);
   assert.deepEqual([readInt64BE(records, At.baseOffset), records.readInt16BE(At.attributes) & KafkaAttribute.control], [1, KafkaAttribute.control]);
 });
+
+test("a search by time looks beyond an open transaction only for a consumer of uncommitted records", async (context) => {
+  const connection = await newTopic("open");
+  const producer = new Kafka({ brokers: cluster.addresses, logLevel: logLevel.NOTHING }).producer({ transactionalId: "opener" });
+  context.after(() => producer.disconnect());
+  await producer.connect();
+  await (await producer.transaction()).send({ topic: "open", messages: [{ value: "a", timestamp: "100" }] });
+  await produce(connection, "open", batchAt(200));
+  const at = async (timestamp: number, isolationLevel: number) => (await offsetAt(connection, "open", timestamp, isolationLevel)).offset;
+  assert.deepEqual([await at(50, 0), await at(150, 0), await at(-3, 0), await at(150, 1)], [0, 1, 1, -1]);
+});
