@@ -1,5 +1,5 @@
 import { assert, InvariantError } from "../base/assert.js";
-import { type QuireError, toQuireError } from "../base/errors.js";
+import { QuireError, toQuireError } from "../base/errors.js";
 import type { Frame } from "../base/frame.js";
 import { frameBytes } from "../base/frame-codec.js";
 import type { Replica } from "../replica/replica-ports.js";
@@ -88,6 +88,7 @@ export class LocalMultiFetcher implements MultiFetcher {
     const bytesMax = Math.max(0, Math.min(bytesLeft, target.bytesMax - part.bytes));
     try {
       const frames = await withConfirmedRange(this.#options, target, async () => {
+        checkCommitted(target, this.#options.partitions.serving(target).replica);
         part.replica = cursor.check();
         return bytesMax === 0 && !isFirst ? [] : await cursor.read(bytesMax, isFirst, () => !signal.aborted);
       });
@@ -121,6 +122,12 @@ export class LocalMultiFetcher implements MultiFetcher {
       signal.addEventListener("abort", end, { once: true });
     });
   }
+}
+
+/** A producer with acks=1 learns offsets before they are committed. After OFFSET_OUT_OF_RANGE, a consumer that seeks there would reset its position. */
+function checkCommitted({ topic, partition, offset }: FetchTarget, { highWatermark, log }: Replica): void {
+  if (offset <= highWatermark || offset > log.endOffset) return;
+  throw new QuireError("NOT_READY", `the records of ${topic}/${partition} before offset ${offset} are not committed yet; try again in a moment`);
 }
 
 /** Whether a partition ends the wait: it has failed, it can add nothing more, or it has passed only offsets without records. */

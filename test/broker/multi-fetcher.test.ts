@@ -97,3 +97,19 @@ test("a partition that a fetch names twice is read twice", async () => {
     assert.deepEqual(outcomes.map(summary), [[0], [0]]);
   }
 });
+
+test("an offset that only the leader has so far is not out of range", async () => {
+  const { replica, fetch } = twoPartitions();
+  replica.add(["a", "b"]);
+  replica.unapplied = 1;
+  for (const [from, outcome] of [
+    [0, []],
+    [1, "NOT_READY"],
+    [2, "NOT_READY"],
+    [3, "OFFSET_OUT_OF_RANGE"],
+  ] as const) {
+    assert.deepEqual(await fetch([from, 0]), [outcome, []]);
+  }
+  replica.unapplied = 0;
+  assert.deepEqual(await fetch([1, 0]), [[0], []]);
+});
