@@ -48,10 +48,13 @@ const add = (asked: Asked | null, topic: string, partition: number): unknown => 
 
 function fetchGroup(edge: GroupEdge, query: Query, requireStable: boolean, call: KafkaCall): Promise<OffsetFetchResponseGroup> {
   const { groupId, memberId, memberEpoch, asked } = query;
-  const refuse = (errorCode: number): OffsetFetchResponseGroup =>
-    call.version >= FROM.groupError
+  const refuse = (code: number): OffsetFetchResponseGroup => {
+    // Older Java consumers do not expect COORDINATOR_NOT_AVAILABLE here, and throw it to their program.
+    const errorCode = code === ErrorCode.COORDINATOR_NOT_AVAILABLE ? ErrorCode.NOT_COORDINATOR : code;
+    return call.version >= FROM.groupError
       ? { groupId, errorCode }
       : { groupId, topics: topicsOf(asked ?? new Map(), (_, partition) => noOffset(partition, errorCode)) };
+  };
   return edge.withGroup(call, { operation: "describe", groupId }, refuse, async (coordinator) => {
     const denied = new Set<string>();
     for (const topic of asked?.keys() ?? []) if (!(await call.may("describe", "topic", topic))) denied.add(topic);

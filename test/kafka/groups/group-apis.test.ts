@@ -156,6 +156,8 @@ test("a broker that does not lead, or cannot confirm that it leads, reports no o
   await commit(["orders"]);
   for (const replica of replicas.values()) replica.readIndexFails = new QuireError("NOT_LEADER", "another broker leads");
   assert.equal(await fetch(["orders"]), "NOT_COORDINATOR");
+  for (const replica of replicas.values()) replica.readIndexFails = new QuireError("QUORUM_UNAVAILABLE", "too few replicas have answered");
+  assert.equal(await fetch(["orders"]), "NOT_COORDINATOR");
   for (const replica of replicas.values()) replica.stepDown(null);
   assert.deepEqual([await fetch(["orders"], { version: 1 }), await commit(["orders"])], [["orders -1 NOT_COORDINATOR"], ["NOT_COORDINATOR"]]);
 });
