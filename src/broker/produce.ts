@@ -86,8 +86,7 @@ export function produce(options: ProduceOptions, request: ProduceRequest, answer
     admitted = admit(options, request, transaction);
   } catch (thrown) {
     if (thrown instanceof InvariantError) throw thrown;
-    noteRefusal(options, request);
-    answer(toQuireError(thrown));
+    answer(noteRefusal(options, request, thrown));
     return undefined;
   }
   const { replica, admission, intake } = admitted;
@@ -131,12 +130,18 @@ function refuse(options: ProduceOptions, request: ProduceRequest, { replica, why
 
 /** @throws QuireError THROTTLED */
 function takeMemory(options: ProduceOptions, request: ProduceRequest): void {
-  if (options.inflight.bytes >= options.inflight.max) noteRefusal(options, request);
-  options.inflight.take(request.batch.body.length);
+  try {
+    options.inflight.take(request.batch.body.length);
+  } catch (thrown) {
+    noteRefusal(options, request, thrown);
+    throw thrown;
+  }
 }
 
-function noteRefusal({ refusedBatches }: ProduceOptions, request: ProduceRequest): void {
-  if (request.batch.kafka !== undefined && request.batch.producerId !== 0) refusedBatches.add(request);
+export function noteRefusal({ refusedBatches }: ProduceOptions, request: ProduceRequest, thrown: unknown): QuireError {
+  const error = toQuireError(thrown);
+  refusedBatches.add(request, error);
+  return error;
 }
 
 const withParticipant =
@@ -210,7 +215,7 @@ function admissionOf(
   { sequences, batch, firstEpoch }: { sequences: SequenceCheck; batch: RecordBatchHeader; firstEpoch: number },
 ): Admission | Refused {
   try {
-    return request.batch.kafka === undefined ? sequences.admit(batch) : sequences.admitKafka(batch, firstEpoch, () => refusedBatches.precedes(request));
+    return request.batch.kafka === undefined ? sequences.admit(batch) : sequences.admitKafka(batch, firstEpoch, () => refusedBatches.before(request));
   } catch (thrown) {
     if (thrown instanceof QuireError && thrown.retry === "never") return { kind: "refused", why: thrown };
     throw thrown;
@@ -277,7 +282,9 @@ class PendingProduce implements Expiring {
     const admittedMs = clock.monotonicMs();
     const settle = (outcome: Committed | Error): void => {
       if (begun !== undefined) sequences?.settle(begun, outcome);
-      if (!(outcome instanceof Error)) {
+      if (outcome instanceof Error) noteRefusal(this.#options, this.#request, outcome);
+      else {
+        this.#options.refusedBatches.committed(this.#request);
         const tookMs = clock.monotonicMs() - admittedMs;
         const bytes = this.#request.batch.body.length;
         pace.committed(bytes, tookMs);

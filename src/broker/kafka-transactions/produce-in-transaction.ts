@@ -1,7 +1,7 @@
 import { InvariantError } from "../../base/assert.js";
-import { QuireError, toQuireError } from "../../base/errors.js";
+import { QuireError } from "../../base/errors.js";
 import type { ProduceRequest, ProduceResult } from "../data-plane-port.js";
-import { type ProduceOptions, produce } from "../produce.js";
+import { noteRefusal, type ProduceOptions, produce } from "../produce.js";
 import type { Participant } from "../transactions/participant/participant.js";
 
 /** Like `produce`, for a batch of a Kafka producer's transaction. The batch does not name its transaction, so it may have to wait for the coordinator. */
@@ -14,8 +14,7 @@ export function produceInTransaction(
   const { producerId, producerEpoch, body } = request.batch;
   const refuse = (thrown: unknown): void => {
     if (thrown instanceof InvariantError) throw thrown;
-    options.refusedBatches.add(request);
-    done(toQuireError(thrown));
+    done(noteRefusal(options, request, thrown));
   };
   let participant: Participant;
   try {

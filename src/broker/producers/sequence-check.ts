@@ -6,7 +6,7 @@ import type { RecordBatchHeader } from "../../base/record-batch.js";
 import { type Committed, EntryKind } from "../../replica/replica-ports.js";
 import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition-module.js";
 import { AbortedOffsets } from "../transactions/participant/aborted-offsets.js";
-import { kafkaSequenceAfter } from "./kafka-sequences.js";
+import { isAtOrBefore, kafkaSequenceAfter } from "./kafka-sequences.js";
 import { type ProducerState, ProducerTable, sequenceAfter, type WrittenBatch } from "./producer-table.js";
 
 type Outcome = Committed | Error;
@@ -91,9 +91,10 @@ export class SequenceCheck implements ModuleLeadership {
    * Like `admit`, by Kafka's rules.
    *
    * @param firstEpoch the epoch in which the producer's sequences have begun: that of the batch, or that of an earlier transaction of the same instance
-   * @param followsRefused whether an earlier batch was refused; asked only if the producer is unknown
+   * @param refusedBefore returns the earlier batches that were refused, if any. While the producer retries them, the gap is not reported as
+   * OUT_OF_ORDER_SEQUENCE, after which librdkafka aborts its transaction or begins a new epoch.
    */
-  admitKafka(batch: RecordBatchHeader, firstEpoch: number, followsRefused: () => boolean): Admission {
+  admitKafka(batch: RecordBatchHeader, firstEpoch: number, refusedBefore: () => { readonly areRetried: boolean } | undefined): Admission {
     const { producerId, producerEpoch, baseSequence } = batch;
     const known = this.#table.get(producerId);
     const pending = this.#pending.get(producerId)?.at(-1);
@@ -101,11 +102,14 @@ export class SequenceCheck implements ModuleLeadership {
     const newest = Math.max(this.#services.producerEpoch(producerId) ?? 0, current ?? 0);
     if (producerEpoch < newest) throw this.#fenced(batch, newest);
     if (current === undefined) {
-      if (followsRefused()) throw this.#refusal("OUT_OF_ORDER_SEQUENCE", batch, "an earlier batch was refused; send that one first", {});
+      const refused = refusedBefore();
+      if (refused?.areRetried) throw this.#notYet(batch);
+      if (refused !== undefined) throw this.#refusal("OUT_OF_ORDER_SEQUENCE", batch, "an earlier batch was refused; send that one first", {});
       return { kind: "next" };
     }
     const last = current < firstEpoch ? undefined : (pending ?? known?.batches.at(-1));
     const next = last === undefined ? 0 : kafkaSequenceAfter(last);
+    if (!isAtOrBefore(baseSequence, next) && refusedBefore()?.areRetried) throw this.#notYet(batch);
     if (baseSequence !== next) return this.#repeatedInKafka(batch, firstEpoch, next);
     if (pending?.mayBeFollowed === false) throw this.#notYet(batch);
     return { kind: "next" };

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { QuireError } from "../../../src/base/errors.js";
 import { MIB } from "../../../src/base/limits.js";
 import { transactionModules } from "../../../src/broker/transactions/transaction-modules.js";
 import { refusal } from "../../support/refusals.js";
@@ -137,7 +138,36 @@ test("the second batch of an unknown producer does not overtake a first one that
   broker.replica(AT).serving = false;
   await refusal("NOT_READY", () => write(0));
   broker.replica(AT).serving = true;
-  await refusal("OUT_OF_ORDER_SEQUENCE", () => write(1));
+  await refusal("NOT_READY", () => write(1));
   await Promise.all([write(0), write(1)]);
+  assert.deepEqual(broker.texts(AT), ["0", "1"]);
+});
+
+test("the batch after one that a transfer of the leadership has refused is neither written nor out of order", async (context) => {
+  const broker = new ShakenBroker();
+  const write = (sequence: number, text = `${sequence}`) =>
+    broker.until(broker.write({ transactionalId: "", producerId: 7, producerEpoch: 0 }, AT, sequence, text));
+  // The partition does not know the producer in the first round.
+  for (const first of [0, 2]) {
+    const refuse = (_: unknown, done: (error: Error) => void) => done(new QuireError("LEADER_UNKNOWN", "the leadership is being transferred"));
+    context.mock.method(broker.replica(AT), "propose", refuse, { times: 1 });
+    await refusal("LEADER_UNKNOWN", () => write(first));
+    await refusal("NOT_READY", () => write(first + 1));
+    await Promise.all([write(first), write(first + 1)]);
+  }
+  await refusal("BATCH_TOO_LARGE", () => write(4, "x".repeat(2 * MIB)));
+  await refusal("OUT_OF_ORDER_SEQUENCE", () => write(5));
+  assert.deepEqual(broker.texts(AT), ["0", "1", "2", "3"]);
+});
+
+test("a refused batch that was written later does not stop a producer that the partition has forgotten", async () => {
+  const broker = new ShakenBroker();
+  const write = (sequence: number) => broker.until(broker.write({ transactionalId: "", producerId: 7, producerEpoch: 0 }, AT, sequence, `${sequence}`));
+  broker.replica(AT).serving = false;
+  await refusal("NOT_READY", () => write(0));
+  broker.replica(AT).serving = true;
+  await write(0);
+  broker.replica(AT).producers.clear();
+  await write(1);
   assert.deepEqual(broker.texts(AT), ["0", "1"]);
 });
