@@ -29,7 +29,8 @@ export async function writeCopy(edge: Edge, request: WriteCopyRequest, context: 
     groupName(group, `queue_positions[${i}].group`);
     offsetField(offset, `queue_positions[${i}].offset`);
   }
-  return await routing.writeCopy(edge, { ...parseTarget(request), ...parseOffsets(request), origins, queuePositions }, context);
+  const expireBefore = offsetField(request.expireBefore, "expire_before");
+  return await routing.writeCopy(edge, { ...parseTarget(request), ...parseOffsets(request), origins, queuePositions, expireBefore }, context);
 }
 
 function parseTarget({ topic, topicId, partition }: CopyTarget): CopyTarget {

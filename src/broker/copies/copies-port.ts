@@ -31,6 +31,7 @@ export interface CopyWrite extends CopyTarget {
   readonly endOffset: number;
   readonly logStartOffset: number;
   readonly queuePositions: readonly QueuePosition[];
+  readonly expireBefore: number;
 }
 
 export interface CopyWriteResult {

@@ -1,13 +1,15 @@
 import { EntryKind } from "../../base/entry-kind.js";
 import { QuireError } from "../../base/errors.js";
 import { FRAME_HEADER_BYTES_MAX } from "../../base/frame-codec.js";
+import { logIndex, offset, term } from "../../base/ids.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { Proposal, Replica } from "../../replica/replica-ports.js";
 import { confirm } from "../confirm-read.js";
 import { findState } from "../partition-state.js";
 import { checkRoom, type ProduceOptions } from "../produce.js";
 import type { LocalQueues } from "../queues/local-queues.js";
-import { earliestOffset } from "../readable-range.js";
+import { earliestOffset, readableOffset } from "../readable-range.js";
+import { trim } from "../trim.js";
 import { copiedPartition } from "./copied-partition.js";
 import type { CopyWrite, CopyWriteResult } from "./copies-port.js";
 import { copyEntries } from "./copy-entries.js";
@@ -17,7 +19,7 @@ import { queuePositionEntries } from "./queue-positions.js";
 
 export interface WriteCopyOptions extends ProduceOptions {
   readonly view: ClusterView;
-  readonly queues: ProduceOptions["queues"] & Pick<LocalQueues, "view">;
+  readonly queues: ProduceOptions["queues"] & Pick<LocalQueues, "view" | "beforeRetention">;
 }
 
 /**
@@ -42,9 +44,19 @@ export async function writeCopy(options: WriteCopyOptions, request: CopyWrite, t
   const entries = [...copies, ...queuePositionEntries(replica, options.queues.view.groupsOf(request.topic), request.queuePositions)];
   if (entries.length > 0) await append(options, request, { replica, entries, timeoutMs });
   else await confirm(options, request, replica);
+  if (request.expireBefore > earliestOffset(replica)) await expire(options, request, timeoutMs);
   if (copies.length > 0) return { endOffset: request.endOffset, logStartOffset: earliestOffset(replica) };
   checkOrigin(request, replica);
   return { endOffset: replica.highWatermark, logStartOffset: earliestOffset(replica) };
+}
+
+/** Treats the records before `expireBefore` like an expired segment. Its size is 0, so that the needed records are carried however many they are. */
+async function expire(options: WriteCopyOptions, request: CopyWrite, timeoutMs: number): Promise<void> {
+  const { partitions, deadlines, queues } = options;
+  const replica = copiedPartition(options, request);
+  const endOffset = offset(Math.min(request.expireBefore, readableOffset(replica)));
+  const before = await queues.beforeRetention(replica, [{ last: { index: logIndex(0), term: term(0) }, endOffset, bytes: 0, endedMs: 0 }]);
+  await trim({ partitions, deadlines, timeoutMs }, request, before);
 }
 
 /** @throws QuireError NOT_A_COPY */

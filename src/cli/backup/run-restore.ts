@@ -18,6 +18,7 @@ export interface RestoreOptions {
 
 const PARTITIONS_AT_ONCE = 4;
 const CALLS_AT_ONCE = 16;
+const NO_JOBS = { finished: [], deadLetters: [] };
 
 /** @returns the users who need a new password or token @throws QuireError NOT_A_COPY if something else writes to a topic meanwhile; the reason of the signal */
 export async function runRestore(quire: Quire, destination: Destination, plan: RestorePlan, { signal, onProgress }: RestoreOptions): Promise<string[]> {
@@ -88,8 +89,10 @@ class TopicRestore {
     const hasRecords = this.#writers.some((writer) => writer === undefined || writer.endOffset > 0);
     for (const queue of hasRecords ? [] : await this.#queuesToSetUp()) {
       const id = await this.#calls.configureQueue(this.#pausedQueue(queue));
-      await forEachLimited(queue.jobs.entries(), CALLS_AT_ONCE, async ([partition, pages]) => {
-        for (const page of pages) await this.#calls.restoreJobs({ id, topic: name }, partition, page);
+      await forEachLimited(source.partitions.keys(), CALLS_AT_ONCE, async (partition) => {
+        const pages = queue.jobs[partition] ?? [];
+        // Even an empty page waits until the group has begun in the partition. Only then does it keep the records that `fill` lets expire.
+        for (const page of pages.length > 0 ? pages : [NO_JOBS]) await this.#calls.restoreJobs({ id, topic: name }, partition, page);
       });
     }
   }
@@ -99,8 +102,11 @@ class TopicRestore {
     const [partition, writer] = [source.partitions[at], this.#writers[at]];
     if (partition === undefined || writer === undefined) return;
     await restorePartition(run, chainName(source.topicId, at), partition, writer);
+    const { carried, startOffset } = partition;
     // The first batch may have records that were trimmed. A trim would also discard the jobs among carried records.
-    if (partition.carried.length === 0 && writer.logStartOffset < partition.startOffset) await this.#quire.topic(name).trim(at, partition.startOffset);
+    if (carried.length === 0 && writer.logStartOffset < startOffset) return void (await this.#quire.topic(name).trim(at, startOffset));
+    // Readers must not get carried records, which could bring back a deleted key. One call for each chunk keeps the calls short.
+    for (const end of [...carried.map(({ to }) => Math.min(to, startOffset)), startOffset]) await writer.expire(end, { signal: run.signal });
   }
 
   /** Leaves the offsets alone that a group has already, so that a repeated restore moves no group back. */

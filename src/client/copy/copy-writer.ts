@@ -85,6 +85,11 @@ export class CopyWriter {
     await this.#send({ queuePositions }, limits);
   }
 
+  /** Removes the records before an offset for readers, like retention. Queue groups keep the records that they need. */
+  async expire(expireBefore: number, limits: CallLimits = {}): Promise<void> {
+    if (expireBefore > this.#logStartOffset) await this.#send({ expireBefore }, limits);
+  }
+
   #nextRequest({ batches: all, nextOffset, logStartOffset = 0 }: CopiedRange): Init<WriteCopyRequest> {
     const expectedEndOffset = this.#endOffset;
     const missing = all.filter((batch) => batchEnd(batch) > expectedEndOffset);

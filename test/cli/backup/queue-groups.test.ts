@@ -93,3 +93,16 @@ test("a repeated restore ends its own pause, but not that of a group that has wo
   await restore();
   assert.equal((await queue.describe()).paused, true);
 });
+
+test("a record that only a queue group has kept is restored as a job, and does not bring back its deleted key", async (context) => {
+  const { clock, topic, work, backUp, restore } = await setUp(context, { cleanup: "compact-delete", retentionMs: 60_000, segmentAgeMs: 60_000 });
+  await topic.send(1, { key: "k", delayMs: 600_000 });
+  await topic.sendTombstone("k");
+  await work(topic);
+  await clock.advance("20 minutes");
+  await backUp();
+  const restored = await restore();
+  for await (const { offset } of restored.read({ from: "earliest", to: "latest" })) assert.fail(`a reader gets offset ${offset}`);
+  await work(restored);
+  assert.equal((await restored.queue("run").describe()).totals.done, 1);
+});
