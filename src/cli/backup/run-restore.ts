@@ -7,6 +7,7 @@ import type { Destination } from "./destination.js";
 import { forEachLimited } from "./for-each-limited.js";
 import { restoreKafkaOffsets } from "./kafka-offsets.js";
 import { chainName, type QueueBackup, sumOf } from "./manifest.js";
+import { restorableJobs } from "./restorable-jobs.js";
 import { restoreAccess } from "./restore-access.js";
 import { type RestoreRun, restorePartition } from "./restore-partition.js";
 import { consumerGroupsOf, type PlannedTopic, type RestorePlan } from "./restore-plan.js";
@@ -31,6 +32,7 @@ export async function runRestore(quire: Quire, destination: Destination, plan: R
   };
   const topics = plan.topics.map((topic) => new TopicRestore(quire, calls, plan, topic));
   for (const stage of deadLetterTopicsFirst(topics)) {
+    await forEachLimited(stage, PARTITIONS_AT_ONCE, (topic) => topic.chooseJobs({ destination, signal }));
     await forEachLimited(stage, CALLS_AT_ONCE, (topic) => topic.begin(signal));
     const partitions = stage.flatMap((topic) => topic.planned.source.partitions.map((_, at) => [topic, at] as const));
     await forEachLimited(partitions, PARTITIONS_AT_ONCE, ([topic, at]) => topic.fill({ destination, point: plan.point, signal, advance }, at));
@@ -63,12 +65,23 @@ class TopicRestore {
   readonly #plan: RestorePlan;
   /** Undefined for a partition that is complete, and has got further records since. */
   readonly #writers: (CopyWriter | undefined)[] = [];
+  readonly #queues: QueueBackup[] = [];
 
   constructor(quire: Quire, calls: BackupCalls, plan: RestorePlan, planned: PlannedTopic) {
     this.planned = planned;
     this.#quire = quire;
     this.#calls = calls;
     this.#plan = plan;
+  }
+
+  /** Reads chunks, so it runs for fewer topics at once than `begin`. */
+  async chooseJobs(run: Pick<RestoreRun, "destination" | "signal">): Promise<void> {
+    const { topicId, partitions, queues } = this.planned.source;
+    for (const queue of queues) {
+      const jobs = [];
+      for (const [at, partition] of partitions.entries()) jobs.push(await restorableJobs(run, chainName(topicId, at), partition, queue.jobs[at] ?? []));
+      this.#queues.push({ ...queue, jobs });
+    }
   }
 
   /** Creates the topic, and its queue groups with their finished jobs. No worker gets a job before `startJobs`. */
@@ -155,9 +168,9 @@ class TopicRestore {
   /** A topic that is empty in the backup stays empty, so only its groups show how far an earlier run has come. */
   async #queuesToSetUp(): Promise<readonly QueueBackup[]> {
     const { name: topic, source, action } = this.planned;
-    if (action !== "continue" || source.partitions.some(({ endOffset }) => endOffset > 0)) return source.queues;
+    if (action !== "continue" || source.partitions.some(({ endOffset }) => endOffset > 0)) return this.#queues;
     const existing = await this.#quire.queues({ topic });
-    return source.queues.filter(({ group }) => !existing.some((queue) => queue.group === group));
+    return this.#queues.filter(({ group }) => !existing.some((queue) => queue.group === group));
   }
 
   /** The dead letters follow a renamed topic: the restored one, or else the default for the new name. */

@@ -106,3 +106,19 @@ test("a record that only a queue group has kept is restored as a job, and does n
   await work(restored);
   assert.equal((await restored.queue("run").describe()).totals.done, 1);
 });
+
+test("a dead letter is restored only with its record", async (context) => {
+  const { clock, topic, work, backUp, restore } = await setUp(context, { cleanup: "compact" });
+  const worker = await topic.work("run", (_, job) => job.deadLetter("no good"));
+  for (const value of [1, 2]) await topic.send(value, { key: "k" });
+  await clock.advance("10 minutes");
+  await worker.close();
+  // A pass in the restored topic would make the group omit the offset.
+  await topic.update({ settings: { cleanup: "delete" } });
+  await backUp();
+  const restored = await restore();
+  await restored.queue("run").retryDead("all");
+  await work(restored);
+  const { waiting, totals } = await restored.queue("run").describe();
+  assert.deepEqual([waiting, totals.done], [0, 1]);
+});
