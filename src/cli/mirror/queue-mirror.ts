@@ -1,8 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
+import { QuireError } from "../../base/errors.js";
 import type { QueueDescription, QueueOptions, QueueSummary } from "../../client/index.js";
 import { at, attempt, type MirrorContext } from "./mirror-context.js";
 import type { PartitionMirror } from "./partition-mirror.js";
 import type { TopicMirror } from "./topic-mirror.js";
+
+const SKIPPED_JOBS =
+  "has unfinished jobs that workers in the target would not get, such as retried dead letters or jobs older than the retention; finish them in the source before you switch";
 
 const optionsOf = ({ order, afterDeadLetter, retries, deadLetterTopic, onExpiry, limits, strict }: QueueSummary, prefix = ""): QueueOptions => ({
   order,
@@ -39,16 +43,23 @@ async function mirrorTopic(
   { groups, copies }: Record<"groups" | "copies", readonly QueueDescription[]>,
 ): Promise<void> {
   const followed = new Set<string>();
+  let refusal: QuireError | undefined;
   for (const original of groups.filter(({ topic }) => topic === mirror.source.name)) {
     const copy = copies.find(({ topic, group }) => topic === mirror.copy.name && group === original.group);
     if (copy !== undefined && copy.workers.length > 0) {
       context.findings.notice(`queue group ${original.group} of ${original.topic}`, "has workers in the target, so it is not copied");
       continue;
     }
-    await configure(context, mirror.copy.name, original, copy);
-    followed.add(original.group);
+    try {
+      await configure(context, mirror.copy.name, original, copy);
+      followed.add(original.group);
+    } catch (thrown) {
+      if (!(thrown instanceof QuireError && thrown.retry === "never")) throw thrown;
+      refusal ??= thrown;
+    }
   }
-  if (followed.size > 0) for (const partition of mirror.partitions) await copyPositions(partition, followed);
+  if (followed.size > 0) for (const partition of mirror.partitions) await copyPositions(context, mirror, partition, followed);
+  if (refusal !== undefined) throw refusal;
 }
 
 async function configure(
@@ -65,9 +76,24 @@ async function configure(
 }
 
 /** The leader of the copy writes nothing for a group that is at its position already. */
-async function copyPositions(partition: PartitionMirror, groups: ReadonlySet<string>): Promise<void> {
+async function copyPositions(
+  { source, target, findings }: MirrorContext,
+  { copy }: TopicMirror,
+  partition: PartitionMirror,
+  groups: ReadonlySet<string>,
+): Promise<void> {
   const { writer } = partition;
-  const { queuePositions } = await partition.look(true);
+  const place = { ...partition.source, topic: copy.name, topicId: copy.topicId };
+  // The target is read first, because another mirror may set newer positions at any time.
+  const present = await at("target", target.copier().read(place, 0, { bytesMax: 0, withQueuePositions: true }));
+  const { queuePositions, logStartOffset } = await partition.look(true);
   const positions = queuePositions.filter(({ group }) => groups.has(group)).map(({ group, offset }) => ({ group, offset: Math.min(offset, writer.endOffset) }));
   if (positions.length > 0) await at("target", writer.setQueuePositions(positions));
+  for (const { group, offset } of queuePositions.filter((position) => groups.has(position.group))) {
+    const reached = present.queuePositions.find((position) => position.group === group)?.offset ?? present.logStartOffset;
+    if (reached <= offset) continue;
+    // A group that began after compaction counts removed records as unfinished.
+    const first = offset < logStartOffset ? offset : (await at("source", source.read(partition.source, offset, { bytesMax: 1 }))).batches[0]?.baseOffset;
+    if ((first ?? reached) < reached) findings.notice(`queue group ${group} of ${partition.source.topic}`, SKIPPED_JOBS);
+  }
 }

@@ -1,0 +1,78 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { Findings } from "../../../src/cli/mirror/findings.js";
+import { Mirror } from "../../../src/cli/mirror/mirror.js";
+import { quireSource } from "../../../src/cli/mirror/quire-source.js";
+import { topicChoice } from "../../../src/cli/mirror/topic-choice.js";
+import { FakeClock } from "../../support/fake-clock.js";
+import { clusterWithTopic } from "../../testing/support.js";
+
+const SKIPS = /^queue group a of numbers: has unfinished jobs that workers in the target would not get[^\n]*$/;
+
+async function setUp(context: TestContext) {
+  const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1 });
+  const lines: string[] = [];
+  const mirror = new Mirror({
+    source: quireSource({ source: quire, target: quire }),
+    target: quire,
+    choice: topicChoice({ topics: [topic.name], exclude: [], groups: ["*"], prefix: "copy." }),
+    followsSettings: true,
+    clock: new FakeClock(),
+    findings: new Findings((line) => lines.push(line)),
+  });
+  context.after(() => mirror.stop());
+  /** Returns all messages so far. */
+  const round = async (): Promise<string> => {
+    await mirror.followTopics(true);
+    await cluster.clock.advance(0);
+    await mirror.followGroups();
+    return lines.join("\n");
+  };
+  return { clock: cluster.clock, topic, copy: quire.topic("copy.numbers"), round };
+}
+
+test("a queue group whose settings the target refuses does not stop the other groups", async (context) => {
+  const { topic, copy, round } = await setUp(context);
+  for (const group of ["a", "b"]) await topic.queue(group).create();
+  await topic.send(1);
+  await round();
+  await topic.queue("a").delete();
+  await topic.queue("a").create({ order: "key" });
+  await topic.queue("b").drain();
+  assert.match(await round(), /not ordered by key/);
+  assert.equal((await copy.queue("b").describe()).waiting, 0);
+});
+
+test("a mirror reports a retried dead letter that the target counts as done", async (context) => {
+  const { clock, topic, copy, round } = await setUp(context);
+  await topic.send(1);
+  const worker = await topic.work("a", (_, job) => job.deadLetter("no good"));
+  await clock.advance("1 second");
+  await worker.close();
+  assert.equal(await round(), "");
+  await topic.queue("a").retryDead("all");
+  assert.match(await round(), SKIPS);
+  await copy.queue("a").delete();
+  await round();
+  assert.equal((await copy.queue("a").describe()).waiting, 1);
+});
+
+test("a mirror reports jobs that retention had passed before it began", async (context) => {
+  const { clock, topic, round } = await setUp(context);
+  await topic.update({ settings: { retentionMs: 60_000, segmentAgeMs: 60_000 } });
+  await topic.queue("a").create();
+  await topic.send(1);
+  await clock.advance("5 minutes");
+  await round();
+  assert.match(await round(), SKIPS);
+});
+
+test("records that compaction removed before a group began are no missing jobs", async (context) => {
+  const { clock, topic, round } = await setUp(context);
+  await topic.update({ settings: { cleanup: "compact" } });
+  for (const value of [1, 2]) await topic.send(value, { key: "k" });
+  await clock.advance("10 minutes");
+  await topic.queue("a").create();
+  await round();
+  assert.equal(await round(), "");
+});
