@@ -79,8 +79,10 @@ export async function exportCarried(replica: Replica, { offset, endOffset }: Exp
   });
   if (frame?.kind !== EntryKind.carriedRecords) throw new QuireError("LOG_CORRUPT", `entry ${index} does not contain the carried record ${piece.from}`);
   const [from, to] = [Math.max(offset, piece.from), Math.min(endOffset, piece.to)];
-  // Jobs that were finished since the capture are included, because the backup has them as unfinished.
-  const records = decodeCarriedRecords(frame.body).filter((record) => record.offset >= from && record.offset < to && record.bytes.length > 0);
+  // Jobs that were finished since the capture are included, because the backup has them as unfinished. Without groups, only the marks tell
+  // which records were trimmed.
+  const isWanted = (at: number): boolean => at >= from && at < to && (state.groups.size > 0 || state.nextNeeded(at) === at);
+  const records = decodeCarriedRecords(frame.body).filter((record) => isWanted(record.offset) && record.bytes.length > 0);
   const some = records.slice(0, backupLimits.carriedAtOnce);
   return { batches: some.map(fromCarried), nextOffset: records[some.length]?.offset ?? to };
 }

@@ -122,3 +122,15 @@ test("a dead letter is restored only with its record", async (context) => {
   const { waiting, totals } = await restored.queue("run").describe();
   assert.deepEqual([waiting, totals.done], [0, 1]);
 });
+
+test("a trimmed delayed job of a topic without groups does not come back", async (context) => {
+  const { clock, topic, work, backUp, restore } = await setUp(context, { retentionMs: 60_000, segmentAgeMs: 60_000 });
+  await topic.queue("run").delete();
+  await topic.sendAll([1, 2], { job: () => ({ delayMs: 3_600_000 }) });
+  await clock.advance("5 minutes");
+  await topic.trim(0, 1);
+  await backUp();
+  const restored = await restore();
+  await work(restored);
+  assert.equal((await restored.queue("run").describe()).delayed, 1);
+});
