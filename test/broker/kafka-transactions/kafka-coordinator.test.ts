@@ -171,3 +171,19 @@ test("a refused batch that was written later does not stop a producer that the p
   await write(1);
   assert.deepEqual(broker.texts(AT), ["0", "1"]);
 });
+
+test("a producer that gives up refused batches continues in order with the later ones", async () => {
+  const broker = new ShakenBroker();
+  const write = (sequence: number) => broker.until(broker.write({ transactionalId: "", producerId: 7, producerEpoch: 0 }, AT, sequence, `${sequence}`));
+  const refused = async (...sequences: number[]) => {
+    for (const sequence of sequences) await refusal("NOT_READY", () => write(sequence));
+  };
+  broker.replica(AT).serving = false;
+  await refused(0, 1);
+  broker.replica(AT).serving = true;
+  await refused(2, 3, 2, 3, 2, 3, 2);
+  broker.clock.advance(10_000);
+  await refused(3, 2, 3);
+  await Promise.all([write(2), write(3)]);
+  assert.deepEqual(broker.texts(AT), ["2", "3"]);
+});
