@@ -172,7 +172,13 @@ export class RecordsCursor {
   /** Like `next`, as if the body ended `bytesMax` after the current record. */
   nextWithin(bytesMax: number): boolean {
     this.#reader.end = Math.min(this.#bodyEnd, this.#end + bytesMax);
-    return this.next();
+    const isCut = this.#reader.end < this.#bodyEnd;
+    try {
+      return this.next();
+    } catch (cause) {
+      if (!isCut || !(cause instanceof QuireError)) throw cause;
+      throw new QuireError("CORRUPT_BATCH", `a record exceeds the limit of ${bytesMax} uncompressed bytes, or is damaged: ${cause.message}`, { cause });
+    }
   }
 
   /** Undefined if the record has no key. */
