@@ -51,6 +51,8 @@ export class WorkLinks {
       else if (elapsedMs > 0) link.checkSilence(elapsedMs);
     }
     for (const nodeId of leaders) this.#open(nodeId, nowMs);
+    // A deleted topic has no leaders, and only a stream tells the worker that its group is deleted too.
+    if (metadata.cache.topic(topic) === undefined) for (const { nodeId } of metadata.cache.brokers()) this.#open(nodeId, nowMs);
     const isServed = [...leaders].every((nodeId) => this.#links.get(nodeId)?.isConfirmed(nowMs) === true);
     this.#unservedMs = isServed ? 0 : this.#unservedMs + elapsedMs;
     if (this.#unservedMs < options.stallMs) return;
