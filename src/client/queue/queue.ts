@@ -165,8 +165,10 @@ export class Queue {
 }
 
 const WHOLE = { value: 0, min: 0, max: Number.MAX_SAFE_INTEGER };
+/** The protocol would cut a larger number to 32 bits, which names another partition. */
+const PARTITION = { ...WHOLE, max: 2 ** 31 - 1 };
 const placeOf = (job: JobPlace): JobPlace => ({
-  partition: checkNumber("partition", job?.partition, WHOLE),
+  partition: checkNumber("partition", job?.partition, PARTITION),
   offset: checkNumber("offset", job?.offset, WHOLE),
 });
 
