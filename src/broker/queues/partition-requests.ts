@@ -42,7 +42,8 @@ async function cancel({ partition, state, group }: Dispatcher, request: Partitio
 
 async function resolve(dispatcher: Dispatcher, { action, offsets: given, from = 0, group }: PartitionRequest<"resolve">): Promise<PartitionAnswer<"resolve">> {
   const { dead } = dispatcher.state;
-  const offsets = given?.filter((offset) => dead.offsets.has(offset)) ?? dead.offsets.list(from, queueLimits.jobsAtOnce);
+  // Retried jobs join the order of their keys in the order of this list.
+  const offsets = given?.filter((offset) => dead.offsets.has(offset)).sort((a, b) => a - b) ?? dead.offsets.list(from, queueLimits.jobsAtOnce);
   const last = offsets.at(-1);
   if (last === undefined) return { count: 0, next: undefined };
   const step = action === "discard" ? ({ kind: "forget", group, offsets } as const) : await reviveStep(dispatcher, offsets);

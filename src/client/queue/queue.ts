@@ -150,7 +150,8 @@ export class Queue {
     const call = (which: object) => this.#calls.call(queueService.ResolveDeadLetters, { ...this.#name, discard, ...which }, this.#limits(limits), () => {});
     let count = 0;
     if (jobs !== "all") {
-      const places = jobs.map(placeOf);
+      // The dead letters of a key must stay in order across calls.
+      const places = jobs.map(placeOf).sort((a, b) => a.offset - b.offset);
       for (let at = 0; at < places.length; at += queueLimits.jobsAtOnce) count += (await call({ places: places.slice(at, at + queueLimits.jobsAtOnce) })).count;
       return count;
     }
