@@ -216,6 +216,11 @@ export class Dispatcher implements GroupObserver {
     this.leases.ended(lease);
   }
 
+  purged({ id, worker }: Lease, offsets: readonly number[]): void {
+    for (const offset of offsets) this.leases.progress.delete(offset);
+    this.group.takerOf(worker)?.revoke({ partition: this.partition.partition, leaseId: id, offsets }, "cancelled");
+  }
+
   cleared(): void {
     this.#queue = undefined;
     this.wake();

@@ -19,6 +19,8 @@ export interface GroupObserver {
   /** No job holds this key any more. */
   keyFreed(key: number): void;
   leaseEnded(lease: Lease): void;
+  /** These running jobs are discarded. */
+  purged(lease: Lease, offsets: readonly number[]): void;
   /** Any job may have been discarded. */
   cleared(): void;
 }
@@ -101,7 +103,9 @@ export class GroupSteps {
   purge(before: number): void {
     const group = this.#group;
     for (const lease of [...group.leases.values()]) {
-      for (const offset of lease.jobs.offsets) if (offset < before) lease.remove(lease.find(offset));
+      const offsets = lease.jobs.offsets.filter((offset) => offset < before);
+      for (const offset of offsets) lease.remove(lease.find(offset));
+      if (offsets.length > 0) this.#context.observer?.purged(lease, offsets);
       this.#tidy(lease);
     }
     group.leased.delete(0, before);
