@@ -17,6 +17,8 @@ const CRON_FIELDS_MAX = 6;
 const QUARTER_MS = 900_000;
 /** An expression never fires if summer time skips this many of its quarters of an hour in a row. */
 const SKIPPED_QUARTERS_MAX = 40;
+/** A list or a range of times follows the same rules for summer time as a single time. */
+const FIXED_TIMES = { fixedTimeRule: "no-wildcard" } as const;
 /** Among these years, a common year and a leap year begin on each day of the week. */
 const YEARS_OF_EVERY_CALENDAR = "2001-2028";
 
@@ -33,9 +35,8 @@ export function nextOccurrence({ cron, timeZone, everyMs, sinceMs }: Recurrence 
  */
 function nextOfCron(cron: string, timezone: string, afterMs: number): number | undefined {
   // Without a function to call, `Cron` starts no timer.
-  const ask = (): number | undefined => new Cron(cron, { timezone }).nextRun(new Date(afterMs))?.getTime();
-  // A single time of day is not skipped: it occurs when the clocks change.
-  if (new CronPattern(cron).isFixedTime) return ask();
+  const ask = (): number | undefined => new Cron(cron, { timezone, ...FIXED_TIMES }).nextRun(new Date(afterMs))?.getTime();
+  const { isFixedTime } = new CronPattern(cron, undefined, FIXED_TIMES);
   const byWallClock = new Cron(cron, { utcOffset: 0 });
   let wallMs = wallClockOf(new CronDate(new Date(afterMs), timezone));
   for (let skipped = 0; skipped < SKIPPED_QUARTERS_MAX; skipped++) {
@@ -43,6 +44,8 @@ function nextOfCron(cron: string, timezone: string, afterMs: number): number | u
     if (next === null) return undefined;
     const local = new CronDate(next.toISOString().slice(0, 19), timezone);
     if (wallClockOf(local) === next.getTime()) return skipped === 0 ? ask() : local.getTime();
+    // A fixed time occurs when the clocks change, unless they change to the next day.
+    if (isFixedTime && local.day === next.getUTCDate()) return ask();
     wallMs = (Math.floor(next.getTime() / QUARTER_MS) + 1) * QUARTER_MS - 1_000;
   }
   return undefined;

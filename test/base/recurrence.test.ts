@@ -15,12 +15,18 @@ test("a daily time that summer time skips occurs when the clocks change, and one
   assert.deepEqual(occurrences("30 2 * * *", "2027-10-30T00:00Z"), ["10-30T00:30", "10-31T00:30", "11-01T01:30"]);
 });
 
+test("each of several fixed times follows summer time like a single one", () => {
+  assert.deepEqual(occurrences("30 2,14 * * *", "2027-03-28T00:00Z"), ["03-28T01:00", "03-28T12:30", "03-29T00:30"]);
+  assert.deepEqual(occurrences("30 2,14 * * *", "2027-10-31T00:00Z"), ["10-31T00:30", "10-31T13:30", "11-01T01:30"]);
+  assert.deepEqual(occurrences("0,30 2-3 * * *", "2027-03-28T00:00Z"), ["03-28T01:00", "03-28T01:30", "03-29T00:00"]);
+});
+
 test("a time within the hour goes on through the repeated hour, wherever the search begins", () => {
   assert.deepEqual(occurrences("*/30 * * * *", "2027-10-31T00:10Z"), ["10-31T00:30", "10-31T01:00", "10-31T01:30"]);
   assert.deepEqual(occurrences("30 2 * * *", "2027-10-31T01:10Z"), ["11-01T01:30", "11-02T01:30", "11-03T01:30"]);
 });
 
-test("several times within the hour that summer time skips do not occur", () => {
+test("the times of a wildcard do not occur in the hour that summer time skips", () => {
   assert.deepEqual(occurrences("*/30 * * * *", "2027-03-28T00:10Z"), ["03-28T00:30", "03-28T01:00", "03-28T01:30"]);
   assert.deepEqual(occurrences("*/30 2 * * *", "2027-03-27T01:10Z"), ["03-27T01:30", "03-29T00:00", "03-29T00:30"]);
 });
@@ -36,6 +42,7 @@ test("a schedule that cannot work is refused with the reason", () => {
   const refusals = [
     [{ cron: "0 0 30 2 *" }, /never fires/],
     [{ cron: "* * 2 * 3 0L", timeZone: "Europe/Berlin" }, /never fires/],
+    [{ cron: "0-59 0-59 23 24-30 3 +6", timeZone: "America/Nuuk" }, /never fires/],
     [{ cron: "0 0 1 * +1#5" }, /never fires, because none of its days/],
     [{ cron: "* * * 15W * +sun" }, /never fires, because none of its days/],
     [{ cron: "* * * 1 * +1#5 2027-9999" }, /has 7 fields/],
