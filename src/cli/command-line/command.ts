@@ -7,6 +7,9 @@ import { commandWords, missingCommand, usageErrorHandler } from "./usage-errors.
 
 type OptionTable = Readonly<Record<string, Options>>;
 
+/** The commands that read an empty number as 0, because scripts for the first release may rely on it. */
+const EMPTY_IS_ZERO = /^(bench .+|consume|dev|produce|topic create|topic explain)$/;
+
 interface CommandSpec<P extends OptionTable, O extends OptionTable> {
   /** All words of the command and its arguments: `topic create <topic>`. */
   readonly usage: string;
@@ -28,6 +31,8 @@ export function command<const P extends OptionTable, const O extends OptionTable
       parser = y;
       for (const [name, positional] of Object.entries(spec.positionals ?? {})) y.positional(name, positional as never);
       y.options(spec.options)
+        // `parseNumbers` needs the texts, because yargs would turn an empty one into 0.
+        .string(numberNames(spec.options))
         .strict()
         .fail(usageErrorHandler({ usage: spec.usage, options: Object.keys(spec.options) }))
         .epilogue(EXIT_CODES_HELP);
@@ -42,9 +47,9 @@ export function command<const P extends OptionTable, const O extends OptionTable
       for (const name of Object.keys(spec.options)) parser?.hide(name);
       try {
         checkGivenOnce(args, spec.options);
-        checkNumbers(args, spec.options);
+        parseNumbers(args, spec.options, EMPTY_IS_ZERO.test(words));
         for (const name of Object.keys(spec.positionals ?? {})) if (typeof args[name] === "string") args[name] = withoutMark(args[name]);
-        // The cast is safe, because yargs, `checkGivenOnce` and `checkNumbers` have checked all arguments.
+        // The cast is safe, because yargs, `checkGivenOnce` and `parseNumbers` have checked all arguments.
         await spec.run(args as unknown as InferredOptionTypes<P> & InferredOptionTypes<O>);
       } catch (thrown) {
         reportError(thrown, { json: args["json"] === true });
@@ -80,17 +85,22 @@ function checkGivenOnce(args: Readonly<Record<string, unknown>>, options: Option
   }
 }
 
+const numberNames = (options: OptionTable): string[] => Object.keys(options).filter((name) => options[name]?.type === "number");
+
 /**
- * Refuses numbers that are negative or not whole, because no option takes such a number. yargs accepts fractions, and
- * returns NaN for a text that is not a number.
+ * Replaces the texts of numeric options with numbers. Refuses numbers that are negative or not whole, because no option
+ * takes such a number. An empty text is usually an unset shell variable, and 0 would remove a limit.
  *
  * @throws QuireError INVALID_FIELD
  */
-function checkNumbers(args: Readonly<Record<string, unknown>>, options: OptionTable): void {
-  for (const [name, { type }] of Object.entries(options)) {
-    const given = type === "number" ? [args[name]].flat() : [];
-    if (given.some((value) => value !== undefined && (!Number.isSafeInteger(value) || Number(value) < 0))) {
+function parseNumbers(args: Record<string, unknown>, options: OptionTable, isEmptyZero: boolean): void {
+  for (const name of numberNames(options)) {
+    const parse = (text: unknown): number => {
+      const value = Number(text);
+      if (Number.isSafeInteger(value) && value >= 0 && (isEmptyZero || String(text).trim() !== "")) return value;
       throw new QuireError("INVALID_FIELD", `--${name} takes a whole number, 0 or more`);
-    }
+    };
+    const given = args[name];
+    if (given !== undefined) args[name] = Array.isArray(given) ? given.map(parse) : parse(given);
   }
 }
