@@ -122,6 +122,8 @@ export class Dispatcher implements GroupObserver {
     if (next === "again") this.wake();
     else if (next !== "done") this.#load(next, "ahead");
     if (next === "done" || services.clock.monotonicMs() >= this.#lookUntilMs) this.#lookUntilMs = 0;
+    // Due jobs may wait for the read, which wakes the dispatcher. A timer would fire every millisecond until then.
+    if (typeof next === "number" && lanes.nextDueMs <= nowMs) return;
     if (services.clock.calendar === undefined) this.#setTimer(lanes.nextDueMs, nowMs);
     else services.clock.calendar.wakeAt(Math.min(lanes.nextDueMs, finder.farFirstMs), this.#wakeWhenDue);
   }

@@ -44,12 +44,18 @@ export class JobFinder {
   #far: FarRange[] = [];
   #farFirstMs = Number.POSITIVE_INFINITY;
   #budget = 0;
+  /**
+   * True in an ordered group until the search first reaches the end of the log or of the look-ahead. Meanwhile, delayed jobs become due by the times at which
+   * the examined records were accepted. This restores the order that the previous leader had.
+   */
+  #isReplaying: boolean;
 
   constructor(partition: LedQueuePartition, group: GroupState, lanes: JobLanes, unfit: Unfit) {
     this.#partition = partition;
     this.#group = group;
     this.#lanes = lanes;
     this.#unfit = unfit;
+    this.#isReplaying = group.isOrdered;
   }
 
   /** Whether the last call to `advance` has stopped because the look-ahead was full. */
@@ -64,7 +70,14 @@ export class JobFinder {
   advance(nowMs: number): Advance {
     this.#budget = JOBS_PER_SLICE;
     if (this.#farFirstMs <= nowMs) this.tick(nowMs);
-    if (this.#farFirstMs <= nowMs || !this.#lanes.admitDue(nowMs, JOBS_PER_SLICE)) return "again";
+    if (this.#farFirstMs <= nowMs || !this.#lanes.admitDue(nowMs, JOBS_PER_SLICE, this.#isReplaying ? 0 : nowMs)) return "again";
+    const next = this.#examine(nowMs);
+    if (next !== "done" || !this.#isReplaying) return next;
+    this.#isReplaying = false;
+    return this.#lanes.admitDue(nowMs, JOBS_PER_SLICE) ? "done" : "again";
+  }
+
+  #examine(nowMs: number): Advance {
     const end = readableOffset(this.#partition.replica);
     const { isOrdered } = this.#group;
     while (this.#budget > 0) {
@@ -120,16 +133,32 @@ export class JobFinder {
       let firstMs = Number.POSITIVE_INFINITY;
       let count = 0;
       marks.forEach(from, this.#marksNext, (mark) => {
+        if (mark.offset >= this.#marksNext) return;
         count += 1;
         if (!this.#group.isUntouched(mark.offset)) return;
-        if (!mark.isDelayed || mark.timeMs <= nowMs) this.#add(mark, 0);
-        else if (mark.timeMs <= horizonMs) this.#add(mark, mark.timeMs);
+        if (!mark.isDelayed && !this.#replayUntil(Math.min(mark.timeMs, nowMs))) this.#marksNext = mark.offset;
+        else if (!mark.isDelayed) this.#add(mark, 0);
+        else if (mark.timeMs <= horizonMs) this.#add(mark, this.#waitsUntil(mark.timeMs, nowMs));
         else firstMs = Math.min(firstMs, mark.timeMs);
       });
       this.#budget -= count;
       this.#addFar({ from, to: this.#marksNext, marks: count, afterMs: horizonMs, firstMs });
     }
     return true;
+  }
+
+  /** Admits the delayed jobs that precede a record which was accepted at this time. Returns whether the budget was enough. */
+  #replayUntil(acceptedMs: number): boolean {
+    while (this.#isReplaying && this.#lanes.nextDueMs <= acceptedMs) {
+      if (this.#budget-- <= 0) return false;
+      this.#lanes.admitDue(acceptedMs, 1);
+    }
+    return true;
+  }
+
+  /** Returns 0 if a job that is due at `dueMs` need not wait for its time. */
+  #waitsUntil(dueMs: number, nowMs: number): number {
+    return this.#isReplaying || dueMs > nowMs ? dueMs : 0;
   }
 
   #addFar(range: FarRange): void {
@@ -155,7 +184,7 @@ export class JobFinder {
     for (let offset = from; offset < to; offset = group.nextUnfinished(offset + 1)) {
       if (!group.isUntouched(offset)) continue;
       const at = batch.positionOf(offset);
-      if (at < 0) {
+      if (at < 0 || !this.#replayUntil(Math.min(batch.acceptedMs(at), nowMs))) {
         this.#plainNext = offset;
         return;
       }
@@ -163,7 +192,7 @@ export class JobFinder {
       const problem = batch.problem(at);
       if (job?.isDuplicate === true) this.#unfit.duplicate(offset);
       else if (problem !== undefined) this.#unfit.unreadable(offset, problem);
-      else if (job !== undefined) this.#add({ offset, priority: job.priority, key: job.key, tenant: job.tenant }, job.dueMs > nowMs ? job.dueMs : 0);
+      else if (job !== undefined) this.#add({ offset, priority: job.priority, key: job.key, tenant: job.tenant }, this.#waitsUntil(job.dueMs, nowMs));
       else this.#lanes.add(offset, 0, group.isOrdered ? batch.key(at) : 0, batch.key(at), 0);
     }
     this.#budget -= to - from;

@@ -16,7 +16,8 @@ const TRIED = 0x7fff_ffff;
  */
 export class JobLanes {
   readonly slots = new JobSlots();
-  readonly #due = new DueHeap(this.slots);
+  readonly #delayed = new DueHeap(this.slots);
+  readonly #retries = new DueHeap(this.slots);
   /** The keys that a job in a lane or a begun job holds, each with the jobs that wait for it. */
   readonly #keys = new Map<number, SlotList>();
   readonly #lanes: (FairLane | undefined)[] = [];
@@ -46,14 +47,14 @@ export class JobLanes {
 
   /** Infinity if no job waits for its time. */
   get nextDueMs(): number {
-    return this.#due.firstMs;
+    return Math.min(this.#delayed.firstMs, this.#retries.firstMs);
   }
 
   /** Adds a job that has not begun. `key` is 0 unless the job must wait for its key. `dueMs` is 0 if the job is due. */
   add(offset: number, priority: number, key: number, flow: number, dueMs: number): void {
     const slot = this.slots.create(offset, priority, key, flow);
     if (dueMs === 0) this.#admit(slot);
-    else this.#due.push(dueMs, slot);
+    else (flow === TRIED ? this.#retries : this.#delayed).push(dueMs, slot);
   }
 
   /** Adds a job with a history. `key` is 0 if the job still holds its key. */
@@ -75,10 +76,12 @@ export class JobLanes {
     this.#enter(slot);
   }
 
-  /** Lets up to `countMax` jobs whose time has come pass on. Returns whether none is left. */
-  admitDue(nowMs: number, countMax: number): boolean {
-    for (let left = countMax; left > 0 && this.#due.firstMs <= nowMs; left--) this.#admit(this.#due.pop());
-    return this.#due.firstMs > nowMs;
+  /** Lets up to `countMax` jobs pass on: retries that are due at `nowMs`, and delayed jobs that are due at `delayedMs`. Returns whether none is left. */
+  admitDue(nowMs: number, countMax: number, delayedMs = nowMs): boolean {
+    let left = countMax;
+    for (; left > 0 && this.#retries.firstMs <= nowMs; left--) this.#admit(this.#retries.pop());
+    for (; left > 0 && this.#delayed.firstMs <= delayedMs; left--) this.#admit(this.#delayed.pop());
+    return this.#retries.firstMs > nowMs && this.#delayed.firstMs > delayedMs;
   }
 
   /** Removes and returns the next job of a priority, or `EMPTY`. The caller must pass it to `begin`, `drop` or `putBack`. */
