@@ -127,14 +127,18 @@ export class Worker implements AsyncDisposable {
 
   /**
    * Takes no further jobs, returns those that have not begun, and waits for the running ones. After `timeoutMs` (default 30,000), their signals are aborted
-   * and they run again elsewhere, without a failure. Never rejects.
+   * and they run again elsewhere, without a failure. A later call with `timeoutMs` can shorten the wait. Never rejects.
    */
   close(options: { readonly timeoutMs?: number } = {}): Promise<void> {
     checkNames("close", options, ["timeoutMs"]);
     const timeoutMs = checkNumber("timeoutMs", options.timeoutMs ?? CLOSE_MS.value, CLOSE_MS);
+    const interrupt = (): void => this.#interruptAll(new QuireError("CANCELLED", "the worker has closed"));
     if (this.#phase === "working") {
-      this.#enter("draining", timeoutMs, () => this.#interruptAll(new QuireError("CANCELLED", "the worker has closed")));
+      this.#enter("draining", timeoutMs, interrupt);
       this.#flush(true);
+    } else if (this.#phase === "draining" && options.timeoutMs !== undefined) {
+      const timer = calendarOf(this.#parts.ports.clock).after(timeoutMs, () => this.#phase === "draining" && interrupt());
+      this.#cleanUps.push(() => timer.cancel());
     }
     return new Promise((resolve) => (this.#phase === "closed" ? resolve() : this.#cleanUps.push(resolve)));
   }

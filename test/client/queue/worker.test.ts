@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { QuireError } from "../../../src/client/index.js";
-import { clusterWithTopic, leaderOf } from "../../testing/support.js";
+import { clusterWithTopic, Inbox, leaderOf } from "../../testing/support.js";
 
 test("a worker ends if its topic is deleted while it has no stream to a leader", async (t) => {
   const { cluster, quire } = await clusterWithTopic(t);
@@ -16,4 +16,21 @@ test("a worker ends if its topic is deleted while it has no stream to a leader",
   await cluster.clock.advance("10 seconds");
 
   assert.deepEqual(reasons, ["GROUP_NOT_FOUND"]);
+});
+
+test("a second close shortens the wait for running jobs only if it has a timeout", async (t) => {
+  const { cluster, topic } = await clusterWithTopic(t);
+  const signals = new Inbox<AbortSignal>();
+  const worker = await topic.work("group", (_, job) => new Promise(() => signals.add(job.signal)));
+  await topic.send(1);
+  const [signal] = await signals.first(1);
+
+  const closed = [worker.close({ timeoutMs: 60_000 }), worker.close()];
+  await cluster.clock.advance("40 seconds");
+  assert.equal(signal?.aborted, false);
+  closed.push(worker.close({ timeoutMs: 0 }));
+  await cluster.clock.advance("1 second");
+
+  assert.equal(signal?.aborted, true);
+  await Promise.all(closed);
 });
