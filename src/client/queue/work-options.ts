@@ -110,6 +110,7 @@ export function resolveWorkOptions(topic: string, group: string, given: WorkOpti
   const numberFor = (name: keyof typeof NUMBERS): number => checkNumber(name, given[name] ?? NUMBERS[name].value, NUMBERS[name]);
   const { clientId, signal, transactional = false } = given;
   if (typeof transactional !== "boolean") refuse("transactional", `transactional is ${JSON.stringify(transactional)}; use true or false`);
+  if (signal !== undefined && typeof signal?.addEventListener !== "function") refuse("signal", "signal must be an AbortSignal, such as controller.signal");
   if (clientId !== undefined && (typeof clientId !== "string" || clientId.length > limits.topicNameLength))
     refuse("clientId", `clientId must be a text of at most ${limits.topicNameLength} characters`);
   return {

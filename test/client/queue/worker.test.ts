@@ -34,3 +34,10 @@ test("a second close shortens the wait for running jobs only if it has a timeout
   assert.equal(signal?.aborted, true);
   await Promise.all(closed);
 });
+
+test("a signal that is no AbortSignal is refused", async (t) => {
+  const { topic } = await clusterWithTopic(t);
+  for (const signal of [5, null, new AbortController()]) {
+    await assert.rejects(async () => topic.work("group", () => {}, { signal: signal as never }), { reason: "INVALID_SETTING" });
+  }
+});
