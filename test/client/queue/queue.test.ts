@@ -10,3 +10,18 @@ test("a partition number beyond 32 bits cancels no job of another partition", as
 
   await assert.rejects(queue.cancel({ partition: 2 ** 32, offset }), { reason: "INVALID_SETTING" });
 });
+
+test("a dead letter waits from the time at which it is retried", async (t) => {
+  const { cluster, topic } = await clusterWithTopic(t);
+  const queue = topic.queue("group");
+  await queue.create();
+  await topic.send(1);
+  const worker = await topic.work("group", (_, job) => job.deadLetter("wrong"));
+  await cluster.clock.advance("30 seconds");
+  await worker.close();
+
+  assert.equal(await queue.retryDead("all"), 1);
+  await cluster.clock.advance("10 seconds");
+
+  assert.equal(Math.round((await queue.describe()).oldestWaitingMs / 1_000), 10);
+});

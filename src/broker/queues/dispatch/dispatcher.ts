@@ -203,6 +203,7 @@ export class Dispatcher implements GroupObserver {
     const { attempts: attempt, error, dueMs, deadReason } = job;
     if (why === "failed" || why === "lost") this.#events.add(why, offset, { attempt, error: why === "failed" ? error : "" });
     if (deadReason !== undefined) return this.#deadLetters.add(offset);
+    this.counter.noteWaiting(job);
     this.#events.add("waiting", offset, { attempt, dueMs });
     if (this.#queue !== undefined) addTried(this.#queue.lanes, offset, job);
     this.wake();

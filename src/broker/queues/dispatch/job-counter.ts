@@ -3,6 +3,7 @@ import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { QueueReport } from "../queues-port.js";
 import type { GroupState } from "../state/group-state.js";
 import { type MarkPage, readPage } from "../state/marks.js";
+import type { TriedJob } from "../state/tried-jobs.js";
 
 export type JobCounts = Omit<QueueReport, "group" | "partitions" | "workers" | "fullPartitions">;
 
@@ -31,12 +32,23 @@ export class JobCounter {
   readonly #partition: LedQueuePartition;
   readonly #state: GroupState;
   readonly #pages = new WeakMap<MarkPage, PageCounts>();
+  /** The state has no time for a job that may run again immediately, such as a retried dead letter. Its wait therefore begins again with a new leader. */
+  readonly #returnedMs = new WeakMap<TriedJob, number>();
   /** No untouched record without a mark lies before this offset. */
   #oldestPlain = { offset: 0, acceptedMs: 0 };
 
   constructor(partition: LedQueuePartition, state: GroupState) {
     this.#partition = partition;
     this.#state = state;
+  }
+
+  /** Notes that a job with a history is waiting. Returns the time at which it is or became due; Infinity while the broker does not know the time. */
+  noteWaiting(job: TriedJob): number {
+    if (job.dueMs > 0) return job.dueMs;
+    const sinceMs = this.#returnedMs.get(job) ?? this.#partition.services.nowMs();
+    if (sinceMs === 0) return Number.POSITIVE_INFINITY;
+    this.#returnedMs.set(job, sinceMs);
+    return sinceMs;
   }
 
   async count(): Promise<JobCounts> {
@@ -59,13 +71,14 @@ export class JobCounter {
     }
     let retrying = 0;
     let unwritten = 0;
-    for (const [offset, { deadReason, dueMs, priority }] of tried.all) {
+    for (const [offset, job] of tried.all) {
+      const { deadReason, dueMs, priority } = job;
       if (deadReason !== undefined) unwritten += 1;
       else if (leased.has(offset)) continue;
       else if (dueMs > nowMs) retrying += 1;
       else {
         add(waitingByPriority, priority, 1);
-        if (dueMs > 0) oldestMs = Math.min(oldestMs, dueMs);
+        oldestMs = Math.min(oldestMs, this.noteWaiting(job));
       }
     }
     const waiting = this.#state.countUnfinished(0, replica.highWatermark) - leased.size - unwritten - retrying - delayed;
