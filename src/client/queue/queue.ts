@@ -102,10 +102,13 @@ export class Queue {
 
   /**
    * Cancels a job, given by its `jobId` or by the result of `send`. Returns the state in which it was: a `running` job's signal is aborted, and it does not run
-   * again. Returns undefined if the job is unknown, finished or a dead letter.
+   * again. Returns undefined if the job is unknown, finished or a dead letter. The result of a duplicate `send` cancels the first job with its id.
    */
-  async cancel(job: string | JobPlace, limits: CallLimits = {}): Promise<"waiting" | "running" | undefined> {
-    const which = typeof job === "string" ? ({ job: "jobId", jobId: job } as const) : ({ job: "place", place: placeOf(job) } as const);
+  async cancel(job: string | (JobPlace & { readonly duplicateOf?: number }), limits: CallLimits = {}): Promise<"waiting" | "running" | undefined> {
+    const which =
+      typeof job === "string"
+        ? ({ job: "jobId", jobId: job } as const)
+        : ({ job: "place", place: placeOf({ partition: job?.partition, offset: job?.duplicateOf ?? job?.offset }) } as const);
     const { cancelled, wasRunning } = await this.#calls.call(queueService.CancelJob, { ...this.#name, ...which }, this.#limits(limits), () => {});
     return !cancelled ? undefined : wasRunning ? "running" : "waiting";
   }

@@ -25,3 +25,13 @@ test("a dead letter waits from the time at which it is retried", async (t) => {
 
   assert.equal(Math.round((await queue.describe()).oldestWaitingMs / 1_000), 10);
 });
+
+test("the result of a duplicate send cancels the first job", async (t) => {
+  const { topic } = await clusterWithTopic(t);
+  const queue = topic.queue("group");
+  await queue.create();
+  await topic.send(1, { jobId: "a", delayMs: 60_000 });
+
+  assert.equal(await queue.cancel(await topic.send(2, { jobId: "a" })), "waiting");
+  assert.deepEqual(await queue.jobs("delayed"), []);
+});
