@@ -1,0 +1,18 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { SimBroker } from "../run/sim-broker.js";
+import { Scenario, SECOND_MS } from "./scenario.js";
+
+async function loseThird(scenario: Scenario): Promise<SimBroker> {
+  const third = scenario.brokers[2] as SimBroker;
+  third.machine.losePower();
+  await scenario.sleep(5 * SECOND_MS);
+  return third;
+}
+
+test("W cannot rise above the connected replicas, because the change could not be undone", () =>
+  Scenario.run(async (scenario, { topic }) => {
+    await loseThird(scenario);
+    await assert.rejects(topic.update({ writeQuorum: 3 }), { reason: "NOT_ENOUGH_BROKERS" });
+    await topic.send(1);
+  }));
