@@ -59,11 +59,14 @@ export function planConfiguration(
   // Each replica is checked only once, because a check that ends a round of `LearnerCatchUp` begins the next one.
   const ready = goal.voters.filter((member) => includes(current.voters, member) || isCaughtUp(member.replicaId));
   const isEnoughReady = ready.length >= Math.max(goal.w, goal.r);
-  const voters = nextVoters(current, goal, (member) => includes(ready, member) || (isLost(member.nodeId) && isEnoughReady));
+  const next = nextVoters(current, goal, (member) => includes(ready, member) || (isLost(member.nodeId) && isEnoughReady));
+  // A former replica may be on a lost disk. Quorums that need it would stop the set for good.
+  const hasQuorums = next.filter((member) => includes(goal.voters, member)).length >= Math.max(goal.w, goal.r);
+  const voters = hasQuorums || next.length === current.voters.length ? next : current.voters;
   const late = goal.voters.filter((member) => !includes(voters, member));
   const learners = [...late, ...goal.learners.filter((member) => !includes(voters, member))];
   // W and R are chosen for a certain number of voters. With another number, they could be unsafe or invalid.
-  const quorums = voters.length === goal.voters.length ? goal : current;
+  const quorums = hasQuorums && voters.length === goal.voters.length ? goal : current;
   const target = { voters, w: quorums.w, r: quorums.r, learners };
   if (!equal(current, target) || (current.basis ?? 0) < (goal.basis ?? 0)) return { kind: "reconfigure", target };
   return late.length === 0 ? { kind: "done" } : { kind: "wait" };

@@ -56,11 +56,18 @@ test("a new replica is a learner until it has caught up, and the former one vote
   assert.deepEqual(planConfiguration(after, after, nobody), { kind: "done" });
 });
 
-test("W and R change before a new replica has caught up, but not during another change", () => {
-  const stricter = { ...after, w: 3 };
-  const plan = planConfiguration(before, stricter, nobody);
-  assert.deepEqual(plan, { kind: "reconfigure", target: { ...configuration(before.voters as Member[], members([9, 2])), w: 3 } });
-  assert.deepEqual(planConfiguration({ ...before, incoming: after }, stricter, everybody), { kind: "wait" });
+test("quorums that would need the replica of a lost disk wait for the new replica", () => {
+  const learning = configuration(before.voters as Member[], members([9, 2]));
+  for (const target of [{ ...after, w: 3 }, { ...after, w: 1, r: 3 }, configuration(members([1, 1], [9, 2]))]) {
+    assert.deepEqual(planConfiguration(before, target, nobody), { kind: "reconfigure", target: learning });
+    assert.deepEqual(planConfiguration(learning, target, everybody), { kind: "reconfigure", target });
+  }
+});
+
+test("other quorums change before a new replica has caught up, but not during another change", () => {
+  const plan = planConfiguration({ ...before, w: 1, r: 3 }, after, nobody);
+  assert.deepEqual(plan, { kind: "reconfigure", target: configuration(before.voters as Member[], members([9, 2])) });
+  assert.deepEqual(planConfiguration({ ...before, incoming: after }, { ...after, w: 3 }, everybody), { kind: "wait" });
 });
 
 test("a learner whose disk is replaced gives its place to the next new replica", () => {

@@ -16,3 +16,15 @@ test("W cannot rise above the connected replicas, because the change could not b
     await assert.rejects(topic.update({ writeQuorum: 3 }), { reason: "NOT_ENOUGH_BROKERS" });
     await topic.send(1);
   }));
+
+test("a partition keeps serving if W rises to N while a new disk is filled", () =>
+  Scenario.run(async (scenario, { quire, topic }) => {
+    await topic.send(1);
+    const third = await loseThird(scenario);
+    third.disk.wipe();
+    third.start();
+    while (!(await quire.cluster()).brokers.every(({ alive }) => alive)) await scenario.sleep(1);
+    await topic.update({ writeQuorum: 3 });
+    await scenario.sleep(5 * SECOND_MS);
+    assert.equal((await topic.send(2)).offset, 1);
+  }));
