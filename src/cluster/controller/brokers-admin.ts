@@ -5,11 +5,13 @@ import { limits } from "../../base/limits.js";
 import { operationsNotEnabled } from "../../base/refusals.js";
 import type { BrokerState, BrokersAdmin } from "../broker-info.js";
 import { unfitSuccessor } from "../metadata/check-leaving.js";
+import { planSuccession } from "../moves/plan-evacuation.js";
 import type { BrokerInfo, BrokerRegistration, ClusterAdmin, ClusterView } from "../view.js";
 import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
+import { movesAdmin } from "./moves-admin.js";
 
-type Options = Pick<ControllerOptions, "view" | "logger">;
+type Options = Pick<ControllerOptions, "view" | "machine" | "logger" | "reportMoves" | "hasRoom">;
 
 /** The maximum number of brokers that an error message names. Messages are cut to about a kilobyte when they are sent. */
 const BROKERS_NAMED_MAX = 10;
@@ -29,7 +31,8 @@ interface StateRequest {
   readonly successor: NodeId | undefined;
 }
 
-async function setState(leader: MetadataLeader, { view, logger }: Options, { nodeId, state, successor }: StateRequest): Promise<void> {
+async function setState(leader: MetadataLeader, options: Options, { nodeId, state, successor }: StateRequest): Promise<void> {
+  const { view, hasRoom, logger } = options;
   if (view.featureLevel < OPERATIONS_LEVEL) throw operationsNotEnabled(view.featureLevel);
   if (successor !== undefined && successor !== view.broker(nodeId)?.successor) {
     if (state !== "leaving") throw unfitSuccessor(nodeId, successor, "only a leaving broker has a successor");
@@ -38,6 +41,8 @@ async function setState(leader: MetadataLeader, { view, logger }: Options, { nod
   }
   await leader.propose({ kind: "set-broker-state", nodeId, state, ...(state === "leaving" && successor !== undefined && { successor }) });
   logger.info({ nodeId, state, successor }, "state of a broker set");
+  const moves = successor === undefined ? [] : planSuccession(view, hasRoom, nodeId);
+  if (moves.length > 0) await movesAdmin(leader, options).startMoves(moves);
 }
 
 async function register(leader: MetadataLeader, { view, logger }: Options, broker: BrokerInfo, featureLevel: number): Promise<BrokerRegistration> {

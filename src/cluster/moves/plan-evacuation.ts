@@ -28,3 +28,20 @@ export function planEvacuation(view: ChooserView, hasRoom: (broker: NodeId) => b
   }
   return { moves, stranded };
 }
+
+/** Plans the moves off a leaving broker again that were chosen before it got its successor: those that leave the successor out, or wait for a broker that is down. */
+export function planSuccession(view: ChooserView, hasRoom: (broker: NodeId) => boolean, leaving: NodeId): MoveRequest[] {
+  const successor = view.broker(leaving)?.successor;
+  if (successor === undefined) return [];
+  const chooser = new BrokerChooser(view, hasRoom);
+  return allTopics(view).flatMap((topic) =>
+    topic.assignments.flatMap(({ partition, replicas, move }) => {
+      const present = replicas.map(({ nodeId }) => nodeId);
+      if (move === undefined || !present.includes(leaving)) return [];
+      const isStalled = move.target.some((nodeId) => !present.includes(nodeId) && !view.isAlive(nodeId));
+      if (!isStalled && move.target.includes(successor)) return [];
+      const target = chooser.choose(topic, present, topic.replicas);
+      return target !== undefined && (isStalled || target.includes(successor)) ? { topic: topic.name, partition, target } : [];
+    }),
+  );
+}

@@ -28,3 +28,15 @@ test("a partition keeps serving if W rises to N while a new disk is filled", () 
     await scenario.sleep(5 * SECOND_MS);
     assert.equal((await topic.send(2)).offset, 1);
   }));
+
+test("a second successor takes over the moves to a first one that has died", () =>
+  Scenario.run(async (scenario, { quire: { admin }, topic }) => {
+    const [first] = [4, 5].map((nodeId) => scenario.join(nodeId, { through: 1 }));
+    await scenario.sleep(3 * SECOND_MS);
+    await admin.removeBroker(3, { successor: 4 });
+    first?.machine.losePower();
+    await scenario.until(async () => (await admin.moves()).totals.obstacles.length > 0);
+    await admin.removeBroker(3, { successor: 5 });
+    await scenario.until(() => scenario.removed.includes(3));
+    assert.deepEqual(new Set((await topic.describe()).partitionStates[0]?.replicas), new Set([1, 2, 5]));
+  }));
