@@ -105,9 +105,21 @@ function previewRemoval({ view }: MeasureOptions, cluster: MeasuredCluster, { no
   const receivers = others.filter((broker) => (successor ?? broker.nodeId) === broker.nodeId);
   const lacksRoom = receivers.length > 0 && cluster.silent.length === 0 && bytes > receivers.reduce((sum, { roomBytes }) => sum + Math.max(0, roomBytes), 0);
   const notes = lacksRoom ? ["The disks that receive the replicas will be nearly full, or too small. Add a broker first, or shorten retention."] : [];
+  if (!view.isAlive(nodeId)) notes.push(...aboutLeaderless(view, affected));
   // The leaving broker hands its leaderships over, so the other brokers of each partition send it.
   const sentBytesMax = mostBytes(affected, ({ replicas }) => (replicas.length === 1 ? replicas : replicas.filter((other) => other !== nodeId)));
   return { ...NO_LIST, notes, bytes, work: { moves: affected.length, sentBytesMax, receivedBytesMax: bytes / Math.max(1, receivers.length) } };
+}
+
+function aboutLeaderless(view: MeasureOptions["view"], partitions: MeasuredCluster["partitions"]): string[] {
+  const leaderless = partitions.filter((at) => {
+    const info = view.partition(at);
+    return info !== undefined && view.leader(info.replicaSetId) === undefined;
+  });
+  const [first] = leaderless;
+  if (first === undefined) return [];
+  const which = `${plural(leaderless.length, "partition")} without a leader, such as ${first.topic}/${first.partition}`;
+  return [`The removal waits for ${which}. If the broker is lost for good, delete such topics, or see: quire doctor recover --help`];
 }
 
 function previewMove({ view }: MeasureOptions, cluster: MeasuredCluster, move: MoveRequest): Preview {

@@ -40,3 +40,12 @@ test("a second successor takes over the moves to a first one that has died", () 
     await scenario.until(() => scenario.removed.includes(3));
     assert.deepEqual(new Set((await topic.describe()).partitionStates[0]?.replicas), new Set([1, 2, 5]));
   }));
+
+test("the plan for the removal of a lost broker names the partitions that cannot move without it", () =>
+  Scenario.run(
+    async (scenario, { quire: { admin } }) => {
+      await loseThird(scenario);
+      assert.match((await admin.planRemoval(3)).notes.join(), /waits for 2 partitions without a leader, such as jobs/);
+    },
+    { partitions: 3, replicas: 2 },
+  ));
