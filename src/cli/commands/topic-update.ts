@@ -3,6 +3,7 @@ import { QuireError } from "../../base/errors.js";
 import type { TopicDescription, TopicSettings } from "../../client/index.js";
 import { command } from "../command-line/command.js";
 import { changeReplicas } from "../moves/change-replicas.js";
+import { checkHigherQuorums } from "../moves/check-higher-quorums.js";
 import { throttleFrom, waitOptions } from "../moves/move-options.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption, topicArgument, yesOption } from "../options/shared-options.js";
@@ -44,7 +45,8 @@ export const topicUpdateCommand = command({
     const changed = await withQuire(args, async (quire) => {
       const topic = quire.topic(args.topic);
       const before = await topic.describe();
-      const { partitions = 0 } = args;
+      const { partitions = 0, replicas = before.replicas } = args;
+      if (replicas === before.replicas) await checkHigherQuorums(quire, before, quorums);
       if (partitions > before.partitions && !(await isConfirmed({ question: growth(before, partitions), word: args.topic, yes: args.yes }))) return undefined;
       const removal = newRemoval(before, settings);
       if (removal !== undefined && !(await isConfirmed({ question: removal, word: args.topic, yes: args.yes }))) return undefined;

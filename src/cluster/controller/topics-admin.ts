@@ -6,7 +6,7 @@ import { limits } from "../../base/limits.js";
 import { checkTopicName, checkTopicNameAtLevel } from "../../base/names.js";
 import { checkQuorum, majority } from "../../base/quorum-settings.js";
 import { metadataNotRead, operationsNotEnabled, topicNotFound } from "../../base/refusals.js";
-import { finalBrokers, quorumsOf } from "../metadata/partition-move.js";
+import { finalBrokers } from "../metadata/partition-move.js";
 import type { CreateTopic, StoredTopic } from "../metadata/topics.js";
 import { BrokerChooser } from "../moves/choose-brokers.js";
 import type { ClusterAdmin, TopicChange, TopicInfo, TopicRequest, TopicSpec } from "../view.js";
@@ -57,7 +57,6 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
     });
   }
   checkQuorum({ n: replicas, w: writeQuorum ?? topic.writeQuorum, r: readQuorum ?? topic.readQuorum });
-  if (writeQuorum !== undefined) checkEnoughConnected(options, topic, { replicas, writeQuorum });
   if (settings !== undefined) checkTopicSettings(settings);
   const updated = await leader.propose({
     kind: "update-topic",
@@ -72,24 +71,6 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
   });
   options.logger.info({ topic: name, change }, "topic changed");
   return updated;
-}
-
-/**
- * Refuses to raise W above the connected replicas of a partition. The new configuration could not commit, so the partition would lose its leader, and without a
- * leader neither a lower W nor a move takes effect. A partition that gets another number of replicas is not checked, because its move waits for enough of them.
- */
-function checkEnoughConnected({ view }: Options, topic: StoredTopic, { replicas, writeQuorum }: Pick<TopicSpec, "replicas" | "writeQuorum">): void {
-  for (const partition of topic.assignments) {
-    if (partition.replicas.length !== replicas || writeQuorum <= quorumsOf(topic, partition).writeQuorum) continue;
-    const down = partition.replicas.flatMap(({ nodeId }) => (view.isAlive(nodeId) ? [] : nodeId));
-    const brokers = replicas - down.length;
-    if (brokers >= writeQuorum) continue;
-    throw new QuireError(
-      "NOT_ENOUGH_BROKERS",
-      `W=${writeQuorum} would stop ${topic.name}/${partition.partition}, because broker ${down[0]} is not connected; start or replace that broker first`,
-      { details: { replicas, brokers } },
-    );
-  }
 }
 
 /** Returns the brokers of each partition for another number of replicas. @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_ENOUGH_BROKERS */

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { checkHigherQuorums } from "../../../src/cli/moves/check-higher-quorums.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { Scenario, SECOND_MS } from "./scenario.js";
 
@@ -10,11 +11,13 @@ async function loseThird(scenario: Scenario): Promise<SimBroker> {
   return third;
 }
 
-test("W cannot rise above the connected replicas, because the change could not be undone", () =>
-  Scenario.run(async (scenario, { topic }) => {
+test("the command line raises no quorum above the connected replicas, because the change could not be undone", () =>
+  Scenario.run(async (scenario, { quire, topic }) => {
+    const before = await topic.describe();
+    await checkHigherQuorums(quire, before, { writeQuorum: 3 });
     await loseThird(scenario);
-    await assert.rejects(topic.update({ writeQuorum: 3 }), { reason: "NOT_ENOUGH_BROKERS" });
-    await topic.send(1);
+    for (const change of [{ writeQuorum: 3 }, { readQuorum: 3 }]) await assert.rejects(checkHigherQuorums(quire, before, change), /broker 3 is not connected/);
+    await checkHigherQuorums(quire, before, { writeQuorum: 2 });
   }));
 
 test("a partition keeps serving if W rises to N while a new disk is filled", () =>
