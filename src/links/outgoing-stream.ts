@@ -16,6 +16,8 @@ const OUTBOX_BYTES_MAX: Readonly<Record<StreamKind, number>> = { bulk: 32 * MIB,
 /** The maximum number of unanswered heartbeats. More of them would only fill the connection until the timeout. */
 const UNANSWERED_HEARTBEATS_MAX = 32;
 const HEARTBEAT = Buffer.alloc(0);
+/** The slowest link for which a heartbeat gets more time. */
+const BYTES_PER_MS_MIN = 25;
 
 export interface OutgoingStreamOptions {
   readonly kind: StreamKind;
@@ -25,6 +27,8 @@ export interface OutgoingStreamOptions {
   readonly dial: Dial;
   readonly clock: Clock;
   readonly timing: PeerTiming;
+  /** The maximum time beyond `cutMs` for the answer to a heartbeat that waits behind envelopes. */
+  readonly graceMsMax: number;
 }
 
 export interface OutgoingStreamEvents {
@@ -49,7 +53,11 @@ export class OutgoingStream {
   /** The number of ticks since the last message was written. */
   #quietTicks = 0;
   readonly #quietTicksMax: number;
-  #unansweredHeartbeats = 0;
+  /** For each unanswered heartbeat, the total size of the envelopes before it. The answer confirms that the peer has received them. */
+  readonly #heartbeats: number[] = [];
+  #confirmedBytes = 0;
+  #isConfirmationWanted = false;
+  #hasTimedOut = false;
   /**
    * When the heartbeat timeout began: at the last answer, at the first unanswered heartbeat, or after a pause of this
    * process, whichever came last.
@@ -78,18 +86,37 @@ export class OutgoingStream {
     return this.#closed ? undefined : this.#peer;
   }
 
+  /** Whether the stream has closed because a heartbeat was not answered in time. */
+  get hasTimedOut(): boolean {
+    return this.#hasTimedOut;
+  }
+
+  /** See `Peers.trackTransit`. */
+  trackTransit(): () => boolean {
+    const { pushedBytes } = this.outbox;
+    return () => {
+      if (this.#closed || this.#confirmedBytes >= pushedBytes) return false;
+      if ((this.#heartbeats.at(-1) ?? 0) < pushedBytes) this.#isConfirmationWanted = true;
+      return true;
+    };
+  }
+
   /**
    * Sends a heartbeat if no message was sent for some time. Closes the stream if the peer does not answer heartbeats.
    */
   tick(nowMs: number): void {
     if (this.#closed || this.#peer === undefined) return;
-    if (this.#unansweredHeartbeats > 0 && nowMs - this.#answeredMs > this.#options.timing.cutMs) {
-      this.fail(new QuireError("BROKER_UNREACHABLE", `the peer did not answer a heartbeat within ${this.#options.timing.cutMs} ms`));
+    const bytesAhead = (this.#heartbeats[0] ?? this.#confirmedBytes) - this.#confirmedBytes;
+    const timeoutMs = this.#options.timing.cutMs + Math.min(this.#options.graceMsMax, Math.floor(bytesAhead / BYTES_PER_MS_MIN));
+    if (this.#heartbeats.length > 0 && nowMs - this.#answeredMs > timeoutMs) {
+      this.#hasTimedOut = true;
+      this.fail(new QuireError("BROKER_UNREACHABLE", `the peer did not answer a heartbeat within ${timeoutMs} ms`));
       return;
     }
-    if (this.#quietTicks >= this.#quietTicksMax && this.#unansweredHeartbeats < UNANSWERED_HEARTBEATS_MAX) {
-      if (this.#unansweredHeartbeats === 0) this.#answeredMs = nowMs;
-      this.#unansweredHeartbeats += 1;
+    if ((this.#isConfirmationWanted || this.#quietTicks >= this.#quietTicksMax) && this.#heartbeats.length < UNANSWERED_HEARTBEATS_MAX) {
+      if (this.#heartbeats.length === 0) this.#answeredMs = nowMs;
+      this.#heartbeats.push(this.outbox.dequeuedBytes);
+      this.#isConfirmationWanted = false;
       this.#write(HEARTBEAT, () => {});
     }
     this.#quietTicks += 1;
@@ -134,7 +161,7 @@ export class OutgoingStream {
       this.#receivedHello(bytes);
       return;
     }
-    if (this.#unansweredHeartbeats > 0) this.#unansweredHeartbeats -= 1;
+    this.#confirmedBytes = this.#heartbeats.shift() ?? this.#confirmedBytes;
     this.#answeredMs = this.#options.clock.monotonicMs();
     this.#events.onReceived();
   }

@@ -2,7 +2,10 @@ import type { QuireError } from "../base/errors.js";
 import type { Random, Timer } from "../base/ports.js";
 import { OutgoingStream, type OutgoingStreamEvents, type OutgoingStreamOptions } from "./outgoing-stream.js";
 
-export interface PeerDialerOptions extends Omit<OutgoingStreamOptions, "address"> {
+/** The grace of a bulk stream, as a multiple of `cutMs`, by the number of its predecessors in a row that have timed out. */
+const GRACE_FACTORS = [0, 3, 15, 63];
+
+export interface PeerDialerOptions extends Omit<OutgoingStreamOptions, "address" | "graceMsMax"> {
   /** Returns at least one address, the most likely first. */
   readonly addresses: () => readonly string[];
 }
@@ -18,6 +21,8 @@ export class PeerDialer {
   #stream: OutgoingStream | undefined;
   #pause: Timer | undefined;
   #failures = 0;
+  /** A slow link looks like a broken connection. Without more time for the next stream, a large message would never arrive. */
+  #timeoutsInRow = 0;
   /**
    * The number of attempts without an answer since the last `redial`. It selects the address from the list. As long as the
    * list does not change, the dialer therefore stays at an address that has answered.
@@ -53,7 +58,7 @@ export class PeerDialer {
     const addresses = this.#options.addresses();
     this.#address = addresses[this.#unanswered % addresses.length] ?? "";
     this.#stream = new OutgoingStream(
-      { ...this.#options, address: this.#address },
+      { ...this.#options, address: this.#address, graceMsMax: (GRACE_FACTORS[this.#timeoutsInRow] ?? 0) * this.#options.timing.cutMs },
       {
         onOpen: () => {
           this.#openedMs = this.#options.clock.monotonicMs();
@@ -93,7 +98,9 @@ export class PeerDialer {
   }
 
   #closed(error: QuireError): void {
-    const { clock, timing } = this.#options;
+    const { clock, timing, kind } = this.#options;
+    if (kind === "bulk" && this.#openedMs !== undefined)
+      this.#timeoutsInRow = this.#stream?.hasTimedOut ? Math.min(this.#timeoutsInRow + 1, GRACE_FACTORS.length - 1) : 0;
     this.#stream = undefined;
     if (this.#openedMs === undefined) this.#unanswered += 1;
     // A stream that closes soon after its handshake counts as a failure too. Otherwise, the pauses would not grow if the

@@ -139,6 +139,10 @@ export class PeerLink {
     return true;
   }
 
+  trackTransit(): (() => boolean) | undefined {
+    return this.#dialers.bulk.open?.trackTransit();
+  }
+
   /** Queues a note for the peer. Returns false if the link is not up or too many notes wait. */
   sendNote(note: string): boolean {
     if (this.#state !== "up" || this.#dialers.control.open?.outbox.pushNote(note) !== true) return false;

@@ -106,6 +106,10 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
     return this.#links.get(to)?.sendNote(note) ?? false;
   }
 
+  trackTransit(to: NodeId): (() => boolean) | undefined {
+    return this.#links.get(to)?.trackTransit();
+  }
+
   queuedBytes(to: NodeId): number {
     const link = this.#links.get(to);
     return link?.isUp === true ? link.queuedBytes : Number.POSITIVE_INFINITY;

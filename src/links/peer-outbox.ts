@@ -24,6 +24,7 @@ export class PeerOutbox {
   readonly #bytesMax: number;
   #parcels: Parcel[] = [];
   #queuedBytes = 0;
+  #pushedBytes = 0;
   #inFlightBytes = 0;
   readonly #leaderships: LeadershipsMessage[] = [];
   #status: Status | undefined;
@@ -40,6 +41,16 @@ export class PeerOutbox {
     return this.#queuedBytes + this.#inFlightBytes;
   }
 
+  /** The total size of all envelopes that were ever queued. */
+  get pushedBytes(): number {
+    return this.#pushedBytes;
+  }
+
+  /** The part of `pushedBytes` that was written or dropped. */
+  get dequeuedBytes(): number {
+    return this.#pushedBytes - this.#queuedBytes;
+  }
+
   /**
    * Queues an envelope for the next `flush`. Returns false if the queue is full. An empty queue accepts an envelope of
    * any size.
@@ -51,6 +62,7 @@ export class PeerOutbox {
     if (this.bytes > 0 && this.bytes + bytes > this.#bytesMax) return false;
     for (const parcel of parcels) this.#parcels.push(parcel);
     this.#queuedBytes += bytes;
+    this.#pushedBytes += bytes;
     return true;
   }
 

@@ -175,6 +175,11 @@ export interface Peers {
    * without a link, so that nothing is read from disk for that broker.
    */
   queuedBytes(to: NodeId): number;
+  /**
+   * Returns a function that tells whether the entries and snapshots sent to the broker so far may still be in transit. If it is called repeatedly, its result
+   * becomes false soon after they have arrived or were lost.
+   */
+  trackTransit?(to: NodeId): (() => boolean) | undefined;
   /** Whether the given broker accepts records. False while its disk is full; it still accepts other entries. */
   takesRecords(to: NodeId): boolean;
 }

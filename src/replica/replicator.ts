@@ -1,5 +1,5 @@
 import { indexPlus, type LogIndex, type ReplicaId, type Term } from "../base/ids.js";
-import { MIB } from "../base/limits.js";
+import { KIB, MIB } from "../base/limits.js";
 import { type Effect, EntryKind, type Event, type Member, type Message } from "../consensus/types.js";
 import type { Frame, Log } from "../storage/log.js";
 import type { Snapshot } from "../storage/replica-store.js";
@@ -23,6 +23,8 @@ const READ_BYTES_MAX = APPEND_BYTES_MAX / 2;
 const LINK_BYTES_MAX = 16 * MIB;
 /** The maximum growth of a log that is exempt from the throttle at once, for example after the broker of a learner was down. */
 const GROWTH_BYTES_MAX = 256 * MIB;
+/** Fewer bytes than this are sent again even if they may be in transit, because a copy costs less than the wait for a confirmation. */
+const TRACKED_BYTES_MIN = 16 * KIB;
 
 export interface ReplicatorOptions {
   readonly log: Pick<Log, "logStart" | "bytes" | "readCached" | "read">;
@@ -36,7 +38,7 @@ export interface ReplicatorOptions {
   /** Whether this replica still leads in the given term. Entries that were read for one term must not be sent in another. */
   readonly leads: (term: Term) => boolean;
   readonly send: (to: Member, message: Message<Payload>) => boolean;
-  readonly peers: Pick<Peers, "queuedBytes" | "takesRecords">;
+  readonly peers: Pick<Peers, "queuedBytes" | "takesRecords" | "trackTransit">;
   readonly snapshotForFollower: () => Promise<Snapshot | undefined>;
   readonly step: (event: Event<Payload>) => void;
   readonly failed: (error: Error) => void;
@@ -44,12 +46,27 @@ export interface ReplicatorOptions {
 
 type Replicate = Extract<Effect<Payload>, { kind: "replicate" }>;
 
+/**
+ * Consecutive entries, or a snapshot, that were sent to one follower. The core repeats a message after a fixed time without a reply. On a slow link, the
+ * copies would queue up behind the original and leave no bandwidth for new entries, so nothing is repeated while it is in transit.
+ */
+interface Transfer {
+  readonly term: Term;
+  readonly bytes: number;
+  readonly isInTransit: (() => boolean) | undefined;
+}
+
+const delaysRepetition = (transfer: Transfer | undefined, term: Term): boolean =>
+  transfer?.term === term && transfer.bytes >= TRACKED_BYTES_MIN && transfer.isInTransit?.() === true;
+
 /** The bytes in flight to one follower, and the `Inflight` that counts them. */
 interface Sent {
   readonly to: Member;
   bytes: number;
   inflight: Inflight;
   readonly delay: ReplicationDelay;
+  entries?: Transfer & { readonly after: LogIndex; readonly through: LogIndex };
+  snapshot?: Transfer;
   /** For a throttled learner: the size of the log at the last read, and the bytes by which the log has grown and that were not read yet. */
   growth?: { logBytes: number; unreadBytes: number };
 }
@@ -71,6 +88,9 @@ export class Replicator {
     if (effect.through <= effect.previous.index) return this.#sendAppend(effect, []);
     const { budget, log } = this.#options;
     const next = indexPlus(effect.previous.index, 1);
+    const entries = this.#sent?.get(effect.to.replicaId)?.entries;
+    const isRepetition = entries !== undefined && next > entries.after && next <= entries.through;
+    if (isRepetition && delaysRepetition(entries, effect.term)) return this.#sendNothing(effect);
     // If the next entry is in memory, this follower has nearly caught up, and no longer waits behind followers that need reads from disk.
     const isCatchingUp = this.#inflightTo(effect.to) === budget.catchUp;
     if (isCatchingUp && next > log.logStart.index && log.readCached(next, next, 1, "outline") !== undefined) this.#countIn(effect.to, budget.cached);
@@ -164,7 +184,8 @@ export class Replicator {
   }
 
   sendSnapshot(to: Member, term: Term): void {
-    const { step, send, leads, snapshotForFollower, failed } = this.#options;
+    const { step, send, leads, snapshotForFollower, failed, peers } = this.#options;
+    if (delaysRepetition(this.#sent?.get(to.replicaId)?.snapshot, term)) return step({ kind: "snapshot-sent", to: to.replicaId, term });
     snapshotForFollower().then((snapshot) => {
       if (snapshot === undefined || !leads(term)) {
         step({ kind: "snapshot-sent", to: to.replicaId, term });
@@ -172,6 +193,7 @@ export class Replicator {
       }
       const { index, term: at, configuration, nextOffset, state } = snapshot;
       const isSent = send(to, { kind: "snapshot", term, snapshot: { index, term: at, configuration }, state: { nextOffset, state } });
+      if (isSent) this.#sentTo(to).snapshot = { term, bytes: state.length, isInTransit: peers.trackTransit?.(to.nodeId) };
       step({ kind: "snapshot-sent", to: to.replicaId, term, ...(isSent && { snapshot: { index, term: at } }) });
     }, failed);
   }
@@ -196,8 +218,16 @@ export class Replicator {
     if (isSent) {
       this.#count(to, this.#counted(to) + bytes);
       if (bytes > 0 && last !== undefined) this.#sentTo(to).delay.sent(last.index);
+      if (last !== undefined) this.#trackEntries(effect, last.index, bytes);
       this.#options.step({ kind: "replicated", to: to.replicaId, term, bytes, through: last?.index ?? previous.index });
     } else this.#options.step({ kind: "replicated", to: to.replicaId, term, bytes });
+  }
+
+  #trackEntries({ to, term, previous }: Replicate, through: LogIndex, bytes: number): void {
+    const sent = this.#sentTo(to);
+    const earlier = sent.entries?.term === term && sent.entries.through === previous.index ? sent.entries : undefined;
+    const isInTransit = this.#options.peers.trackTransit?.(to.nodeId);
+    sent.entries = { term, after: earlier?.after ?? previous.index, through, bytes: (earlier?.bytes ?? 0) + bytes, isInTransit };
   }
 
   #inflightTo(to: Member): Inflight {

@@ -36,6 +36,7 @@ class Fixture {
   isLearner = true;
   leads = true;
   hasRoom = true;
+  isInTransit = false;
   takesRecords = true;
   read: Promise<Frame[]> = Promise.resolve([]);
   cached: Frame[] | undefined;
@@ -59,7 +60,11 @@ class Fixture {
       delays: new ReplicationDelays(this),
       leads: () => this.leads,
       send: (_, message) => this.sent.push(message) > 0,
-      peers: { queuedBytes: () => (this.hasRoom ? 0 : Number.POSITIVE_INFINITY), takesRecords: () => this.takesRecords },
+      peers: {
+        queuedBytes: () => (this.hasRoom ? 0 : Number.POSITIVE_INFINITY),
+        takesRecords: () => this.takesRecords,
+        trackTransit: () => () => this.isInTransit,
+      },
       snapshotForFollower: async () => this.snapshot,
       step: (event) => this.events.push(event),
       failed: (error) => this.failures.push(error),
@@ -333,4 +338,20 @@ test("a learner is filled at the throttle plus the growth of the log, and a vote
   isAbout(await fill(1_000_000, () => undefined, 2_000_000), 30_000);
   assert.equal(await fill(1_000_000, (fixture) => Object.assign(fixture, { isLearner: false })), 100_000);
   assert.equal(await fill(0, () => undefined), 100_000);
+});
+
+test("a large snapshot is repeated only when it is no longer in transit", async () => {
+  const fixture = new Fixture();
+  fixture.snapshot = { ...at(5), state: Buffer.alloc(100_000) } as unknown as Snapshot;
+  const sentCounts: number[] = [];
+
+  for (const isInTransit of [true, true, false]) {
+    fixture.isInTransit = isInTransit;
+    fixture.replicator.sendSnapshot(to, term(1));
+    await settle();
+    sentCounts.push(fixture.sent.length);
+  }
+
+  assert.deepEqual(sentCounts, [1, 1, 2]);
+  assert.equal(fixture.events.length, 3);
 });
