@@ -74,7 +74,7 @@ const NUMBERS = {
   silenceMs: { value: 2.5 * limits.streamHeartbeatMs, min: 100, max: 600_000 },
   /** The interval in milliseconds of HTTP/2 pings, which detect dead connections. Default 3,000; 100 to 600,000. */
   keepaliveTimeMs: { value: 3_000, min: 100, max: 600_000 },
-  /** Time in milliseconds without an answer to a ping after which the client closes the connection. Default 3,000; 100 to 600,000. */
+  /** Time in milliseconds without an answer to a ping after which the client closes the connection. Grows on slow links. Default 3,000; 100 to 600,000. */
   keepaliveTimeoutMs: { value: 3_000, min: 100, max: 600_000 },
 } as const satisfies Record<string, NumberOption>;
 

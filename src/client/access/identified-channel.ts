@@ -16,8 +16,10 @@ interface Observer {
 /**
  * Adds the client's credential and id to every call of `channel`. If a broker refuses a credential that can be replaced, the call ends with a `PassingError`
  * instead, so that callers repeat it like after any other interruption. `fromGrpcError` returns such an error unchanged.
+ *
+ * @param onUnreachable called when a call ends with BROKER_UNREACHABLE
  */
-export function identifiedChannel(channel: Channel, credentials: Credentials, clientId: string): RpcClient {
+export function identifiedChannel(channel: Channel, credentials: Credentials, clientId: string, onUnreachable?: () => void): RpcClient {
   const begin = (metadata: grpc.Metadata): Observer => {
     const { current: credential, isLastTry } = credentials;
     if (credential.header !== "") metadata.set("authorization", credential.header);
@@ -32,8 +34,9 @@ export function identifiedChannel(channel: Channel, credentials: Credentials, cl
         credential.lastTryUntilMs = 0;
       },
       onError: (thrown) => {
-        if (thrown.code !== GrpcStatus.UNAUTHENTICATED) return thrown;
         const error = fromGrpcError(thrown);
+        if (error.reason === "BROKER_UNREACHABLE") onUnreachable?.();
+        if (thrown.code !== GrpcStatus.UNAUTHENTICATED) return thrown;
         credential.state = "refused";
         if (credential.header === "") return afterCertificateRefusal(channel, error);
         const isOutdated = error.reason === "CREDENTIALS_EXPIRED" || error.reason === "CREDENTIALS_REFUSED";

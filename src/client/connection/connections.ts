@@ -11,6 +11,7 @@ import { identifiedChannel } from "../access/identified-channel.js";
 import { PassingError } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";
+import { PingTimeout } from "./ping-timeout.js";
 
 export type Purpose = "control" | "write" | "read";
 
@@ -26,6 +27,9 @@ export type ConnectionOptions = Pick<ClientOptions, "keepaliveTimeMs" | "keepali
 interface Connection {
   readonly channel: Channel;
   readonly client: RpcClient;
+  readonly pingTimeout: PingTimeout;
+  /** The timeout with which the channel was created. Another timeout needs a new channel. */
+  readonly pingTimeoutMs: number;
   /** Whether a failure of TLS has been logged since the last success. */
   hasWarned: boolean;
 }
@@ -74,6 +78,7 @@ export class Connections {
       throw (await this.#failsEverywhere(purpose, deadline)) ? thrown : new PassingError(toQuireError(thrown));
     }
     connection.hasWarned = false;
+    if (purpose !== "control") connection.pingTimeout.onConnected(this.#ports.clock.monotonicMs());
     if (purpose === "write" && this.#isDoubtful) {
       await this.#checkCredential(connection, deadline);
       this.#checkOpen(address, purpose, connection);
@@ -145,20 +150,23 @@ export class Connections {
     if (this.#isClosed) throw closedError();
     const key = keyOf(address, purpose);
     let connection = this.#connections.get(key);
-    if (connection === undefined) {
-      const channel = this.#ports.dial(address, this.#channelOptions(), this.#options.tls?.());
+    if (connection === undefined || connection.pingTimeoutMs !== connection.pingTimeout.ms) {
+      const pingTimeout = connection?.pingTimeout ?? new PingTimeout(this.#options);
+      const channel = this.#ports.dial(address, this.#channelOptions(pingTimeout.ms), this.#options.tls?.());
       assert(this.#options.tls === undefined || channel.tls !== undefined, "every wrapper of dial passes on the TLS settings");
-      connection = { channel, client: identifiedChannel(channel, this.credentials, this.clientId), hasWarned: false };
+      connection?.channel.close();
+      const client = identifiedChannel(channel, this.credentials, this.clientId, () => pingTimeout.onLost(this.#ports.clock.monotonicMs()));
+      connection = { channel, client, pingTimeout, pingTimeoutMs: pingTimeout.ms, hasWarned: false };
       this.#connections.set(key, connection);
     }
     return connection;
   }
 
-  #channelOptions(): ChannelOptions {
+  #channelOptions(pingTimeoutMs: number): ChannelOptions {
     return {
       ...clientChannelOptions,
       "grpc.keepalive_time_ms": this.#options.keepaliveTimeMs,
-      "grpc.keepalive_timeout_ms": this.#options.keepaliveTimeoutMs,
+      "grpc.keepalive_timeout_ms": pingTimeoutMs,
       // Gives each channel its own connection. By default, channels to the same address with equal options share one, also those of clients with different
       // credentials.
       "grpc.use_local_subchannel_pool": 1,

@@ -12,6 +12,7 @@ import { retryDelayMs } from "../connection/retry.js";
 
 /** The broker gets new credit in portions of at least this fraction of `readAheadBytes`. New credit after every batch would cost too many messages. */
 const GRANT_PART = 1 / 4;
+const SILENCE_FACTOR_MAX = 8;
 
 export interface SubscribeConnectionParts {
   readonly address: string;
@@ -50,6 +51,8 @@ export class SubscribeConnection<Subscriber> {
   #isClosed = false;
   #nextSubscriptionId = 1;
   #lastResponseMs = 0;
+  /** Multiplies `silenceMs`, and doubles after each silent stream. On a slow link, one message can take longer than `silenceMs` in every attempt. */
+  #silenceFactor = 1;
   /** Whether batches have arrived since the last `onStall`. */
   #isFlowing = false;
   #failuresInRow = 0;
@@ -112,7 +115,8 @@ export class SubscribeConnection<Subscriber> {
       this.#isFlowing = false;
       this.#events.onStall();
     }
-    if (call === undefined || silentMs <= this.#parts.options.silenceMs) return;
+    if (call === undefined || silentMs <= this.#silenceFactor * this.#parts.options.silenceMs) return;
+    this.#silenceFactor = Math.min(2 * this.#silenceFactor, SILENCE_FACTOR_MAX);
     this.#lost(call, new QuireError("BROKER_UNREACHABLE", `broker at ${this.address} sent nothing for ${Math.round(silentMs)} ms`));
   }
 
@@ -179,8 +183,11 @@ export class SubscribeConnection<Subscriber> {
         this.#events.onEnd(subscriber, response.end);
         break;
       }
+      case "heartbeat":
+        this.#silenceFactor = 1;
+        break;
       default:
-        // Heartbeats have no content, and the client does not need CaughtUp messages. Unknown messages from later releases are ignored.
+        // The client does not need CaughtUp messages. Unknown messages from later releases are ignored.
         break;
     }
   }

@@ -1,0 +1,46 @@
+import { test } from "node:test";
+import { GROUP, MINUTE_MS, numbers, Scenario } from "./scenario.js";
+
+/** Slows the links between a machine and all brokers to 100 kB/s, with round trips of 300 ms. */
+function slowDown({ brokers, network }: Scenario, machine: string): void {
+  for (const broker of brokers) {
+    const other = broker.process?.machine.name ?? "";
+    if (other === machine) continue;
+    for (const link of [network.link(machine, other), network.link(other, machine)]) {
+      link.bytesPerMs = 100;
+      link.extraDelayMs = 150;
+    }
+  }
+}
+
+const LARGE = { headers: { filling: "x".repeat(900_000) } };
+
+test("a follower behind a slow link catches up with large records", () =>
+  Scenario.run(async (scenario, { topic }) => {
+    await topic.send(0);
+    const follower = scenario.brokers.find((broker) => broker !== scenario.leader && broker !== scenario.controller);
+    slowDown(scenario, follower?.process?.machine.name ?? "");
+
+    for (const value of numbers(5)) await topic.send(value, LARGE);
+
+    await scenario.until(() => [...(follower?.replicas?.all() ?? [])].at(-1)?.highWatermark === 6, 2 * MINUTE_MS);
+  }));
+
+test("a producer sends a record that takes longer than the keepalive timeout", () =>
+  Scenario.run(async (scenario) => {
+    const distant = await scenario.connect();
+    slowDown(scenario, distant.process.machine.name);
+
+    await distant.topic.send(0, LARGE);
+  }));
+
+test("a consumer receives records that take longer than the keepalive timeout and silenceMs", () =>
+  Scenario.run(async (scenario, { topic }) => {
+    for (const value of numbers(3)) await topic.send(value, LARGE);
+    const distant = await scenario.connect({ silenceMs: 7_000 });
+    slowDown(scenario, distant.process.machine.name);
+
+    const consumer = await distant.topic.consume(GROUP, () => {});
+
+    await scenario.until(() => consumer.assignment()[0]?.committed === 3, 3 * MINUTE_MS);
+  }));
