@@ -13,7 +13,7 @@ the latter in the kernel, so another implementation of HTTP/2 could save about 1
 A record takes about 200 µs of processor time in each broker, and as much in the clients. A broker handles about 1,300 messages and 210 syncs a second. The work that the baseline does not have (terms, offsets,
 sequences of producers, journal and segments, checks) is spread over many functions. Senders that share a client are much faster, because their records travel together (next row).
 
-These changes made a difference of less than a tenth in pairs of runs: journal files with O_DSYNC instead of write and fdatasync, waiting 1 ms before a group of the journal, passing on all logs in one turn of
+These changes made a difference of less than a tenth in pairs of runs: waiting 1 ms before a group of the journal, passing on all logs in one turn of
 the event loop, 8 or 16 MiB for new objects, garbage collection in one thread, 2 or 4 threads for files, and fewer objects in the client's send path.`,
   "half-rate": `Half of the peak takes 70 to 80 % of both cores, in five processes that wait for each other's turns. Equal runs had a p99 of 16 to 32 ms, because the machine needed 3.8 to 5.3 CPU seconds for a
 gigabyte in a broker. The remaining late records come in bursts of 20 to 40 ms, when V8 collects a broker's whole heap, every 5 s in each broker. V8 did so 1.6 times per second, with a p99 of 32 to
@@ -32,7 +32,7 @@ processor time.`,
 them. Brokers need half of a core each, about 100 µs for an append, and the cores are fully used, so any additional work makes a queue. The p99 is 100 ms while V8 collects a broker's whole heap
 (150 ms of processor time, every 15 s in each broker) or while many logs move from the journal to their segments at once, and 20 to 35 ms otherwise. It was 150 ms while the entries in flight of each
 partition became old objects of the heap, and 680 ms when each log had its own syncs. These changes brought little: waiting 3 ms before a group of the journal begins, 2 to 4 ms between messages to
-a peer, a quarter of the heartbeats, O_DSYNC instead of write and fdatasync, larger heaps.`,
+a peer, a quarter of the heartbeats, larger heaps.`,
   jobs: `Both cores are fully used: a job takes 3 to 6 µs in each broker, 3 to 5 in the worker, and 1 to 3 in the sender. No function stands out in a profile. The speed of this machine varies by a
 factor of 2.5 within minutes: the three peaks that the row for half of the peak measured in the same way were 92,000, 155,000 and 211,000 jobs/s.`,
   "jobs-one-at-a-time": `A job needs a grant and a settlement in the log, which travel with a later batch, and two more messages than a record. Each p99 rests on about twenty samples.`,
