@@ -17,7 +17,7 @@ import type { ProduceConnection } from "./produce-connection.js";
 import type { ProducerIdentity } from "./producer-identity.js";
 import type { SendBuffer } from "./send-buffer.js";
 import type { SendWindow } from "./send-window.js";
-import { type ProducerEpochs, SequenceCounter, withSequence } from "./sequence-counter.js";
+import { SequenceCounter, withSequence } from "./sequence-counter.js";
 import { deadlineError, outcomeUnknownError, overtakenError } from "./write-errors.js";
 import { verdictOnWrite } from "./write-verdict.js";
 
@@ -48,16 +48,6 @@ export interface PartitionProducerParts {
   readonly onIdle: (partition: PartitionProducer) => void;
   /** Called when the partition may be able to send a batch. */
   readonly onChange: (partition: PartitionProducer) => void;
-}
-
-/** The transaction to which all batches of a `PartitionProducer` belong. */
-export interface TransactionOfPartition {
-  /** The only epoch is that of the transaction. */
-  readonly epochs: ProducerEpochs;
-  readonly timeoutMs: number;
-  readonly onAccepted: (participant: number) => void;
-  /** Called if a batch could be written only in another epoch. */
-  readonly onGap: () => void;
 }
 
 export interface AppendOptions {

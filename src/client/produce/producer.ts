@@ -7,12 +7,22 @@ import type { ClientOptions } from "../connect-options.js";
 import { type Connections, closedError } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
 import { EncoderPool } from "./encoder-pool.js";
-import { type Attempt, PartitionProducer, type PartitionProducerParts, type TransactionOfPartition } from "./partition-producer.js";
+import { type Attempt, PartitionProducer, type PartitionProducerParts } from "./partition-producer.js";
 import { ProduceConnection } from "./produce-connection.js";
 import { ProducerIdentity } from "./producer-identity.js";
 import { SendBuffer } from "./send-buffer.js";
 import type { ProducerEpochs } from "./sequence-counter.js";
 import { bufferFullError } from "./write-errors.js";
+
+/** The transaction to which all batches of a `PartitionProducer` belong. */
+export interface TransactionOfPartition {
+  /** The only epoch is that of the transaction. */
+  readonly epochs: ProducerEpochs;
+  readonly timeoutMs: number;
+  readonly onAccepted: (participant: number) => void;
+  /** Called if a batch could be written only in another epoch. */
+  readonly onGap: () => void;
+}
 
 /** The interval at which deadlines and leaders are checked while there are batches, sent or not. */
 const TICK_MS = 100;
