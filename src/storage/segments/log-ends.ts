@@ -25,13 +25,8 @@ export interface EndNote {
  * (replica set, replica, log index, write group). A free slot contains only zeros.
  */
 const SLOT_BYTES = 40;
-
-interface Slot {
-  readonly record: ReplicaRecord;
-  readonly position: number;
-  /** The saved end; undefined after the log was removed. */
-  end: LogEnd | undefined;
-}
+/** The slots of a block are written together, because a write costs far more than its bytes. */
+const BLOCK_BYTES = 100 * SLOT_BYTES;
 
 /**
  * Saves the ends of all logs in one file. If a log is cut off between two entries that follow its last checkpoint, its own files look complete, and only the
@@ -39,19 +34,23 @@ interface Slot {
  */
 export class LogEnds {
   readonly #notes: NoteFile;
-  readonly #slots = new Map<string, Slot>();
+  /** The position of each log's slot. */
+  readonly #positions = new Map<string, number>();
   readonly #free: number[] = [];
+  /** The content of the file in its first `#size` bytes, followed by zeros. */
+  #bytes: Buffer;
   #size: number;
-  /** Slots that have to be written. */
-  readonly #changed = new Set<Slot>();
+  /** The positions of the blocks that have to be written. */
+  readonly #changed = new Set<number>();
 
   private constructor(file: OpenFile, clock: Clock, bytes: Buffer) {
     this.#notes = new NoteFile(file, clock, () => this.#takeChanged());
     this.#size = bytes.length - (bytes.length % SLOT_BYTES);
+    this.#bytes = Buffer.from(bytes.subarray(0, this.#size));
     for (let position = 0; position < this.#size; position += SLOT_BYTES) {
-      const slot = decode(bytes, position);
+      const slot = decode(this.#slotAt(position));
       if (slot === undefined) this.#free.push(position);
-      else this.#slots.set(logKeyOf(slot.record), slot);
+      else this.#positions.set(logKeyOf(slot.record), position);
     }
   }
 
@@ -61,18 +60,22 @@ export class LogEnds {
   }
 
   noteOf(record: ReplicaRecord): EndNote {
-    return { last: this.#slots.get(logKeyOf(record))?.end, write: (end) => this.#note(record, end) };
+    const key = logKeyOf(record);
+    const position = this.#positions.get(key);
+    return {
+      last: position === undefined ? undefined : decode(this.#slotAt(position))?.end,
+      write: (end) => encode({ record, end }, this.#change(this.#positions.get(key) ?? this.#allocate(key))),
+    };
   }
 
   /** Frees the slot of a log that is removed. */
   forget(record: ReplicaRecord): void {
     const key = logKeyOf(record);
-    const slot = this.#slots.get(key);
-    if (slot === undefined) return;
-    slot.end = undefined;
-    this.#slots.delete(key);
-    this.#free.push(slot.position);
-    this.#change(slot);
+    const position = this.#positions.get(key);
+    if (position === undefined) return;
+    this.#positions.delete(key);
+    this.#free.push(position);
+    this.#change(position).fill(0);
   }
 
   /** Writes the changed ends and closes the file. */
@@ -80,47 +83,51 @@ export class LogEnds {
     await this.#notes.close();
   }
 
-  #note(record: ReplicaRecord, end: LogEnd): void {
-    const key = logKeyOf(record);
-    let slot = this.#slots.get(key);
-    if (slot === undefined) {
-      slot = { record, position: this.#free.pop() ?? this.#size, end };
-      this.#size = Math.max(this.#size, slot.position + SLOT_BYTES);
-      this.#slots.set(key, slot);
-    }
-    slot.end = end;
-    this.#change(slot);
+  #allocate(key: string): number {
+    const position = this.#free.pop() ?? this.#size;
+    this.#size = Math.max(this.#size, position + SLOT_BYTES);
+    if (this.#size > this.#bytes.length) this.#bytes = Buffer.concat([this.#bytes], 2 * this.#size);
+    this.#positions.set(key, position);
+    return position;
   }
 
-  #change(slot: Slot): void {
-    // The newest change is written last. Otherwise, the zeros of a freed slot could overwrite the end of another log that now uses the same position.
-    this.#changed.delete(slot);
-    this.#changed.add(slot);
+  #slotAt(position: number): Buffer {
+    return this.#bytes.subarray(position, position + SLOT_BYTES);
+  }
+
+  /** Schedules a write of a slot, and returns its bytes for the caller to change. */
+  #change(position: number): Buffer {
+    this.#changed.add(position - (position % BLOCK_BYTES));
     this.#notes.changed();
+    return this.#slotAt(position);
   }
 
+  /** Returns copies, because slots change while a write is under way. */
   #takeChanged(): Note[] {
-    const notes = [...this.#changed].map((slot) => ({ bytes: encode(slot), position: slot.position }));
+    const content = this.#bytes.subarray(0, this.#size);
+    const notes = [...this.#changed].map((position) => ({ bytes: Buffer.from(content.subarray(position, position + BLOCK_BYTES)), position }));
     this.#changed.clear();
     return notes;
   }
 }
 
-function encode({ record, end }: Slot): Buffer {
-  const bytes = Buffer.alloc(SLOT_BYTES);
-  if (end === undefined) return bytes;
+interface Slot {
+  readonly record: ReplicaRecord;
+  readonly end: LogEnd;
+}
+
+function encode({ record, end }: Slot, bytes: Buffer): void {
+  bytes.writeUInt32LE(0, 4);
   writeInt64(bytes, 8, record.replicaSetId);
   writeInt64(bytes, 16, record.replicaId);
   writeInt64(bytes, 24, end.index);
   writeInt64(bytes, 32, end.group);
   bytes.writeUInt32LE(crc32(bytes.subarray(4)), 0);
-  return bytes;
 }
 
 /** Returns undefined for a free or damaged slot. A log whose slot is damaged is recovered without its saved end. */
-function decode(from: Buffer, position: number): Slot | undefined {
-  const bytes = from.subarray(position, position + SLOT_BYTES);
+function decode(bytes: Buffer): Slot | undefined {
   if (bytes.readUInt32LE(0) !== crc32(bytes.subarray(4))) return undefined;
   const record = { replicaSetId: replicaSetId(readInt64(bytes, 8)), replicaId: replicaId(readInt64(bytes, 16)) };
-  return { record, position, end: { index: logIndex(readInt64(bytes, 24)), group: readInt64(bytes, 32) } };
+  return { record, end: { index: logIndex(readInt64(bytes, 24)), group: readInt64(bytes, 32) } };
 }

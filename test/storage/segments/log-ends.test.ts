@@ -78,3 +78,16 @@ test("each log has a note that outlives the process, and a new log uses the slot
   const damaged = await LogEnds.open(files, new FakeClock(), "/data/ends");
   assert.deepEqual([one, two, three].map((record) => damaged.noteOf(record).last).filter((end) => end !== undefined).length, 1);
 });
+
+test("a write of some notes keeps those of the logs between them", async () => {
+  const files = new FaultyFiles();
+  await files.makeFolder("/data");
+  const logs = Array.from({ length: 250 }, (_, at) => at + 1);
+  for (const group of [1, 7]) {
+    const ends = await LogEnds.open(files, new FakeClock(), "/data/ends");
+    for (const log of logs) if (log % group === 0) ends.noteOf(recordOf(log)).write({ index: logIndex(log), group });
+    await ends.close();
+  }
+  const ends = await LogEnds.open(files, new FakeClock(), "/data/ends");
+  for (const log of logs) assert.deepEqual(ends.noteOf(recordOf(log)).last, { index: log, group: log % 7 === 0 ? 7 : 1 });
+});
