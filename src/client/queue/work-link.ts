@@ -7,13 +7,13 @@ import { queueService } from "../../wire/services.js";
 import { fromGrpcError } from "../../wire/status.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { Connections } from "../connection/connections.js";
+import type { Congestion } from "./congestion.js";
 import type { LeaseSource } from "./held-lease.js";
 
 export interface WorkLinkParts {
   readonly connections: Connections;
   readonly ports: ClientPorts;
   readonly open: WorkOpen;
-  readonly silenceMs: number;
   readonly onOpen: (link: WorkLink) => void;
   readonly onResponse: (link: WorkLink, response: WorkResponse) => void;
   readonly onClosed: (link: WorkLink, error: QuireError) => void;
@@ -28,6 +28,7 @@ const OFFSETS_MAX = 50_000;
 export class WorkLink implements LeaseSource {
   readonly nodeId: number;
   readonly address: string;
+  readonly congestion: Congestion;
   /** The number of jobs that have arrived. */
   received = 0;
   /** The highest priority that waits for credit on the broker, or -1. */
@@ -46,9 +47,10 @@ export class WorkLink implements LeaseSource {
   #silentMs = 0;
   #isClosed = false;
 
-  constructor(nodeId: number, address: string, parts: WorkLinkParts) {
+  constructor(nodeId: number, address: string, congestion: Congestion, parts: WorkLinkParts) {
     this.nodeId = nodeId;
     this.address = address;
+    this.congestion = congestion;
     this.#parts = parts;
     parts.connections.ready(address, "read").then(
       (client) => this.#isClosed || this.#begin(openBidi(client, queueService.Work)),
@@ -94,9 +96,10 @@ export class WorkLink implements LeaseSource {
   }
 
   /** Ends the stream if the broker has not answered for too long. `elapsedMs` does not include times in which the event loop was blocked. */
-  checkSilence(elapsedMs: number): void {
+  checkSilence(nowMs: number, elapsedMs: number): void {
     this.#silentMs = this.#call === undefined || this.#confirmedMs >= this.#pingMs ? 0 : this.#silentMs + elapsedMs;
-    if (this.#silentMs <= Math.min(this.#parts.silenceMs, Math.max(this.#parts.open.leaseMs, PING_MS_MAX))) return;
+    if (this.#silentMs <= Math.min(this.congestion.silenceMsMax(nowMs), Math.max(this.#parts.open.leaseMs, PING_MS_MAX))) return;
+    if (this.hasAnswered) this.congestion.failed(nowMs);
     this.close(new QuireError("BROKER_UNREACHABLE", `broker at ${this.address} sent nothing for ${Math.round(this.#silentMs)} ms`));
   }
 
@@ -124,6 +127,13 @@ export class WorkLink implements LeaseSource {
     return this.#settlements.splice(0, count);
   }
 
+  #count(jobs: number, nowMs: number): void {
+    this.received += jobs;
+    this.servedMs = nowMs;
+    if (this.isConfirmed(nowMs)) this.congestion.arrived(jobs, this.waitingPriority >= 0, nowMs);
+    else this.congestion.failed(nowMs);
+  }
+
   #begin(call: grpc.ClientDuplexStream<Init<WorkRequest>, WorkResponse>): void {
     const { ports, open, onOpen, onResponse } = this.#parts;
     this.#call = call;
@@ -132,8 +142,7 @@ export class WorkLink implements LeaseSource {
       this.#silentMs = 0;
       if (response.pong !== 0) this.#confirmedMs = response.pong - 1;
       this.waitingPriority = response.waitingPriority ?? -1;
-      for (const { offsets } of response.leases) this.received += offsets.length;
-      if (response.leases.length > 0) this.servedMs = ports.clock.monotonicMs();
+      for (const { offsets } of response.leases) this.#count(offsets.length, ports.clock.monotonicMs());
       onResponse(this, response);
     });
     call.on("error", (error: grpc.ServiceError) => this.close(fromGrpcError(error)));

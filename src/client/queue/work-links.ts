@@ -3,6 +3,7 @@ import { PriorityShare } from "../../base/priority-share.js";
 import type { ClientOptions } from "../connect-options.js";
 import type { Metadata } from "../connection/metadata.js";
 import { retryDelayMs } from "../connection/retry.js";
+import { Congestion } from "./congestion.js";
 import { WorkLink, type WorkLinkParts } from "./work-link.js";
 
 export interface WorkLinksParts extends WorkLinkParts {
@@ -18,6 +19,7 @@ export class WorkLinks {
   readonly #parts: WorkLinksParts;
   readonly #links = new Map<number, WorkLink>();
   readonly #failures = new Map<number, { readonly count: number; readonly resumeMs: number }>();
+  readonly #congestions = new Map<number, Congestion>();
   readonly #share = new PriorityShare();
   /** The time for which some partition has had no stream to its leader. */
   #unservedMs = 0;
@@ -48,7 +50,7 @@ export class WorkLinks {
       const hasMoved = metadata.cache.address(link.nodeId) !== link.address;
       if (hasMoved || !(leaders.has(0) || leaders.has(link.nodeId)))
         link.close(new QuireError("NOT_LEADER", `broker ${link.nodeId} leads no partition of ${topic}`));
-      else if (elapsedMs > 0) link.checkSilence(elapsedMs);
+      else if (elapsedMs > 0) link.checkSilence(nowMs, elapsedMs);
     }
     for (const nodeId of leaders) this.#open(nodeId, nowMs);
     // A deleted topic has no leaders, and only a stream tells the worker that its group is deleted too.
@@ -70,15 +72,16 @@ export class WorkLinks {
    * next job needs no further message; the worker returns what it then has too much. Credit is taken back only if `mayLower`, because a quick handler would
    * otherwise cause two messages to each broker for each job.
    */
-  divide(room: number, mayLower: boolean): void {
+  divide(room: number, mayLower: boolean, nowMs: number): void {
     const links = this.all.filter((link) => link.isOpen).sort((a, b) => a.servedMs - b.servedMs);
     const priority = this.#share.choose(this.#waitingPriorities());
     let chosen = priority < 0 ? 0 : links.filter((link) => link.waitingPriority === priority).length;
     let left = Math.max(0, room);
     for (const link of links) {
-      let credit = link.waitingPriority < 0 && room > 0 ? Math.ceil(room / links.length) : 0;
+      const creditMax = link.congestion.creditMax(nowMs);
+      let credit = link.waitingPriority < 0 && room > 0 ? Math.min(Math.ceil(room / links.length), creditMax) : 0;
       if (priority >= 0 && link.waitingPriority === priority) {
-        credit = Math.ceil(left / chosen--);
+        credit = Math.min(Math.ceil(left / chosen--), creditMax);
         left -= credit;
       }
       if (credit > link.credit || (mayLower && credit < link.credit)) link.credit = credit;
@@ -94,7 +97,19 @@ export class WorkLinks {
   #open(nodeId: number, nowMs: number): void {
     const address = this.#parts.metadata.cache.address(nodeId);
     if (address === undefined || this.#links.has(nodeId) || nowMs < (this.#failures.get(nodeId)?.resumeMs ?? 0)) return;
-    this.#links.set(nodeId, new WorkLink(nodeId, address, { ...this.#parts, onClosed: (link, error) => this.#closed(link, error) }));
+    this.#links.set(
+      nodeId,
+      new WorkLink(nodeId, address, this.#congestionOf(nodeId), { ...this.#parts, onClosed: (link, error) => this.#closed(link, error) }),
+    );
+  }
+
+  #congestionOf(nodeId: number): Congestion {
+    const { topic, options, open } = this.#parts;
+    const { leaseMs } = open;
+    const warn = (): void => options.logger.warn({ topic, nodeId, leaseMs }, "jobs from a broker do not arrive within leaseMs; raise it if the link is slow");
+    const congestion = this.#congestions.get(nodeId) ?? new Congestion({ leaseMs, silenceMs: options.silenceMs }, warn);
+    this.#congestions.set(nodeId, congestion);
+    return congestion;
   }
 
   #closed(link: WorkLink, error: QuireError): void {

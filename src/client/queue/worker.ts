@@ -78,7 +78,6 @@ export class Worker implements AsyncDisposable {
       ...parts,
       topic,
       open: { queueId, workerId: id, description: clientId ?? ports.processName(), leaseMs },
-      silenceMs: parts.options.silenceMs,
       onOpen: () => this.#flushSoon(),
       onResponse: (link, response) => this.#receive(link, response),
       onClosed: (link, error) => this.#linkClosed(link, error),
@@ -241,8 +240,8 @@ export class Worker implements AsyncDisposable {
     const isWorking = this.#phase === "working";
     if (!isWorking) this.#runner.releaseBuffered(() => true);
     this.#results.flush();
-    this.#links.divide(isWorking && !this.#commits.isFull ? this.#window.room(this.#runner.held, this.#runner.buffered) : 0, mayLowerCredit);
     const nowMs = this.#parts.ports.clock.monotonicMs();
+    this.#links.divide(isWorking && !this.#commits.isFull ? this.#window.room(this.#runner.held, this.#runner.buffered) : 0, mayLowerCredit, nowMs);
     for (const link of this.#links.all) link.flush(nowMs);
     if (this.#phase === "draining" && this.#runner.running === 0) this.#enter("answering", ANSWERS_MS, () => this.#end());
     if (this.#phase === "answering" && this.#isSettled) this.#leave();

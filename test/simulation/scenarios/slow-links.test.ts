@@ -1,4 +1,5 @@
 import { test } from "node:test";
+import { silentLogger } from "../../../src/base/ports.js";
 import { GROUP, MINUTE_MS, numbers, Scenario } from "./scenario.js";
 
 /** Slows the links between a machine and all brokers to 100 kB/s, with round trips of 300 ms. */
@@ -43,4 +44,30 @@ test("a consumer receives records that take longer than the keepalive timeout an
     const consumer = await distant.topic.consume(GROUP, () => {});
 
     await scenario.until(() => consumer.assignment()[0]?.committed === 3, 3 * MINUTE_MS);
+  }));
+
+test("a worker gets its jobs although all that fit into its slots take longer than a lease", () =>
+  Scenario.run(async (scenario, { topic }) => {
+    await Promise.all(numbers(300).map((value) => topic.send(value, { headers: { filling: "x".repeat(5_000) } })));
+    const distant = await scenario.connect();
+    slowDown(scenario, distant.process.machine.name);
+
+    const worker = await distant.topic.work(GROUP, () => {}, { concurrency: 300, leaseMs: 2_000 });
+
+    await scenario.until(() => worker.results.accepted === 300);
+  }));
+
+test("a worker gets a job that takes longer than silenceMs, and warns if it takes longer than a lease", () =>
+  Scenario.run(async (scenario, { topic }) => {
+    await topic.send(0, LARGE);
+    const warnings: string[] = [];
+    const distant = await scenario.connect({ silenceMs: 6_000, logger: { ...silentLogger, warn: (_, message) => warnings.push(message) } });
+    slowDown(scenario, distant.process.machine.name);
+
+    const hasty = await distant.topic.work(GROUP, () => {}, { leaseMs: 5_000 });
+    await scenario.until(() => warnings.some((warning) => warning.includes("do not arrive within leaseMs")), 2 * MINUTE_MS);
+    await hasty.close();
+    const patient = await distant.topic.work(GROUP, () => {}, { leaseMs: 30_000 });
+
+    await scenario.until(() => patient.results.accepted === 1);
   }));
