@@ -26,6 +26,8 @@ if (files.length === 0) {
 // The profiles of the person who runs the tests may name a real cluster.
 process.env.XDG_CONFIG_HOME = join(root, "dist", "test-config");
 delete process.env.QUIRE_PROFILE;
+// The tests trust only their own certificates, and Node would parse these in each of their processes, for about 100 ms.
+delete process.env.NODE_EXTRA_CA_CERTS;
 
 const isSystem = (file) => file.startsWith("system/");
 compose(events(), new spec()).pipe(process.stdout);
