@@ -15,6 +15,8 @@ export const rackKeyOf = (broker: Located & Pick<BrokerInfo, "rack">): string =>
 
 export const countMachines = (brokers: readonly Located[]): number => new Set(brokers.map(machineOf)).size;
 
+export const countRacks = (brokers: readonly (Located & Pick<BrokerInfo, "rack">)[]): number => new Set(brokers.map(rackKeyOf)).size;
+
 /** Returns the number of brokers on the machine of each broker, by node id. */
 export function brokersPerMachine(brokers: readonly Located[]): ReadonlyMap<number, number> {
   const counts = new Map<string, number>();

@@ -177,3 +177,19 @@ test("the voters of the metadata are on different machines, and one machine gets
   assert.deepEqual(votersOf(brokersOn([4, 4, 4]), [1, 1001, 2001]), [1, 2, 3]);
   assert.deepEqual(votersOf(leaving(brokersOn([2, 2, 2]), 3, node(1001)), [1, 2, 3]), [1, 2, 1003]);
 });
+
+const drained = (brokers: readonly BrokerInfo[], ...nodeIds: number[]): BrokerInfo[] =>
+  brokers.map((one) => (nodeIds.includes(one.nodeId) ? { ...one, state: "drained" } : one));
+
+test("a new partition gets a broker that is not drained, if one is connected", () => {
+  const brokers = drained(brokersOn([1, 1, 1]), 1, 2);
+  for (const replicas of [1, 2, 3]) for (const row of placed(brokers, { partitions: 6, replicas, rotation: 0 })) assert.ok(row.includes(node(3)));
+  assert.deepEqual(placed(brokers, { partitions: 2, replicas: 1, rotation: 0 }, [3]).flat().sort(), [1, 2]);
+});
+
+test("neither a removal nor fewer replicas leave the only replica on a drained broker", () => {
+  const brokers = drained(brokersOn([1, 1, 1]), 2);
+  assert.deepEqual(planEvacuation(viewOf(leaving(brokers, 1), [[1]]).view, () => true).moves[0]?.target, [3]);
+  const { view, topic } = viewOf(brokers, [[1, 2]]);
+  assert.deepEqual(new BrokerChooser(view, () => true).choose(topic, [1, 2].map(node), 1), [1]);
+});

@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import type { NodeId } from "../../base/ids.js";
-import { countMachines, machineOf, rackKeyOf } from "../failure-domains.js";
+import { countMachines, countRacks, machineOf, rackKeyOf } from "../failure-domains.js";
 import type { LocalView } from "../local-view.js";
 import { isLost } from "../lost-broker.js";
 import { finalBrokers } from "../metadata/partition-move.js";
@@ -25,7 +25,7 @@ export const defaultReplicas = (view: Pick<ClusterView, "brokers">): number =>
  * Returns the brokers that may get replicas of new partitions: the connected brokers. If these are on fewer than `replicas` machines, the machines that are down
  * count too, because a replica that is late does less harm than two replicas that fail together. None of the brokers is leaving.
  */
-export function candidatesFor(replicas: number, view: Pick<LocalView, "brokers" | "topics" | "isAlive">): Candidate[] {
+export function candidatesFor(replicas: number, view: Pick<LocalView, "brokers" | "broker" | "topics" | "isAlive">): Candidate[] {
   const counts = new Map<NodeId, { replicas: number; preferredLeaders: number }>();
   for (const { nodeId } of view.brokers()) counts.set(nodeId, { replicas: 0, preferredLeaders: 0 });
   for (const { assignments } of view.topics()) {
@@ -52,9 +52,16 @@ export function candidatesFor(replicas: number, view: Pick<LocalView, "brokers" 
     );
   const alive = all.filter(({ nodeId }) => view.isAlive(nodeId));
   const running = new Set(alive.map(machineOf));
-  if (running.size >= replicas) return alive;
+  if (running.size >= replicas) return withFewDrained(alive, replicas, view);
   const widened = all.filter((broker) => view.isAlive(broker.nodeId) || !running.has(machineOf(broker)));
   return widened.length >= replicas ? widened : all;
+}
+
+/** Keeps fewer drained brokers than a partition has replicas, so that each partition gets a broker that may lead it. Machines and racks come first. */
+function withFewDrained(candidates: Candidate[], replicas: number, view: Pick<ClusterView, "broker">): Candidate[] {
+  const surplus = candidates.filter(({ nodeId }) => view.broker(nodeId)?.state === "drained").slice(replicas - 1);
+  const rest = candidates.filter((candidate) => !surplus.includes(candidate));
+  return countMachines(rest) >= replicas && countRacks(rest) >= Math.min(replicas, countRacks(candidates)) ? rest : candidates;
 }
 
 export interface PlacementRequest {

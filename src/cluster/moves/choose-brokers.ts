@@ -56,18 +56,15 @@ export class BrokerChooser {
     if (this.#topic?.info !== topic) this.#topic = { info: topic, load: new Load([topic]) };
     const { load } = this.#topic;
     const chosen = this.#kept(before);
-    const crowding = (nodeId: NodeId): readonly number[] => [
-      this.#onMachineOf(nodeId, chosen),
-      this.#inRackOf(nodeId, chosen),
-      load.replicas(nodeId),
-      this.#cluster.replicas(nodeId),
-    ];
+    const loadOf = (nodeId: NodeId): readonly number[] => [load.replicas(nodeId), this.#cluster.replicas(nodeId)];
     while (chosen.length > count) {
       const dropped = least(chosen, (nodeId) => [
         -this.#onMachineOf(nodeId, chosen),
         Number(this.#view.isAlive(nodeId)),
         Number(present.includes(nodeId)),
-        ...crowding(nodeId).map((figure) => -figure),
+        -this.#inRackOf(nodeId, chosen),
+        Number(this.#areDrained(chosen.filter((other) => other !== nodeId))),
+        ...loadOf(nodeId).map((figure) => -figure),
       ]);
       chosen.splice(chosen.indexOf(dropped as NodeId), 1);
     }
@@ -75,7 +72,7 @@ export class BrokerChooser {
       const free = this.#view.brokers().filter((broker) => this.#takesReplicas(broker) && !chosen.includes(broker.nodeId));
       const added = least(
         free.map(({ nodeId }) => nodeId),
-        crowding,
+        (nodeId) => [this.#onMachineOf(nodeId, chosen), this.#inRackOf(nodeId, chosen), Number(this.#areDrained([...chosen, nodeId])), ...loadOf(nodeId)],
       );
       if (added === undefined || (this.#onMachineOf(added, chosen) > 0 && this.#hasUnusedMachine(chosen))) return undefined;
       chosen.push(added);
@@ -107,6 +104,11 @@ export class BrokerChooser {
 
   #takesReplicas({ nodeId, state }: BrokerInfo): boolean {
     return state !== "leaving" && this.#view.isAlive(nodeId) && this.#hasRoom(nodeId);
+  }
+
+  /** If all brokers of a partition are drained, one of them must lead it nevertheless. */
+  #areDrained(brokers: readonly NodeId[]): boolean {
+    return brokers.every((nodeId) => this.#view.broker(nodeId)?.state === "drained");
   }
 
   #hasUnusedMachine(chosen: readonly NodeId[]): boolean {
