@@ -231,3 +231,18 @@ test("below feature level 6 nothing moves", async () => {
   await assert.rejects(one.controller.startMoves(to(1, 2)), /need feature level 6/);
   await assert.rejects(one.controller.updateTopic("orders", { replicas: 3 }), /need feature level 6/);
 });
+
+test("a move that gets another target returns to the present replicas before it copies", async () => {
+  const { cluster, one } = await sixBrokers();
+  await one.controller.createTopic({ name: "load", placements: [[1, 2, 3].map(node)] });
+  const partition = () => one.view.partition({ topic: "orders", partition: 0 });
+  await one.controller.updateTopic("orders", { replicas: 2 });
+  await one.controller.updateTopic("orders", { replicas: 3 });
+  assert.equal(partition()?.move, undefined);
+
+  cluster.set(id(1)).stalled.add(node(4));
+  await one.controller.startMoves(to(1, 2, 4));
+  await one.controller.setBrokerState(node(4), "leaving");
+  await settle(cluster, one);
+  assert.deepEqual(voters(cluster), [1, 2, 3]);
+});

@@ -50,7 +50,7 @@ export class BrokerChooser {
    * Returns `count` brokers for a partition that would otherwise end on `before`, and keeps as many of these as possible. None of them is leaving. Returns
    * undefined if too few brokers are connected and have room, or if the only machines without a replica have no such broker at present.
    *
-   * @param present the brokers that have a replica now. Others are dropped first, so that a return to the former number of replicas copies nothing
+   * @param present the brokers that have a replica now. They are dropped last and added first, because they need no copy
    */
   choose(topic: TopicInfo, before: readonly NodeId[], count: number, present = before): readonly NodeId[] | undefined {
     if (this.#topic?.info !== topic) this.#topic = { info: topic, load: new Load([topic]) };
@@ -72,7 +72,13 @@ export class BrokerChooser {
       const free = this.#view.brokers().filter((broker) => this.#takesReplicas(broker) && !chosen.includes(broker.nodeId));
       const added = least(
         free.map(({ nodeId }) => nodeId),
-        (nodeId) => [this.#onMachineOf(nodeId, chosen), this.#inRackOf(nodeId, chosen), Number(this.#areDrained([...chosen, nodeId])), ...loadOf(nodeId)],
+        (nodeId) => [
+          this.#onMachineOf(nodeId, chosen),
+          this.#inRackOf(nodeId, chosen),
+          Number(this.#areDrained([...chosen, nodeId])),
+          Number(!present.includes(nodeId)),
+          ...loadOf(nodeId),
+        ],
       );
       if (added === undefined || (this.#onMachineOf(added, chosen) > 0 && this.#hasUnusedMachine(chosen))) return undefined;
       chosen.push(added);

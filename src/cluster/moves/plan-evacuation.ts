@@ -21,7 +21,8 @@ export function planEvacuation(view: ChooserView, hasRoom: (broker: NodeId) => b
       const before = finalBrokers(partition);
       if (!before.some((nodeId) => leaving.has(nodeId))) continue;
       chooser ??= new BrokerChooser(view, hasRoom);
-      const target = chooser.choose(topic, before, topic.replicas);
+      const present = partition.replicas.map(({ nodeId }) => nodeId);
+      const target = chooser.choose(topic, before, topic.replicas, present);
       if (target === undefined) stranded += 1;
       else moves.push({ topic: topic.name, partition: partition.partition, target });
     }
