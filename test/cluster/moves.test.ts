@@ -6,6 +6,8 @@ import { METADATA_REPLICA_SET } from "../../src/base/ids.js";
 import { MetadataState } from "../../src/cluster/metadata/metadata-state.js";
 import { JOINING_PER_BROKER_MAX } from "../../src/cluster/moves/plan-steps.js";
 import type { TopicRequest } from "../../src/cluster/view.js";
+import { answerAsController } from "../../src/routing/operations/ask-controller.js";
+import type { BrokerProgress } from "../../src/routing/operations/broker-progress.js";
 import { broker, founding, id, node } from "./examples.js";
 import { clusterOfThree, type FakeBroker, type FakeCluster } from "./fake-cluster.js";
 
@@ -245,4 +247,16 @@ test("a move that gets another target returns to the present replicas before it 
   await one.controller.setBrokerState(node(4), "leaving");
   await settle(cluster, one);
   assert.deepEqual(voters(cluster), [1, 2, 3]);
+});
+
+test("a removal names a topic that was created at the same moment and needs the broker, and continues after the remedy", async () => {
+  const { cluster, one } = await sixBrokers();
+  const { view, controller } = one;
+  await Promise.all([controller.setBrokerState(node(6), "leaving"), controller.createTopic({ name: "wide", replicas: 6 })]);
+  await cluster.clock.advance(2_000);
+  await cluster.elect(id(2), node(1));
+  const progress = await answerAsController({ view, operationsAdmin: controller }, { kind: "broker-progress", nodeId: node(6) });
+  assert.match((progress as BrokerProgress).moves.obstacles.join(), /quire topic update wide --replicas 5/);
+  await controller.updateTopic("wide", { replicas: 5 });
+  await cluster.clock.until(() => !brokerOf(cluster, 6).disk.replicas.has(id(2)));
 });

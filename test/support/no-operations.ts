@@ -9,6 +9,7 @@ export const noOperationsAdmin: OperationsAdmin = {
   startMoves: refuse,
   cancelMoves: refuse,
   listMoves: refuse,
+  evacuationObstacle: refuse,
   throttleMoves: refuse,
   setBrokerState: refuse,
   balanceNotes: refuse,

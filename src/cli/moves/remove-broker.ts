@@ -39,6 +39,7 @@ export async function removeBroker(quire: Quire, nodeId: number, successor: numb
 
 function remainder({ replicas, moves }: BrokerProgress): Remainder {
   if (moves.moves > 0) return movesRemainder(moves);
+  if (moves.obstacles.length > 0) return { text: `${plural(replicas, "replica")} to go`, count: replicas, bytes: 0, obstacles: moves.obstacles };
   const text =
     replicas > 0
       ? `choosing brokers for ${plural(replicas, "replica")}; they must be connected and have room`

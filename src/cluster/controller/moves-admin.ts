@@ -7,6 +7,7 @@ import type { MoveTarget } from "../metadata/moves.js";
 import type { MoveRequest, MovesAdmin } from "../move-info.js";
 import { describeMove } from "../moves/describe-move.js";
 import { collectReports } from "../moves/move-report.js";
+import { evacuationObstacle } from "../moves/plan-evacuation.js";
 import type { TopicPartition } from "../view.js";
 import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
@@ -42,6 +43,7 @@ export function movesAdmin(leader: MetadataLeader, options: Options): MovesAdmin
         return cancelled;
       }),
     listMoves: () => list(leader, options),
+    evacuationObstacle: (leaving) => evacuationObstacle(view, options.hasRoom, leaving),
     throttleMoves: (bytesPerSecond) =>
       change(async () => {
         checkThrottle(bytesPerSecond);

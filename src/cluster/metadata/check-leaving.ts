@@ -12,16 +12,23 @@ export function checkEnoughStay(nodeId: NodeId, brokers: Iterable<BrokerInfo>, t
       details: { replicas: 1, brokers: 0 },
     });
   }
+  const lack = lackOfBrokers(staying, topics);
+  if (lack === undefined) return;
+  throw new QuireError("NOT_ENOUGH_BROKERS", `broker ${nodeId} cannot leave: ${lack.why}`, { details: { replicas: lack.replicas, brokers: staying } });
+}
+
+/** Describes a topic that has more replicas than brokers stay, with the remedy. */
+export function lackOfBrokers(staying: number, topics: Iterable<TopicInfo>): { readonly why: string; readonly replicas: number } | undefined {
   const tooWide = [...topics].filter(({ replicas }) => replicas > staying);
   // The coordinators' topic is named first, because fewer replicas of the other topics would not help.
   const topic = tooWide.find(({ name }) => isInternalTopic(name)) ?? tooWide[0];
-  if (topic === undefined) return;
+  if (topic === undefined) return undefined;
   const remain = `only ${staying} ${staying === 1 ? "broker" : "brokers"} would remain`;
   const others = tooWide.length > 1 ? ` (${tooWide.length} topics have too many)` : "";
   const why = isInternalTopic(topic.name)
     ? `the coordinators of ${topic.name === COORDINATOR_TOPIC ? "transactions" : "Kafka's groups"} have ${topic.replicas} replicas, and ${remain}; add a broker first`
     : `topic ${topic.name} has ${topic.replicas} replicas${others}, and ${remain}; add a broker first, or run: quire topic update ${topic.name} --replicas ${staying}`;
-  throw new QuireError("NOT_ENOUGH_BROKERS", `broker ${nodeId} cannot leave: ${why}`, { details: { replicas: topic.replicas, brokers: staying } });
+  return { why, replicas: topic.replicas };
 }
 
 /** @throws QuireError INVALID_FIELD */

@@ -93,6 +93,17 @@ export class BrokerChooser {
     return target;
   }
 
+  /** Returns the best of the brokers that are down or full, for a partition for which `choose` finds too few. */
+  awaited(before: readonly NodeId[]): NodeId | undefined {
+    const kept = this.#kept(before);
+    const unable = this.#view.brokers().filter((broker) => broker.state !== "leaving" && !this.#takesReplicas(broker) && !kept.includes(broker.nodeId));
+    const lost = unable.filter(isLost).map(({ nodeId }) => nodeId);
+    return least(
+      unable.map(({ nodeId }) => nodeId),
+      (nodeId) => [Number(lost.includes(nodeId)), this.#onMachineOf(nodeId, kept), this.#inRackOf(nodeId, kept)],
+    );
+  }
+
   /** Returns the brokers that stay, and the successors of the others. A successor is left out if its machine has another replica. */
   #kept(before: readonly NodeId[]): NodeId[] {
     const all = [...new Set(before.flatMap((nodeId) => this.#stayOrSuccessor(nodeId, before) ?? []))];

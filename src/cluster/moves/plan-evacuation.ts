@@ -1,5 +1,6 @@
 import type { NodeId } from "../../base/ids.js";
 import { allTopics } from "../all-topics.js";
+import { lackOfBrokers } from "../metadata/check-leaving.js";
 import { finalBrokers } from "../metadata/partition-move.js";
 import type { MoveRequest } from "../move-info.js";
 import { BrokerChooser, type ChooserView } from "./choose-brokers.js";
@@ -28,6 +29,26 @@ export function planEvacuation(view: ChooserView, hasRoom: (broker: NodeId) => b
     }
   }
   return { moves, stranded };
+}
+
+/** Returns why a replica of a leaving broker gets no move, with the remedy. */
+export function evacuationObstacle(view: ChooserView, hasRoom: (broker: NodeId) => boolean, leaving: NodeId): string | undefined {
+  if (view.broker(leaving)?.state !== "leaving") return undefined;
+  const staying = view.brokers().filter(({ state }) => state !== "leaving").length;
+  const chooser = new BrokerChooser(view, hasRoom);
+  for (const topic of allTopics(view)) {
+    for (const partition of topic.assignments) {
+      const before = finalBrokers(partition);
+      if (!before.includes(leaving) || chooser.choose(topic, before, topic.replicas) !== undefined) continue;
+      // A topic that was placed just before the removal was stored, and created just after it, has escaped the checks of both.
+      const lack = lackOfBrokers(staying, [topic]);
+      const awaited = chooser.awaited(before);
+      if (lack !== undefined || awaited === undefined) return lack?.why;
+      const state = view.isAlive(awaited) ? "whose disk is full; free space there" : "which is not connected; start it";
+      return `${topic.name}/${partition.partition} needs broker ${awaited}, ${state}, or remove or replace it too`;
+    }
+  }
+  return undefined;
 }
 
 /** Plans the moves off a leaving broker again that were chosen before it got its successor: those that leave the successor out, or wait for a broker that is down. */

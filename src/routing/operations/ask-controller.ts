@@ -41,7 +41,7 @@ export async function answerAsController(routing: Pick<Routing, "view" | "operat
       await setBrokerState(routing, request);
       return null;
     case "broker-progress":
-      return brokerProgress(view, request.nodeId, (await admin.listMoves()).moves);
+      return brokerProgress(view, request.nodeId, (await admin.listMoves()).moves, admin.evacuationObstacle(request.nodeId));
     case "start-moves":
       await startMoves(routing, request);
       return null;

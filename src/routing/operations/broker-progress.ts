@@ -20,7 +20,7 @@ export interface BrokerProgress {
 
 const KEPT_NAMED_MAX = 100;
 
-export function brokerProgress(view: ClusterView, nodeId: NodeId, moves: readonly MoveProgress[]): BrokerProgress {
+export function brokerProgress(view: ClusterView, nodeId: NodeId, moves: readonly MoveProgress[], evacuationObstacle: string | undefined): BrokerProgress {
   const broker = view.broker(nodeId);
   const canLead = (other: NodeId): boolean => other !== nodeId && view.isAlive(other) && view.broker(other)?.state === undefined;
   let [replicas, leaders] = [0, 0];
@@ -47,7 +47,7 @@ export function brokerProgress(view: ClusterView, nodeId: NodeId, moves: readonl
     leaders,
     keptLeaders: kept.length,
     kept: kept.slice(0, KEPT_NAMED_MAX),
-    moves: totalsOf(movesOff),
+    moves: totalsOf(movesOff, evacuationObstacle === undefined ? [] : [evacuationObstacle]),
   };
 }
 

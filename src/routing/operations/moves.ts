@@ -25,10 +25,10 @@ export interface MovePage {
 
 const OBSTACLES_MAX = 5;
 
-export const totalsOf = (moves: readonly MoveProgress[]): MoveTotals => ({
+export const totalsOf = (moves: readonly MoveProgress[], otherObstacles: readonly string[] = []): MoveTotals => ({
   moves: moves.length,
   missingBytes: moves.reduce((sum, { bytes }) => sum + (bytes?.missing ?? 0), 0),
-  obstacles: [...new Set(moves.flatMap(({ obstacle }) => obstacle ?? []))].slice(0, OBSTACLES_MAX),
+  obstacles: [...new Set([...otherObstacles, ...moves.flatMap(({ obstacle }) => obstacle ?? [])])].slice(0, OBSTACLES_MAX),
 });
 
 const selected = (moves: readonly MoveProgress[], { topic, partition }: MoveSelection): readonly MoveProgress[] =>
