@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ChooserView } from "../../src/cluster/moves/choose-brokers.js";
-import { planEvacuation } from "../../src/cluster/moves/plan-evacuation.js";
+import { evacuationObstacle, planEvacuation } from "../../src/cluster/moves/plan-evacuation.js";
 import type { BrokerInfo, TopicInfo } from "../../src/cluster/view.js";
 import { broker, id, node, rid, spec } from "./examples.js";
 
@@ -68,4 +68,14 @@ test("a partition waits while every other broker is down or full", () => {
     planEvacuation(view, (nodeId) => nodeId !== 5),
     { moves: [], stranded: 1 },
   );
+});
+
+test("a removal waits for the only other broker of a rack, unless that broker leaves too or a successor is named", () => {
+  const [one, five] = [broker(1, "1", "a"), broker(5, "5", "a")];
+  const others = [broker(2, "2", "b"), broker(3, "3", "c"), broker(4, "4", "b")];
+  const viewWith = (...rackA: BrokerInfo[]) => viewOf([...rackA, ...others], [[2, 3, 1]], [5]);
+  assert.deepEqual(targets(viewWith(leaving(one), five)), []);
+  assert.match(evacuationObstacle(viewWith(leaving(one), five), () => true, node(1)) ?? "", /needs broker 5, which is not connected/);
+  assert.deepEqual(targets(viewWith(leaving(one), leaving(five))), [[2, 3, 4]]);
+  assert.deepEqual(targets(viewWith(leaving(one, 4), five)), [[2, 3, 4]]);
 });

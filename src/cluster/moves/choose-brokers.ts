@@ -1,6 +1,6 @@
 import type { NodeId } from "../../base/ids.js";
 import { allTopics } from "../all-topics.js";
-import { machineOf } from "../failure-domains.js";
+import { countRacks, machineOf } from "../failure-domains.js";
 import { isLost } from "../lost-broker.js";
 import { finalBrokers } from "../metadata/partition-move.js";
 import type { BrokerInfo, ClusterView, TopicInfo } from "../view.js";
@@ -48,7 +48,8 @@ export class BrokerChooser {
 
   /**
    * Returns `count` brokers for a partition that would otherwise end on `before`, and keeps as many of these as possible. None of them is leaving. Returns
-   * undefined if too few brokers are connected and have room, or if the only machines without a replica have no such broker at present.
+   * undefined if too few brokers are connected and have room, or if the only machines without a replica have no such broker at present. The same holds for
+   * racks, if the partition would otherwise be in fewer racks with the same number of replicas.
    *
    * @param present the brokers that have a replica now. They are dropped last and added first, because they need no copy
    */
@@ -81,6 +82,7 @@ export class BrokerChooser {
         ],
       );
       if (added === undefined || (this.#onMachineOf(added, chosen) > 0 && this.#hasUnusedMachine(chosen))) return undefined;
+      if (count === before.length && this.#inRackOf(added, chosen) > 0 && this.#canRegainRack(chosen, before)) return undefined;
       chosen.push(added);
     }
     const leader = this.#stayOrSuccessor(before[0] as NodeId, before);
@@ -133,6 +135,13 @@ export class BrokerChooser {
     return this.#view.brokers().some((broker) => broker.state !== "leaving" && !isLost(broker) && isUnused(broker));
   }
 
+  /** Whether `chosen` is in fewer racks than `before`, and a further rack has a broker that stays. */
+  #canRegainRack(chosen: readonly NodeId[], before: readonly NodeId[]): boolean {
+    if (racksOf(this.#view, chosen) >= racksOf(this.#view, before)) return false;
+    const isUnused = ({ nodeId }: BrokerInfo): boolean => !chosen.includes(nodeId) && this.#inRackOf(nodeId, chosen) + this.#onMachineOf(nodeId, chosen) === 0;
+    return this.#view.brokers().some((broker) => broker.state !== "leaving" && !isLost(broker) && isUnused(broker));
+  }
+
   /** Counts the other brokers among `chosen` that are on the broker's machine. */
   #onMachineOf(nodeId: NodeId, chosen: readonly NodeId[]): number {
     const machineAt = (id: NodeId): string => machineOf(this.#view.broker(id) ?? { nodeId: id });
@@ -146,6 +155,8 @@ export class BrokerChooser {
     return rack === "" ? 0 : chosen.filter((other) => other !== nodeId && this.#view.broker(other)?.rack === rack).length;
   }
 }
+
+const racksOf = (view: ChooserView, brokers: readonly NodeId[]): number => countRacks(brokers.flatMap((nodeId) => view.broker(nodeId) ?? []));
 
 /** Returns the first broker with the lowest figures, which are compared in their order. */
 function least(brokers: readonly NodeId[], figuresOf: (nodeId: NodeId) => readonly number[]): NodeId | undefined {
