@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ChooserView } from "../../src/cluster/moves/choose-brokers.js";
-import { evacuationObstacle, planEvacuation } from "../../src/cluster/moves/plan-evacuation.js";
+import { countRackLosses, evacuationObstacle, planEvacuation } from "../../src/cluster/moves/plan-evacuation.js";
 import type { BrokerInfo, TopicInfo } from "../../src/cluster/view.js";
 import { broker, id, node, rid, spec } from "./examples.js";
 
@@ -78,4 +78,12 @@ test("a removal waits for the only other broker of a rack, unless that broker le
   assert.match(evacuationObstacle(viewWith(leaving(one), five), () => true, node(1)) ?? "", /needs broker 5, which is not connected/);
   assert.deepEqual(targets(viewWith(leaving(one), leaving(five))), [[2, 3, 4]]);
   assert.deepEqual(targets(viewWith(leaving(one, 4), five)), [[2, 3, 4]]);
+});
+
+test("partitions lose a rack with its last broker, or with a successor in another of their racks", () => {
+  const brokers = [broker(1, "1", "a"), broker(2, "2", "b"), broker(3, "3", "c"), broker(4, "4", "b"), broker(5, "5", "a")];
+  const view = viewOf(brokers, [[1, 2, 3]], [5]);
+  assert.equal(countRackLosses(view, { nodeId: node(1), successor: undefined }), 0);
+  assert.equal(countRackLosses(view, { nodeId: node(1), successor: node(4) }), 1);
+  assert.equal(countRackLosses(view, { nodeId: node(3), successor: undefined }), 1);
 });

@@ -156,7 +156,7 @@ export class BrokerChooser {
   }
 }
 
-const racksOf = (view: ChooserView, brokers: readonly NodeId[]): number => countRacks(brokers.flatMap((nodeId) => view.broker(nodeId) ?? []));
+export const racksOf = (view: ChooserView, brokers: readonly NodeId[]): number => countRacks(brokers.flatMap((nodeId) => view.broker(nodeId) ?? []));
 
 /** Returns the first broker with the lowest figures, which are compared in their order. */
 function least(brokers: readonly NodeId[], figuresOf: (nodeId: NodeId) => readonly number[]): NodeId | undefined {

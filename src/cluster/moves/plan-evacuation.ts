@@ -1,9 +1,11 @@
 import type { NodeId } from "../../base/ids.js";
 import { allTopics } from "../all-topics.js";
+import { isLost } from "../lost-broker.js";
 import { lackOfBrokers } from "../metadata/check-leaving.js";
 import { finalBrokers } from "../metadata/partition-move.js";
 import type { MoveRequest } from "../move-info.js";
-import { BrokerChooser, type ChooserView } from "./choose-brokers.js";
+import type { BrokerInfo } from "../view.js";
+import { BrokerChooser, type ChooserView, racksOf } from "./choose-brokers.js";
 
 export interface Evacuation {
   readonly moves: readonly MoveRequest[];
@@ -66,4 +68,29 @@ export function planSuccession(view: ChooserView, hasRoom: (broker: NodeId) => b
       return target !== undefined && (isStalled || target.includes(successor)) ? { topic: topic.name, partition, target } : [];
     }),
   );
+}
+
+/** Counts the partitions that a removal would leave in fewer racks. Brokers that are down or full count as usable, because the removal waits for them. */
+export function countRackLosses(view: ChooserView, { nodeId, successor }: { readonly nodeId: NodeId; readonly successor: NodeId | undefined }): number {
+  if (view.brokers().every(({ rack }) => rack === "")) return 0;
+  const brokers = view
+    .brokers()
+    .map((broker): BrokerInfo => (broker.nodeId === nodeId ? { ...broker, state: "leaving", ...(successor !== undefined && { successor }) } : broker));
+  const byId = new Map(brokers.map((broker) => [broker.nodeId, broker]));
+  const lost = new Set(brokers.filter(isLost).map((broker) => broker.nodeId));
+  const assumed: ChooserView = {
+    brokers: () => brokers,
+    broker: (id) => byId.get(id),
+    topics: () => view.topics(),
+    topic: (name) => view.topic(name),
+    isAlive: (id) => !lost.has(id),
+  };
+  const chooser = new BrokerChooser(assumed, () => true);
+  let losses = 0;
+  for (const topic of allTopics(view)) {
+    for (const before of topic.assignments.map(finalBrokers)) {
+      if (before.includes(nodeId) && racksOf(view, chooser.choose(topic, before, topic.replicas) ?? before) < racksOf(view, before)) losses += 1;
+    }
+  }
+  return losses;
 }

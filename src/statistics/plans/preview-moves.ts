@@ -10,6 +10,7 @@ import type { Work } from "../../cluster/balance/estimate-duration.js";
 import { planBalance } from "../../cluster/balance/plan-balance.js";
 import { countMachines } from "../../cluster/failure-domains.js";
 import type { MoveRequest } from "../../cluster/move-info.js";
+import { countRackLosses } from "../../cluster/moves/plan-evacuation.js";
 import { type MeasuredCluster, type MeasureOptions, measureCluster } from "./measure-cluster.js";
 
 export type PreviewGoal =
@@ -106,6 +107,8 @@ function previewRemoval({ view }: MeasureOptions, cluster: MeasuredCluster, { no
   const lacksRoom = receivers.length > 0 && cluster.silent.length === 0 && bytes > receivers.reduce((sum, { roomBytes }) => sum + Math.max(0, roomBytes), 0);
   const notes = lacksRoom ? ["The disks that receive the replicas will be nearly full, or too small. Add a broker first, or shorten retention."] : [];
   if (!view.isAlive(nodeId)) notes.push(...aboutLeaderless(view, affected));
+  const rackLosses = countRackLosses(view, { nodeId, successor });
+  if (rackLosses > 0) notes.push(`${plural(rackLosses, "partition")} will be in fewer racks. To avoid that, replace the broker with one in its rack.`);
   // The leaving broker hands its leaderships over, so the other brokers of each partition send it.
   const sentBytesMax = mostBytes(affected, ({ replicas }) => (replicas.length === 1 ? replicas : replicas.filter((other) => other !== nodeId)));
   return { ...NO_LIST, notes, bytes, work: { moves: affected.length, sentBytesMax, receivedBytesMax: bytes / Math.max(1, receivers.length) } };
