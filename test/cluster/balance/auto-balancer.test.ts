@@ -190,3 +190,12 @@ test("a cancelled relief starts again only after the disk has had room", async (
   await measure(balancer, 2, 90, 10);
   assert.equal(scene.started, 1);
 });
+
+test("a move that waits for a broker that is down does not hold up the relief of a disk", async () => {
+  const scene = new Scene();
+  for (const id of [TWO, THREE]) scene.join(id, 1);
+  scene.setMoving(true);
+  scene.down.add(TWO);
+  await measure(scene.balancer(), 2, 90, 10, 10);
+  assert.deepEqual(scene.goals, [{ kind: "relieve", excessBytes: new Map([[ONE, 100]]) }]);
+});
