@@ -40,7 +40,8 @@ test("pages of moves continue after the last partition, and each has the totals 
 
 test("a cancellation first declines the share and the relief that would start its moves again", async () => {
   const calls: unknown[] = [];
-  assert.deepEqual(await cancelMoves(recordingAdmin(calls), { topic: "a", partition: undefined }), { cancelled: 1, continuing: 1 });
+  const routing = { view: { broker: () => undefined }, operationsAdmin: recordingAdmin(calls) };
+  assert.deepEqual(await cancelMoves(routing, { topic: "a", partition: undefined }), { cancelled: 1, continuing: 1 });
   assert.deepEqual(calls, [{ served: [4, 5], declineReliefs: [1, 2] }, ["a/2", "a/10"]]);
 });
 

@@ -48,7 +48,7 @@ export async function answerAsController(routing: Pick<Routing, "view" | "operat
     case "list-moves":
       return movePage(await admin.listMoves(), request);
     case "cancel-moves":
-      return await cancelMoves(admin, request);
+      return await cancelMoves(routing, request);
     case "throttle-moves":
       await admin.throttleMoves(request.bytesPerSecond);
       return null;

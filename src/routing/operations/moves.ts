@@ -55,11 +55,16 @@ export async function startMoves(
 }
 
 /** Cancels the selected moves. The cluster's automatic plans are declined first, because they would otherwise start these moves again. */
-export async function cancelMoves(admin: OperationsAdmin, selection: MoveSelection): Promise<{ readonly cancelled: number; readonly continuing: number }> {
+export async function cancelMoves(
+  { view, operationsAdmin: admin }: { readonly view: Pick<ClusterView, "broker">; readonly operationsAdmin: OperationsAdmin },
+  selection: MoveSelection,
+): Promise<{ readonly cancelled: number; readonly continuing: number }> {
   const moves = selected((await admin.listMoves()).moves, selection);
   if (moves.length === 0) return { cancelled: 0, continuing: 0 };
+  // Moves that change the number of replicas or empty a leaving broker continue, so they decline nothing.
+  const ending = moves.filter(({ present, target }) => present.length === target.length && present.every((nodeId) => view.broker(nodeId)?.state !== "leaving"));
   const onlyIn = (side: "target" | "present", other: "target" | "present"): NodeId[] => [
-    ...new Set(moves.flatMap((move) => move[side].filter((nodeId) => !move[other].includes(nodeId)))),
+    ...new Set(ending.flatMap((move) => move[side].filter((nodeId) => !move[other].includes(nodeId)))),
   ];
   await admin.changeBalanceNotes({ served: onlyIn("target", "present"), declineReliefs: onlyIn("present", "target") });
   const cancelled = await admin.cancelMoves(selection.topic === undefined ? "all" : moves.map(({ topic, partition }) => ({ topic, partition })));

@@ -52,3 +52,17 @@ test("the plan for the removal of a lost broker names the partitions that cannot
     },
     { partitions: 3, replicas: 2 },
   ));
+
+test("a cancellation that cancels nothing leaves a new broker its share", () =>
+  Scenario.run(
+    async (scenario, { quire, topic }) => {
+      const wide = quire.topic("wide");
+      await wide.create({ partitions: 1, replicas: 3 });
+      scenario.join(4, { through: 1 });
+      await scenario.until(async () => (await quire.admin.broker(4)).alive);
+      await wide.update({ replicas: 4 });
+      assert.deepEqual(await quire.admin.cancelMoves("all"), { cancelled: 0, continuing: 1 });
+      await scenario.until(async () => (await topic.describe()).partitionStates.some(({ replicas }) => replicas.includes(4)), 90 * SECOND_MS);
+    },
+    { partitions: 4 },
+  ));
