@@ -55,6 +55,7 @@ export class Pass {
   /** No record before this offset is needed by a queue group, as far as the pass has come. */
   #nextNeeded = -1;
   #hasTombstones = false;
+  #hasDuplicates = false;
   #isPartial = false;
   #removedRecords = 0;
 
@@ -115,9 +116,24 @@ export class Pass {
   #noteSlice({ baseOffset }: Fragment, first: number, end: number): void {
     const { types, hashes } = this.#scanned;
     for (let at = first; at < end; at++) {
-      if (types[at] !== RecordType.keyless) this.#replaced.add(this.#keys?.set(hashes, at * HASH_WORDS, baseOffset + at) ?? -1);
+      if (types[at] === RecordType.duplicate) this.#noteDuplicate(at, baseOffset + at);
+      else if (types[at] !== RecordType.keyless) {
+        this.#replaced.add(this.#keys?.set(hashes, at * HASH_WORDS, baseOffset + at) ?? -1);
+        this.#replaced.add(this.#newestDuplicateOf(at));
+      }
       if (types[at] === RecordType.tombstone) this.#hasTombstones = true;
     }
+  }
+
+  /** A duplicate replaces only duplicates. If it replaced its job, a queue group that begins later would run neither. */
+  #noteDuplicate(at: number, offset: number): void {
+    this.#hasDuplicates = true;
+    this.#replaced.add(this.#keys?.set(this.#scanned.duplicateHashOf(at), 0, offset) ?? -1);
+  }
+
+  /** Returns the offset of the newest noted duplicate with the key of a scanned record, or -1. */
+  #newestDuplicateOf(at: number): number {
+    return this.#hasDuplicates ? (this.#keys?.get(this.#scanned.duplicateHashOf(at), 0) ?? -1) : -1;
   }
 
   async #rewrite(to: number): Promise<void> {
@@ -215,6 +231,7 @@ export class Pass {
     if (types[at] === RecordType.keyless) return false;
     if (types[at] === RecordType.tombstone && offset < this.#options.tombstonesTo) return true;
     if (this.#replaced.covers(offset, offset + 1)) return this.#replaced.has(offset);
+    if (types[at] === RecordType.duplicate && this.#newestDuplicateOf(at) > offset) return true;
     return (this.#keys?.get(hashes, at * HASH_WORDS) ?? -1) > offset;
   }
 

@@ -2,10 +2,12 @@ import { QuireError } from "../../base/errors.js";
 import { MIB } from "../../base/limits.js";
 import { Compression } from "../../base/record-batch.js";
 import type { RecordCodec, RecordCursor } from "../queues/record-codec.js";
+import { decodeJobIndex } from "../queues/state/job-index.js";
 import type { Fragment } from "./fragments.js";
 import { HASH_WORDS, type KeyHash } from "./key-hash.js";
 
-export const RecordType = { keyless: 0, value: 1, tombstone: 2 } as const;
+/** A `duplicate` has a key and a value, and queue groups skip it because of its job id. */
+export const RecordType = { keyless: 0, value: 1, tombstone: 2, duplicate: 3 } as const;
 
 /** A scan pauses after this many bytes or records, which take a few milliseconds. */
 const SLICE_BYTES = 2 * MIB;
@@ -21,6 +23,7 @@ export class ScannedRecords {
   /** Valid only after a scan with `hashesKeys`. */
   hashes = new Int32Array(0);
   timestampDeltasMs = new Float64Array(0);
+  readonly #duplicateHash = new Int32Array(HASH_WORDS);
   readonly #codec: RecordCodec;
   readonly #hash: KeyHash;
   readonly #pause: () => Promise<void>;
@@ -45,6 +48,7 @@ export class ScannedRecords {
       const cursor = this.#codec.cursor(this.body);
       for (let at = this.#scanSlice(cursor, 0, fragment.recordCount); at < fragment.recordCount; at = this.#scanSlice(cursor, at, fragment.recordCount))
         await this.#pause();
+      if (fragment.recordIndex !== undefined) this.#markDuplicates(fragment.recordIndex);
       return !cursor.next();
     } catch (thrown) {
       if (thrown instanceof QuireError && thrown.reason === "CORRUPT_BATCH") return false;
@@ -55,6 +59,12 @@ export class ScannedRecords {
   /** Returns the position in the body at which a record begins. */
   startOf(at: number): number {
     return at === 0 ? 0 : (this.ends[at - 1] as number);
+  }
+
+  /** Returns a second hash of a record's key, under which a pass notes the duplicates of that key. The next call reuses the array. */
+  duplicateHashOf(at: number): Int32Array {
+    for (let word = 0; word < HASH_WORDS; word++) this.#duplicateHash[word] = ~(this.hashes[at * HASH_WORDS + word] as number);
+    return this.#duplicateHash;
   }
 
   /** Returns the first record that is not scanned yet. */
@@ -73,6 +83,12 @@ export class ScannedRecords {
       if (this.#hashesKeys) this.#hash.write(body, cursor.keyStart, cursor.keyEnd, hashes, at * HASH_WORDS);
     }
     return at;
+  }
+
+  #markDuplicates(recordIndex: Buffer): void {
+    for (const { position, isDuplicate } of decodeJobIndex(recordIndex).jobs) {
+      if (isDuplicate && this.types[position] === RecordType.value) this.types[position] = RecordType.duplicate;
+    }
   }
 
   #reserve(count: number): void {
