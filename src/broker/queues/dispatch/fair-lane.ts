@@ -43,6 +43,8 @@ export class FairLane {
   readonly #parked = new Map<number, SlotList>();
   /** The flows with parked jobs, in the order of their turns. */
   readonly #turns = new Fifo<number>();
+  /** With many parked flows, none of them is noisy. They must leave every second turn to the jobs behind them. */
+  #hasServedParked = false;
   size = 0;
 
   constructor(slots: JobSlots, recent: RecentFlows) {
@@ -82,7 +84,8 @@ export class FairLane {
       return slot;
     }
     const turn = this.#turns.at(0);
-    if (turn !== undefined && !this.#recent.isNoisy(turn)) return this.#takeParked();
+    this.#hasServedParked = !this.#hasServedParked && turn !== undefined && !this.#recent.isNoisy(turn);
+    if (this.#hasServedParked) return this.#takeParked();
     for (let left = PARKED_AT_ONCE; left > 0 && this.#main !== EMPTY; left--) {
       const slot = slots.first(this.#main);
       this.#main = slots.withoutFirst(this.#main);

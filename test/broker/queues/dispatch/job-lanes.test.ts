@@ -44,6 +44,12 @@ test("a key with a million jobs does not hold up one with a single job", () => {
   assert.ok(begin(lanes, 1_000).includes(1_000_000));
 });
 
+test("the backlogs of twenty keys do not hold up a key with a single job", () => {
+  const lanes = new JobLanes();
+  for (let offset = 0; offset <= 100_000; offset++) lanes.add(offset, 0, 0, flow(`key-${Math.floor(offset / 5_000)}`), 0);
+  assert.ok(begin(lanes, 2_000).includes(100_000));
+});
+
 test("a noisy flow keeps about a tenth of the jobs while many others wait", () => {
   const lanes = new JobLanes();
   for (let offset = 0; offset < 20_000; offset++) lanes.add(offset, 0, 0, flow(offset < 10_000 ? "noisy" : `quiet-${offset}`), 0);
