@@ -251,8 +251,8 @@ export class Dispatcher implements GroupObserver {
     const offset = slots.offsets[slot] as number;
     const job = state.tried.get(offset);
     if (!state.isWaiting(offset) || leases.granting.has(offset) || this.#unfit.has(offset)) return "dropped";
-    // A dead letter that was retried must wait for its key, even if a slot from its former life is left.
-    if (job !== undefined && job.key !== 0 && !job.holdsKey && slots.keys[slot] === 0) return "dropped";
+    // A dead letter that was retried must wait for its key in its new place, even if a slot from its former life is left.
+    if (job !== undefined && job.key !== 0 && !job.holdsKey && (slots.keys[slot] === 0 || !lanes.isTried(slot))) return "dropped";
     if (job !== undefined && job.dueMs > nowMs) {
       // Cluster time may have been set back.
       addTried(lanes, offset, job);

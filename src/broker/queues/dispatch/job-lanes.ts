@@ -62,6 +62,11 @@ export class JobLanes {
     this.add(offset, priority, key, TRIED, dueMs);
   }
 
+  /** Whether the slot comes from `addTried`. */
+  isTried(slot: number): boolean {
+    return this.slots.flows[slot] === TRIED;
+  }
+
   /** Notes that a job which has begun under an earlier leader holds the key. */
   holdKey(key: number): void {
     if (key !== 0) this.#keys.set(key, this.#keys.get(key) ?? EMPTY);
@@ -106,7 +111,7 @@ export class JobLanes {
   }
 
   putBack(slot: number): void {
-    this.#laneFor(slot).putBack(slot, this.slots.flows[slot] === TRIED);
+    this.#laneFor(slot).putBack(slot, this.isTried(slot));
   }
 
   #admit(slot: number): void {
@@ -120,7 +125,7 @@ export class JobLanes {
   }
 
   #enter(slot: number): void {
-    this.#laneFor(slot).add(slot, this.slots.flows[slot] === TRIED);
+    this.#laneFor(slot).add(slot, this.isTried(slot));
   }
 
   /** Returns the lane to which the caller adds the job, and counts the job. */
