@@ -3,6 +3,7 @@ import { QUEUES_LEVEL } from "../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type Offset, offset, type ReplicaSetId } from "../../base/ids.js";
 import { MIB } from "../../base/limits.js";
 import type { Timer } from "../../base/ports.js";
+import { isLimited } from "../../base/queue-settings.js";
 import { queuesNotEnabled } from "../../base/refusals.js";
 import type { QueueGroupInfo, QueuesView } from "../../cluster/queue-info.js";
 import type { ViewChange } from "../../cluster/view.js";
@@ -179,6 +180,8 @@ export class LocalQueues implements QueuePartitionOwner {
     const queues = this.#options.queues();
     for (const [id, queue] of this.#queues) {
       const info = queues.group(id);
+      // Partitions do not report while a group has no limits, so the accounts of its lender are out of date.
+      if (!isLimited(queue.info.settings)) this.#lenders.byGroup.delete(id);
       if (info !== undefined) queue.update(info);
       else {
         this.#queues.delete(id);
