@@ -1,6 +1,7 @@
 import type { CallContext } from "../../base/call-context.js";
 import type { NodeId } from "../../base/ids.js";
 import { highestOf, type PrioritySet } from "../../base/priority-share.js";
+import { isLimited } from "../../base/queue-settings.js";
 import type { LeaseDelivery } from "../../broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import { awaitView } from "../await-view.js";
@@ -18,13 +19,16 @@ export interface TakeRequest {
 const WAIT_MS_MAX = 500;
 /** The time for an answer in addition to the wait. A broker that hangs delays a request by no more. */
 const ANSWER_MS = 500;
+/** The shortest wait in a group with limits. Its partitions borrow their shares only when a worker asks, so the first look may find nothing. */
+const LIMITED_WAIT_MS_MIN = 200;
 /** One request in this many ignores which broker has the highest priority, so that no job starves. */
 const FAIR_TURNS = 16;
 
 /** Leases jobs from the broker with the most urgent ones. Waiting takes nothing, so no job is leased that the caller does not get. */
 export async function take(routing: Routing, group: QueueGroupInfo, request: TakeRequest, context: CallContext): Promise<LeaseDelivery[]> {
   const { clock, random } = routing;
-  const endMs = clock.monotonicMs() + Math.min(request.waitMs, context.remainingMs() * 0.9);
+  const waitMsMin = isLimited(group.settings) ? LIMITED_WAIT_MS_MIN : 0;
+  const endMs = clock.monotonicMs() + Math.min(Math.max(waitMsMin, request.waitMs), context.remainingMs() * 0.9);
   for (;;) {
     // Throws if the group was deleted meanwhile.
     routing.queues.queue(group.id);
