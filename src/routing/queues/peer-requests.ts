@@ -10,6 +10,7 @@ import { reportOf } from "../../broker/queues/queue-report.js";
 import type { Demand, LeaseDelivery, Loan, PartitionAnswer, PartitionRequest, PartitionRequests, QueueReport } from "../../broker/queues/queues-port.js";
 import { takeJobs } from "../../broker/queues/take-jobs.js";
 import type { QueueChange, QueueCommand } from "../../cluster/queue-info.js";
+import { awaitView } from "../await-view.js";
 import type { Routing } from "../routing.js";
 
 type Outcome =
@@ -22,8 +23,8 @@ interface PeerRequests {
   borrow(request: { readonly group: number; readonly demands: readonly Demand[] }): readonly Loan[];
   /** For the leader of these partitions. */
   partitions(request: { readonly requests: readonly PartitionRequest[] }): readonly Outcome[];
-  /** For any broker, about the partitions that it leads. */
-  report(request: { readonly groups: readonly number[] }): readonly QueueReport[];
+  /** For any broker, about the partitions that it leads. It first waits until its `QueuesView` has `versionMin`, which earlier releases ignore. */
+  report(request: { readonly groups: readonly number[]; readonly versionMin?: number }): readonly QueueReport[];
   /** Returns the priorities of the available jobs, as soon as there are any or `waitMs` has passed. */
   peek(request: { readonly group: number; readonly waitMs: number }): PrioritySet;
   /** `records` is in base64. */
@@ -49,6 +50,8 @@ export async function answerPeer(routing: Routing, request: PeerRequest, context
     case "partitions":
       return await Promise.all(request.requests.map((each) => answerHere(routing, each).then((answer) => ({ answer }), toOutcome)));
     case "report": {
+      const isCurrent = (): boolean => queues.view.version >= (request.versionMin ?? 0);
+      if (!isCurrent()) await awaitView(routing, context.remainingMs(), context.signal, isCurrent);
       const reports: QueueReport[] = [];
       for (const queue of queues.all) if (request.groups.includes(queue.info.id)) reports.push(await reportOf(queue));
       return reports;

@@ -13,6 +13,8 @@ import { allAnswered, askBroker, askController, askPartitions } from "./peer-req
 
 /** The maximum time that a request waits until this broker has applied a change. */
 const VISIBLE_MS_MAX = 2_000;
+/** The maximum time that a change of settings waits for the leaders of its partitions. */
+const LEADERS_MS_MAX = 1_000;
 /** A broker that has not reported within this time counts as missing. */
 const REPORT_MS_MAX = 2_000;
 
@@ -29,12 +31,19 @@ export async function changeQueues(routing: Routing, command: QueueCommand, cont
 
 /** Creates or changes a group. A group that skips the present records is returned only after it has begun in every partition, so it misses no later record. */
 export async function configureQueue(routing: Routing, request: Omit<ConfigureQueue, "kind">, context: CallContext): Promise<QueueGroupInfo> {
-  const { id } = await changeQueues(routing, { kind: "configure-queue", ...request }, context);
+  const { id, version } = await changeQueues(routing, { kind: "configure-queue", ...request }, context);
   const group = routing.queues.view.group(id);
   if (group === undefined)
     throw routing.queues.view.isDeleted(id) ? queueNotFound(request.topic, request.name) : metadataBehind(routing.view.self, request.topic);
   if (request.create === "latest") allAnswered(await askPartitions(routing, forPartitions(routing, group, { kind: "begin" }), context));
+  if (Object.keys(request.settings).length > 0) await awaitLeaders(routing, group, version, context);
   return group;
+}
+
+/** Waits until the leaders obey new settings, such as a pause. A leader that does not answer is no error, because the change is committed. */
+async function awaitLeaders(routing: Routing, { topic }: QueueGroupInfo, versionMin: number, context: CallContext): Promise<void> {
+  const soon: CallContext = { ...context, remainingMs: () => Math.min(LEADERS_MS_MAX, context.remainingMs() * 0.5) };
+  await Promise.allSettled(leadersOf(routing, [topic]).map((nodeId) => askBroker(routing, nodeId, { kind: "report", groups: [], versionMin }, soon)));
 }
 
 /** Returns a group. Asks the controller before it answers that there is none. With `create`, a missing group is created. */
