@@ -1,5 +1,5 @@
 /** The checks of a data folder that are possible while its broker runs: identity, owner and modes, and the remains of earlier failures. */
-import { type Dirent, readdirSync } from "node:fs";
+import { type Dirent, lstatSync, readdirSync, statSync } from "node:fs";
 import { access, constants, readdir, stat } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { toQuireError } from "../base/errors.js";
@@ -35,8 +35,11 @@ const isOwn = (name: string): boolean => name !== "lost+found" && !isBrokerFolde
 /** Returns the shell command that moves a broker's data to a folder beside its own. The data of further brokers stays, because they may be running. */
 export function moveAwayCommand(folder: string, suffix: string): string {
   const [from, to] = [shellWord(folder), shellWord(`${folder}.${suffix}`)];
-  if (!readdirSync(folder).some(isBrokerFolder)) return `mv ${from} ${to}`;
-  return `mkdir -m 700 ${to} && find ${from}/ -mindepth 1 -maxdepth 1 ! -name 'broker-*' -exec mv {} ${to} \\;`;
+  // A mount point cannot be moved. If a link were moved, the broker would start on another disk.
+  const found = lstatSync(folder);
+  const isMovable = found.isDirectory() && found.dev === statSync(dirname(folder)).dev;
+  if (isMovable && readdirSync(folder).every(isOwn)) return `mv ${from} ${to}`;
+  return `mkdir -m 700 ${to} && find ${from}/ -mindepth 1 -maxdepth 1 ! -name 'broker-*' ! -name lost+found -exec mv {} ${to} \\;`;
 }
 
 export async function checkFolder(config: Config, isRunning: boolean): Promise<FolderCheck> {

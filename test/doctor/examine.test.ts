@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { askCluster } from "../../src/cli/doctor/ask-cluster.js";
 import { freePorts } from "../../src/cli/local/free-ports.js";
-import { checkFolder } from "../../src/doctor/check-folder.js";
+import { checkFolder, moveAwayCommand } from "../../src/doctor/check-folder.js";
 import { examine } from "../../src/doctor/examine.js";
 import type { Finding } from "../../src/doctor/finding.js";
 import { startBroker } from "../../src/node/broker.js";
@@ -140,4 +140,15 @@ test("a broker with TLS answers a certificate of its authority, and the doctor s
   assert.equal(await networkOf(tlsOf(ours, 2)), "");
   assert.match(await networkOf(tlsOf(theirs, 2)), /^problem network: .* TLS fails: .*no authority in tls.caFile/);
   assert.match(await networkOf({ "node-id": 2 }), /^problem network: .* accepts connections, but does not answer/);
+});
+
+test("the command that moves data away keeps a data folder that is a link to a disk", () => {
+  const disk = copyOfFolder();
+  const folder = `${disk}-link`;
+  fs.symlinkSync(disk, folder);
+
+  execSync(moveAwayCommand(folder, "broken"));
+
+  assert.deepEqual([fs.readlinkSync(folder), fs.readdirSync(disk)], [disk, []]);
+  assert.ok(fs.existsSync(`${folder}.broken/identity`));
 });
