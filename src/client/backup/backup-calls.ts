@@ -116,7 +116,7 @@ export class BackupCalls {
   }
 
   async export(partition: BackupPartition, range: { readonly offset: number; readonly endOffset: number; readonly carried?: boolean }): Promise<ExportedPage> {
-    const page = await this.#leaders.call(partition, backupService.ExportBatches, { partition, ...range });
+    const page = await this.#leaders.transfer(partition, backupService.ExportBatches, { partition, ...range });
     return { ...page, batches: storedBatches(page.batches) };
   }
 

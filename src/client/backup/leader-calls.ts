@@ -8,6 +8,7 @@ import type { ClientOptions } from "../connect-options.js";
 import type { Connections } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
 import { mayRetryRead, retryDelayMs } from "../connection/retry.js";
+import { Transfers } from "../transfers.js";
 
 interface Place {
   readonly topic: string;
@@ -39,13 +40,18 @@ export class LeaderCalls {
   }
 
   /** Makes one attempt. */
-  async once<Request, Response>(at: Place, method: UnaryMethod<Request, Response>, request: Init<Request>): Promise<Response> {
+  async once<Request, Response>(
+    at: Place,
+    method: UnaryMethod<Request, Response>,
+    request: Init<Request>,
+    timeoutMs = this.#client.options.requestTimeoutMs,
+  ): Promise<Response> {
     const { options, ports, metadata, connections, closing } = this.#client;
     const address = await this.leaderOf(at);
     if (address === "") throw new QuireError("LEADER_UNKNOWN", `${at.topic}/${at.partition} has no leader; try again when more brokers are up`);
     try {
       const channel = await abortable(connections.ready(address, "read", options.requestTimeoutMs), closing);
-      return await callUnary(channel, method, request, { deadline: ports.clock.wallMs() + options.requestTimeoutMs, signal: closing });
+      return await callUnary(channel, method, request, { deadline: ports.clock.wallMs() + timeoutMs, signal: closing });
     } catch (thrown) {
       const { reason, details } = toQuireError(thrown);
       if (reason === "NOT_LEADER") {
@@ -58,6 +64,14 @@ export class LeaderCalls {
 
   call<Request, Response>(at: Place, method: UnaryMethod<Request, Response>, request: Init<Request>): Promise<Response> {
     return this.repeat(() => this.once(at, method, request));
+  }
+
+  /** Like `call`, for a call with records. */
+  transfer<Request, Response>(at: Place, method: UnaryMethod<Request, Response>, request: Init<Request>): Promise<Response> {
+    const { options, ports, metadata, closing } = this.#client;
+    return Transfers.of(metadata, ports.clock).run({ ...at, hasRecords: true, usualMs: options.requestTimeoutMs }, { signal: closing }, ({ timeoutMs }) =>
+      this.repeat(() => this.once(at, method, request, timeoutMs)),
+    );
   }
 
   /** Repeats `attempt` until `deliveryTimeoutMs` after its first failure, unless the error shows that a retry cannot help. */

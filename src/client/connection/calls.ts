@@ -7,7 +7,7 @@ import { abortable, pause } from "../abortable.js";
 import { isUnreachable } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";
-import { type Connections, closedError } from "./connections.js";
+import { type Connections, closedError, type Purpose } from "./connections.js";
 import { mayRetryRead, retryDelayMs } from "./retry.js";
 
 export interface CallLimits {
@@ -26,6 +26,7 @@ interface Attempts {
   readonly older?: Set<string>;
   /** The address for the first attempt. */
   readonly first?: string | undefined;
+  readonly purpose?: Purpose | undefined;
 }
 
 /**
@@ -79,15 +80,16 @@ export class Calls {
     method: UnaryMethod<Request, Response>,
     request: Init<Request>,
     limits: CallLimits,
+    purpose?: Purpose,
   ): Promise<Response> {
-    return this.#call(method, request, limits, { first: address });
+    return this.#call(method, request, limits, { first: address, purpose });
   }
 
   async #call<Request, Response>(
     method: UnaryMethod<Request, Response>,
     request: Init<Request>,
     limits: CallLimits,
-    { onOutcomeUnknown, older, first }: Attempts,
+    { onOutcomeUnknown, older, first, purpose = "control" }: Attempts,
   ): Promise<Response> {
     const { clock, random } = this.#ports;
     const signal = limits.signal === undefined ? this.#closing : AbortSignal.any([limits.signal, this.#closing]);
@@ -101,7 +103,7 @@ export class Calls {
       let isSent = false;
       try {
         const remainingMs = Math.max(1, deadlineMs - clock.monotonicMs());
-        const client = await abortable(this.#connections.ready(address, "control", remainingMs), signal);
+        const client = await abortable(this.#connections.ready(address, purpose, remainingMs), signal);
         isSent = true;
         const response = await callUnary(client, method, request, { deadline: clock.wallMs() + Math.max(1, deadlineMs - clock.monotonicMs()), signal });
         this.#preferred = address;

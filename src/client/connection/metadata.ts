@@ -9,7 +9,7 @@ import { isRefusal } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";
 import { type CallLimits, Calls } from "./calls.js";
-import type { Connections } from "./connections.js";
+import type { Connections, Purpose } from "./connections.js";
 import { MetadataCache, type TopicRoute } from "./metadata-cache.js";
 import { MetadataWatcher } from "./metadata-watcher.js";
 
@@ -172,9 +172,10 @@ export class Metadata {
     method: UnaryMethod<Request, Response>,
     request: Init<Request>,
     limits: CallLimits,
+    purpose?: Purpose,
   ): Promise<Response> {
     this.follow(topic);
-    return this.calls.callAt(this.cache.leader(topic, partition)?.address, method, request, limits);
+    return this.calls.callAt(this.cache.leader(topic, partition)?.address, method, request, limits, purpose);
   }
 
   /** Returns the addresses of the known brokers, connected ones first, and then the addresses from the option `brokers`. */

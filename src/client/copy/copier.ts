@@ -3,6 +3,7 @@ import { copyService } from "../../wire/services.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
+import { Transfers } from "../transfers.js";
 import { CopyWriter } from "./copy-writer.js";
 import { type GroupPosition, type PositionOutcome, readGroupPositions, writeGroupPositions } from "./group-positions.js";
 
@@ -62,7 +63,10 @@ export class Copier {
   read({ topic, topicId = "", partition }: CopiedPartition, offset: number, options: ReadCopyOptions = {}): Promise<ReadRange> {
     const { bytesMax = copyLimits.readBytes, waitMs = 0, withQueuePositions = false, ...limits } = options;
     const request = { topic, topicId, partition, offset, maxBytes: bytesMax, maxWaitMs: waitMs, withQueuePositions };
-    return this.#metadata.callLeader(request, copyService.ReadCopy, request, { timeoutMs: waitMs + READ_MS, ...limits });
+    const hasRecords = bytesMax > 0;
+    return Transfers.of(this.#metadata, this.#ports.clock).run({ topic, partition, hasRecords, usualMs: waitMs + READ_MS }, limits, (adapted) =>
+      this.#metadata.callLeader(request, copyService.ReadCopy, request, adapted, hasRecords ? "read" : "control"),
+    );
   }
 
   /**

@@ -8,6 +8,7 @@ import { copyService } from "../../wire/services.js";
 import { pause } from "../abortable.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
+import { Transfers } from "../transfers.js";
 import type { CopiedPartition, CopiedRange } from "./copier.js";
 
 const WRITE_MS = 30_000;
@@ -63,7 +64,8 @@ export class CopyWriter {
    */
   async write(range: CopiedRange, limits: CallLimits = {}): Promise<void> {
     const patienceMs = limits.timeoutMs ?? WRITE_MS;
-    let progressMs = this.#clock.monotonicMs();
+    // Counts from the first mismatch, because a slow link or a quota can delay the request itself for longer.
+    let mismatchMs: number | undefined;
     while (this.#endOffset < range.nextOffset) {
       const before = this.#endOffset;
       const request = this.#nextRequest(range);
@@ -71,12 +73,13 @@ export class CopyWriter {
         await this.#send(request, limits);
       } catch (thrown) {
         const isMismatch = thrown instanceof QuireError && thrown.reason === "END_OFFSET_MISMATCH";
-        if (!isMismatch || this.#clock.monotonicMs() - progressMs > patienceMs) throw thrown;
+        mismatchMs ??= this.#clock.monotonicMs();
+        if (!isMismatch || this.#clock.monotonicMs() - mismatchMs > patienceMs) throw thrown;
         // The end in the error may include entries that never commit.
         await this.findEnd(limits);
         if (this.#endOffset === before) await pause(this.#clock, MISMATCH_PAUSE_MS, limits.signal ?? new AbortController().signal);
       }
-      if (this.#endOffset > before) progressMs = this.#clock.monotonicMs();
+      if (this.#endOffset > before) mismatchMs = undefined;
     }
   }
 
@@ -107,7 +110,10 @@ export class CopyWriter {
 
   /** Returns the end in the answer, which may be older than that of a concurrent request. */
   async #send(request: Init<WriteCopyRequest>, limits: CallLimits): Promise<number> {
-    const answer = await this.#metadata.callLeader(this.#target, copyService.WriteCopy, { ...this.#target, ...request }, { timeoutMs: WRITE_MS, ...limits });
+    const hasRecords = (request.batches?.length ?? 0) > 0;
+    const answer = await Transfers.of(this.#metadata, this.#clock).run({ ...this.#target, hasRecords, usualMs: WRITE_MS }, limits, (adapted) =>
+      this.#metadata.callLeader(this.#target, copyService.WriteCopy, { ...this.#target, ...request }, adapted, hasRecords ? "write" : "control"),
+    );
     this.#endOffset = Math.max(this.#endOffset, answer.endOffset);
     this.#logStartOffset = Math.max(this.#logStartOffset, answer.logStartOffset);
     return answer.endOffset;
