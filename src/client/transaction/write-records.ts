@@ -48,7 +48,9 @@ export function writeRecords(
     if (unwritten === 0) resolve(undefined);
     for (const records of lists) {
       const [first] = records as [StagedRecord];
-      const completion = new PartitionCompletion(records, (error) => (error === undefined ? --unwritten === 0 && resolve(undefined) : fail(first, error)));
+      const completion = new PartitionCompletion(records, (error) =>
+        error === undefined ? --unwritten === 0 && resolve(undefined) : fail(first, forTransaction(first, error)),
+      );
       const transaction: TransactionOfPartition = { epochs, timeoutMs, onAccepted: (id) => participants.add(id), onGap: () => fail(first, gap(first)) };
       const sender = parts.producer.partition(first.topic, first.partition, transaction);
       senders.push(sender);
@@ -95,6 +97,16 @@ class PartitionCompletion implements Completion {
   rejected(error: QuireError): void {
     this.#done(error);
   }
+}
+
+/** Rewords the error of a producer. The records of a failed attempt never count, and its time limit is not `deliveryTimeoutMs`. */
+function forTransaction({ topic, partition }: StagedRecord, error: QuireError): QuireError {
+  const { reason, details, cause } = error;
+  const message =
+    reason === "WRITE_OUTCOME_UNKNOWN"
+      ? `${topic}/${partition} did not acknowledge the records in time`
+      : error.message.replace(/within \d+ ms \(deliveryTimeoutMs\)/, "in time");
+  return message === error.message ? error : new QuireError(reason, message, { details, cause });
 }
 
 const gap = ({ topic, partition }: StagedRecord): QuireError =>
