@@ -131,7 +131,13 @@ export class Consumer implements AsyncDisposable {
     const shared = { group, memberId: this.memberId, options: clientOptions, ports, metadata, connections };
     const onFailure = (error: unknown): void => this.#fail(error);
     const transactional = options.isTransactional
-      ? new TransactionalCommits({ ...shared, commitIntervalMs, clock: ports.clock, committer: parts.committer, onFailure })
+      ? new TransactionalCommits({
+          ...shared,
+          commitIntervalMs,
+          clock: ports.clock,
+          committer: parts.committer,
+          onFailure: (error) => this.#failEvenIfClosing(error),
+        })
       : undefined;
     this.#processors = new PartitionProcessors(options, { ...shared, transactional }, serializer, runner, (topic, error) => this.#onReadFailure(topic, error));
     this.#committer = new OffsetCommitter({ ...shared, commitIntervalMs });
@@ -278,7 +284,12 @@ export class Consumer implements AsyncDisposable {
   }
 
   #fail(error: unknown): void {
-    if (this.#failure !== undefined || this.#closing !== undefined) return;
+    if (this.#closing === undefined) this.#failEvenIfClosing(error);
+  }
+
+  /** For output that cannot be written. Its handler has already returned, so only `done` can report the error. */
+  #failEvenIfClosing(error: unknown): void {
+    if (this.#failure !== undefined) return;
     this.#failure = { error };
     this.#parts.options.logger.error({ group: this.group, memberId: this.memberId, error }, "an error ends the consumer");
     void this.close();
