@@ -5,7 +5,7 @@ import type { ResolvedRelayOptions } from "./relay-options.js";
 import type { Delivery, OutboxState, RelayTables } from "./relay-tables.js";
 import type { TicketOutcome, Tickets } from "./tickets.js";
 
-/** The errors that one record can cause, and that do not pass by themselves. After all others, the same delivery is tried again. */
+/** The errors that one record can cause, and that do not pass by themselves. After all others, the records are tried again. */
 const REFUSALS: ReadonlySet<Reason> = new Set([
   "TOPIC_NOT_FOUND",
   "PARTITION_NOT_FOUND",
@@ -22,7 +22,7 @@ const REFUSALS: ReadonlySet<Reason> = new Set([
 /** Runs deliveries: opens one in SQL, commits it in Quire, and closes it in SQL. Any relay can continue after any of these steps. */
 export class Deliverer {
   readonly #options: ResolvedRelayOptions;
-  /** Halved after a refusal, until the refused record is alone. */
+  /** Halved after a refusal, until the refused record is alone, and after a delivery that takes too long. */
   #recordsMax: number;
 
   constructor(options: ResolvedRelayOptions) {
@@ -47,7 +47,7 @@ export class Deliverer {
   async #finish(tables: RelayTables, tickets: Tickets, delivery: Delivery): Promise<void> {
     const { onError, retryMs, recordsMax } = this.#options;
     const rows = await tables.records(delivery);
-    const { outcome, refusal } = await commit(tickets, delivery, rows);
+    const { outcome, refusal } = await commit(tickets, delivery, rows, onError);
     if (outcome === "delivered") {
       this.#recordsMax = Math.min(recordsMax, this.#recordsMax * 2);
       await tables.close(delivery, { kind: "delivered" });
@@ -64,11 +64,19 @@ export class Deliverer {
 }
 
 /** After a refusal, the records are not free yet: another relay may have delivered them, or may still do so when the cause has gone. */
-async function commit(tickets: Tickets, { ticket }: Delivery, rows: readonly RecordRow[]): Promise<{ outcome: TicketOutcome; refusal?: QuireError }> {
+async function commit(
+  tickets: Tickets,
+  { ticket }: Delivery,
+  rows: readonly RecordRow[],
+  onError: ResolvedRelayOptions["onError"],
+): Promise<{ outcome: TicketOutcome; refusal?: QuireError }> {
   try {
     return { outcome: await tickets.deliver(ticket, (tx) => rows.forEach((row) => tx.add(row.topic, recordOf(row)))) };
   } catch (thrown) {
-    if (!(thrown instanceof QuireError && REFUSALS.has(thrown.reason))) throw thrown;
+    if (!(thrown instanceof QuireError)) throw thrown;
+    // Under a quota or on a slow link, a delivery of this size may exceed `deliveryTimeoutMs` in every attempt.
+    if (thrown.reason === "TRANSACTION_ABORTED" && rows.length > 1) onError(thrown);
+    else if (!REFUSALS.has(thrown.reason)) throw thrown;
     return { outcome: await tickets.void(ticket), refusal: thrown };
   }
 }
