@@ -98,7 +98,9 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
   }
 
   started(subscription: Subscription, offset: Offset, term: number): void {
-    this.#control({ step: "started", started: { subscriptionId: subscription.id, offset, leader: selfAsLeader(this.#edge.view, term) } });
+    const { view } = this.#edge;
+    const topicId = view.topic(subscription.at.topic)?.topicId;
+    this.#control({ step: "started", started: { subscriptionId: subscription.id, offset, leader: selfAsLeader(view, term), topicId } });
   }
 
   runnable(subscription: Subscription): void {

@@ -172,6 +172,7 @@ export interface SubscribeStarted {
   readonly subscriptionId: number;
   readonly offset: number;
   readonly leader: PartitionLeaderMessage | null;
+  readonly topicId: string;
 }
 export interface SubscribeCaughtUp {
   readonly subscriptionId: number;

@@ -42,7 +42,7 @@ const Response = {
   throttle: bytesField(6),
 } as const;
 const Batches = { subscriptionId: varintField(1), batches: bytesField(2), highWatermark: varintField(3) } as const;
-const Started = { subscriptionId: varintField(1), offset: varintField(2), leader: bytesField(3) } as const;
+const Started = { subscriptionId: varintField(1), offset: varintField(2), leader: bytesField(3), topicId: bytesField(4) } as const;
 const CaughtUp = { subscriptionId: varintField(1), offset: varintField(2) } as const;
 const End = { subscriptionId: varintField(1), error: bytesField(2), leader: bytesField(3) } as const;
 
@@ -152,6 +152,7 @@ function writeResponse(sink: Sink, response: Init<SubscribeResponse>): void {
     sink.integer(Started.subscriptionId, response.started.subscriptionId);
     sink.integer(Started.offset, response.started.offset);
     writeLeader(sink, Started.leader, response.started.leader);
+    sink.string(Started.topicId, response.started.topicId);
     sink.end();
   } else if ("caughtUp" in response && response.caughtUp !== undefined) {
     sink.begin(Response.caughtUp);
@@ -196,11 +197,12 @@ function readBatches(reader: ProtoReader): SubscribeBatches {
 }
 
 function readStarted(reader: ProtoReader): SubscribeStarted {
-  const started = { subscriptionId: 0, offset: 0, leader: null as PartitionLeaderMessage | null };
+  const started = { subscriptionId: 0, offset: 0, leader: null as PartitionLeaderMessage | null, topicId: "" };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Started.subscriptionId) started.subscriptionId = reader.integer();
     else if (tag === Started.offset) started.offset = reader.integer();
     else if (tag === Started.leader) started.leader = readLeader(reader.message());
+    else if (tag === Started.topicId) started.topicId = reader.string();
     else reader.skip(tag);
   }
   return started;

@@ -104,7 +104,7 @@ export const subscribeRequest = fc.oneof(
 );
 export const subscribeResponse = fc.oneof(
   step("batches", record({ subscriptionId: int64, batches: fc.array(batch, { maxLength: 4 }), highWatermark: int64 })),
-  step("started", record({ subscriptionId: int64, offset: int64, leader: orNull(leader) })),
+  step("started", record({ subscriptionId: int64, offset: int64, leader: orNull(leader), topicId: text })),
   step("caughtUp", record({ subscriptionId: int64, offset: int64 })),
   step("end", record({ subscriptionId: int64, error: orNull(status), leader: orNull(leader) })),
   step("heartbeat", fc.constant({})),

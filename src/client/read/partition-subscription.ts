@@ -64,6 +64,8 @@ export class PartitionSubscription {
   #subscriptionId = 0;
   /** The term of the leader at which the partition is subscribed. */
   #term = 0;
+  /** The id of the topic to which `#position` belongs. Empty until a broker has named it. */
+  #topicId = "";
   #failuresInRow = 0;
   #resumeMs = 0;
   /** Measures for how long no leader has served the partition although it needs a subscription. */
@@ -151,8 +153,15 @@ export class PartitionSubscription {
     return hasNews;
   }
 
-  onStarted({ offset, leader }: SubscribeStarted): void {
-    const { onSkip, onStart, onDone } = this.#parts;
+  onStarted({ offset, leader, topicId }: SubscribeStarted): void {
+    const { topic, onSkip, onStart, onDone, onFailure } = this.#parts;
+    this.#topicId ||= topicId;
+    if (topicId !== "" && topicId !== this.#topicId) {
+      this.close();
+      return onFailure(
+        new QuireError("TOPIC_NOT_FOUND", `topic ${topic} was deleted, and another one has its name now; begin to read again`, { details: { topic } }),
+      );
+    }
     this.#failuresInRow = 0;
     if (leader !== null) {
       this.#hint(leader);
@@ -183,6 +192,7 @@ export class PartitionSubscription {
       );
       this.#position = outOfRange === "earliest" ? earliest : latest;
       this.#next = 0;
+      this.#topicId = "";
       this.#isSkipping = true;
     } else if (!mayRetryRead(error)) {
       onFailure(error);
