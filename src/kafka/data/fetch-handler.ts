@@ -28,13 +28,21 @@ interface Load {
   bytes: number;
   records: number;
   readonly bytesMax: number;
+  readonly recordsMax: number;
+}
+
+/** What is kept between the fetches of a connection. */
+interface Consumer {
+  readonly fetcher: MultiFetcher;
+  /** The average in the last response with records. It converts a quota of records to the bytes that are worth reading. */
+  bytesPerRecord: number;
 }
 
 /** Answers Fetch. Refuses sessions, so each request names all its partitions. */
 export class FetchHandler {
   readonly #edge: KafkaEdge;
   readonly #converted: KafkaBatches;
-  readonly #fetchers = new WeakMap<object, MultiFetcher>();
+  readonly #consumers = new WeakMap<object, Consumer>();
   readonly #logUnreadable: ReportFailure;
   #byId = { topics: [] as readonly TopicInfo[], map: new Map<string, TopicInfo>() };
 
@@ -49,11 +57,13 @@ export class FetchHandler {
   async fetch(request: FetchRequest, call: KafkaCall): Promise<FetchResponse> {
     if (request.sessionId !== 0) return { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND, topics: [] };
     const { topics, wanted, isRefused } = await this.#lookUp(request, call);
-    const bytesMax = Math.min(request.maxBytes, RESPONSE_BYTES_MAX, call.perSecond("bytesOutPerSecond"));
+    const consumer = this.#consumerOf(call);
+    const recordsMax = call.perSecond("recordsOutPerSecond");
+    const bytesMax = Math.min(request.maxBytes, RESPONSE_BYTES_MAX, call.perSecond("bytesOutPerSecond"), recordsMax * consumer.bytesPerRecord);
     const waitMsMax = isRefused ? 0 : Math.min(request.maxWaitMs, WAIT_MS_MAX);
     const uncommitted = request.isolationLevel !== READ_COMMITTED;
-    const outcomes = await this.#fetcherOf(call).fetch({ targets: wanted, uncommitted, bytesMax, bytesMin: request.minBytes, waitMsMax }, call.signal);
-    const load: Load = { bytes: 0, records: 0, bytesMax };
+    const outcomes = await consumer.fetcher.fetch({ targets: wanted, uncommitted, bytesMax, bytesMin: request.minBytes, waitMsMax }, call.signal);
+    const load: Load = { bytes: 0, records: 0, bytesMax, recordsMax };
     for (const [at, outcome] of outcomes.entries()) {
       const partition = wanted[at] as Wanted;
       if (outcome instanceof QuireError) partition.data.errorCode = readErrorCode(outcome);
@@ -61,6 +71,7 @@ export class FetchHandler {
       else if (outcome.nextOffset > partition.offset) await this.#fill(partition, outcome, load);
       else setRange(partition.data, outcome);
     }
+    if (load.records > 0) consumer.bytesPerRecord = Math.ceil(load.bytes / load.records);
     call.charge({ bytesOutPerSecond: load.bytes, recordsOutPerSecond: load.records });
     return { errorCode: ErrorCode.NONE, topics };
   }
@@ -99,6 +110,7 @@ export class FetchHandler {
     for (const frame of fetched.frames) {
       // Conversions can make batches larger than the limits have foreseen.
       if (load.bytes > 0 && load.bytes >= load.bytesMax) return;
+      if (load.records >= load.recordsMax) return;
       let bytes = frame.body;
       try {
         if (frame.bodyFormat !== BodyFormat.kafkaBatch) bytes = await this.#converted.toKafkaBatch(frame, `${topicId}/${partition}`);
@@ -117,10 +129,10 @@ export class FetchHandler {
     if (end < fetched.nextOffset) data.batches.push({ baseOffset: fetched.nextOffset - 1, leaderEpoch: -1, bytes: gapMarker() });
   }
 
-  #fetcherOf({ connection }: KafkaCall): MultiFetcher {
-    const fetcher = this.#fetchers.get(connection) ?? this.#edge.routing.dataPlane.multiFetcher();
-    this.#fetchers.set(connection, fetcher);
-    return fetcher;
+  #consumerOf({ connection }: KafkaCall): Consumer {
+    const consumer = this.#consumers.get(connection) ?? { fetcher: this.#edge.routing.dataPlane.multiFetcher(), bytesPerRecord: 1 };
+    this.#consumers.set(connection, consumer);
+    return consumer;
   }
 
   #topicWithId(topicId: string): TopicInfo | undefined {

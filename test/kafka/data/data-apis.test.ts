@@ -11,7 +11,7 @@ import type { KafkaConnection } from "../../../src/kafka/client/kafka-connection
 import { ErrorCode } from "../../../src/kafka/protocol/error-codes.js";
 import { writeBatchHeader } from "../../../src/kafka/records/batch-header.js";
 import { KafkaCluster } from "../../support/kafka-cluster.js";
-import { resealed } from "../../support/kafka-records.js";
+import { kafkaBatch, kafkaRecord, resealed } from "../../support/kafka-records.js";
 import { until } from "../../support/until.js";
 
 const { Kafka, logLevel } = kafkajs;
@@ -123,6 +123,16 @@ test("batches keep their order while they wait for memory", async () => {
     results.map(({ baseOffset }) => baseOffset),
     [...results.keys()],
   );
+});
+
+test("a response has at most one second of a quota of records, also when the records become smaller", async () => {
+  const connection = await newTopic("quota");
+  const [large, small] = [kafkaBatch([kafkaRecord(null, "x".repeat(1_000))]), batchAt(1, 2, 3, 4, 5)];
+  for (const batch of [large, small, small, small, small]) await produce(connection, "quota", batch);
+  await cluster.quire.security.setQuota({ clientId: "limited", recordsOutPerSecond: 10 });
+  const limited = await cluster.connect(1, { clientId: "limited" });
+  assert.equal((await fetch(limited, "quota", 0)).records?.length, large.length);
+  assert.equal((await fetch(limited, "quota", 1)).records?.length, 2 * small.length);
 });
 
 test("an offset by time names the exact record, also after a trim within its batch", async () => {
