@@ -41,9 +41,7 @@ export const Produce: ApiCodec<ProduceRequest, ProduceResponse> = {
   flexibleFrom: FLEXIBLE_FROM,
 
   readRequest(reader, version) {
-    reader.isFlexible = version >= FLEXIBLE_FROM;
-    const transactionalId = version >= 3 ? reader.nullableString() : null;
-    const acks = reader.int16();
+    const { transactionalId, acks } = readProduceHead(reader, version);
     const timeoutMs = reader.int32();
     const topics = reader.array(() => {
       const topic = { name: reader.string(), partitions: reader.array(() => readPartition(reader)) };
@@ -65,6 +63,12 @@ export const Produce: ApiCodec<ProduceRequest, ProduceResponse> = {
     writer.noTags();
   },
 };
+
+/** Reads only the first fields of a request. */
+export function readProduceHead(reader: KafkaReader, version: number): Pick<ProduceRequest, "transactionalId" | "acks"> {
+  reader.isFlexible = version >= FLEXIBLE_FROM;
+  return { transactionalId: version >= 3 ? reader.nullableString() : null, acks: reader.int16() };
+}
 
 function readPartition(reader: KafkaReader): PartitionRecords {
   const partition = { index: reader.int32(), records: reader.nullableBytes() };

@@ -1,7 +1,7 @@
 import { setMaxListeners } from "node:events";
 import type { Operation, Permissions, Resource } from "../../base/access.js";
 import { type Caller, countdown } from "../../base/call-context.js";
-import type { QuireError } from "../../base/errors.js";
+import { QuireError } from "../../base/errors.js";
 import { formatCount } from "../../base/format.js";
 import { accessLimits } from "../../base/limits.js";
 import { checkReady } from "../../routing/topics.js";
@@ -12,6 +12,7 @@ import { UserPermissions } from "../../security/user-permissions.js";
 import type { ConnectionSecurity } from "../../tls/connection-security.js";
 import { ApiVersions } from "../protocol/generated/api-versions.js";
 import { encodeResponse, type RequestHeader, readRequestBody, readRequestHeader } from "../protocol/headers.js";
+import { Produce, readProduceHead } from "../protocol/produce.js";
 import { KafkaReader } from "../protocol/reader.js";
 import type { KafkaCall, KafkaEdge, ServedApi } from "./api.js";
 import { type ApiTable, PRODUCE_KEY } from "./api-table.js";
@@ -57,6 +58,7 @@ interface Request {
   readonly api: ServedApi;
   readonly header: RequestHeader;
   readonly reader: KafkaReader;
+  readonly bytes: Buffer;
 }
 
 /** The requests of one connection: who sends them, whether they must wait, and which handler gets them. */
@@ -107,7 +109,7 @@ export class Session implements RequestHandler {
     const header = readRequestHeader(reader);
     const api = apis.find(header);
     if (api === undefined) return { run: async () => (header.apiKey === ApiVersions.key ? { parts: apis.versions(header) } : login.sasl(header, reader)) };
-    const request = { api, header, reader };
+    const request = { api, header, reader, bytes };
     return login.isSettled ? this.#admit(request) : login.settle(clientIdOf(header)).then(() => this.#admit(request));
   }
 
@@ -125,7 +127,20 @@ export class Session implements RequestHandler {
   #admit(request: Request): Accepted {
     const { header } = request;
     const meter = this.#quota.meterOf(this.#login.current?.user, clientIdOf(header));
-    return { turn: this.#quota.enter(meter, header.apiKey, this.#signalOf(header)), run: () => this.#run(request, meter) };
+    return { turn: this.#turnOf(request, meter), run: () => this.#run(request, meter) };
+  }
+
+  /**
+   * A producer that gives up a delayed request sends it again on a new connection. If each attempt were written, it would add more debt than its wait has paid,
+   * and no attempt would ever be answered. The error also discards the later requests of the connection, which must not overtake this one.
+   */
+  #turnOf({ header, bytes }: Request, meter: Meter): Promise<void> | undefined {
+    const expectsAcks = meter.isLimited && header.apiKey === PRODUCE_KEY && acksOf(bytes) !== 0;
+    if (!expectsAcks) return this.#quota.enter(meter, header.apiKey, this.#signalOf(header));
+    return this.#quota.enter(meter, header.apiKey, this.#cancelled.signal)?.catch((why: QuireError) => {
+      if (why.reason !== "CANCELLED") throw why;
+      throw new QuireError("THROTTLED", "a producer gave up a request that waited for its quota; use smaller batches or a longer timeout, or raise the quota");
+    });
   }
 
   async #run({ api, header, reader }: Request, meter: Meter): Promise<Reply> {
@@ -194,6 +209,12 @@ export class Session implements RequestHandler {
       audit({ event: "denied", caller, fields: { method: methodOf(apiName), ...permission } });
     return new UserPermissions({ access: view.access, caller: { ...caller, principal }, signal, denied });
   }
+}
+
+function acksOf(produceRequest: Buffer): number {
+  const reader = new KafkaReader(produceRequest);
+  const { apiVersion } = readRequestHeader(reader);
+  return readRequestBody({ ...Produce, readRequest: readProduceHead }, reader, apiVersion).acks;
 }
 
 const methodOf = (apiName: string): string => `kafka/${apiName}`;

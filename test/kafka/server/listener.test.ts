@@ -223,6 +223,23 @@ test("an exceeded quota is announced, and delays the next Produce even on a new 
   assert.equal((await second).throttleTimeMs, 0);
 });
 
+test("delayed Produce requests end with their connection, unless they have acks=0", async (t) => {
+  const scene = await listen(t, { quota: { bytesInPerSecond: 1_000 } });
+  // The length of the bytes is in the place of acks.
+  const withAcks = (acks: number): Buffer => requestOf(PRODUCE, Buffer.alloc(acks));
+  (await scene.raw()).write(withAcks(1));
+  (await scene.request(0)).call.charge({ bytesInPerSecond: 2_999 });
+  const timers = scene.clock.timers;
+  (await scene.raw()).end(withAcks(0));
+  await until(() => scene.clock.timers > timers);
+  (await scene.raw()).end(Buffer.concat([withAcks(1), withAcks(1)]));
+  await until(() => /gave up a request that waited for its quota/.test(scene.warnings.join()));
+  scene.clock.advance(2_000);
+  await scene.request(1);
+  await settle();
+  assert.equal(scene.started.length, 2);
+});
+
 test("a quota limits the connections of a client", async (t) => {
   const scene = await listen(t, { quota: { connections: 1 } });
   (await scene.client()).sendOneWay(PRODUCE, 3, SOME);
