@@ -70,7 +70,8 @@ def retry(call, *arguments):
 def copy():
     consumer = new_consumer({"enable.auto.commit": False})
     consumer.subscribe([task["topic"]])
-    producer = Producer({**common, "transactional.id": task["group"]})
+    # librdkafka can wait for a dead group coordinator until another connection changes its state (its issue 5511).
+    producer = Producer({**common, "transactional.id": task["group"], "connections.max.idle.ms": 5000})
     retry(producer.init_transactions)
     attempts = itertools.count(1)
     while not stopping.is_set():
