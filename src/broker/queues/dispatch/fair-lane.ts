@@ -84,7 +84,8 @@ export class FairLane {
       return slot;
     }
     const turn = this.#turns.at(0);
-    this.#hasServedParked = !this.#hasServedParked && turn !== undefined && !this.#recent.isNoisy(turn);
+    const isTurnQuiet = turn !== undefined && !this.#recent.isNoisy(turn);
+    this.#hasServedParked = !this.#hasServedParked && isTurnQuiet;
     if (this.#hasServedParked) return this.#takeParked();
     for (let left = PARKED_AT_ONCE; left > 0 && this.#main !== EMPTY; left--) {
       const slot = slots.first(this.#main);
@@ -92,7 +93,8 @@ export class FairLane {
       const flow = slots.flows[slot] as number;
       if (this.#recent.isNoisy(flow)) this.#park(flow, slot);
       else {
-        if (this.#turns.size > 1) this.#turns.push(this.#turns.shift() as number);
+        // A quiet flow keeps its turn. Otherwise, every second one of an even number of flows would never be served.
+        if (!isTurnQuiet && this.#turns.size > 1) this.#turns.push(this.#turns.shift() as number);
         return slot;
       }
     }

@@ -50,6 +50,14 @@ test("the backlogs of twenty keys do not hold up a key with a single job", () =>
   assert.ok(begin(lanes, 2_000).includes(100_000));
 });
 
+test("each of twenty backlogs gets its turns while many single jobs wait", () => {
+  const lanes = new JobLanes();
+  for (let offset = 0; offset < 40_000; offset++) lanes.add(offset, 0, 0, flow(`key-${offset < 20_000 ? Math.floor(offset / 1_000) : offset}`), 0);
+  begin(lanes, 2_000);
+  const ofBacklogs = begin(lanes, 5_000).filter((offset) => offset < 20_000);
+  assert.equal(new Set(ofBacklogs.map((offset) => Math.floor(offset / 1_000))).size, 20);
+});
+
 test("a noisy flow keeps about a tenth of the jobs while many others wait", () => {
   const lanes = new JobLanes();
   for (let offset = 0; offset < 20_000; offset++) lanes.add(offset, 0, 0, flow(offset < 10_000 ? "noisy" : `quiet-${offset}`), 0);
