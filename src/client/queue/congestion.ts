@@ -49,6 +49,8 @@ export class Congestion {
 
   /** Notes that jobs have arrived too late, or that a stream has fallen silent. */
   failed(nowMs: number): void {
+    // An idle worker gets no job that would reset the count between unrelated outages.
+    if (nowMs > this.#limitedUntilMs + this.#leaseMs) this.#failures = 0;
     this.#limitedUntilMs = nowMs + LIMITED_MS;
     if (nowMs - this.#failedMs < this.#leaseMs) return;
     this.#failedMs = nowMs;
