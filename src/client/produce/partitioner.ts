@@ -40,8 +40,8 @@ export class Partitioner {
   }
 
   /**
-   * Must be called before a record without a key begins a batch, because another partition then makes no batch smaller. An idle partition is always left,
-   * which spreads the records of a slow producer.
+   * Must be called before a record without a key begins a batch, because another partition then makes no batch smaller. An idle partition is left
+   * once it has got a record, which spreads the records of a slow producer.
    *
    * Returns how long the batch should wait for more records, in milliseconds. In a busy partition, it would have waited for the batch in flight. It waits about
    * as long in the next one, because each change would otherwise cost a round of replication for a few records.
@@ -49,6 +49,8 @@ export class Partitioner {
   beginBatch(partitions: number, nowMs: number): number {
     const lastBatchMs = nowMs - this.#batchBeganMs;
     this.#batchBeganMs = nowMs;
+    // `add` has just chosen this partition. Leaving it for being idle would send the records to the busy ones.
+    if (this.#bytes === 0) return 0;
     const isIdle = this.#pendingBatches(this.#sticky) === 0;
     if (!isIdle && !this.#hasShare) return 0;
     this.#move(partitions);

@@ -1,0 +1,13 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { connected } from "../harness.js";
+
+test("sendAll spreads records without keys over partitions that have become idle", async (context) => {
+  const { cluster, quire } = await connected(context, { batchBytes: 1024 });
+  cluster.createTopic("t", 2);
+  const topic = quire.topic<string>("t");
+  for (const partition of [0, 1]) await topic.send("first", { partition });
+  const { partitions } = await topic.sendAll(Array<string>(900).fill("x".repeat(100)));
+  const counts = [0, 1].map((partition) => partitions.get(partition)?.records ?? 0);
+  assert.ok(Math.min(...counts) >= 400, `the partitions got ${counts.join(" and ")} records`);
+});
