@@ -22,6 +22,7 @@ export interface SendAllOptions<Value> {
   readonly partition?: number;
   /**
    * Called when records are acknowledged. `acknowledged` is the number of all records acknowledged so far, and `partition` is the partition of the latest ones.
+   * If it throws, `sendAll` takes no further values, and rejects with that error.
    */
   readonly onProgress?: (acknowledged: number, partition: number) => void;
   /**
@@ -87,7 +88,7 @@ async function sendAsync<Value>(
   for await (const value of values) {
     signal?.throwIfAborted();
     await room(writer, signal);
-    if (outcome.failure !== undefined) return;
+    if (outcome.hasFailed) return;
     const request = bulkRequest(value, serializer, clock.wallMs(), options);
     outcome.add();
     writer.write(addHeaders?.(request) ?? request, outcome, clock.monotonicMs());
@@ -116,7 +117,7 @@ async function sendSync<Value>(
     const canExtend = wallMs >= 0 && !isTurnOver && writer.canExtend;
     const mustWait = !canExtend && !writer.hasRoom;
     if (mustWait) await room(writer, signal);
-    if (outcome.failure !== undefined) return;
+    if (outcome.hasFailed) return;
     // The first record can wait for the lookup of the topic, which `flush` also waits for.
     isPaced ||= isTurnOver || (mustWait && records > 1);
     const nowMs = mustWait || isTurnOver || wallMs < 0 || records % RECORDS_PER_CLOCK_READ === 1 ? clock.wallMs() : wallMs;
@@ -196,15 +197,16 @@ class BulkCompletion implements Completion {
   #acknowledged = 0;
   #rejected = 0;
   #failure: QuireError | undefined;
+  #progressFailure: { readonly thrown: unknown } | undefined;
   #done: (() => void) | undefined;
 
   constructor(onProgress: SendAllOptions<unknown>["onProgress"]) {
     this.#onProgress = onProgress;
   }
 
-  /** The first failure. Afterwards, `sendAll` adds no further records to the send buffer. */
-  get failure(): QuireError | undefined {
-    return this.#failure;
+  /** After a failure, `sendAll` adds no further records to the send buffer. */
+  get hasFailed(): boolean {
+    return this.#failure !== undefined || this.#progressFailure !== undefined;
   }
 
   /** Counts a record that is about to be sent. */
@@ -221,7 +223,12 @@ class BulkCompletion implements Completion {
       known.records += count;
       known.lastOffset = lastOffset;
     }
-    this.#onProgress?.(this.#acknowledged, partition);
+    try {
+      this.#onProgress?.(this.#acknowledged, partition);
+    } catch (thrown) {
+      // The caller must still report the other records of the batch, and free its memory.
+      this.#progressFailure ??= { thrown };
+    }
     this.#checkDone();
   }
 
@@ -238,6 +245,7 @@ class BulkCompletion implements Completion {
       this.#checkDone();
     });
     const failure = this.#failure;
+    if (failure === undefined && this.#progressFailure !== undefined) throw this.#progressFailure.thrown;
     if (failure === undefined) return { records: this.#acknowledged, partitions: this.#partitions };
     throw new QuireError(failure.reason, `${this.#acknowledged} of ${this.#sent} records were acknowledged; the first failure: ${failure.message}`, {
       cause: failure,

@@ -11,3 +11,20 @@ test("sendAll spreads records without keys over partitions that have become idle
   const counts = [0, 1].map((partition) => partitions.get(partition)?.records ?? 0);
   assert.ok(Math.min(...counts) >= 400, `the partitions got ${counts.join(" and ")} records`);
 });
+
+test("an error of onProgress ends its sendAll, and no other send of the batch", { timeout: 10_000 }, async (context) => {
+  const { cluster, quire } = await connected(context);
+  cluster.createTopic("t");
+  const topic = quire.topic<number>("t");
+  await topic.send(0);
+  const mistake = new Error("the progress bar is closed");
+  const onProgress = (): void => {
+    throw mistake;
+  };
+  const [, other] = await Promise.all([assert.rejects(topic.sendAll([1], { onProgress }), mistake), topic.send(2)]);
+  assert.equal(other.offset, 2);
+  function* endless(): Generator<number> {
+    for (;;) yield 3;
+  }
+  await assert.rejects(topic.sendAll(endless(), { onProgress }), mistake);
+});
