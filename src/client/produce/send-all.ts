@@ -46,6 +46,8 @@ const SEND_ALL_NAMES = [...SEND_NAMES, "job", "onProgress"];
 const PER_VALUE_NAMES = ["key", "headers", "timestampMs", "job"] as const;
 /** The number of records after which the event loop can run other work. */
 const RECORDS_PER_TURN = 1_000;
+/** The time after which the event loop can run other work, however few records there were. */
+const TURN_MS_MAX = 50;
 /** The clock is usually read once for this many records, because reading it costs as much as encoding a small record. */
 const RECORDS_PER_CLOCK_READ = 8;
 
@@ -85,14 +87,17 @@ async function sendAsync<Value>(
 ): Promise<void> {
   const { signal } = options;
   const pace = new Pace(writer.window, signal);
+  const turn = new Turn(clock);
   for await (const value of values) {
     signal?.throwIfAborted();
     await room(writer, signal);
     if (outcome.hasFailed) return;
     const request = bulkRequest(value, serializer, clock.wallMs(), options);
     outcome.add();
-    writer.write(addHeaders?.(request) ?? request, outcome, clock.monotonicMs());
+    const sentMs = clock.monotonicMs();
+    writer.write(addHeaders?.(request) ?? request, outcome, sentMs);
     if (pace.mustWait()) await pace.wait();
+    else if (turn.isLong(sentMs)) await turn.end();
   }
 }
 
@@ -108,14 +113,15 @@ async function sendSync<Value>(
   let wallMs = -1;
   let sentMs = 0;
   const pace = new Pace(writer.window, signal);
+  const turn = new Turn(clock);
   // The window does not interrupt the records of the first turn. A program can rely on their being in the send buffer when it calls `send`, `flush` or `close`.
   let isPaced = false;
   for (const value of values) {
-    const isTurnOver = ++records % RECORDS_PER_TURN === 0;
-    if (isTurnOver) await new Promise<void>((resolve) => clock.soon(resolve));
+    const isTurnOver: boolean = ++records % RECORDS_PER_TURN === 0 || (isPaced && wallMs >= 0 && turn.isLong(sentMs));
+    if (isTurnOver) await turn.end();
     signal?.throwIfAborted();
-    const canExtend = wallMs >= 0 && !isTurnOver && writer.canExtend;
-    const mustWait = !canExtend && !writer.hasRoom;
+    const canExtend: boolean = wallMs >= 0 && !isTurnOver && writer.canExtend;
+    const mustWait: boolean = !canExtend && !writer.hasRoom;
     if (mustWait) await room(writer, signal);
     if (outcome.hasFailed) return;
     // The first record can wait for the lookup of the topic, which `flush` also waits for.
@@ -132,6 +138,30 @@ async function sendSync<Value>(
       await pace.wait();
       wallMs = -1;
     }
+  }
+}
+
+/** Measures how long `sendAll` has blocked the event loop. In that time, no batch is sent, but the delivery timeouts run. */
+class Turn {
+  readonly #clock: Clock;
+  #beganMs: number | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Counts from the first call in this turn of the event loop. */
+  isLong(nowMs: number): boolean {
+    if (this.#beganMs !== undefined) return nowMs - this.#beganMs >= TURN_MS_MAX;
+    this.#beganMs = nowMs;
+    this.#clock.soon(() => {
+      this.#beganMs = undefined;
+    });
+    return false;
+  }
+
+  end(): Promise<void> {
+    return new Promise((resolve) => this.#clock.soon(resolve));
   }
 }
 

@@ -28,3 +28,28 @@ test("an error of onProgress ends its sendAll, and no other send of the batch", 
   }
   await assert.rejects(topic.sendAll(endless(), { onProgress }), mistake);
 });
+
+for (const kind of ["synchronous", "asynchronous"]) {
+  test(`sendAll lets the event loop run while a slow ${kind} iterable computes values`, async (context) => {
+    const { cluster, quire } = await connected(context);
+    cluster.createTopic("t");
+    const topic = quire.topic<number>("t");
+    await topic.send(0);
+    let hasLoopRun = false;
+    function* slow(): Generator<number> {
+      yield* Array<number>(1_000).fill(1);
+      setImmediate(() => {
+        hasLoopRun = true;
+      });
+      for (let count = 0; count < 100 && !hasLoopRun; count++) {
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5);
+        yield 2;
+      }
+      assert.ok(hasLoopRun, "no batch could be sent for half a second");
+    }
+    async function* slowAsync(): AsyncGenerator<number> {
+      yield* slow();
+    }
+    await topic.sendAll(kind === "synchronous" ? slow() : slowAsync());
+  });
+}
