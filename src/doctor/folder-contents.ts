@@ -2,6 +2,8 @@
 import { METADATA_REPLICA_SET, type ReplicaSetId } from "../base/ids.js";
 import { transactionName } from "../base/transaction-id.js";
 import { GroupOffsetTable } from "../broker/group-offsets/group-offset-table.js";
+import { StoredGroups } from "../broker/kafka-groups/stored-groups.js";
+import { TransactionalIds } from "../broker/kafka-transactions/transactional-ids.js";
 import { PartitionState } from "../broker/partition-state.js";
 import { ProducerTable } from "../broker/producers/producer-table.js";
 import { CoordinatorState } from "../broker/transactions/coordinator/coordinator-state.js";
@@ -16,11 +18,15 @@ import { type ReplicaCopy, readReplicaCopy } from "./replica-copy.js";
 export interface PartitionFacts {
   readonly groups: readonly { readonly name: string; readonly offset: number | undefined; readonly generation: number }[];
   readonly producerIdMax: number;
-  /** The newest epoch of each producer that has used more than its first one. */
+  /** The newest epoch of each producer that has used more than its first one, and the epochs of its open transactions. */
   readonly epochs: readonly (readonly [producerId: number, epoch: number])[];
   readonly openTransactions: readonly string[];
   /** The transactions that this partition has committed as their coordinator, and whose markers may be missing. */
   readonly committing: readonly string[];
+  /** The epoch of the next transaction of each Kafka producer that this partition coordinates. Absent in the surveys of earlier releases. */
+  readonly nextEpochs?: readonly (readonly [producerId: number, epoch: number])[];
+  /** The highest replica set that a transaction or an offset of a Kafka group names. Absent in the surveys of earlier releases. */
+  readonly replicaSetIdMax?: number;
 }
 
 export interface Copy extends ReplicaCopy {
@@ -54,13 +60,19 @@ function factsOf(state: PartitionState): PartitionFacts {
   const producers = [...state.stateOf(ProducerTable).entries()].map(([id, { epoch }]) => [id, epoch] as const);
   const open = [...state.stateOf(OpenTransactions).all.values()];
   const coordinator = state.stateOf(CoordinatorState);
+  const kafkaIds = [...state.stateOf(TransactionalIds).all.values()];
+  const kafkaTransactions = kafkaIds.flatMap(({ transaction }) => transaction ?? []);
+  const kafkaOffsets = [...state.stateOf(StoredGroups).groups.values()].flatMap(({ offsets, held }) => [offsets, ...held.values()]);
+  const participants = [...coordinator.committing.values(), ...kafkaTransactions].flatMap((transaction) => transaction.participants);
   const ids = [...producers.map(([id]) => id), ...open.map(({ producerId }) => producerId), ...coordinator.producers.keys()];
   return {
     groups: [...state.stateOf(GroupOffsetTable).entries()].map(([name, { offset, generation }]) => ({ name, offset, generation })),
     producerIdMax: maxOf(ids),
-    epochs: producers.filter(([, epoch]) => epoch > 0),
+    epochs: [...producers, ...open.map(({ producerId, epoch }) => [producerId, epoch] as const)].filter(([, epoch]) => epoch > 0),
     openTransactions: open.map(transactionName),
-    committing: [...coordinator.committing.keys()],
+    committing: [...coordinator.committing.keys(), ...kafkaTransactions.filter(({ isCommitted }) => isCommitted).map(transactionName)],
+    nextEpochs: kafkaIds.map(({ producerId, nextEpoch }) => [producerId, nextEpoch]),
+    replicaSetIdMax: maxOf([...participants, ...kafkaOffsets.flatMap((offsets) => [...offsets.keys()])]),
   };
 }
 

@@ -3,6 +3,8 @@ import { dirname } from "node:path";
 import { assert } from "../../base/assert.js";
 import { EntryKind } from "../../base/entry-kind.js";
 import { indexPlus, METADATA_REPLICA_SET, offset } from "../../base/ids.js";
+import type { IdStep } from "../../broker/kafka-transactions/id-steps.js";
+import { encodeSteps } from "../../broker/transactions/steps-codec.js";
 import { encodeClusterMembership } from "../../cluster/formation/cluster-membership.js";
 import type { Disk } from "../../node/disk.js";
 import { savePendingRecovery } from "../../node/pending-recovery.js";
@@ -29,8 +31,9 @@ export async function applySteps(disk: Disk, files: Files, steps: BrokerSteps): 
 
 /** Appends the new configuration as an entry of a new term. The replica commits it, and all entries before it, when it has elected itself. */
 async function force(disk: Disk, replica: ForcedReplica, featureLevel: number): Promise<void> {
-  const { replicaSetId, last, term, configuration } = replica;
+  const { replicaSetId, last, term, configuration, skipped = [] } = replica;
   const index = indexPlus(last.index, 1);
+  const frameOptions = { featureLevel: () => featureLevel, time: disk.time };
   await disk.folder.store.saveHardState(replicaSetId, { term, votedFor: null });
   await withLog(disk, replica, async (log) => {
     if (log.termAt(index) !== term) {
@@ -38,7 +41,13 @@ async function force(disk: Disk, replica: ForcedReplica, featureLevel: number): 
       // The survey has found the entries after `last` to be unreadable.
       if (log.lastIndex >= index) log.truncate(index);
       const entry = { index, term, kind: EntryKind.configuration, payload: null, configuration };
-      log.append(framesOf([entry], log.endOffset, { featureLevel: () => featureLevel, time: disk.time }));
+      log.append(framesOf([entry], log.endOffset, frameOptions));
+    }
+    if (skipped.length > 0 && log.lastIndex === index) {
+      // The abort of an unknown transaction sends no marker, and only raises the next epoch.
+      const body = encodeSteps(skipped.map((id) => JSON.stringify({ kind: "abort", ...id } satisfies IdStep)));
+      const kind = EntryKind.transactionalIds;
+      log.append(framesOf([{ index: indexPlus(index, 1), term, kind, payload: { kind, body } }], log.endOffset, frameOptions));
     }
     if (log.doubt !== undefined) await log.clearDoubt();
   });

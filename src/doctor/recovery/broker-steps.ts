@@ -1,17 +1,21 @@
 /** The part of a plan that one survivor carries out. It is saved in the broker's database first, so that an interrupted recovery needs nothing else. */
 import { assert } from "../../base/assert.js";
 import { METADATA_REPLICA_SET, type NodeId, type Term, term } from "../../base/ids.js";
+import type { TransactionId } from "../../base/transaction-id.js";
 import type { ClusterMembership } from "../../cluster/formation/cluster-membership.js";
 import type { Configuration, LogPosition, SnapshotMeta } from "../../consensus/types.js";
 import type { PendingRecovery } from "../../node/pending-recovery.js";
 import type { ReplicaRecord } from "../../storage/replica-store.js";
 import { codeOf, type RecoveryPlan } from "./plan-recovery.js";
+import { newestEpochs, skippedEpochs } from "./skipped-epochs.js";
 
 /** A replica that becomes the only voter of its set, through a configuration entry in `term` after the entry `last`. */
 export interface ForcedReplica extends ReplicaRecord {
   readonly last: LogPosition;
   readonly term: Term;
   readonly configuration: Configuration;
+  /** See `skippedEpochs`. Absent in the steps that an earlier release has saved. */
+  readonly skipped?: readonly TransactionId[];
 }
 
 export interface BrokerSteps extends PendingRecovery {
@@ -27,11 +31,12 @@ export function stepsOf(plan: RecoveryPlan, self: NodeId): BrokerSteps {
   const { founding, metadataStart, after, lost } = plan;
   const own = plan.surveys.find(({ broker }) => broker.nodeId === self);
   assert(own !== undefined, "a plan contains the survey of each broker that follows it");
+  const newest = newestEpochs(plan.partitions.flatMap(({ source }) => source?.facts ?? []));
   const forced = plan.partitions.flatMap(({ action, source, nextTerm }): ForcedReplica[] => {
     if (action === "unchanged" || source?.nodeId !== self) return [];
     const { replicaSetId, replicaId, log } = source;
     const configuration = { voters: [{ replicaId, nodeId: self }], w: 1, r: 1, learners: [], basis: metadataStart.index };
-    return [{ replicaSetId, replicaId, last: log.last, term: term(nextTerm), configuration }];
+    return [{ replicaSetId, replicaId, last: log.last, term: term(nextTerm), configuration, skipped: skippedEpochs(source.facts, newest) }];
   });
   const isUnused = ({ replicaSetId, replicaId }: ReplicaRecord): boolean =>
     replicaSetId !== METADATA_REPLICA_SET &&

@@ -72,7 +72,7 @@ export function planRecovery(given: readonly Survey[], lostGiven: readonly numbe
         all.flatMap(({ facts }) => facts ?? []),
       )),
     nextReplicaId,
-    nextReplicaSetId: Math.max(counters.nextReplicaSetId, maxOf([...bySet.keys()]) + 1),
+    nextReplicaSetId: Math.max(counters.nextReplicaSetId, maxOf([...bySet.keys(), ...all.map(({ facts }) => facts?.replicaSetIdMax ?? 0)]) + 1),
   };
   const after = new MetadataState(founding);
   after.restore(Buffer.from(JSON.stringify({ ...JSON.parse(before.snapshot().toString()), ...changed })));

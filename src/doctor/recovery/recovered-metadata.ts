@@ -7,6 +7,7 @@ import type { Brokers, StoredBroker } from "../../cluster/metadata/brokers.js";
 import type { MetadataSections } from "../../cluster/metadata/metadata-sections.js";
 import { EPOCHS_PER_INIT } from "../../cluster/metadata/producers.js";
 import { maxOf, type PartitionFacts } from "../folder-contents.js";
+import { newestEpochs } from "./skipped-epochs.js";
 import type { Survey } from "./survey.js";
 
 /** How far counters jump beyond the highest known value, because the lost entries may have given further values to clients that still run. */
@@ -54,8 +55,7 @@ export function recoveredBrokers(section: Brokers, { surveys, clusterId, newRepl
  */
 export function advancedCounters({ producers, groups, queues, featureLevel }: MetadataSections, facts: readonly PartitionFacts[]): object {
   const [nextId = 1, named = []] = producers.save().producers ?? [];
-  const epochs = new Map<number, number>();
-  for (const [id, epoch] of facts.flatMap((each) => each.epochs)) epochs.set(id, Math.max(epoch, epochs.get(id) ?? 0));
+  const epochs = newestEpochs(facts);
   const raised = named.map(([name, id, epoch, ...used]) => {
     const inits = Math.floor(Math.max(epoch, epochs.get(id) ?? 0) / EPOCHS_PER_INIT) + INITS_JUMP;
     return [name, id, Math.min(inits * EPOCHS_PER_INIT, limits.sequenceMax), ...used];
