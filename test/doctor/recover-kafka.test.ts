@@ -113,3 +113,12 @@ for (const [what, use] of Object.entries({ "an offset": commitOffset, "a transac
     assert.ok(planRecovery([{ ...survey, copies }], []).after.isDeleted(newest?.replicaSetId ?? assert.fail()));
   });
 }
+
+test("a transaction whose marker may be lost is aborted in doubt, because its coordinator forgets a delivered commit", async () => {
+  const folder = copyOfFolder();
+  await withKafka(folder, () => commit("shop", ["a", "b"]));
+  cutBefore(folder, '"marker"');
+  const { transactions } = await recoverIn(folder);
+  assert.deepEqual(await withKafka(folder, newOrders), []);
+  assert.deepEqual([transactions?.aborted, transactions?.abortedInDoubt.length], [[], 1]);
+});

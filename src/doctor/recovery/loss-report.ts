@@ -51,7 +51,7 @@ export interface LossReport {
 interface TransactionsReport {
   readonly committed: readonly string[];
   readonly aborted: readonly string[];
-  /** These are aborted too, but their coordinator may have lost their commit. */
+  /** These are aborted too, but their coordinator may have lost their commit, or a partition their marker. */
   readonly abortedInDoubt: readonly string[];
 }
 
@@ -101,10 +101,12 @@ function transactionsReport(partitions: readonly PartitionPlan[]): TransactionsR
   const open = [...new Set(partitions.flatMap(({ source }) => source?.facts?.openTransactions ?? []))];
   if (coordinators.length === 0 && open.length === 0) return undefined;
   const report: Record<keyof TransactionsReport, string[]> = { committed: [], aborted: [], abortedInDoubt: [] };
+  // A coordinator forgets a commit when all markers are written.
+  const mayLackMarker = new Set(partitions.flatMap(({ source, isComplete }) => (isComplete ? [] : (source?.facts?.openTransactions ?? []))));
   for (const name of open) {
     const coordinator = coordinators[coordinatorOf(Number.parseInt(name, 10)).partition];
     const isCommitted = coordinator?.source?.facts?.committing.includes(name) === true;
-    report[isCommitted ? "committed" : coordinator?.isComplete === true ? "aborted" : "abortedInDoubt"].push(name);
+    report[isCommitted ? "committed" : coordinator?.isComplete === true && !mayLackMarker.has(name) ? "aborted" : "abortedInDoubt"].push(name);
   }
   return report;
 }
