@@ -37,13 +37,12 @@ a peer, a quarter of the heartbeats, larger heaps.`,
 factor of 2.5 within minutes: the three peaks that the row for half of the peak measured in the same way were 92,000, 155,000 and 211,000 jobs/s.`,
   "jobs-one-at-a-time": `A job needs a grant and a settlement in the log, which travel with a later batch, and two more messages than a record. Each p99 rests on about twenty samples.`,
   "jobs-half-rate": `At a fixed rate, batches and leases are small, and half of the peak takes 75 to 85 % of both cores. A job waits for the round of replication before its own, for its own, and for the
-turns of its broker and its worker. The speed of the machine decides: at 110,000 jobs/s, the p50 of equal runs ranges from 8 to 19 ms. These changes brought a tenth or less: a sender that lingers or stays
-longer with one partition, a second batch in flight, more credit for the worker, and sending the acknowledgement before the jobs.`,
+turns of its broker and its worker. The speed of the machine decides: at 110,000 jobs/s, the p50 of equal runs ranges from 8 to 19 ms. These changes brought a tenth or less: a sender that lingers,
+a second batch in flight, more credit for the worker, fewer messages with credit, a third of the heartbeats, and sending the acknowledgement before the jobs.`,
   "jobs-delayed": `Brokers, sender and worker share two cores, and a job that is due waits for the turns of its broker and its worker.`,
   "jobs-million": `The failover without jobs takes most of the limit on this machine. With running jobs, the new leaders also list a third of a million of them to their workers, in slices between other work.`,
   "transactions-transform": `Quire syncs every batch, and three brokers and the client share two cores and one disk. The loop is slower than Kafka without fsync even when it has no transactions. The brokers
 take three fifths of the time, with the profile of end-to-end-1k, and the client a quarter. It copies each byte four times, once because a transaction keeps its records until the commit. More or larger
 concurrent commits, and twice the memory for them, brought less than a tenth.`,
-  "transactions-held": `Readers wait for two rounds of replication and the delivery of the decision. At this load, five processes share two cores, and the p99 of a single acknowledged record, which
-waits for no transaction, is already above the goal. With the speed of the machine, the p99 of the hold-up ranges from 15 to 35 ms between runs.`,
+  "transactions-held": `Readers wait for two rounds of replication and the delivery of the decision. Five processes share two cores, so the speed of the machine decides.`,
 };
