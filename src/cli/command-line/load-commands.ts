@@ -197,6 +197,7 @@ async function load(group: string, among: Commands, [word = "", ...rest]: readon
   const name = withoutMark(word);
   const found = Object.hasOwn(among, name) ? among[name] : undefined;
   if (found !== undefined) return [await found(rest)];
+  // The version needs no command, and loading all of them would take most of its time.
   if (name === "--version" && rest.length === 0) return [];
   const isCommand = name !== "" && !name.startsWith("-");
   if (isCommand && !rest.includes("--help") && !rest.includes("-h")) throw unknownCommand(group, name, Object.keys(among));

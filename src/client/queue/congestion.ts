@@ -1,4 +1,4 @@
-/** The limit ends when no job has arrived with others waiting behind it for this time. */
+/** The limit on jobs lasts this long after a failure, and after each delivery from a backlog. */
 const LIMITED_MS = 120_000;
 const SILENCE_FACTOR = 8;
 const FAILURES_UNTIL_STUCK = 3;

@@ -8,6 +8,7 @@ import { allTopics } from "../all-topics.js";
 import type { BalanceAdmin } from "../balance-info.js";
 import { brokersPerMachine } from "../failure-domains.js";
 import type { MovesAdmin } from "../move-info.js";
+import { hasStalledMove } from "../moves/stalled-move.js";
 import type { ClusterView, PartitionInfo } from "../view.js";
 import type { BalanceGoal, PlannedMove } from "./balance-types.js";
 import { type DiskLimits, type DiskUse, needsRelief, roomBytesOf } from "./disk-limits.js";
@@ -145,18 +146,13 @@ export class AutoBalancer {
     return allTopics(this.#options.view).flatMap(({ assignments }) => assignments.filter(({ move }) => move !== undefined));
   }
 
-  /** A move to a broker that is down may wait for ever, while the disk that it should relieve fills up. */
-  #isStalled({ replicas, move }: PartitionInfo): boolean {
-    return move?.target.some((nodeId) => !this.#options.view.isAlive(nodeId) && !replicas.some((replica) => replica.nodeId === nodeId)) === true;
-  }
-
   async #relieve(disks: ReadonlyMap<NodeId, DiskUse>): Promise<void> {
     const { admin, plan, diskLimits, clock, logger } = this.#options;
     const full = new Map([...disks].filter(([, disk]) => needsRelief(disk, diskLimits)));
     const allowReliefs = [...admin.balanceNotes().declinedReliefs].filter((nodeId) => disks.has(nodeId) && !full.has(nodeId));
     if (allowReliefs.length > 0) await admin.changeBalanceNotes({ allowReliefs });
     const isAllowed = (nodeId: NodeId): boolean => !admin.balanceNotes().declinedReliefs.has(nodeId);
-    const moving = full.size === 0 ? [] : this.#moving().filter((partition) => !this.#isStalled(partition));
+    const moving = full.size === 0 ? [] : this.#moving().filter((partition) => !hasStalledMove(partition, this.#options.view));
     const before = this.#filling;
     this.#filling = new Set([...full.keys()].filter((nodeId) => isAllowed(nodeId) && !moving.some((partition) => movesOff(partition, nodeId))));
     const brokers = [...this.#filling].filter((nodeId) => before.has(nodeId));

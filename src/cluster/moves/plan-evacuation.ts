@@ -6,6 +6,7 @@ import { finalBrokers } from "../metadata/partition-move.js";
 import type { MoveRequest } from "../move-info.js";
 import type { BrokerInfo } from "../view.js";
 import { BrokerChooser, type ChooserView, racksOf } from "./choose-brokers.js";
+import { hasStalledMove } from "./stalled-move.js";
 
 export interface Evacuation {
   readonly moves: readonly MoveRequest[];
@@ -59,10 +60,11 @@ export function planSuccession(view: ChooserView, hasRoom: (broker: NodeId) => b
   if (successor === undefined) return [];
   const chooser = new BrokerChooser(view, hasRoom);
   return allTopics(view).flatMap((topic) =>
-    topic.assignments.flatMap(({ partition, replicas, move }) => {
+    topic.assignments.flatMap((info) => {
+      const { partition, replicas, move } = info;
       const present = replicas.map(({ nodeId }) => nodeId);
       if (move === undefined || !present.includes(leaving)) return [];
-      const isStalled = move.target.some((nodeId) => !present.includes(nodeId) && !view.isAlive(nodeId));
+      const isStalled = hasStalledMove(info, view);
       if (!isStalled && move.target.includes(successor)) return [];
       const target = chooser.choose(topic, present, topic.replicas);
       return target !== undefined && (isStalled || target.includes(successor)) ? { topic: topic.name, partition, target } : [];
