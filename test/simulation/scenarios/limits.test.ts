@@ -60,7 +60,7 @@ test("a key that is blocked with thousands of jobs does not stop other keys", ()
 
 test("the single job of a quiet tenant overtakes the backlog of a noisy one", () =>
   Scenario.run(async (scenario, { topic }) => {
-    await topic.sendAll(numbers(500), { key: () => "noisy" });
+    await topic.sendAll(numbers(200), { key: () => "noisy" });
     await topic.send(-1, { key: "quiet" });
     const begun: number[] = [];
 

@@ -1,4 +1,5 @@
 import { Fifo } from "../../../base/fifo.js";
+import { Arrivals } from "./arrivals.js";
 import { EMPTY, type JobSlots, type SlotList } from "./job-slots.js";
 
 const WINDOW = 256;
@@ -30,8 +31,8 @@ export class RecentFlows {
 const counterOf = (flow: number): number => flow >>> 22;
 
 /**
- * The due jobs of one priority. They leave in their order, which keeps reads sequential, with two exceptions. Jobs with a history come first. Jobs of a
- * noisy flow are parked while other jobs wait.
+ * The due jobs of one priority. They leave in their order, which keeps reads sequential, with three exceptions. Jobs with a history come first. Jobs of a
+ * noisy flow are parked while other jobs wait. Flows with few jobs pass the backlogs, even if these are too many for one to be noisy.
  */
 export class FairLane {
   readonly #slots: JobSlots;
@@ -39,7 +40,7 @@ export class FairLane {
   #tried = EMPTY;
   /** A job that was taken and put back. */
   #next = EMPTY;
-  #main = EMPTY;
+  readonly #main: Arrivals;
   readonly #parked = new Map<number, SlotList>();
   /** The flows with parked jobs, in the order of their turns. */
   readonly #turns = new Fifo<number>();
@@ -50,6 +51,7 @@ export class FairLane {
   constructor(slots: JobSlots, recent: RecentFlows) {
     this.#slots = slots;
     this.#recent = recent;
+    this.#main = new Arrivals(slots);
   }
 
   get hasTried(): boolean {
@@ -58,7 +60,7 @@ export class FairLane {
 
   add(slot: number, isTried: boolean): void {
     if (isTried) this.#tried = this.#slots.withLast(this.#tried, slot);
-    else this.#main = this.#slots.withLast(this.#main, slot);
+    else this.#main.push(slot);
     this.size += 1;
   }
 
@@ -87,9 +89,9 @@ export class FairLane {
     const isTurnQuiet = turn !== undefined && !this.#recent.isNoisy(turn);
     this.#hasServedParked = !this.#hasServedParked && isTurnQuiet;
     if (this.#hasServedParked) return this.#takeParked();
-    for (let left = PARKED_AT_ONCE; left > 0 && this.#main !== EMPTY; left--) {
-      const slot = slots.first(this.#main);
-      this.#main = slots.withoutFirst(this.#main);
+    this.#main.sort();
+    for (let left = PARKED_AT_ONCE; left > 0 && this.#main.size > 0; left--) {
+      const slot = this.#main.shift();
       const flow = slots.flows[slot] as number;
       if (this.#recent.isNoisy(flow)) this.#park(flow, slot);
       else {

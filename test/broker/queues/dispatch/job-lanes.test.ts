@@ -50,6 +50,27 @@ test("the backlogs of twenty keys do not hold up a key with a single job", () =>
   assert.ok(begin(lanes, 2_000).includes(100_000));
 });
 
+for (const tenants of [10, 50, 300, 1_000]) {
+  test(`single jobs pass the evenly mixed backlogs of ${tenants} tenants`, () => {
+    const lanes = new JobLanes();
+    const flows = Array.from({ length: tenants }, (_, tenant) => flow(`tenant-${tenant}`));
+    for (let offset = 0; offset < 100_000; offset++) lanes.add(offset, 0, 0, flows[offset % tenants] as number, 0);
+    lanes.add(100_000, 0, 0, flow("single-0"), 0);
+    assert.ok(begin(lanes, 8 * tenants).includes(100_000));
+    for (let offset = 100_001; offset < 104_000; offset++) {
+      lanes.add(offset, 0, 0, flow(`single-${offset % 2_000}`), 0);
+      assert.ok(begin(lanes, 4).includes(offset), `job ${offset}`);
+    }
+  });
+}
+
+test("a single job passes mixed backlogs that follow a burst of many keys", () => {
+  const lanes = new JobLanes();
+  for (let offset = 0; offset < 100_000; offset++) lanes.add(offset, 0, 0, flow(`key-${offset < 5_000 ? offset : offset % 50}`), 0);
+  lanes.add(100_000, 0, 0, flow("single"), 0);
+  assert.ok(begin(lanes, 17_000).includes(100_000));
+});
+
 test("each of twenty backlogs gets its turns while many single jobs wait", () => {
   const lanes = new JobLanes();
   for (let offset = 0; offset < 40_000; offset++) lanes.add(offset, 0, 0, flow(`key-${offset < 20_000 ? Math.floor(offset / 1_000) : offset}`), 0);

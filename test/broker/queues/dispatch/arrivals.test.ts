@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { Arrivals } from "../../../../src/broker/queues/dispatch/arrivals.js";
+import { JobSlots } from "../../../../src/broker/queues/dispatch/job-slots.js";
+
+function createArrivals() {
+  const slots = new JobSlots();
+  const arrivals = new Arrivals(slots);
+  const push = (offset: number, flow: number): void => arrivals.push(slots.create(offset, 0, 0, flow));
+  const shift = (): { offset: number; flow: number } => {
+    arrivals.sort();
+    const slot = arrivals.shift();
+    const job = { offset: slots.offsets[slot] as number, flow: slots.flows[slot] as number };
+    slots.delete(slot);
+    return job;
+  };
+  return { arrivals, push, shift };
+}
+
+test("every job leaves once, and in the order of its flow", () => {
+  const rounds = fc.array(fc.record({ flows: fc.constantFrom(1, 7, 300, 5_000), added: fc.nat(3_000), taken: fc.nat(3_000) }));
+  fc.assert(
+    fc.property(rounds, (given) => {
+      const { arrivals, push, shift } = createArrivals();
+      const waiting = Array.from({ length: 5_000 }, (): number[] => []);
+      let next = 0;
+      for (const { flows, added, taken } of [...given, { flows: 1, added: 0, taken: Number.POSITIVE_INFINITY }]) {
+        for (const end = next + added; next < end; next++) {
+          push(next, next % flows);
+          waiting[next % flows]?.push(next);
+        }
+        for (let left = Math.min(taken, arrivals.size); left > 0; left--) {
+          const { offset, flow } = shift();
+          assert.equal(offset, waiting[flow]?.shift());
+        }
+      }
+      assert.deepEqual(waiting.flat(), []);
+    }),
+    { seed: 1, numRuns: 30 },
+  );
+});
+
+test("the jobs of 10,000 evenly used keys keep their order", () => {
+  const { push, shift } = createArrivals();
+  for (let offset = 0; offset < 60_000; offset++) push(offset, offset % 10_000);
+  for (let offset = 0; offset < 60_000; offset++) assert.equal(shift().offset, offset);
+});
+
+test("backlogs keep every second turn while single jobs arrive without end", () => {
+  const { push, shift } = createArrivals();
+  for (let offset = 0; offset < 5_000; offset++) push(offset, offset % 20);
+  let ofBacklogs = 0;
+  for (let offset = 5_000; offset < 6_000; offset++) {
+    push(offset, offset);
+    if (shift().offset < 5_000) ofBacklogs += 1;
+  }
+  assert.ok(ofBacklogs >= 500 && ofBacklogs < 600, `${ofBacklogs} of 1,000`);
+});
