@@ -26,6 +26,8 @@ export class ActiveCall {
   context: CallContext;
   /** The response of a unary call, for the listeners of its end. */
   answer: unknown;
+  /** A step may set this to delay or refuse the response of a unary call. */
+  beforeAnswer: ((answer: unknown) => Promise<void> | undefined) | undefined;
   /** The quotas of a bidirectional stream, if a step has set them. */
   quota: StreamQuota | undefined;
   readonly #call: ReceivedCall;

@@ -108,7 +108,9 @@ export class CallPipeline {
       await waiting;
       active.context.signal.throwIfAborted();
     }
-    return await handle();
+    const answer = await handle();
+    if (active.beforeAnswer !== undefined && !active.hasEnded) await active.beforeAnswer(answer);
+    return answer;
   }
 }
 

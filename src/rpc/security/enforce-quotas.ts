@@ -6,7 +6,7 @@ import { acceptsNotices, throttleHeaders } from "../../wire/throttle.js";
 import type { ActiveCall } from "../active-call.js";
 import type { CallStep } from "../call-pipeline.js";
 import { clientIdOf } from "./client-id.js";
-import { isExempt, usageOf } from "./method-usage.js";
+import { isExempt, type MethodUsage, usageOf } from "./method-usage.js";
 import { StreamQuota } from "./stream-quota.js";
 
 /** The part of its deadline that a call keeps for its work: one half, up to this time. */
@@ -33,12 +33,15 @@ export const enforceQuotas =
       return call.onEnd(() => quota.close());
     }
     if (!meter.isLimited) return undefined;
-    call.onEnd(() => {
-      const amount = call.answer === undefined ? undefined : usage.response?.(call.answer);
-      if (amount !== undefined) meter.charge({ bytesOutPerSecond: amount.bytes, recordsOutPerSecond: amount.records });
-    });
+    if (usage.pacesResponse === true) call.beforeAnswer = (answer) => awaitTurn(quotas, call, meter, usageOfAnswer(usage, answer), throttled);
+    else call.onEnd(() => meter.charge(usageOfAnswer(usage, call.answer)));
     return awaitTurn(quotas, call, meter, usage.request(call.request) ?? {}, throttled);
   };
+
+function usageOfAnswer(usage: MethodUsage, answer: unknown): Usage {
+  const amount = answer === undefined ? undefined : usage.response?.(answer);
+  return amount === undefined || amount.records === 0 ? {} : { bytesOutPerSecond: amount.bytes, recordsOutPerSecond: amount.records };
+}
 
 /** Returns undefined if the call need not wait. */
 function awaitTurn({ room }: Quotas, call: ActiveCall, meter: Meter, usage: Usage, throttled: (throttle: Throttle) => void): Promise<void> | undefined {

@@ -20,6 +20,8 @@ export interface MethodUsage {
   request(message: unknown): Usage | undefined;
   /** Returns the records in a response. */
   response?(message: unknown): Amount | undefined;
+  /** Whether the response waits for its own turn, because clients make many such calls at once. It may be refused, so the call must change nothing. */
+  readonly pacesResponse?: boolean;
 }
 
 const REQUEST: Usage = { requestsPerSecond: 1 };
@@ -50,11 +52,12 @@ const USAGES: Readonly<Record<string, MethodUsage>> = {
     request: ({ step }: SubscribeRequest) => (step === "credit" ? undefined : REQUEST),
     response: (message: Init<SubscribeResponse>) => ("batches" in message ? ofBatches(message.batches?.batches ?? []) : undefined),
   },
-  [copyService.ReadCopy.path]: { request: () => READ, response: ({ batches = [] }: Init<ReadCopyResponse>) => ofCopies(batches) },
+  [copyService.ReadCopy.path]: { request: () => READ, response: ({ batches = [] }: Init<ReadCopyResponse>) => ofCopies(batches), pacesResponse: true },
   [copyService.WriteCopy.path]: { request: ({ batches }: WriteCopyRequest) => write(ofCopies(batches)) },
   [backupService.ExportBatches.path]: {
     request: () => READ,
     response: ({ batches = [] }: Init<ExportBatchesResponse>) => ofCopies(batches.flatMap(({ batch }) => batch ?? [])),
+    pacesResponse: true,
   },
   [queueService.Take.path]: { request: () => READ, response: ({ jobs = [] }: Init<TakeResponse>) => ofRecords(jobs) },
 };

@@ -37,6 +37,8 @@ interface Wait {
   timer?: Timer;
 }
 
+const heldBytes = ({ bytesInPerSecond = 0, bytesOutPerSecond = 0 }: Usage): number => bytesInPerSecond + bytesOutPerSecond;
+
 /** Delays work until its turn. Work is counted when it arrives, so it passes in the order of arrival, and its wait is known in advance. */
 export class WaitingRoom {
   readonly #clock: Clock;
@@ -82,7 +84,7 @@ export class WaitingRoom {
 
   #checkCall(delay: Delay, usage: Usage, waitMsMax: number): void {
     if (delay.delayMs > waitMsMax) throw this.#tooLate(delay);
-    const isFull = this.#calls >= this.#callsMax || this.#bytes + (usage.bytesInPerSecond ?? 0) > WAITING_BYTES_MAX;
+    const isFull = this.#calls >= this.#callsMax || this.#bytes + heldBytes(usage) > WAITING_BYTES_MAX;
     if (isFull || delay.account.waitingCalls >= WAITING_CALLS_PER_ACCOUNT_MAX) {
       throw this.#reports.refused(delay, `too many calls wait already; try again in ${delay.delayMs} ms, and make fewer calls at a time`);
     }
@@ -140,7 +142,7 @@ export class WaitingRoom {
   #count({ waiter, usage, cause }: Wait, change: 1 | -1): void {
     if (waiter.waitMsMax === undefined) return;
     this.#calls += change;
-    this.#bytes += change * (usage.bytesInPerSecond ?? 0);
+    this.#bytes += change * heldBytes(usage);
     cause.account.waitingCalls += change;
   }
 }

@@ -10,11 +10,11 @@ async function fill(topic: Topic<number>, count: number): Promise<void> {
   for (const value of numbers(count)) await topic.send(value, { headers: { filling: "x".repeat(900_000) } });
 }
 
-async function behindSlowLink(scenario: Scenario): Promise<ScenarioClient> {
+async function behindSlowLink(scenario: Scenario, bytesPerMs = 50): Promise<ScenarioClient> {
   const client = await scenario.connect(COMMAND);
   for (const broker of scenario.brokers) {
     const [here, there] = [client.process.machine.name, broker.process?.machine.name ?? ""];
-    for (const link of [scenario.network.link(here, there), scenario.network.link(there, here)]) link.bytesPerMs = 50;
+    for (const link of [scenario.network.link(here, there), scenario.network.link(there, here)]) link.bytesPerMs = bytesPerMs;
   }
   return client;
 }
@@ -62,4 +62,20 @@ test("an outage is not taken for a slow link", () =>
     await assert.rejects(quire.copier().read({ topic: topic.name, partition: 0 }, 0), { reason: "BROKER_UNREACHABLE" });
 
     assertBetween(scenario.nowMs - beginMs, 0, MINUTE_MS);
+  }));
+
+test("concurrent reads of a copy keep to a quota", () =>
+  Scenario.run(async (scenario, { topic }) => {
+    await fill(topic, 1);
+    const { quire } = await scenario.connect(COMMAND);
+    await quire.security.setQuota({ clientId: COMMAND.clientId, bytesOutPerSecond: 300_000 });
+    // Each broker counts separately, so all reads must go to the leader.
+    await quire.copier().read({ topic: topic.name, partition: 0 }, 0, { bytesMax: 0 });
+    await scenario.sleep(SECOND_MS);
+    const read = (): Promise<unknown> => quire.copier().read({ topic: topic.name, partition: 0 }, 0);
+    const beginMs = scenario.nowMs;
+
+    await Promise.all(numbers(6).map(read));
+
+    assertBetween(scenario.nowMs - beginMs, 14 * SECOND_MS, 16 * SECOND_MS);
   }));
