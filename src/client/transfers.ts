@@ -8,7 +8,7 @@ import type { Metadata } from "./connection/metadata.js";
 interface Transfer {
   readonly topic: string;
   readonly partition: number;
-  /** Whether the request or its response can contain records. */
+  /** Whether the request or its response can contain records, or a page of jobs. */
   readonly hasRecords: boolean;
   /** The time limit on a fast link. */
   readonly usualMs: number;

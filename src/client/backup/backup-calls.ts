@@ -104,7 +104,11 @@ export class BackupCalls {
   async captureJobs({ id: queueId, topic }: RawQueue, partition: number): Promise<FinishedJobs[]> {
     const pages: FinishedJobs[] = [];
     for (let offset = 0; ; ) {
-      const { finished, deadLetters, nextOffset } = await this.#leaders.call({ topic, partition }, backupService.CaptureJobs, { queueId, partition, offset });
+      const { finished, deadLetters, nextOffset } = await this.#leaders.transfer({ topic, partition }, backupService.CaptureJobs, {
+        queueId,
+        partition,
+        offset,
+      });
       if (finished.length > 0) pages.push({ finished, deadLetters });
       if (nextOffset === 0) return pages;
       offset = nextOffset;
@@ -112,7 +116,7 @@ export class BackupCalls {
   }
 
   async restoreJobs({ id: queueId, topic }: Pick<RawQueue, "id" | "topic">, partition: number, jobs: FinishedJobs): Promise<void> {
-    await this.#leaders.call({ topic, partition }, backupService.RestoreJobs, { queueId, partition, ...jobs });
+    await this.#leaders.transfer({ topic, partition }, backupService.RestoreJobs, { queueId, partition, ...jobs });
   }
 
   async export(partition: BackupPartition, range: { readonly offset: number; readonly endOffset: number; readonly carried?: boolean }): Promise<ExportedPage> {

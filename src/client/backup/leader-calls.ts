@@ -62,11 +62,7 @@ export class LeaderCalls {
     }
   }
 
-  call<Request, Response>(at: Place, method: UnaryMethod<Request, Response>, request: Init<Request>): Promise<Response> {
-    return this.repeat(() => this.once(at, method, request));
-  }
-
-  /** Like `call`, for a call with records. */
+  /** Repeats a call with records or a page of jobs, and adapts it to slow links and quotas. */
   transfer<Request, Response>(at: Place, method: UnaryMethod<Request, Response>, request: Init<Request>): Promise<Response> {
     const { options, ports, metadata, closing } = this.#client;
     return Transfers.of(metadata, ports.clock).run({ ...at, hasRecords: true, usualMs: options.requestTimeoutMs }, { signal: closing }, ({ timeoutMs }) =>

@@ -79,3 +79,16 @@ test("concurrent reads of a copy keep to a quota", () =>
 
     assertBetween(scenario.nowMs - beginMs, 14 * SECOND_MS, 16 * SECOND_MS);
   }));
+
+test("a full page of dead letters is restored and captured over a slow link", () =>
+  Scenario.run(async (scenario, { topic }) => {
+    const calls = await (await behindSlowLink(scenario, 20)).quire.backupCalls();
+    const group = { topic: topic.name, group: "workers", settings: { paused: true } };
+    const queue = { ...group, id: await calls.configureQueue(group) };
+    const deadLetters = numbers(500).map((offset) => ({ offset, attempts: 1, reason: "failed", error: "誤".repeat(500), timeMs: 1, heldKey: 0 }));
+
+    await calls.restoreJobs(queue, 0, { finished: [{ from: 0, to: 500 }], deadLetters });
+    await topic.sendAll(numbers(500));
+
+    assert.equal((await calls.captureJobs(queue, 0)).flatMap((page) => page.deadLetters).length, 500);
+  }));
