@@ -31,7 +31,7 @@ interface Link {
   readonly versions: readonly ApiVersion[];
 }
 
-/** A request for records may wait behind dozens of others. */
+/** A broker is silent while a quota delays a request for records. */
 const BULK_TIMEOUT_MS_MIN = 120_000;
 
 /** The connections to the brokers of a Kafka cluster. Opens them when they are needed, logs in, and chooses the versions of requests. */

@@ -21,7 +21,7 @@ export interface KafkaConnectionOptions {
   readonly clientId?: string | null;
   /** Without it the connection is not encrypted. */
   readonly tls?: ConnectionOptions | undefined;
-  /** The longest wait for the connection, and for each response. After it the connection is closed. Default: one minute. */
+  /** The longest wait for the connection, and the longest silence while a response is due. After it the connection is closed. Default: one minute. */
   readonly timeoutMs?: number;
   /** Replaces `timeoutMs` for responses. */
   readonly responseMs?: number;
@@ -32,7 +32,7 @@ export interface KafkaConnectionOptions {
 
 interface Waiter {
   readonly correlationId: number;
-  readonly timer: Timer;
+  readonly apiName: string;
   resolve(reader: KafkaReader): void;
   reject(error: QuireError): void;
 }
@@ -51,6 +51,7 @@ export class KafkaConnection {
   #neededBytes = LENGTH_BYTES;
   #nextCorrelationId = 0;
   #failure: QuireError | undefined;
+  #silenceTimer: Timer | undefined;
 
   /** @param address `host:port` */
   static async open(address: string, options: KafkaConnectionOptions = {}): Promise<KafkaConnection> {
@@ -76,7 +77,10 @@ export class KafkaConnection {
     this.#socket = socket;
     this.#options = options;
     socket.setNoDelay(true);
-    socket.on("data", (chunk: Buffer) => this.#receive(chunk));
+    socket.on("data", (chunk: Buffer) => {
+      this.#receive(chunk);
+      this.#restartSilenceTimer();
+    });
     socket.on("error", (error) => {
       const tlsError = options.tls === undefined ? undefined : explainTlsError(address, error, undefined);
       this.#fail(tlsError ?? this.#unreachable(`failed: ${error.message}`, error));
@@ -97,7 +101,8 @@ export class KafkaConnection {
   async send<Request, Response>(api: ClientCodec<Request, Response>, version: number, request: NoInfer<Request>): Promise<Response> {
     const correlationId = this.#write(api, version, request);
     const reader = await new Promise<KafkaReader>((resolve, reject) => {
-      this.#waiters.push({ correlationId, resolve, reject, timer: this.#startTimer(`answer ${api.name}`, this.#options.responseMs) });
+      this.#waiters.push({ correlationId, apiName: api.name, resolve, reject });
+      if (this.#waiters.length === 1) this.#restartSilenceTimer();
     });
     return readResponseBody(api, reader, version);
   }
@@ -159,8 +164,14 @@ export class KafkaConnection {
       return;
     }
     this.#waiters.shift();
-    waiter.timer.cancel();
     waiter.resolve(reader);
+  }
+
+  /** Only silence counts, because on a slow link or under a quota a response and those before it can take any time. */
+  #restartSilenceTimer(): void {
+    this.#silenceTimer?.cancel();
+    const [next] = this.#waiters;
+    this.#silenceTimer = next && this.#startTimer(`answer ${next.apiName}`, this.#options.responseMs);
   }
 
   #startTimer(action: string, timeoutMs = this.#options.timeoutMs ?? TIMEOUT_MS): Timer {
@@ -176,10 +187,8 @@ export class KafkaConnection {
   #fail(error: QuireError): QuireError {
     this.#failure ??= error;
     this.#socket.destroy();
-    for (const { timer, reject } of this.#waiters.splice(0)) {
-      timer.cancel();
-      reject(this.#failure);
-    }
+    this.#silenceTimer?.cancel();
+    for (const { reject } of this.#waiters.splice(0)) reject(this.#failure);
     return this.#failure;
   }
 }
