@@ -246,7 +246,13 @@ export class Topic<Value, Input = Value> {
   async respond<Reply>(group: string, handler: RequestHandler<Value, Reply>, options: RespondOptions<Reply> = {}): Promise<Worker> {
     const { workers, serializer, replyTopicOf, ports } = this.#parts;
     const resolved = resolveWorkOptions(this.name, group, workOptionsOf(handler, options));
-    const parts = { replies: replyTopicOf(this.name), clock: ports.clock, handler, replySerializer: options.replySerializer };
+    const parts = {
+      replies: replyTopicOf(this.name),
+      clock: ports.clock,
+      logger: this.#parts.options.logger,
+      handler,
+      replySerializer: options.replySerializer,
+    };
     await ensureReplyTopic(this, parts.replies);
     return await workers.start(
       { ...resolved, defersValue: true, reportInvalid: (job, error) => refuseRequest(parts.replies, job, error) },

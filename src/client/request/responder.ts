@@ -1,6 +1,6 @@
 import { calendarOf } from "../../base/calendar-of.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
-import type { Clock } from "../../base/ports.js";
+import type { Clock, Logger } from "../../base/ports.js";
 import { checkNames, refuse } from "../option-checks.js";
 import type { Job } from "../queue/job.js";
 import type { WorkOptions } from "../queue/work-options.js";
@@ -12,6 +12,7 @@ import type { RequestContext, RequestHandler, RespondOptions } from "./request-o
 export interface ResponderParts<Value, Reply> {
   readonly replies: ReplyTopic;
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly handler: RequestHandler<Value, Reply>;
   readonly replySerializer: Serializer<Reply> | undefined;
 }
@@ -45,7 +46,13 @@ export async function respond<Value, Reply>(parts: ResponderParts<Value, Reply>,
   const reply = await callHandler(parts, job, contextOf(job, address, controller.signal));
   timer?.cancel();
   // Either nobody waits, or the job runs again. An error caused by the signal must not overtake the reply of that run.
-  if (!controller.signal.aborted) await sendReply(parts.replies, job, address, reply);
+  if (controller.signal.aborted) return;
+  try {
+    await sendReply(parts.replies, job, address, reply);
+  } catch (thrown) {
+    parts.logger.warn({ topic: parts.replies.name, why: toQuireError(thrown).message }, "a reply could not be sent, so its request may run again");
+    throw thrown;
+  }
 }
 
 /** Tells the requester that its request does not fit the responder's schema. It would otherwise wait until its deadline. */
