@@ -3,6 +3,8 @@ import type { NodeId } from "../base/ids.js";
 import type { TopicPartition } from "./view.js";
 
 export interface MoveRequest extends TopicPartition {
+  /** If set, the move is refused for a later topic of the same name. */
+  readonly topicId?: string | undefined;
   /** One broker for each replica of the topic, starting with the preferred leader. */
   readonly target: readonly NodeId[];
 }

@@ -36,7 +36,7 @@ export const partitionMoveCommand = command({
       if (!(await approvePlan(quire, plan, args, { heading: `${place} moves to ${brokers}.`, word: "move" }))) {
         return args.json && args["dry-run"] ? report("planned", "") : undefined;
       }
-      await quire.admin.startMoves([move], { pin: true });
+      await quire.admin.startMoves(plan.moves, { pin: true });
       if (args["no-wait"]) return report("started", `The move has started. To wait for it: quire move list --wait --topic ${topic} --partition ${partition}`);
       await followMoves(quire, { topic, partition });
       // Only the controller is sure to know the end of the move. Another broker may still show its target.

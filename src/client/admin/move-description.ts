@@ -11,6 +11,8 @@ import {
 /** The brokers on which a partition is to be. */
 export interface PartitionTarget {
   readonly topic: string;
+  /** Set in the moves of a plan. `startMoves` then refuses a later topic of the same name with TOPIC_NOT_FOUND. */
+  readonly topicId?: string;
   readonly partition: number;
   /** One node id for each replica of the topic, starting with the preferred leader. */
   readonly target: readonly number[];
@@ -103,6 +105,7 @@ export interface BrokerProgress {
 
 const targetOf = (move: PartitionTargetMessage | null): PartitionTarget => ({
   topic: move?.topic ?? "",
+  ...(move?.topicId ? { topicId: move.topicId } : {}),
   partition: move?.partition ?? 0,
   target: move?.targetNodeIds ?? [],
 });

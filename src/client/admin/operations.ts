@@ -238,8 +238,9 @@ const selectionOf = ({ topic = "", partition }: MoveSelection): { readonly topic
   partition: partition === undefined ? undefined : whole("partition", partition, 0),
 });
 
-const targetMessage = ({ topic, partition, target }: PartitionTarget): PartitionTargetMessage => ({
+const targetMessage = ({ topic, topicId = "", partition, target }: PartitionTarget): PartitionTargetMessage => ({
   topic,
+  topicId,
   partition: whole("partition", partition, 0),
   targetNodeIds: target.map((nodeId) => whole("target", nodeId, 1)),
 });

@@ -78,9 +78,14 @@ function replicaSetOf(view: Options["view"], at: TopicPartition): ReplicaSetId {
   return partition.replicaSetId;
 }
 
-function targetOf(view: Options["view"], { target, ...at }: MoveRequest): MoveTarget {
+function targetOf(view: Options["view"], { target, topicId: plannedId, ...at }: MoveRequest): MoveTarget {
+  const { replicas, topicId } = topicOf(view, at.topic);
+  if (plannedId !== undefined && plannedId !== topicId) {
+    throw new QuireError("TOPIC_NOT_FOUND", `topic "${at.topic}" was deleted and created again after the plan was made; make a new plan`, {
+      details: { topic: at.topic },
+    });
+  }
   const replicaSetId = replicaSetOf(view, at);
-  const { replicas } = topicOf(view, at.topic);
   const refuse = (why: string): never => {
     const description = `${at.topic}/${at.partition} cannot move to brokers ${target.join(", ")}: ${why}`;
     throw new QuireError("INVALID_FIELD", description, { details: { ...at }, fields: [{ field: "target", description }] });

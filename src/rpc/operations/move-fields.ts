@@ -10,16 +10,22 @@ import { count, integer, nodeIdField, partitionNumber, refuseField, topicName } 
 /** The replicas of the internal topic move like all others. */
 const movedTopic = (name: string, field: string): string => (isInternalTopic(name) ? name : topicName(name, field));
 
-export function moveField({ topic, partition, targetNodeIds }: PartitionTargetMessage, field: string): MoveRequest {
+export function moveField({ topic, topicId, partition, targetNodeIds }: PartitionTargetMessage, field: string): MoveRequest {
   count(targetNodeIds, `${field}.target_node_ids`, 1, limits.replicasPerPartition);
   return {
     topic: movedTopic(topic, `${field}.topic`),
+    ...(topicId !== "" && { topicId }),
     partition: partitionNumber(partition, `${field}.partition`),
     target: targetNodeIds.map((nodeId, i) => nodeIdField(nodeId, `${field}.target_node_ids[${i}]`)),
   };
 }
 
-export const targetMessage = ({ topic, partition, target }: MoveRequest): PartitionTargetMessage => ({ topic, partition, targetNodeIds: target });
+export const targetMessage = ({ topic, topicId = "", partition, target }: MoveRequest): PartitionTargetMessage => ({
+  topic,
+  topicId,
+  partition,
+  targetNodeIds: target,
+});
 
 export function selectionField({ topic, partition }: { readonly topic: string; readonly partition?: number | undefined }): MoveSelection {
   if (topic === "" && partition !== undefined) refuseField("partition", "is set without a topic", "set topic too");

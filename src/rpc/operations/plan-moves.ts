@@ -25,10 +25,13 @@ export async function planMoves(edge: Edge, request: PlanMovesRequest, context: 
     request.bytesPerSecond === undefined
       ? (await askController(edge, { kind: "list-moves", topic, partition: undefined, after: undefined, count: 0 }, context)).bytesPerSecond
       : throttleField(request.bytesPerSecond, "bytes_per_second");
+  // The ids are read first, because a topic may be deleted and created again while the plan is computed.
+  const topicIds = new Map(allTopics(edge.view).map(({ name, topicId }) => [name, topicId]));
+  const idOf = (name: string): string | undefined => topicIds.get(name) ?? edge.view.topic(name)?.topicId;
   const { work, moves, ...rest } = await previewMoves(edge, goal);
   return {
     ...rest,
-    moves: moves.map((move) => ({ move: targetMessage(move), presentNodeIds: move.present, bytes: move.bytes })),
+    moves: moves.map((move) => ({ move: targetMessage({ ...move, topicId: idOf(move.topic) }), presentNodeIds: move.present, bytes: move.bytes })),
     partitions: work.moves,
     estimatedMs: Math.min(Number.MAX_SAFE_INTEGER, estimateDurationMs(work, bytesPerSecond)),
     bytesPerSecond,
