@@ -43,7 +43,7 @@ export class BackgroundJobs {
 
   constructor(context: BrokerContext, parts: BackgroundJobsParts) {
     this.#jobs = [createRegistration(context, parts), createLeaderBalancer(context, parts), ...createExpiryJobs(context, parts), parts.statistics.resources];
-    this.#jobs.push(parts.controlPlane.startMoveJob());
+    this.#jobs.push(parts.controlPlane.startMoveJob(parts.statistics.cluster));
     this.#jobs.push(...createBrokerStateJobs(context, parts));
     const balancer = createAutoBalancer(context, parts.view, parts.controlPlane.controller, parts.statistics.cluster);
     this.#jobs.push(balancer);

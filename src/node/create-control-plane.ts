@@ -10,8 +10,11 @@ import { Reconciler } from "../cluster/reconciler.js";
 import { askForMoveReports } from "../links/ask-for-move-reports.js";
 import { ControllerGroups } from "../links/controller-groups.js";
 import type { LocalReplicaManager } from "../replica/replica-manager.js";
+import { measureCluster } from "../statistics/plans/measure-cluster.js";
+import type { Statistics } from "../statistics/statistics.js";
 import type { BrokerContext } from "./broker-context.js";
 import { CompletenessReports } from "./completeness-reports.js";
+import { diskLimitsOf } from "./create-auto-balancer.js";
 import { logSettingsOf, topicDefaultsOf } from "./topic-defaults.js";
 
 interface ControlPlaneParts {
@@ -34,7 +37,7 @@ export interface ControlPlane {
   readonly completeness: CompletenessReports;
   readonly moveReporter: MoveReporter;
   /** Starts the job that leads moves through their phases while this broker is the controller. */
-  startMoveJob(): MoveJob;
+  startMoveJob(statistics: Statistics): MoveJob;
 }
 
 export function createControlPlane(context: BrokerContext, { view, metadata, replicas, ownLeaderships, hasRoomAt }: ControlPlaneParts): ControlPlane {
@@ -64,6 +67,14 @@ export function createControlPlane(context: BrokerContext, { view, metadata, rep
     producerUses: new ProducerUses(() => metadata.state.sections.producers),
     completeness: new CompletenessReports({ view, machine: metadata, host: replicas, peerClient, clock }),
     moveReporter,
-    startMoveJob: () => new MoveJob({ ...options, admin: controller }),
+    startMoveJob: (statistics) =>
+      new MoveJob({
+        ...options,
+        admin: controller,
+        async measure() {
+          const { brokers, partitions, silent } = await measureCluster({ view, statistics, diskLimits: diskLimitsOf(config), clock });
+          return { brokers: brokers.filter(({ nodeId }) => !silent.includes(nodeId)), partitions };
+        },
+      }),
   };
 }

@@ -87,3 +87,14 @@ test("partitions lose a rack with its last broker, or with a successor in anothe
   assert.equal(countRackLosses(view, { nodeId: node(1), successor: node(4) }), 1);
   assert.equal(countRackLosses(view, { nodeId: node(3), successor: undefined }), 1);
 });
+
+test("a disk receives only the replicas that fit together, unless no other disk has room", () => {
+  const view = viewOf([leaving(broker(1)), ...[2, 3, 4, 5].map((nodeId) => broker(nodeId))], Array(4).fill([2, 3, 1]));
+  const partitions = [0, 1, 2, 3].map((partition) => ({ topic: "orders", partition, bytes: 10 }));
+  const receivers = (...rooms: number[]) => {
+    const brokers = rooms.map((roomBytes, at) => ({ nodeId: node(4 + at), roomBytes }));
+    return planEvacuation(view, () => true, { brokers, partitions }).moves.map(({ target }) => target[2]);
+  };
+  assert.deepEqual(receivers(15, 100), [4, 5, 5, 5]);
+  assert.deepEqual(receivers(0, 0), [4, 5, 4, 5]);
+});

@@ -52,8 +52,9 @@ export class BrokerChooser {
    * racks, if the partition would otherwise be in fewer racks with the same number of replicas.
    *
    * @param present the brokers that have a replica now. They are dropped last and added first, because they need no copy
+   * @param fits whether a copy keeps the disk of a broker within its limit. Other brokers are a last resort, or needed for a machine or a rack
    */
-  choose(topic: TopicInfo, before: readonly NodeId[], count: number, present = before): readonly NodeId[] | undefined {
+  choose(topic: TopicInfo, before: readonly NodeId[], count: number, present = before, fits = (_: NodeId) => true): readonly NodeId[] | undefined {
     if (this.#topic?.info !== topic) this.#topic = { info: topic, load: new Load([topic]) };
     const { load } = this.#topic;
     const chosen = this.#kept(before);
@@ -78,6 +79,7 @@ export class BrokerChooser {
           this.#inRackOf(nodeId, chosen),
           Number(this.#areDrained([...chosen, nodeId])),
           Number(!present.includes(nodeId)),
+          Number(!fits(nodeId)),
           ...loadOf(nodeId),
         ],
       );

@@ -8,11 +8,13 @@ import { MetadataLeader } from "../controller/metadata-leader.js";
 import { MOVES_PER_COMMAND } from "../controller/moves-admin.js";
 import { countMachines } from "../failure-domains.js";
 import { collectReports } from "./move-report.js";
-import { planEvacuation } from "./plan-evacuation.js";
+import { planEvacuation, type Sizes } from "./plan-evacuation.js";
 import { type MovingPartition, needsReport, planSteps } from "./plan-steps.js";
 
 export interface MoveJobOptions extends Pick<ControllerOptions, "view" | "machine" | "host" | "clock" | "logger" | "reportMoves" | "hasRoom"> {
   readonly admin: Pick<Controller, "startMoves" | "updateTopic">;
+  /** Returns the sizes of the partitions, and the room of the brokers that have reported it. */
+  readonly measure?: () => Promise<Sizes>;
 }
 
 /** The pause between two rounds. Each round changes the metadata at most twice, and clients get a changed topic as a whole. */
@@ -76,12 +78,11 @@ export class MoveJob {
   }
 
   async #round(): Promise<void> {
-    const { view, admin, hasRoom, logger } = this.#options;
+    const { view, admin, logger } = this.#options;
     try {
       this.#leader.check();
       await this.#advance();
-      const { moves } = planEvacuation(view, hasRoom);
-      if (moves.length > 0) await admin.startMoves(moves);
+      await this.#evacuate();
       for (const topic of INTERNAL_TOPICS) if (this.#lacksCoordinatorReplicas(topic)) await admin.updateTopic(topic, { replicas: COORDINATOR_REPLICAS });
       this.#lastFailure = undefined;
     } catch (error) {
@@ -89,6 +90,14 @@ export class MoveJob {
       if (message !== this.#lastFailure && view.controller === view.self) logger.warn({ why: message }, "could not advance the moves yet; trying again");
       this.#lastFailure = message;
     }
+  }
+
+  async #evacuate(): Promise<void> {
+    const { view, admin, hasRoom, measure } = this.#options;
+    // A measurement asks all brokers, and most rounds have no move to start.
+    if (planEvacuation(view, hasRoom).moves.length === 0) return;
+    const { moves } = planEvacuation(view, hasRoom, await measure?.());
+    if (moves.length > 0 && !this.#isStopped) await admin.startMoves(moves);
   }
 
   async #advance(): Promise<void> {

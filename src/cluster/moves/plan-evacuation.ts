@@ -4,9 +4,15 @@ import { isLost } from "../lost-broker.js";
 import { lackOfBrokers } from "../metadata/check-leaving.js";
 import { finalBrokers } from "../metadata/partition-move.js";
 import type { MoveRequest } from "../move-info.js";
-import type { BrokerInfo } from "../view.js";
+import type { BrokerInfo, TopicPartition } from "../view.js";
 import { BrokerChooser, type ChooserView, racksOf } from "./choose-brokers.js";
 import { hasStalledMove } from "./stalled-move.js";
+
+export interface Sizes {
+  /** `roomBytes` is the amount that moves may add to a disk within its limit. */
+  readonly brokers: readonly { readonly nodeId: NodeId; readonly roomBytes: number }[];
+  readonly partitions: readonly (TopicPartition & { readonly bytes: number })[];
+}
 
 export interface Evacuation {
   readonly moves: readonly MoveRequest[];
@@ -14,8 +20,11 @@ export interface Evacuation {
   readonly stranded: number;
 }
 
-/** Plans moves for the partitions that would otherwise keep a replica on a leaving broker. */
-export function planEvacuation(view: ChooserView, hasRoom: (broker: NodeId) => boolean): Evacuation {
+/** Plans moves for the partitions that would otherwise keep a replica on a leaving broker. A disk that is missing in `sizes` has no limit. */
+export function planEvacuation(view: ChooserView, hasRoom: (broker: NodeId) => boolean, sizes?: Sizes): Evacuation {
+  const room = new Map(sizes?.brokers.map(({ nodeId, roomBytes }) => [nodeId, roomBytes]));
+  const roomOf = (nodeId: NodeId): number => room.get(nodeId) ?? Number.POSITIVE_INFINITY;
+  const partitionBytes = new Map(sizes?.partitions.map(({ topic, partition, bytes }) => [`${topic}/${partition}`, bytes]));
   const leaving = new Set(view.brokers().flatMap(({ nodeId, state }) => (state === "leaving" ? nodeId : [])));
   const moves: MoveRequest[] = [];
   let stranded = 0;
@@ -26,7 +35,9 @@ export function planEvacuation(view: ChooserView, hasRoom: (broker: NodeId) => b
       if (!before.some((nodeId) => leaving.has(nodeId))) continue;
       chooser ??= new BrokerChooser(view, hasRoom);
       const present = partition.replicas.map(({ nodeId }) => nodeId);
-      const target = chooser.choose(topic, before, topic.replicas, present);
+      const bytes = partitionBytes.get(`${topic.name}/${partition.partition}`) ?? 0;
+      const target = chooser.choose(topic, before, topic.replicas, present, (nodeId) => bytes <= roomOf(nodeId));
+      for (const nodeId of target ?? []) if (!before.includes(nodeId) && !present.includes(nodeId)) room.set(nodeId, roomOf(nodeId) - bytes);
       if (target === undefined) stranded += 1;
       else moves.push({ topic: topic.name, partition: partition.partition, target });
     }
