@@ -2,6 +2,7 @@
 import { METADATA_REPLICA_SET, type ReplicaSetId } from "../base/ids.js";
 import { transactionName } from "../base/transaction-id.js";
 import { GroupOffsetTable } from "../broker/group-offsets/group-offset-table.js";
+import type { Offsets } from "../broker/kafka-groups/stored-group.js";
 import { StoredGroups } from "../broker/kafka-groups/stored-groups.js";
 import { TransactionalIds } from "../broker/kafka-transactions/transactional-ids.js";
 import { PartitionState } from "../broker/partition-state.js";
@@ -27,6 +28,15 @@ export interface PartitionFacts {
   readonly nextEpochs?: readonly (readonly [producerId: number, epoch: number])[];
   /** The highest replica set that a transaction or an offset of a Kafka group names. Absent in the surveys of earlier releases. */
   readonly replicaSetIdMax?: number;
+  /** The offsets of the Kafka groups that this partition coordinates. Absent in the surveys of earlier releases. */
+  readonly kafkaOffsets?: readonly KafkaOffsets[];
+}
+
+interface KafkaOffsets {
+  readonly group: string;
+  /** The open transaction that holds these offsets. Absent if they are committed. */
+  readonly transaction?: string;
+  readonly offsets: readonly (readonly [partition: ReplicaSetId, offset: number])[];
 }
 
 export interface Copy extends ReplicaCopy {
@@ -62,7 +72,11 @@ function factsOf(state: PartitionState): PartitionFacts {
   const coordinator = state.stateOf(CoordinatorState);
   const kafkaIds = [...state.stateOf(TransactionalIds).all.values()];
   const kafkaTransactions = kafkaIds.flatMap(({ transaction }) => transaction ?? []);
-  const kafkaOffsets = [...state.stateOf(StoredGroups).groups.values()].flatMap(({ offsets, held }) => [offsets, ...held.values()]);
+  const rowsOf = (offsets: Offsets): KafkaOffsets["offsets"] => [...offsets].map(([id, { offset }]) => [id, offset]);
+  const kafkaOffsets = [...state.stateOf(StoredGroups).groups].flatMap(([group, { offsets, held }]) => [
+    { group, offsets: rowsOf(offsets) },
+    ...[...held].map(([transaction, some]) => ({ group, transaction, offsets: rowsOf(some) })),
+  ]);
   const participants = [...coordinator.committing.values(), ...kafkaTransactions].flatMap((transaction) => transaction.participants);
   const ids = [...producers.map(([id]) => id), ...open.map(({ producerId }) => producerId), ...coordinator.producers.keys()];
   return {
@@ -72,7 +86,8 @@ function factsOf(state: PartitionState): PartitionFacts {
     openTransactions: open.map(transactionName),
     committing: [...coordinator.committing.keys(), ...kafkaTransactions.filter(({ isCommitted }) => isCommitted).map(transactionName)],
     nextEpochs: kafkaIds.map(({ producerId, nextEpoch }) => [producerId, nextEpoch]),
-    replicaSetIdMax: maxOf([...participants, ...kafkaOffsets.flatMap((offsets) => [...offsets.keys()])]),
+    replicaSetIdMax: maxOf([...participants, ...kafkaOffsets.flatMap(({ offsets }) => offsets.map(([id]) => id))]),
+    kafkaOffsets,
   };
 }
 

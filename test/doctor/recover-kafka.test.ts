@@ -4,6 +4,7 @@ import fs from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import kafkajs from "kafkajs";
+import { lossText } from "../../src/cli/doctor/loss-text.js";
 import { freePorts } from "../../src/cli/local/free-ports.js";
 import type { Quire } from "../../src/client/index.js";
 import type { LossReport } from "../../src/doctor/recovery/loss-report.js";
@@ -83,11 +84,11 @@ test("a transaction whose commit has survived without its marker is reported as 
   assert.deepEqual([transactions?.committed.length, transactions?.aborted, transactions?.abortedInDoubt], [1, [], []]);
 });
 
-async function commitOffset(topic: string): Promise<void> {
+async function commitOffset(topic: string, offset = "0"): Promise<void> {
   const producer = kafka.producer({ transactionalId: "shop" });
   await producer.connect();
   const transaction = await producer.transaction();
-  await transaction.sendOffsets({ consumerGroupId: "audit", topics: [{ topic, partitions: [{ partition: 0, offset: "0" }] }] });
+  await transaction.sendOffsets({ consumerGroupId: "audit", topics: [{ topic, partitions: [{ partition: 0, offset }] }] });
   await transaction.commit().finally(() => producer.disconnect());
 }
 
@@ -122,3 +123,14 @@ test("a transaction whose marker may be lost is aborted in doubt, because its co
   assert.deepEqual(await withKafka(folder, newOrders), []);
   assert.deepEqual([transactions?.aborted, transactions?.abortedInDoubt.length], [[], 1]);
 });
+
+for (const [what, lost] of Object.entries({ committed: [], "held by a committed transaction": ['"marker"', '"complete"'] })) {
+  test(`the report names an offset of a Kafka group that is ${what}, and lies beyond the kept records`, async () => {
+    const folder = copyOfFolder();
+    await withKafka(folder, () => commitOffset("orders", "3").then(() => startInstance("shop")));
+    for (const text of ["third", ...lost]) cutBefore(folder, text);
+    const report = await recoverIn(folder);
+    assert.match(lossText(report), /audit +orders\/0 +3 +2/);
+    assert.deepEqual(report.kafkaOffsetsBeyondEnd, [{ group: "audit", topic: "orders", partition: 0, offset: 3, keptTo: 2 }]);
+  });
+}

@@ -6,18 +6,20 @@ import { paragraph, plural, table } from "../output/print.js";
 
 const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, "Z");
 const rangeText = (from: number, to: number): string => (to > from ? `offsets ${from} to ${to - 1}` : "-");
-const nameOf = ({ topic, partition }: PartitionReport): string => `${topic}/${partition}`;
+const nameOf = ({ topic, partition }: Pick<PartitionReport, "topic" | "partition">): string => `${topic}/${partition}`;
 
 export function lossText(report: LossReport): string {
   const { clusterId, survivors, lost } = report;
   const partitions = report.partitions.filter(({ topic }) => !isInternalTopic(topic));
   const affected = partitions.filter(({ loss }) => loss !== "none");
   const groups = affected.flatMap((partition) => partition.groups.map(({ name, offset }) => [name, nameOf(partition), offset]));
+  const beyond = report.kafkaOffsetsBeyondEnd.map((at) => [at.group, nameOf(at), at.offset, at.keptTo]);
   const head = ["PARTITION", "FROM BROKER", "CERTAINLY KEPT", "CERTAINLY LOST", "POSSIBLY LOST"];
   return [
     `Cluster ${clusterId}. Surviving: ${brokersText(survivors)}. Lost: ${lost.length === 0 ? "none" : brokersText(lost)}.`,
     ...(partitions.length === 0 ? [] : [table(head, partitions.map(partitionRow))]),
     ...(groups.length === 0 ? [] : [table(["GROUP", "PARTITION", "CONTINUES AT"], groups)]),
+    ...(beyond.length === 0 ? [] : [table(["KAFKA GROUP", "PARTITION", "COMMITTED", "RESET TO"], beyond)]),
     ...[recordsNote(partitions, affected), ...metadataNotes(report), ...clientNotes(report), ...kafkaNotes(report), ...durabilityNotes(report)].map(paragraph),
   ].join("\n\n");
 }
@@ -75,7 +77,13 @@ function clientNotes({ partitions, hasQueues, transactions }: LossReport): strin
   return [...notes, `Transactions: ${parts.join(" ")}`];
 }
 
-function kafkaNotes({ partitions }: LossReport): string[] {
+function kafkaNotes({ partitions, kafkaOffsetsBeyondEnd }: LossReport): string[] {
+  if (kafkaOffsetsBeyondEnd.length > 0) {
+    return [
+      "Kafka's groups: their newest commits may be lost. Those in the table lie beyond the kept records, so the groups would skip new records. " +
+        "Before new records are written, run for each row: quire group reset GROUP --kafka --topic TOPIC:PARTITION --to latest",
+    ];
+  }
   if (!partitions.some(({ topic }) => topic === KAFKA_GROUPS_TOPIC) || partitions.every(({ loss }) => loss === "none")) return [];
   return ["Kafka's groups: their newest commits may be lost, or lie beyond the kept records. Check their offsets before new records are written."];
 }

@@ -42,9 +42,16 @@ export interface LossReport {
   readonly partitions: readonly PartitionReport[];
   /** Consumer groups that were created in the lost end of the metadata. Their offsets are deleted. */
   readonly forgottenGroups: readonly string[];
+  readonly kafkaOffsetsBeyondEnd: readonly OffsetBeyondEnd[];
   readonly hasQueues: boolean;
   /** Undefined if the cluster has never had transactions. */
   readonly transactions: TransactionsReport | undefined;
+}
+
+/** An offset of a Kafka group. Unless it is reset, the group skips the new records from `keptTo` up to it. */
+interface OffsetBeyondEnd extends Pick<PartitionReport, "topic" | "partition" | "keptTo"> {
+  readonly group: string;
+  readonly offset: number;
 }
 
 /** The transactions that are open in the surviving logs, by their outcome. */
@@ -73,6 +80,7 @@ export function lossReport(plan: RecoveryPlan): LossReport {
     },
     partitions: partitions.map((partition) => partitionReport(partition, (name) => groups.all.has(name))),
     forgottenGroups: [...new Set(newGroups.map(({ name }) => name))].filter((name) => !groups.all.has(name)),
+    kafkaOffsetsBeyondEnd: kafkaOffsetsBeyondEnd(partitions),
     hasQueues: queues.groups().length > 0,
     transactions: transactionsReport(partitions),
   };
@@ -94,6 +102,23 @@ function partitionReport(plan: PartitionPlan, isKnownGroup: (name: string) => bo
     damage: (source ?? copies[0])?.damage,
     groups: (source?.facts?.groups ?? []).flatMap(({ name, offset }) => (offset === undefined || !isKnownGroup(name) ? [] : [{ name, offset }])),
   };
+}
+
+function kafkaOffsetsBeyondEnd(partitions: readonly PartitionPlan[]): OffsetBeyondEnd[] {
+  const ends = new Map(
+    partitions.map(({ topic, partition: { partition, replicaSetId }, source }) => [replicaSetId, { topic, partition, keptTo: source?.log.endOffset ?? 0 }]),
+  );
+  const facts = partitions.flatMap(({ source }) => source?.facts ?? []);
+  const committing = new Set(facts.flatMap((each) => each.committing));
+  const found = new Map<string, OffsetBeyondEnd>();
+  for (const { group, transaction, offsets } of facts.flatMap(({ kafkaOffsets = [] }) => kafkaOffsets)) {
+    if (transaction !== undefined && !committing.has(transaction)) continue;
+    for (const [id, offset] of offsets) {
+      const end = ends.get(id);
+      if (end !== undefined && offset > end.keptTo) found.set(`${id}/${group}`, { group, ...end, offset });
+    }
+  }
+  return [...found.values()];
 }
 
 function transactionsReport(partitions: readonly PartitionPlan[]): TransactionsReport | undefined {
