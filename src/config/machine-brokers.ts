@@ -22,10 +22,13 @@ export const machineBrokers = (config: Config): Config[] =>
 function furtherBroker(first: Config, place: number): Config {
   const { http, kafka, tls, peers } = first;
   const nodeId = nodeIdAt(first, place);
-  const shifted = (address: string): string =>
-    address === "" || address === "off" || portOf(address) === 0 ? address : `${hostOf(address)}:${portOf(address) + place}`;
+  const shifted = (address: string, by = place): string =>
+    address === "" || address === "off" || portOf(address) === 0 ? address : `${hostOf(address)}:${portOf(address) + by}`;
   const own = (file: string): string => (file === "" ? "" : join(dirname(file), folderNameOf(nodeId), basename(file)));
   const peerAdvertise = first.peerAdvertise || (peers.find((peer) => peer.nodeId === first.nodeId)?.address ?? "");
+  const firstAddress = peerAdvertise || first.peerListen;
+  const named = [...new Set([firstAddress, ...peers.map(({ address }) => address), ...first.join])];
+  const onMachine = Array.from({ length: first.processes }, (_, at) => shifted(firstAddress, at)).filter((_, at) => at !== place);
   return {
     ...first,
     nodeId,
@@ -38,7 +41,8 @@ function furtherBroker(first: Config, place: number): Config {
     peerListen: shifted(first.peerListen),
     peerAdvertise: shifted(peerAdvertise),
     peers: [],
-    join: [...new Set([peerAdvertise || first.peerListen, ...peers.map(({ address }) => address), ...first.join])],
+    // The address of the first broker is not enough, because that broker may have been removed.
+    join: named.length > 1 ? named : onMachine,
     http: { ...http, listen: shifted(http.listen) },
     kafka: { ...kafka, listen: shifted(kafka.listen), advertise: shifted(kafka.advertise) },
     tls: { ...tls, certFile: own(tls.certFile), keyFile: own(tls.keyFile) },

@@ -45,3 +45,7 @@ test("settings that would give two brokers the same port or node id are refused"
     assert.throws(() => configOf({ processes: 4, ...content }), { reason: "INVALID_SETTING", message });
   }
 });
+
+test("a further broker of the only machine can join without the first broker", () => {
+  assert.deepEqual(machineBrokers(configOf({ processes: 4 }))[2]?.join, ["127.0.0.1:9801", "127.0.0.1:9802", "127.0.0.1:9804"]);
+});
