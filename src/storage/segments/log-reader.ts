@@ -18,6 +18,7 @@ import { READ_SLACK_BYTES, type ReadDetail } from "../log.js";
 import type { LogState } from "./log-state.js";
 import type { OffsetIndex, Place } from "./offset-index.js";
 import type { OpenSegments } from "./open-segments.js";
+import { type FramePlace, ReadEnds } from "./read-ends.js";
 import { corruptSegment, type Segment } from "./segment.js";
 import { walkHeaders } from "./segment-walk.js";
 
@@ -49,6 +50,7 @@ interface LogReaderOptions {
  */
 export class LogReader {
   readonly #options: LogReaderOptions;
+  #ends: ReadEnds | undefined;
 
   constructor(options: LogReaderOptions) {
     this.#options = options;
@@ -58,9 +60,16 @@ export class LogReader {
     return this.#options.writtenIndex();
   }
 
+  /** Must be called when entries are removed. Places that reads under way find afterwards are forgotten too. */
+  forgetPlaces(): void {
+    this.#ends = undefined;
+  }
+
   /** Returns the frames from `from` through `through` that fit into `bytesMax`, but at least one. */
   async read(from: LogIndex, through: LogIndex, bytesMax: number, detail: ReadDetail, memory: Buffer = NO_MEMORY): Promise<Frame[]> {
     const { state, window } = this.#options;
+    this.#ends ??= new ReadEnds();
+    const ends = this.#ends;
     const found: Frame[] = [];
     let bytesLeft = bytesMax;
     let next = from;
@@ -69,7 +78,7 @@ export class LogReader {
       if (segment === undefined) break;
       const last = Math.min(through, segment.last, this.writtenIndex) as LogIndex;
       const request = { from: next, through: last, bytesMax: bytesLeft, atLeastOne: found.length === 0, detail };
-      const frames = await this.#readSegment(segment, request, found.length === 0 ? memory : NO_MEMORY);
+      const frames = await this.#readSegment(segment, request, found.length === 0 ? memory : NO_MEMORY, ends);
       for (const frame of frames) bytesLeft -= frameBytes(frame);
       found.push(...frames);
       next = indexPlus(next, frames.length);
@@ -102,17 +111,18 @@ export class LogReader {
     });
   }
 
-  #readSegment(segment: Segment, request: FrameRequest, memory: Buffer): Promise<Frame[]> {
+  #readSegment(segment: Segment, request: FrameRequest, memory: Buffer, ends: ReadEnds): Promise<Frame[]> {
     const { folder, openSegments, state } = this.#options;
     // A complete segment is usually read once, by a consumer of old records or by a follower that catches up.
     const isReadOnce = segment !== state.head;
-    return openSegments.use(folder, segment, (file, index) => readFrames(file, { segment, index, isReadOnce, memory }, request));
+    return openSegments.use(folder, segment, (file, index) => readFrames(file, { segment, index, ends, isReadOnce, memory }, request));
   }
 }
 
 interface SegmentRead {
   readonly segment: Segment;
   readonly index: OffsetIndex;
+  readonly ends: ReadEnds;
   readonly isReadOnce: boolean;
   /** Used for chunks that fit into it, until one contains a requested frame. */
   readonly memory: Buffer;
@@ -122,10 +132,10 @@ interface SegmentRead {
  * Reads the requested frames in chunks. If the first frame is intact and a later one is damaged, the result ends before the damage, and the next read reports
  * it. If frames are missing at the end of the file, the whole read fails, even if it has found intact frames.
  */
-async function readFrames(file: OpenFile, { segment, index, isReadOnce, memory: given }: SegmentRead, request: FrameRequest): Promise<Frame[]> {
+async function readFrames(file: OpenFile, { segment, index, ends, isReadOnce, memory: given }: SegmentRead, request: FrameRequest): Promise<Frame[]> {
   const isOutline = request.detail === "outline";
   const found: Frame[] = [];
-  const start = index.atOrBeforeIndex(request.from);
+  const start = ends.find(segment, request.from) ?? index.atOrBeforeIndex(request.from);
   let { position, index: expected } = start;
   let bytesLeft = request.bytesMax;
   let memory = given;
@@ -145,6 +155,7 @@ async function readFrames(file: OpenFile, { segment, index, isReadOnce, memory: 
     const outlineBytes = part.bytes >= SKIPPED_BODY_BYTES_MIN * part.count ? HEADER_READ_BYTES : OUTLINE_BYTES;
     chunkBytes = Math.max(part.bytesNeeded, isOutline ? outlineBytes : Math.min(CHUNK_BYTES_MAX, READ_SLACK_BYTES + bytesLeft));
   }
+  ends.add({ index: expected, position });
   return found;
 }
 
@@ -152,11 +163,12 @@ async function readFrames(file: OpenFile, { segment, index, isReadOnce, memory: 
  * Estimates how many bytes from `start` on contain the requested frames and the next header. Without the index, a read would also fetch most of a large frame
  * that does not fit into `bytesMax`, and the next read would fetch it again.
  */
-function usefulBytes(index: OffsetIndex, start: Place, { from, bytesMax }: FrameRequest): number {
+function usefulBytes(index: OffsetIndex, start: FramePlace, { from, bytesMax }: FrameRequest): number {
   const limit = start.position + bytesMax + (start.index < from ? READ_SLACK_BYTES : 0);
   const last = index.atOrBeforePosition(limit);
   const endsBeyondLimit = index.atOrBeforeIndex(last.index + 1).index > last.index;
-  const end = endsBeyondLimit && last.index > from ? last.position + FRAME_HEADER_BYTES_MAX : Number.POSITIVE_INFINITY;
+  // Without a known place after the first frame, that frame may exceed `bytesMax`.
+  const end = last.index > from ? (endsBeyondLimit ? last.position : limit) + FRAME_HEADER_BYTES_MAX : Number.POSITIVE_INFINITY;
   return Math.min(end - start.position, READ_SLACK_BYTES + bytesMax);
 }
 

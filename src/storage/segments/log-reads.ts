@@ -33,6 +33,7 @@ export class LogReads {
   /** Repeats all file reads that are under way or, after `close`, makes them fail. Called when entries are removed from the log or its files are closed. */
   repeat(): void {
     this.#epoch += 1;
+    this.#options.reader.forgetPlaces();
   }
 
   /** Stops reporting damage, and makes reads that would be repeated fail with SHUTTING_DOWN. Called when the log is being closed. */

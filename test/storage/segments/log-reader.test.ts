@@ -9,7 +9,7 @@ import { openTestLog } from "../../support/storage-log.js";
 for (const bodyBytes of [KIB, 20 * KIB, 256 * KIB, 512 * KIB]) {
   test(`reading a log with bodies of ${bodyBytes} bytes fetches each byte about once, with one call for each read`, async (context) => {
     const files = new FaultyFiles();
-    const { log, settled } = await openTestLog({ files, cacheBytes: 0, settings: { segmentBytes: 16 * MIB } });
+    const { log, settled } = await openTestLog({ files, cacheBytes: 0, settings: { segmentBytes: 128 * MIB } });
     context.after(() => log.close());
     log.append(frames(1, Math.ceil((8 * MIB) / bodyBytes), { bodyBytes }));
     await settled();
@@ -20,7 +20,20 @@ for (const bodyBytes of [KIB, 20 * KIB, 256 * KIB, 512 * KIB]) {
       return undefined;
     };
     for (let next = 1; next <= log.lastIndex; reads++) next += (await log.read(logIndex(next), log.lastIndex, MIB)).length;
-    assert.ok(files.bytesRead < 1.1 * log.bytes, `${files.bytesRead} bytes were read for ${log.bytes}`);
+    assert.ok(files.bytesRead < (bodyBytes < 512 * KIB ? 1.03 : 1.1) * log.bytes, `${files.bytesRead} bytes were read for ${log.bytes}`);
     assert.equal(calls, reads);
   });
 }
+
+test("a read does not continue at the place of a truncated entry", async (context) => {
+  const { log, settled } = await openTestLog({ files: new FaultyFiles(), cacheBytes: 0, settings: { segmentBytes: MIB } });
+  context.after(() => log.close());
+  log.append(frames(1, 10, { bodyBytes: 100 }));
+  await settled();
+  await log.read(logIndex(1), logIndex(5), MIB);
+  log.truncate(logIndex(3));
+  const replacing = frames(3, 10, { bodyBytes: 333, term: 2 });
+  log.append(replacing);
+  await settled();
+  assert.deepEqual(await log.read(logIndex(6), logIndex(10), MIB), replacing.slice(3));
+});
