@@ -104,13 +104,17 @@ const NO_GROUP: WriteGroupMark = { group: 0, groupPosition: 0 };
 
 /** Writes a frame at `at`. Returns the position after the frame. */
 export function writeFrame(into: Buffer, at: number, frame: Frame, mark: WriteGroupMark = NO_GROUP): number {
-  let end = writeFrameHeader(into, at, frame, mark);
-  if (frame.recordIndex !== undefined) {
-    into.set(frame.recordIndex.bytes, end);
-    end += frame.recordIndex.bytes.length;
-  }
+  const end = writeFrameOutline(into, at, frame, mark);
   into.set(frame.body, end);
   return end + frame.body.length;
+}
+
+/** Writes the header and the record index of `frame` at `at`. Returns the position of the body. */
+export function writeFrameOutline(into: Buffer, at: number, frame: Frame, mark: WriteGroupMark = NO_GROUP): number {
+  const end = writeFrameHeader(into, at, frame, mark);
+  if (frame.recordIndex === undefined) return end;
+  into.set(frame.recordIndex.bytes, end);
+  return end + frame.recordIndex.bytes.length;
 }
 
 /** Writes the header of `frame` at `at`. Returns the position after the header. The checksums of record index and body are taken from `frame`, not computed. */

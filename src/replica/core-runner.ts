@@ -219,10 +219,12 @@ export class CoreRunner implements AppliedStateListener {
   }
 
   #append(entries: readonly Entry<Payload>[]): void {
-    const { log, frames: options } = this.#options;
+    const { log, core, machine, frames: options } = this.#options;
     const isAppended = this.#changeLog(() => {
       const frames = framesOf(entries, log.endOffset, options);
       log.append(frames);
+      // Until their commit, these bodies would push those of the logs that this broker leads out of memory.
+      if (core.role !== "leader" && machine.detail === "outline") log.releaseBodies(log.lastIndex);
       this.#lastBaseOffset = frames.at(-1)?.baseOffset ?? this.#lastBaseOffset;
     });
     if (isAppended) this.state.onAppended();

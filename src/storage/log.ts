@@ -72,6 +72,9 @@ export interface Log {
    */
   release(through: LogIndex): void;
 
+  /** Like `release`, for frames of which only the outlines are likely to be read soon. */
+  releaseBodies(through: LogIndex): void;
+
   /**
    * Returns the log index of the frame that contains `offset`, which must be below `endOffset`.
    *

@@ -111,6 +111,8 @@ export class MemoryLog implements Log {
   /** Does nothing: all frames stay in memory. */
   release(): void {}
 
+  releaseBodies(): void {}
+
   async indexOfOffset(at: Offset): Promise<LogIndex> {
     assert(at < this.endOffset, () => `offset ${at} does not exist; the log ends at ${this.endOffset}`);
     if (at < this.startOffset) throw dropped(`offset ${at}`, this.startOffset);

@@ -1,6 +1,7 @@
 import { assert } from "../../base/assert.js";
+import { EntryKind } from "../../base/entry-kind.js";
 import type { Frame } from "../../base/frame.js";
-import { type FrameHeader, frameBytes, writeFrame } from "../../base/frame-codec.js";
+import { type FrameHeader, frameBytes, writeFrame, writeFrameOutline } from "../../base/frame-codec.js";
 import type { ReadDetail } from "../log.js";
 import { copyOfFrameAt, headerAt } from "./frame-memory.js";
 
@@ -32,15 +33,16 @@ export class TailRing {
     return position >= this.#head - this.bytes;
   }
 
-  /** Copies a frame into the buffer and returns its position, or undefined if the frame is larger than the buffer. */
-  put(frame: Frame): number | undefined {
-    const bytes = frameBytes(frame);
+  /** Copies a frame into the buffer and returns its position, or undefined if the frame is larger than the buffer. An outline must be read as an outline. */
+  put(frame: Frame, detail: ReadDetail): number | undefined {
+    const isOmitted = detail === "outline" && frame.kind === EntryKind.records;
+    const bytes = frameBytes(frame) - (isOmitted ? frame.body.length : 0);
     if (bytes > this.bytes) return undefined;
     this.#memory ??= Buffer.allocUnsafeSlow(this.bytes);
     const left = this.bytes - (this.#head % this.bytes);
     if (bytes > left) this.#head += left;
     const position = this.#head;
-    writeFrame(this.#memory, position % this.bytes, frame);
+    (isOmitted ? writeFrameOutline : writeFrame)(this.#memory, position % this.bytes, frame);
     this.#head += bytes;
     return position;
   }

@@ -2,10 +2,14 @@ import { assert } from "../../base/assert.js";
 import type { Frame } from "../../base/frame.js";
 import { type FrameHeader, frameBytes } from "../../base/frame-codec.js";
 import { indexPlus, type LogIndex, logIndex } from "../../base/ids.js";
+import { KIB } from "../../base/limits.js";
 import type { ReadDetail } from "../log.js";
 import { IndexedQueue } from "./indexed-queue.js";
 import type { TailBlocks } from "./tail-blocks.js";
 import type { TailRing } from "./tail-ring.js";
+
+/** Written frames of this total size lose their released bodies at once. Smaller ones wait, because most are released whole before they are copied. */
+const OUTLINED_BYTES_MIN = 64 * KIB;
 
 /** The fields of a frame that are needed for searches. They can be read without copying the body. */
 export type TailEntry = Pick<Frame, "index" | "kind" | "baseOffset" | "offsetSpan" | "batch">;
@@ -40,6 +44,8 @@ export class TailWindow {
   #writtenIndex = logIndex(0);
   #journaledIndex = logIndex(0);
   #releasedIndex = logIndex(0);
+  /** Through this log index, the ring has only outlines. */
+  #outlinedIndex = logIndex(0);
 
   constructor(ring: TailRing, blocks: TailBlocks, callbacks: TailWindowCallbacks) {
     this.#ring = ring;
@@ -93,6 +99,11 @@ export class TailWindow {
     this.#dropReleased();
   }
 
+  /** Allows the window to keep only the outlines of the frames through this index once they are in the log's segments. */
+  releaseBodies(through: LogIndex): void {
+    this.#outlinedIndex = later(this.#outlinedIndex, through);
+  }
+
   push(frame: Frame): void {
     this.#received.push(frame.index, frame);
   }
@@ -103,7 +114,7 @@ export class TailWindow {
     const unwritten = this.#unwritten.get(index);
     if (unwritten !== undefined) return this.#blocks.frame(unwritten, detail);
     const written = this.#written.get(index);
-    if (written === undefined || !this.#ring.holds(written)) return undefined;
+    if (written === undefined || !this.#ring.holds(written) || (detail === "whole" && index <= this.#outlinedIndex)) return undefined;
     const frame = this.#ring.frame(written, detail);
     assert(frame.index === index, "a position in the ring belongs to one frame");
     return frame;
@@ -141,6 +152,7 @@ export class TailWindow {
     if (this.#writtenIndex > before) this.#writtenIndex = before;
     if (this.#journaledIndex > before) this.#journaledIndex = before;
     if (this.#releasedIndex > before) this.#releasedIndex = before;
+    if (this.#outlinedIndex > before) this.#outlinedIndex = before;
     this.#received.cut(from);
     for (const position of this.#unwritten.cut(from)) this.#blocks.release(position);
     this.#written.cut(from);
@@ -180,7 +192,7 @@ export class TailWindow {
    * no gap.
    */
   #copyToRing(frame: Frame): void {
-    const position = this.#ring.put(frame);
+    const position = this.#ring.put(frame, frame.index <= this.#outlinedIndex ? "outline" : "whole");
     if (position === undefined) this.#written.clear();
     else this.#written.push(frame.index, position);
     if (this.forgetOverwritten()) this.#callbacks.onCopied(this);
@@ -191,7 +203,8 @@ export class TailWindow {
     if (this.#received.size === 0) return;
     let bytes = 0;
     for (let i = later(indexPlus(before, 1), this.#received.first); i <= index; i = indexPlus(i, 1)) bytes += this.bytesOf(i) ?? 0;
-    if (bytes > 0) this.#callbacks.onSynced({ window: this, through: index, bytes });
+    if (bytes >= OUTLINED_BYTES_MIN && index <= Math.min(this.#outlinedIndex, this.#writtenIndex)) this.copyThrough(index);
+    else if (bytes > 0) this.#callbacks.onSynced({ window: this, through: index, bytes });
   }
 
   #copiedHeader(index: LogIndex): FrameHeader | undefined {

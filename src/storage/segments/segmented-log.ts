@@ -194,6 +194,10 @@ export class SegmentedLog implements Log {
     this.#window.release(through);
   }
 
+  releaseBodies(through: LogIndex): void {
+    this.#window.releaseBodies(through);
+  }
+
   indexOfOffset(offset: Offset): Promise<LogIndex> {
     return this.#reads.indexOfOffset(offset);
   }

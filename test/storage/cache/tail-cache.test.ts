@@ -162,6 +162,27 @@ test("released frames leave memory once they are written", () => {
   assert.equal(leader.size, 3);
 });
 
+for (const bodyBytes of [10 * KIB, 100 * KIB]) {
+  test(`released bodies of ${bodyBytes} bytes leave room for other logs once they are written, and their outlines stay`, () => {
+    const cache = new TailCache(4 * bodyBytes, STOPPED_CLOCK);
+    const [follower, leader] = [cache.window(), cache.window()];
+    const all = makerOf("mixed").frames(1, 20, { bodyBytes });
+    write(leader, all.slice(0, 2));
+    for (const frame of all) {
+      follower.push(frame);
+      follower.releaseBodies(frame.index);
+      assert.equal(follower.get(frame.index), frame, "an unwritten frame stays whole");
+      follower.writtenIndex = frame.index;
+    }
+    assert.deepEqual(leader.read(at(1), at(2), 1e9), all.slice(0, 2));
+    const outlines = all.map((frame) => ({ ...frame, body: Buffer.alloc(0), omittedBytes: bodyBytes }));
+    assert.deepEqual(follower.read(at(1), at(20), 1e9, "outline"), outlines);
+    follower.cut(at(20));
+    write(follower, all.slice(19));
+    assert.deepEqual([follower.get(at(19)), follower.get(at(20))], [undefined, all[19]], "the frame that replaces a truncated one keeps its body");
+  });
+}
+
 /** The frames of a log without a budget. */
 interface Model {
   readonly window: TailWindow;
