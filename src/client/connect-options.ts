@@ -34,11 +34,13 @@ const NUMBERS = {
   /** The size in bytes at which a batch is full, before compression. Default 262,144; 1,024 to 2,097,152. */
   batchBytes: { value: 256 * KIB, min: KIB, max: limits.batchBytes },
   /**
-   * The size in bytes at which a batch of a transaction is full. Unless `sendDelayTargetMs` is 0, it also applies to records without a key while twice as many
-   * bytes of their topic are unacknowledged. It has no effect below `batchBytes`.
+   * The size in bytes at which a batch without keys is full while twice as many bytes of its topic are unacknowledged. It has no effect below `batchBytes`,
+   * or if `sendDelayTargetMs` is 0.
    * Default 524,288; 1,024 to 2,097,152. If only `batchBytes` is set, that is the default.
    */
   fullSpeedBatchBytes: { value: 512 * KIB, min: KIB, max: limits.batchBytes },
+  /** The size in bytes at which a batch of a transaction is full. Default 1,048,576; 1,024 to 2,097,152. If only `batchBytes` is set, that is the default. */
+  transactionBatchBytes: { value: MIB, min: KIB, max: limits.batchBytes },
   /**
    * The maximum number of batches in flight per partition. Default 5; 1 to 100. With idempotence, values above 5 are refused, because brokers recognise only
    * the retries of the last 5 batches.
@@ -148,10 +150,11 @@ export function resolveOptions(given: ConnectOptions): ClientOptions {
   checkNames("connect", given, CONNECT_NAMES);
   const numbers: Record<string, number> = {};
   for (const [name, option] of Object.entries(NUMBERS)) numbers[name] = checkNumber(name, given[name as keyof NumberOptions] ?? option.value, option);
-  const { batchBytes, fullSpeedBatchBytes } = numbers as NumberOptions;
+  const { batchBytes, fullSpeedBatchBytes, transactionBatchBytes } = numbers as NumberOptions;
   const resolved: ClientOptions = {
     ...(numbers as NumberOptions),
     fullSpeedBatchBytes: Math.max(batchBytes, given.fullSpeedBatchBytes ?? given.batchBytes ?? fullSpeedBatchBytes),
+    transactionBatchBytes: given.transactionBatchBytes ?? given.batchBytes ?? transactionBatchBytes,
     brokers: checkBrokers(given.brokers),
     ...resolveSecurity(given),
     acks: given.acks ?? "quorum",

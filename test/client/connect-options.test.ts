@@ -50,3 +50,8 @@ test("a program that sets batchBytes gets no larger batches at full speed, unles
   assert.deepEqual([{}, { batchBytes: 2_000 }, { batchBytes: 2_000, fullSpeedBatchBytes: 8_000 }].map(sizeWith), [524_288, 2_000, 8_000]);
   assert.equal(sizeWith({ batchBytes: 8_000, fullSpeedBatchBytes: 2_000 }), 8_000, "they are never smaller");
 });
+
+test("batches of transactions are larger, unless the program has chosen a size", () => {
+  const sizeWith = (options: Omit<ConnectOptions, "brokers">): number => resolveOptions({ brokers, ...options }).transactionBatchBytes;
+  assert.deepEqual([{}, { batchBytes: 2_000 }, { batchBytes: 2_000, transactionBatchBytes: 8_000 }].map(sizeWith), [1_048_576, 2_000, 8_000]);
+});

@@ -68,7 +68,7 @@ export class Committer {
     this.#streams = new EndStreams(parts.connections, ports.clock);
     const producers = new RegisteredProducers({ ...parts, streams: this.#streams, named: () => producer.namedInstance() });
     this.#parts = parts;
-    this.#attemptParts = { producer, metadata, producers, clock: ports.clock, batchBytes: options.fullSpeedBatchBytes };
+    this.#attemptParts = { producer, metadata, producers, clock: ports.clock, batchBytes: options.transactionBatchBytes };
     metadata.onChange(() => this.#waiting.length > 0 && this.#schedule());
   }
 
