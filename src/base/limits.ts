@@ -31,6 +31,8 @@ export const limits = {
   /** Maximum size of a message from a client. Enough for one full batch and its envelope, or for many small batches. */
   requestBytes: 3 * MIB,
   peerMessageBytes: 8 * MIB,
+  /** Size up to which batches share a message. A full batch exceeds 256 or 512 KiB by its last record and its header, so 1 MiB would hold one batch fewer. */
+  sharedMessageBytes: MIB + 64 * KIB,
   /** HTTP/2 receive window of each stream and each connection, for clients and servers. */
   flowControlWindowBytes: 4 * MIB,
   topicNameLength: 249,

@@ -1,10 +1,10 @@
-import { MIB } from "../base/limits.js";
+import { limits, MIB } from "../base/limits.js";
 import type { ReplicaEnvelope } from "../replica/replica-ports.js";
 import type { Serialized } from "../wire/message-parts.js";
 import { encodePeerMessageInParts, type LeadershipsMessage, type OutgoingMessage, type Parcel, parcelsOf } from "./peer-message-codec.js";
 
 /** The maximum total size of the parcels in one message. A larger parcel has a message of its own. */
-const MESSAGE_BYTES = MIB;
+const MESSAGE_BYTES = limits.sharedMessageBytes;
 /**
  * While gRPC buffers this many bytes, further envelopes wait in the outbox, where `clear` can still drop them. The
  * buffered bytes are enough to keep the connection busy.

@@ -3,7 +3,7 @@ import type { NodeId } from "../base/ids.js";
 import { Slots } from "../base/slots.js";
 import type { FillPace } from "./fill-pace.js";
 
-/** The maximum number of concurrent reads from disk for followers. Each one reads at most half a megabyte, or one larger frame. */
+/** The maximum number of concurrent reads from disk for followers. Each one reads about half a megabyte, or one larger frame. */
 const FOLLOWER_READS_MAX = 16;
 /** The maximum number of concurrent reads from disk for applying entries. When a broker starts, thousands of replicas may need such a read. */
 const APPLY_READS_MAX = 16;

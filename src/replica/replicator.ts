@@ -1,5 +1,5 @@
 import { indexPlus, type LogIndex, type ReplicaId, type Term } from "../base/ids.js";
-import { KIB, MIB } from "../base/limits.js";
+import { KIB, limits, MIB } from "../base/limits.js";
 import { type Effect, EntryKind, type Event, type Member, type Message } from "../consensus/types.js";
 import type { Frame, Log } from "../storage/log.js";
 import type { Snapshot } from "../storage/replica-store.js";
@@ -9,7 +9,7 @@ import type { Inflight, ReplicationBudget } from "./replication-budget.js";
 import type { ReplicationDelay, ReplicationDelays } from "./replication-delays.js";
 
 /** The maximum size of the frames in one append message. A single frame may be larger. */
-const APPEND_BYTES_MAX = MIB;
+const APPEND_BYTES_MAX = limits.sharedMessageBytes;
 /**
  * The maximum size of the frames in one append message if they were read from disk. A single frame may be larger. The
  * limit is lower than `APPEND_BYTES_MAX`, because messages to followers that keep up may have to wait behind such a

@@ -3,7 +3,7 @@ import { maySee } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
 import { endOffsetOf } from "../base/frame.js";
 import type { Offset } from "../base/ids.js";
-import { KIB, MIB } from "../base/limits.js";
+import { KIB, limits, MIB } from "../base/limits.js";
 import type { FetchResult } from "../broker/data-plane-port.js";
 import { fetchedBatch } from "../routing/fetch.js";
 import type { Init, RecordBatch, SubscribeAdd, SubscribeRequest, SubscribeResponse } from "../wire/messages.js";
@@ -25,7 +25,7 @@ const WAITING_BYTES_MAX = 16 * MIB;
  * share of records, unless a single batch is larger. Apart from such batches, a stream therefore uses about two shares at most. The lower bound keeps messages
  * efficient. The upper bound lets subscriptions take turns.
  */
-const SHARE_BYTES_MAX = MIB;
+const SHARE_BYTES_MAX = limits.sharedMessageBytes;
 const SHARE_BYTES_MIN = 32 * KIB;
 const CONTROL_BYTES = 64;
 /** The maximum number of steps (add, seek, remove) in progress on one stream. The next step is read only after one of them is complete. */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { MIB } from "../../src/base/limits.js";
+import { limits, MIB } from "../../src/base/limits.js";
 import { decodePeerMessage } from "../../src/links/peer-message-codec.js";
 import { PeerOutbox } from "../../src/links/peer-outbox.js";
 import { joined } from "../../src/wire/message-parts.js";
@@ -21,14 +21,21 @@ test("a thousand envelopes of one turn are sent in one message", () => {
   assert.equal(decodePeerMessage(written[0]?.message ?? Buffer.alloc(0)).envelopes.length, 1_000);
 });
 
+test("two batches that have just passed half a megabyte share a message", () => {
+  const { box, written } = outbox();
+  for (const round of [0, 1]) box.push(appendEnvelope(MIB / 2 + 16_384, round));
+  box.flush();
+  assert.equal(written.length, 1);
+});
+
 test("messages have about a megabyte, and the outbox keeps the rest while the connection has two megabytes to send", () => {
   const { box, written } = outbox();
   for (let round = 0; round < 60; round++) assert.ok(box.push(appendEnvelope(100_000, round)));
   box.flush();
-  assert.equal(written.length, 3);
-  for (const { message } of written) assert.ok(message.length > 0.9 * MIB && message.length <= MIB, `${message.length} bytes`);
+  assert.equal(written.length, 2);
+  for (const { message } of written) assert.ok(message.length > 0.9 * MIB && message.length <= limits.sharedMessageBytes, `${message.length} bytes`);
   box.flush();
-  assert.equal(written.length, 3, "the connection has taken nothing");
+  assert.equal(written.length, 2, "the connection has taken nothing");
   for (let at = 0; at < written.length; at++) written[at]?.taken();
   assert.equal(box.bytes, 0);
   const rounds = written
@@ -62,7 +69,7 @@ test("sent envelopes are freed, also while the outbox never becomes empty", asyn
     assert.ok(box.push(envelope));
   }
   box.flush();
-  assert.equal(written.length, 3);
+  assert.equal(written.length, 2);
   await new Promise((resolve) => setImmediate(resolve));
   collect();
   assert.deepEqual([sent[0]?.deref(), sent[39]?.deref() === undefined], [undefined, false]);

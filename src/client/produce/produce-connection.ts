@@ -17,8 +17,6 @@ import type { Connections } from "../connection/connections.js";
 import { retryDelayMs } from "../connection/retry.js";
 import { jobSize } from "./record-size.js";
 
-/** The maximum size in bytes of a message with more than one batch. A message can contain batches of many partitions. */
-const MESSAGE_BYTES = MIB;
 /** `isWritable` is false while at least this many bytes wait for the socket. */
 const WRITING_BYTES_MAX = 2 * MIB;
 /** An upper bound for the size in bytes of the fields around the body of a batch: topic name, numbers and tags. */
@@ -128,7 +126,7 @@ export class ProduceConnection<Token extends object> {
     assert(this.#call !== undefined, "batches are sent on an open stream");
     const bytes =
       produce.batch.body.length + ENVELOPE_BYTES + (produce.jobs?.reduce((sum, { options }) => sum + (options === null ? 0 : jobSize(options)), 0) ?? 0);
-    if (this.#pendingBytes > 0 && this.#pendingBytes + bytes > Math.min(MESSAGE_BYTES, limits.requestBytes)) this.flush();
+    if (this.#pendingBytes > 0 && this.#pendingBytes + bytes > limits.sharedMessageBytes) this.flush();
     const correlationId = this.#nextCorrelationId++;
     if (this.#unanswered.size === 0) this.#lastResponseMs = this.#parts.ports.clock.monotonicMs();
     this.#unanswered.set(correlationId, token);

@@ -4,16 +4,17 @@
  * from new pages of the cache is also slow: in a cluster whose logs were read from the start, it took a sixth of the processor time (`perf record`).
  */
 import fs from "node:fs";
+import { KIB, limits } from "../../base/limits.js";
 import { AlignedBuffers, BLOCK_BYTES } from "./aligned-buffers.js";
 import { SecondDescriptor } from "./second-descriptor.js";
 
 /** The size of the smallest direct read, in bytes. Smaller reads are faster through the page cache, because the operating system reads ahead. */
 export const DIRECT_READ_BYTES_MIN = 128 * 1_024;
 /**
- * The memory for direct reads. A buffer has room for 1 MiB of records, the usual size of a message to a consumer, and for 64 KiB of neighbouring bytes that are
+ * The memory for direct reads. A buffer has room for the batches of a message to a consumer, and for 64 KiB of neighbouring bytes that are
  * read with them. If no buffer is free, a read goes through the page cache.
  */
-const buffers = new AlignedBuffers(4, 17 * 64 * 1_024);
+const buffers = new AlignedBuffers(4, limits.sharedMessageBytes + 64 * KIB);
 
 /** Reads from an open file without the page cache, through a second descriptor. */
 export class DirectReader {

@@ -7,6 +7,7 @@
  * page cache. The file therefore has its exact length, and no block is written directly and through the page cache at the same time.
  */
 import fs from "node:fs";
+import { limits } from "../../base/limits.js";
 import { AlignedBuffers, BLOCK_BYTES } from "./aligned-buffers.js";
 import { SecondDescriptor } from "./second-descriptor.js";
 
@@ -16,7 +17,7 @@ import { SecondDescriptor } from "./second-descriptor.js";
  */
 export const DIRECT_BYTES_MIN = 128 * 1_024;
 /** The memory for direct writes. If no buffer is free, a write goes through the page cache. */
-const buffers = new AlignedBuffers(8, 1_024 * 1_024);
+const buffers = new AlignedBuffers(8, limits.sharedMessageBytes);
 
 /** Writes to an open file without the page cache, through a second descriptor. */
 export class DirectWriter {
