@@ -8,10 +8,11 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { parseArgs, promisify } from "node:util";
+import { promisify } from "node:util";
 import type { BenchResult } from "../../src/cli/bench/result.js";
 import { releasedVersion } from "../../test/support/released-version.js";
 import { KafkaStreams } from "./kafka-streams.js";
+import { readOptions } from "./options.js";
 import { type Figures, type QueueRow, queueRows } from "./queues/rows.js";
 import { figureOutcome, halfRateOf, outcomeOf, page, type RowOutcome } from "./results-page.js";
 import { type BaselineResult, type KafkaResult, type Row, type Run, rows, type Scale } from "./rows.js";
@@ -29,11 +30,8 @@ const ALL_ROWS = [...rows, ...queueRows, ...transactionRows];
 const QUICK_SHARE = 0.1;
 const OUTPUT_BYTES_MAX = 64 * 1024 * 1024;
 
-const [text, flag] = [{ type: "string" }, { type: "boolean", default: false }] as const;
-const { values: options } = parseArgs({
-  options: { rows: text, rounds: text, quick: flag, peers: flag, "no-baseline": flag, "no-released": flag, "no-kafka": flag },
-});
-const rounds = Number(options.rounds ?? (options.quick ? 1 : 3));
+const options = readOptions(ALL_ROWS.map(({ name }) => name));
+const { rounds } = options;
 const share = options.quick ? QUICK_SHARE : 1;
 const printMessage = (message: string): void => {
   process.stderr.write(`${message}\n`);
@@ -138,12 +136,7 @@ function namedOutcome({ name, title, figures }: QueueRow, program: string, measu
   return { name, title, command: `node ${program} ${name}`, runs: rounds, conditions: measured.conditions, figures: outcomes, processes: [] };
 }
 
-function chosenRows(): readonly (Row | QueueRow)[] {
-  const names = options.rows?.split(",");
-  const wrong = names?.find((name) => !ALL_ROWS.some((row) => row.name === name));
-  if (wrong !== undefined) throw new Error(`there is no row ${wrong}; the rows are ${ALL_ROWS.map(({ name }) => name).join(", ")}`);
-  return names === undefined ? ALL_ROWS : ALL_ROWS.filter(({ name }) => names.includes(name));
-}
+const chosenRows = ALL_ROWS.filter(({ name }) => options.rows.includes(name));
 
 /** Stored results by the name of the row. A quick run does not use them, because it does not store its own either. */
 const known = new Map<string, RowOutcome>(
@@ -193,8 +186,8 @@ async function measureAndKeepTransactions(chosen: readonly QueueRow[]): Promise<
   if (code !== 0) process.exitCode = 1;
 }
 
-const chosenTransactions = transactionRows.filter((row) => chosenRows().includes(row));
-for (const row of chosenRows().filter((each) => !chosenTransactions.some(({ name }) => name === each.name))) {
+const chosenTransactions = transactionRows.filter((row) => chosenRows.includes(row));
+for (const row of chosenRows.filter((each) => !chosenTransactions.some(({ name }) => name === each.name))) {
   try {
     const peakRow = "bench" in row && halfRate(row) === 0 ? rows.find(({ name }) => name === row.halfOf) : undefined;
     if (peakRow !== undefined) await measureAndKeep(peakRow);
