@@ -33,10 +33,30 @@ export const enforceQuotas =
       return call.onEnd(() => quota.close());
     }
     if (!meter.isLimited) return undefined;
-    if (usage.pacesResponse === true) call.beforeAnswer = (answer) => awaitTurn(quotas, call, meter, usageOfAnswer(usage, answer), throttled);
-    else call.onEnd(() => meter.charge(usageOfAnswer(usage, call.answer)));
-    return awaitTurn(quotas, call, meter, usage.request(call.request) ?? {}, throttled);
+    const turn: Turn = (amounts) => awaitTurn(quotas, call, meter, amounts, throttled);
+    if (usage.pacesResponse === true) return admitAndPace(call, meter, usage, turn);
+    call.onEnd(() => meter.charge(usageOfAnswer(usage, call.answer)));
+    return turn(usage.request(call.request) ?? {});
   };
+
+type Turn = (usage: Usage) => Promise<void> | undefined;
+
+/**
+ * Of the calls that were admitted together, the first response uses their turn, and the others wait for a further one. If the first waited too, a stream that
+ * shares the quota could overtake it in every attempt.
+ */
+async function admitAndPace(call: ActiveCall, meter: Meter, usage: MethodUsage, turn: Turn): Promise<void> {
+  await turn(usage.request(call.request) ?? {});
+  const countResponses = (): number => meter.rates.reduce((sum, { account }) => sum + account.pacedResponses, 0);
+  const before = countResponses();
+  call.beforeAnswer = (answer) => {
+    const amounts = usageOfAnswer(usage, answer);
+    if (countResponses() !== before) return turn(amounts);
+    if (amounts.bytesOutPerSecond !== undefined) for (const { account } of meter.rates) account.pacedResponses += 1;
+    meter.charge(amounts);
+    return undefined;
+  };
+}
 
 function usageOfAnswer(usage: MethodUsage, answer: unknown): Usage {
   const amount = answer === undefined ? undefined : usage.response?.(answer);

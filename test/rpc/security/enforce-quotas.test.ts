@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { Metadata } from "@grpc/grpc-js";
+import { ActiveCall } from "../../../src/rpc/active-call.js";
 import { enforceQuotas } from "../../../src/rpc/security/enforce-quotas.js";
+import { copyService } from "../../../src/wire/services.js";
 import { createQuotas } from "../../support/quotas.js";
 import { type Message, Stubs, stalls, until } from "../../support/stubs.js";
 import { startEdge } from "../edge-fixture.js";
@@ -99,4 +102,20 @@ test("a connection above the limit is refused until an idle one closes, but may 
   await second.ask("QueueService.RenewLeases", { workers: [{ queueId: 1, workerId: "worker" }] });
   stubs.close();
   await until(() => second.ask("ClusterService.GetMetadata", {}).then(Boolean, () => false));
+});
+
+test("the first of the copies that were admitted together keeps its turn, although a stream has used the quota meanwhile", async () => {
+  const { quotas, set } = createQuotas();
+  set("", "*", { bytesOutPerSecond: 10 });
+  const received = { getPath: () => copyService.ReadCopy.path, getPeer: () => "client", metadata: new Metadata(), sendMetadata() {} };
+  const admit = async (): Promise<ActiveCall> => {
+    const call = new ActiveCall(received, { isStream: false, request: {}, remainingMs: () => 10_000 });
+    await enforceQuotas(quotas, () => {})(call);
+    return call;
+  };
+  const [first, second] = [await admit(), await admit()];
+  quotas.meter({ user: undefined, clientId: "" }).charge({ bytesOutPerSecond: 1_000 });
+  const answer = { batches: [{ recordCount: 1, records: Buffer.alloc(1) }] };
+  assert.equal(first.beforeAnswer?.(answer), undefined);
+  assert.throws(() => second.beforeAnswer?.(answer), { reason: "THROTTLED" });
 });
