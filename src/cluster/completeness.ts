@@ -102,7 +102,7 @@ type MeasuredLog = Pick<Replica["log"], "logStart" | "startOffset" | "endOffset"
 export function amountAfter(log: MeasuredLog & Pick<Replica["log"], "readCached">, match: LogIndex): Amount {
   const { records, bytes } = estimateAfter(log, match);
   const next = indexPlus(match, 1);
-  const frame = match < log.logStart.index || match >= log.lastIndex ? undefined : log.readCached(next, next, 1)?.[0];
+  const frame = match < log.logStart.index || match >= log.lastIndex ? undefined : log.readCached(next, next, 1, "outline")?.[0];
   return { records: frame === undefined ? Math.ceil(records) : log.endOffset - frame.baseOffset, bytes: Math.ceil(bytes) };
 }
 

@@ -72,7 +72,7 @@ export async function handOver(leader: Leader, to: NodeId, name: string): Promis
   const lag = log.lastIndex - match;
   if (lag > LAG_ENTRIES_MAX) throw refuse(`its replica is ${lag} entries behind; the limit is ${LAG_ENTRIES_MAX}`);
   const next = indexPlus(match, 1);
-  const isInMemory = lag === 0 || (match >= log.logStart.index && log.readCached(next, next, 1, "outline") !== undefined);
+  const isInMemory = lag === 0 || (match >= log.logStart.index && log.readCached(next, next, 1) !== undefined);
   if (!isInMemory) throw refuse(`its replica is ${lag} entries behind, and the leader has them only on disk`);
   if (!(await leader.transfer(member.replicaId))) throw refuse("it did not take over within an election timeout");
 }
