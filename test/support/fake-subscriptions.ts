@@ -42,7 +42,7 @@ export class FakeSubscriptions {
 
   #receive(request: SubscribeRequest): void {
     if (request.step === "credit") this.#creditBytes = request.credit.totalBytes;
-    else if (request.step === "remove") this.#subscriptions.delete(request.remove.subscriptionId);
+    else if (request.step === "remove") this.#remove(request.remove.subscriptionId);
     else if (request.step === "add") {
       const { subscriptionId, topic, partition, position } = request.add;
       try {
@@ -59,6 +59,11 @@ export class FakeSubscriptions {
       }
     }
     this.#pump();
+  }
+
+  #remove(subscriptionId: number): void {
+    this.#subscriptions.delete(subscriptionId);
+    if (!this.#broker.isSilent) this.#call.write({ step: "end", end: { subscriptionId } });
   }
 
   #leader(topic: string, partition: number): PartitionLeaderMessage | null {

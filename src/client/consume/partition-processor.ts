@@ -4,6 +4,7 @@ import type { Logger, Timer } from "../../base/ports.js";
 import type { Slots } from "../../base/slots.js";
 import type { ClientPorts } from "../client-ports.js";
 import { BodyDecompressor } from "../compression/body-decompressor.js";
+import type { FetchedBatch } from "../read/partition-subscription.js";
 import { ReceivedBatch, type ReceivedRecord } from "../read/received-record.js";
 import { endOfKnownVersions } from "../schema/checked-reading.js";
 import { schemaOf } from "../schema/topic-schema.js";
@@ -13,7 +14,7 @@ import type { ResolvedConsumeOptions } from "./consume-options.js";
 import type { HandlerContext } from "./handler.js";
 import type { HandledPartition, HandlerRunner } from "./handler-runner.js";
 import type { PartitionCommits } from "./partition-commits.js";
-import type { BufferedBatch, PartitionedReader } from "./partitioned-reader.js";
+import type { PartitionedReader } from "./partitioned-reader.js";
 import { RecordContext } from "./record-context.js";
 import { PartitionTransactions, type TransactionalCommits } from "./transactional-commits.js";
 
@@ -177,7 +178,7 @@ export class PartitionProcessor<Value> implements HandledPartition {
    * mode. Without this commit, the next owner would have to skip the deleted records again. With `from: "latest"`, the next owner would also skip records that
    * were written in the meantime.
    */
-  #skipBefore(next: BufferedBatch | undefined): void {
+  #skipBefore(next: FetchedBatch | undefined): void {
     const offset = this.#parts.reader.skippedTo(this.partition);
     if (offset <= this.#position || (next !== undefined && next.from < offset)) return;
     this.#position = offset;
@@ -196,7 +197,7 @@ export class PartitionProcessor<Value> implements HandledPartition {
   }
 
   /** Processes a batch. Returns whether all its records were handled. */
-  async #processBatch(buffered: BufferedBatch): Promise<boolean> {
+  async #processBatch(buffered: FetchedBatch): Promise<boolean> {
     const { reader, serializer, options, commits } = this.#parts;
     const { topic, partition } = this;
     this.#highWatermark = Math.max(this.#highWatermark, buffered.highWatermark);

@@ -62,6 +62,8 @@ export class PartitionSubscription {
   /** The connection that has the subscription. Undefined while the partition is not subscribed. */
   #connection: SubscribeConnection<PartitionSubscription> | undefined;
   #subscriptionId = 0;
+  /** Whether the broker was asked to end the subscription. The next one begins after the last batch in transit. */
+  #isEnding = false;
   /** The term of the leader at which the partition is subscribed. */
   #term = 0;
   /** The id of the topic to which `#position` belongs. Empty until a broker has named it. */
@@ -74,6 +76,8 @@ export class PartitionSubscription {
   #isPaused = false;
   /** Whether to call `onSkip` when the next subscription starts. */
   #isSkipping = false;
+  /** The highest offset that was out of range. */
+  #skippedFrom = -1;
 
   constructor(partition: number, position: PositionMessage, end: number, parts: PartitionSubscriptionParts) {
     this.partition = partition;
@@ -111,6 +115,7 @@ export class PartitionSubscription {
     // otherwise grow with every stream that breaks.
     if (!connection.isOpen) return hasRoom() ? connection.open(nowMs) : Number.POSITIVE_INFINITY;
     this.#connection = connection;
+    this.#isEnding = false;
     this.#term = leader.term;
     this.#subscriptionId = connection.subscribe(this, { topic, partition: this.partition, position: this.#position, uncommitted });
     return Number.POSITIVE_INFINITY;
@@ -121,12 +126,21 @@ export class PartitionSubscription {
     this.#unsubscribe();
   }
 
-  /** Pauses or resumes the partition. A paused partition has no subscription. Batches in transit are dropped and sent again later. */
+  /** Pauses or resumes the partition. A paused partition has no subscription, but receives the batches that are in transit. */
   pause(isPaused: boolean): void {
     if (this.#isPaused === isPaused || this.#isDone) return;
     this.#isPaused = isPaused;
-    if (isPaused) this.#unsubscribe();
+    if (isPaused) this.#askToEnd();
     else this.#parts.onChange();
+  }
+
+  /** Lets a paused partition continue at the end of an earlier batch. Returns false and does nothing if that could repeat a skip. */
+  rewind(offset: number): boolean {
+    if (offset <= this.#skippedFrom) return false;
+    this.#unsubscribe();
+    this.#next = offset;
+    this.#position = atOffset(offset);
+    return true;
   }
 
   /** Handles a message with batches. Returns whether it contained new records. */
@@ -183,6 +197,8 @@ export class PartitionSubscription {
     const { topic, outOfRange, options, onChange, onFailure } = this.#parts;
     this.#connection = undefined;
     if (leader !== null) this.#hint(leader);
+    // If the broker has ended it first, with an error, the next subscription meets that error again.
+    if (this.#isEnding) return onChange();
     const error = status === null ? new QuireError("SHUTTING_DOWN", `broker at ${address} ended the subscription`) : fromStatus(status);
     if (error.reason === "OFFSET_OUT_OF_RANGE" && outOfRange !== "error") {
       const { partition } = this;
@@ -191,6 +207,7 @@ export class PartitionSubscription {
         "the next offset is outside the range of the partition; reading continues at the position in outOfRange",
       );
       this.#position = outOfRange === "earliest" ? earliest : latest;
+      this.#skippedFrom = Math.max(this.#skippedFrom, this.#next);
       this.#next = 0;
       this.#topicId = "";
       this.#isSkipping = true;
@@ -226,8 +243,15 @@ export class PartitionSubscription {
     this.#resumeMs = ports.clock.monotonicMs() + retryDelayMs(this.#failuresInRow, options, ports.random, error);
   }
 
+  #askToEnd(): void {
+    if (!this.#isEnding) this.#connection?.unsubscribe(this.#subscriptionId);
+    this.#isEnding = true;
+  }
+
+  /** Ends the subscription at once, without the batches in transit. */
   #unsubscribe(): void {
-    this.#connection?.unsubscribe(this.#subscriptionId);
+    this.#askToEnd();
+    this.#connection?.forget(this.#subscriptionId);
     this.#connection = undefined;
   }
 

@@ -147,6 +147,11 @@ export class ReadSession {
     this.#subscriptions.get(partition)?.pause(isPaused);
   }
 
+  /** See `PartitionSubscription.rewind`. All batches must have been taken. */
+  rewind(partition: number, offset: number): boolean {
+    return this.#subscriptions.get(partition)?.rewind(offset) ?? false;
+  }
+
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

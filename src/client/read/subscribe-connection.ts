@@ -95,8 +95,14 @@ export class SubscribeConnection<Subscriber> {
     return subscriptionId;
   }
 
+  /** Asks the broker to end a subscription. The batches in transit and `onEnd` follow. */
   unsubscribe(subscriptionId: number): void {
-    if (this.#subscribers.delete(subscriptionId)) this.#call?.write({ step: "remove", remove: { subscriptionId } });
+    this.#call?.write({ step: "remove", remove: { subscriptionId } });
+  }
+
+  /** Drops all further messages of a subscription. */
+  forget(subscriptionId: number): void {
+    this.#subscribers.delete(subscriptionId);
   }
 
   /** Returns credit to the broker for `bytes` that were received in call `callNumber`. Has no effect if that call has ended. */

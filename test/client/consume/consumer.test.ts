@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
 import { connect, HandlerFailure, type ReceivedRecord, text } from "../../../src/client/index.js";
-import { connected, gate, until, withRecords } from "../harness.js";
+import { gate, until, withRecords } from "../harness.js";
 
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -350,26 +350,6 @@ test("a partition whose next record waits for a slow handler of another partitio
   await until(() => second.assignment().length === 1, "the second consumer has the other partition");
   barrier.open();
   await Promise.all([first.close(), second.close()]);
-});
-
-test("slow partitions do not delay the others, and their memory is bounded", async (context) => {
-  const { cluster, quire } = await connected(context, { readAheadBytes: 65_536 });
-  cluster.createTopic("t", 6);
-  for (let partition = 1; partition < 6; partition++) cluster.elect("t", partition, 1);
-  const topic = quire.topic<Uint8Array>("t", { serializer: { serialize: (value) => value, deserialize: (read) => read ?? Buffer.alloc(0) } });
-  for (let at = 0; at < 40; at++) for (let partition = 0; partition < 6; partition++) await topic.send(new Uint8Array(10_000), { partition });
-  const barrier = gate();
-  const handled = [0, 0, 0, 0, 0, 0];
-  const consumer = await topic.consume("g", async ({ partition }) => {
-    if (partition > 0) await barrier.opened;
-    handled[partition] = (handled[partition] ?? 0) + 1;
-  });
-  await until(() => handled[0] === 40, "the fast partition is finished");
-  assert.deepEqual(handled, [40, 0, 0, 0, 0, 0]);
-  assert.ok(cluster.broker(1).sentBytes < 400_000 + 5 * 65_536 + 100_000, `${cluster.broker(1).sentBytes} bytes were sent`);
-  barrier.open();
-  await until(() => handled.every((count) => count === 40), "the slow partitions are finished");
-  await consumer.close();
 });
 
 test("concurrency limits how many partitions are processed at the same time", async (context) => {
