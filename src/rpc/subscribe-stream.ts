@@ -140,7 +140,7 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
     }
   }
 
-  #add({ subscriptionId, topic, partition, position, uncommitted, kafkaCompressions }: SubscribeAdd): void {
+  #add({ subscriptionId, topic, partition, position, uncommitted, kafkaCompressions, maxBytes }: SubscribeAdd): void {
     const id = integer(subscriptionId, "add.subscription_id", 1, Number.MAX_SAFE_INTEGER);
     const at = { topic: topicName(topic, "add.topic"), partition: partitionNumber(partition, "add.partition"), uncommitted, kafkaCompressions };
     const start = positionField(position, "add.position");
@@ -150,6 +150,7 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
       });
     }
     const subscription = new Subscription(this, id, at);
+    if (maxBytes !== 0) subscription.bytesLeft = integer(maxBytes, "add.max_bytes", 0, Number.MAX_SAFE_INTEGER);
     const max = this.#edge.limits.subscriptionsPerStreamMax;
     if (this.#subscriptions.size >= max) {
       const error = new QuireError("TOO_MANY_STREAMS", `the stream has ${max} subscriptions, which is the limit; open another stream`, {
@@ -216,7 +217,7 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
         subscription.isQueued = false;
         if (!subscription.readable) continue;
         const bytesMax = Math.min(this.#memory.shareBytes, this.#credit - this.#sentBytes, this.#stream.outflow?.bytesMax ?? SHARE_BYTES_MAX);
-        await subscription.read(bytesMax, (result) => this.#send(subscription, result));
+        await subscription.read(Math.min(bytesMax, subscription.bytesLeft), (result) => this.#send(subscription, result));
       }
     } finally {
       // This runs in the same turn of the event loop as the last check of the queue, so no subscription can be added in between and be missed.
@@ -239,6 +240,7 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
     let bytes = 0;
     for (const { body } of result.frames) bytes += body.length;
     this.#sentBytes += bytes;
+    subscription.bytesLeft -= bytes;
     const { readableOffset, frames } = result;
     // After the first CaughtUp, a batch that ends at the readable offset also tells the client that it has read all records.
     if (result.nextOffset < readableOffset) subscription.isCaughtUpKnown = false;
@@ -258,10 +260,11 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
     this.#readOrPause();
   }
 
-  /** Ends the stream after a half close, when no subscription is left or the client's credit is used up. */
+  /** Ends the stream after a half close, when no subscription can get more or the client's credit is used up. */
   #endIfDone(): void {
-    const open = this.#subscriptions.size > 0 && this.#sentBytes < this.#credit;
-    if (this.#isHalfClosed && !open) this.#stream.end();
+    if (!this.#isHalfClosed) return;
+    if (this.#sentBytes < this.#credit) for (const { bytesLeft } of this.#subscriptions.values()) if (bytesLeft > 0) return;
+    this.#stream.end();
   }
 }
 

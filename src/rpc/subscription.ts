@@ -30,6 +30,8 @@ export class Subscription {
   isQueued = false;
   /** Whether the client knows that it has read all records. */
   isCaughtUpKnown = false;
+  /** The credit that the subscription may still use. Set by the stream. */
+  bytesLeft = Number.POSITIVE_INFINITY;
 
   constructor(host: SubscriptionHost, id: number, at: ReadTarget) {
     this.#host = host;
@@ -37,9 +39,9 @@ export class Subscription {
     this.at = at;
   }
 
-  /** Whether the subscription is open, has a known position, and has no step in progress. */
+  /** Whether the subscription is open, has a known position and bytes left, and has no step in progress. */
   get readable(): boolean {
-    return !this.#ended && this.#reader !== undefined && this.#stepsWaiting === 0;
+    return !this.#ended && this.#reader !== undefined && this.#stepsWaiting === 0 && this.bytesLeft > 0;
   }
 
   get position(): Offset | undefined {

@@ -143,6 +143,7 @@ export interface SubscribeAdd {
   readonly position: PositionMessage | null;
   readonly uncommitted: boolean;
   readonly kafkaCompressions: number;
+  readonly maxBytes: number;
 }
 export interface SubscribeSeek {
   readonly subscriptionId: number;

@@ -28,6 +28,7 @@ const Add = {
   position: bytesField(4),
   uncommitted: varintField(5),
   kafkaCompressions: varintField(6),
+  maxBytes: varintField(7),
 } as const;
 const Seek = { subscriptionId: varintField(1), position: bytesField(2) } as const;
 const Remove = { subscriptionId: varintField(1) } as const;
@@ -74,6 +75,7 @@ function writeRequest(sink: Sink, request: Init<SubscribeRequest>): void {
     writePosition(sink, Add.position, request.add.position);
     sink.bool(Add.uncommitted, request.add.uncommitted);
     sink.integer(Add.kafkaCompressions, request.add.kafkaCompressions);
+    sink.integer(Add.maxBytes, request.add.maxBytes);
     sink.end();
   } else if ("seek" in request && request.seek !== undefined) {
     sink.begin(Request.seek);
@@ -92,13 +94,14 @@ function writeRequest(sink: Sink, request: Init<SubscribeRequest>): void {
 }
 
 function readAdd(reader: ProtoReader): SubscribeAdd {
-  const add = { subscriptionId: 0, topic: "", partition: 0, position: null as PositionMessage | null, uncommitted: false, kafkaCompressions: 0 };
+  const add = { subscriptionId: 0, topic: "", partition: 0, position: null as PositionMessage | null, uncommitted: false, kafkaCompressions: 0, maxBytes: 0 };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Add.subscriptionId) add.subscriptionId = reader.integer();
     else if (tag === Add.topic) add.topic = reader.string();
     else if (tag === Add.partition) add.partition = reader.int32();
     else if (tag === Add.uncommitted) add.uncommitted = reader.bool();
     else if (tag === Add.kafkaCompressions) add.kafkaCompressions = reader.int32();
+    else if (tag === Add.maxBytes) add.maxBytes = reader.integer();
     else if (tag === Add.position) add.position = readPosition(reader.message());
     else reader.skip(tag);
   }

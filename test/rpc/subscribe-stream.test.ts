@@ -258,3 +258,13 @@ test("a half-closed stream ends when the credit is used", async (context) => {
   assert.ok(bytesOf(stream) >= 5_000 && bytesOf(stream) < 6_100);
   await until(() => replica.watchers.size === 0);
 });
+
+test("a subscription gets no further batch after its max_bytes", async (context) => {
+  const { replica, stream } = await subscribed(context);
+  for (let i = 0; i < 10; i++) replica.add(["x".repeat(1_000)]);
+  stream.send(add(1, { maxBytes: 2_500 }));
+  stream.send(credit(9_000));
+  stream.call.end();
+  await stream.endsWith("ok");
+  assert.equal(Math.floor(bytesOf(stream) / 1_000), 3);
+});

@@ -9,6 +9,7 @@ interface Subscription {
   readonly topic: string;
   readonly partition: number;
   next: number;
+  bytesLeft: number;
 }
 
 type Call = Parameters<Handlers<typeof fetchService>["Subscribe"]>[0];
@@ -44,14 +45,14 @@ export class FakeSubscriptions {
     if (request.step === "credit") this.#creditBytes = request.credit.totalBytes;
     else if (request.step === "remove") this.#remove(request.remove.subscriptionId);
     else if (request.step === "add") {
-      const { subscriptionId, topic, partition, position } = request.add;
+      const { subscriptionId, topic, partition, position, maxBytes } = request.add;
       try {
         const log = this.#broker.cluster.partition(topic, partition);
         const offset = offsetOf(log, position);
         if (log.leader !== this.#broker.nodeId) throw new QuireError("NOT_LEADER", `broker ${this.#broker.nodeId} does not lead`);
         if (offset < log.logStart || offset > log.nextOffset)
           throw new QuireError("OFFSET_OUT_OF_RANGE", `offset ${offset} is not in ${log.logStart} to ${log.nextOffset}`);
-        this.#subscriptions.set(subscriptionId, { topic, partition, next: offset });
+        this.#subscriptions.set(subscriptionId, { topic, partition, next: offset, bytesLeft: maxBytes || Number.POSITIVE_INFINITY });
         this.#broker.subscriptionsStarted += 1;
         if (!this.#broker.isSilent) this.#call.write({ step: "started", started: { subscriptionId, offset, leader: this.#leader(topic, partition) } });
       } catch (error) {
@@ -82,13 +83,14 @@ export class FakeSubscriptions {
         continue;
       }
       for (const batch of log.batches) {
-        if (batch.baseOffset + batch.recordCount <= subscription.next) continue;
+        if (batch.baseOffset + batch.recordCount <= subscription.next || subscription.bytesLeft <= 0) continue;
         if (this.#sentBytes >= this.#creditBytes) return;
         this.#send(subscriptionId, this.#broker.sendsDuplicates ? [batch, log.batches[0] ?? batch] : [batch], log.nextOffset);
+        subscription.bytesLeft -= batch.body.length;
         subscription.next = batch.baseOffset + batch.recordCount;
       }
       const [first] = log.batches;
-      if (first !== undefined && subscription.next < log.nextOffset) {
+      if (first !== undefined && subscription.bytesLeft > 0 && subscription.next < log.nextOffset) {
         // A batch without records leads the client past a gap at the end.
         this.#send(subscriptionId, [{ ...first, baseOffset: log.nextOffset, recordCount: 0, body: Buffer.alloc(0), crc32: 0 }], log.nextOffset);
         subscription.next = log.nextOffset;

@@ -95,7 +95,15 @@ const step = <Name extends string, T>(name: Name, arbitrary: fc.Arbitrary<T>) =>
 export const subscribeRequest = fc.oneof(
   step(
     "add",
-    record({ subscriptionId: int64, topic: text, partition: int32, position: orNull(position), uncommitted: fc.boolean(), kafkaCompressions: int32 }),
+    record({
+      subscriptionId: int64,
+      topic: text,
+      partition: int32,
+      position: orNull(position),
+      uncommitted: fc.boolean(),
+      kafkaCompressions: int32,
+      maxBytes: int64,
+    }),
   ),
   step("seek", record({ subscriptionId: int64, position: orNull(position) })),
   step("remove", record({ subscriptionId: int64 })),

@@ -8,6 +8,8 @@ const SHARE_PART = 1 / 4;
 const HELD_PART = 1 / 2;
 /** The maximum total size of batches whose credit was returned before they were handled, as a multiple of `readAheadBytes`. */
 const RELEASED_WINDOWS_MAX = 4;
+/** After a drop, memory counts as tight until this many windows are handled. Buffers that empty at the same time would otherwise overflow in every round. */
+const TIGHT_WINDOWS = 64;
 
 /** The received batches of one partition. Apart from `take`, only `PartitionBuffers` changes it. */
 export class PartitionBuffer {
@@ -37,7 +39,8 @@ export class PartitionBuffer {
  * the credit alone limits the buffers. When one has none and the others hold the credit, these steps follow, each only if it is still needed:
  *
  * 1. Partitions beyond their share are paused, and the credit of waiting batches is returned early.
- * 2. Batches beyond a share are dropped, and read again later.
+ * 2. When half of the memory for such batches is used, a partition asks for no more than the rest of its share. Otherwise it would take all free credit.
+ * 3. Batches beyond a share are dropped, and read again later.
  *
  * If even the shares exceed `RELEASED_WINDOWS_MAX`, slow handlers delay the other partitions that the same broker leads.
  */
@@ -51,6 +54,7 @@ export class PartitionBuffers {
   readonly #large = new Set<PartitionBuffer>();
   #bytes = 0;
   #heldBytes = 0;
+  #tightForBytes = 0;
 
   constructor(session: Pick<ReadSession, "release" | "pause" | "rewind">, windowBytes: number) {
     this.#session = session;
@@ -73,6 +77,7 @@ export class PartitionBuffers {
 
   handled(buffer: PartitionBuffer, batch: FetchedBatch): void {
     buffer.handling = undefined;
+    this.#tightForBytes -= bytesOf(batch);
     if (buffer.holding.at(0) === batch) this.#returnCredit(buffer.holding.shift());
     this.#changed(buffer, -bytesOf(batch));
   }
@@ -99,6 +104,15 @@ export class PartitionBuffers {
     }
   }
 
+  /** Returns the number of bytes that a partition with `bytes` in its buffer may ask for, or undefined for no limit. */
+  roomBeside(bytes: number): number | undefined {
+    return this.#isTight ? Math.max(1, Math.ceil(this.#shareBytes - bytes)) : undefined;
+  }
+
+  get #isTight(): boolean {
+    return this.#tightForBytes > 0 || this.#bytes - this.#heldBytes >= (RELEASED_WINDOWS_MAX * this.#windowBytes) / 2;
+  }
+
   get #lacksCredit(): boolean {
     return this.#empty.size > 0 && this.#heldBytes >= this.#windowBytes * HELD_PART;
   }
@@ -120,6 +134,7 @@ export class PartitionBuffers {
       if (previous === undefined || buffer.bytes - bytesOf(last) < this.#shareBytes) return;
       // Not `last.from`: an empty batch, which passes aborted records, would not be sent again.
       if (!this.#session.rewind(buffer.partition, previous.to)) return;
+      this.#tightForBytes = TIGHT_WINDOWS * this.#windowBytes;
       waiting.pop();
       this.#returnCredit(holding.pop());
       this.#changed(buffer, -bytesOf(last));
@@ -135,7 +150,7 @@ export class PartitionBuffers {
   #changed(buffer: PartitionBuffer, addedBytes: number): void {
     buffer.bytes += addedBytes;
     this.#bytes += addedBytes;
-    buffer.isFull &&= buffer.bytes > this.#shareBytes / 2;
+    buffer.isFull = (buffer.isFull || this.#isTight) && buffer.bytes > this.#shareBytes / 2;
     include(this.#empty, buffer, buffer.bytes === 0 && !buffer.isPaused);
     include(this.#holding, buffer, buffer.holding.size > 0);
     include(this.#large, buffer, buffer.bytes >= this.#shareBytes);

@@ -36,6 +36,7 @@ export class PartitionedReader {
       includesNewPartitions: false,
       outOfRange,
       uncommitted,
+      bytesMaxOf: (partition: number) => this.#buffers.roomBeside(this.#partitions.get(partition)?.buffer.bytes ?? 0),
       onSkip: (partition: number, offset: number) => this.#skipped(partition, offset),
     };
     this.#session = new ReadSession(plan, { options, ports, metadata, connections }, () => this.#distribute());

@@ -37,6 +37,8 @@ export interface PartitionSubscriptionParts {
   readonly connectionTo: (address: string) => SubscribeConnection<PartitionSubscription>;
   /** Returns whether the received batches that are not released yet have fewer than `readAheadBytes` bytes in total. */
   readonly hasRoom: () => boolean;
+  /** Returns the number of bytes after which a new subscription of the partition ends, or undefined for no limit. */
+  readonly bytesMaxOf?: ((partition: number) => number | undefined) | undefined;
   readonly onBatch: (batch: FetchedBatch) => void;
   /** Called when the next offset was out of range, usually because its record was deleted, and reading continues at `offset`. */
   readonly onSkip: (partition: number, offset: number) => void;
@@ -64,6 +66,8 @@ export class PartitionSubscription {
   #subscriptionId = 0;
   /** Whether the broker was asked to end the subscription. The next one begins after the last batch in transit. */
   #isEnding = false;
+  /** The broker sends no more on this subscription after this many further bytes. */
+  #bytesLeft = Number.POSITIVE_INFINITY;
   /** The term of the leader at which the partition is subscribed. */
   #term = 0;
   /** The id of the topic to which `#position` belongs. Empty until a broker has named it. */
@@ -76,8 +80,8 @@ export class PartitionSubscription {
   #isPaused = false;
   /** Whether to call `onSkip` when the next subscription starts. */
   #isSkipping = false;
-  /** The highest offset that was out of range. */
-  #skippedFrom = -1;
+  /** The number of batches since the start or the last skip. */
+  #consecutiveBatches = 0;
 
   constructor(partition: number, position: PositionMessage, end: number, parts: PartitionSubscriptionParts) {
     this.partition = partition;
@@ -99,7 +103,7 @@ export class PartitionSubscription {
    */
   subscribe(nowMs: number): number {
     if (this.#isDone || this.#isPaused) return Number.POSITIVE_INFINITY;
-    const { topic, metadata, connectionTo, hasRoom, uncommitted } = this.#parts;
+    const { topic, metadata, connectionTo, hasRoom, bytesMaxOf, uncommitted } = this.#parts;
     const leader = metadata.cache.leader(topic, this.partition);
     if (this.#connection !== undefined && leader !== undefined && leader.address !== this.#connection.address && leader.term > this.#term) this.#unsubscribe();
     if (this.#connection !== undefined) return Number.POSITIVE_INFINITY;
@@ -117,7 +121,9 @@ export class PartitionSubscription {
     this.#connection = connection;
     this.#isEnding = false;
     this.#term = leader.term;
-    this.#subscriptionId = connection.subscribe(this, { topic, partition: this.partition, position: this.#position, uncommitted });
+    const bytesMax = bytesMaxOf?.(this.partition);
+    this.#bytesLeft = bytesMax ?? Number.POSITIVE_INFINITY;
+    this.#subscriptionId = connection.subscribe(this, { topic, partition: this.partition, position: this.#position, uncommitted, maxBytes: bytesMax ?? 0 });
     return Number.POSITIVE_INFINITY;
   }
 
@@ -134,9 +140,10 @@ export class PartitionSubscription {
     else this.#parts.onChange();
   }
 
-  /** Lets a paused partition continue at the end of an earlier batch. Returns false and does nothing if that could repeat a skip. */
+  /** Takes back the newest batch, and continues at `offset`, the end of the one before. Returns false and does nothing if that would repeat a skip. */
   rewind(offset: number): boolean {
-    if (offset <= this.#skippedFrom) return false;
+    if (this.#consecutiveBatches < 2) return false;
+    this.#consecutiveBatches -= 1;
     this.#unsubscribe();
     this.#next = offset;
     this.#position = atOffset(offset);
@@ -150,6 +157,7 @@ export class PartitionSubscription {
     const { callNumber } = connection;
     let hasNews = false;
     for (const batch of batches) {
+      this.#bytesLeft -= batch.body.length;
       const to = Math.min(batch.baseOffset + batch.recordCount, this.#end);
       if (this.#isDone || to <= this.#next) {
         connection.release(batch.body.length, callNumber);
@@ -159,11 +167,13 @@ export class PartitionSubscription {
       const from = Math.min(to, Math.max(batch.baseOffset, this.#next));
       this.#parts.onBatch({ partition: this.partition, batch, from, to, highWatermark, leaderTerm: this.#term, connection, callNumber });
       hasNews = true;
+      this.#consecutiveBatches += 1;
       this.#failuresInRow = 0;
       this.#next = to;
       this.#position = atOffset(to);
       if (to >= this.#end) this.close();
     }
+    if (this.#bytesLeft <= 0) this.#askToEnd();
     return hasNews;
   }
 
@@ -207,7 +217,7 @@ export class PartitionSubscription {
         "the next offset is outside the range of the partition; reading continues at the position in outOfRange",
       );
       this.#position = outOfRange === "earliest" ? earliest : latest;
-      this.#skippedFrom = Math.max(this.#skippedFrom, this.#next);
+      this.#consecutiveBatches = 0;
       this.#next = 0;
       this.#topicId = "";
       this.#isSkipping = true;

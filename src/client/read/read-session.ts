@@ -12,7 +12,7 @@ import type { ReadOptions } from "./read-options.js";
 import { SubscribeConnection } from "./subscribe-connection.js";
 import { earliest } from "./topic-position.js";
 
-export interface ReadPlan {
+export interface ReadPlan extends Pick<PartitionSubscriptionParts, "bytesMaxOf"> {
   readonly topic: string;
   /** Keyed by partition number. */
   readonly startPositions: ReadonlyMap<number, PositionMessage>;
@@ -79,6 +79,7 @@ export class ReadSession {
       metadata,
       connectionTo: (address) => this.#brokers.get(address) ?? this.#connect(address),
       hasRoom: () => this.#bytes < options.readAheadBytes,
+      bytesMaxOf: plan.bytesMaxOf,
       onBatch: (batch) => {
         this.#batches.push(batch);
         this.#bytes += batch.batch.body.length;

@@ -17,6 +17,7 @@ async function onOneBroker(context: TestContext, partitions: number) {
   const handled = Array.from({ length: partitions }, (): number[] => []);
   const blocked = new Set<number>();
   return {
+    topic,
     barrier,
     blocked,
     sentBytes: () => cluster.broker(1).sentBytes,
@@ -43,6 +44,19 @@ test("a backlog beside an idle partition is sent once", async (context) => {
   await consume();
   await untilHandled(0, 100);
   assert.equal(Math.floor(sentBytes() / RECORD_BYTES), 100);
+});
+
+test("backlogs that fill the memory beside an idle partition are sent about once", async (context) => {
+  const { fill, topic, sentBytes } = await onOneBroker(context, 15);
+  for (let partition = 1; partition < 15; partition++) await fill(partition, 30);
+  const running: (() => void)[] = [];
+  await topic.consume("g", ({ offset }) => (offset < 25 ? new Promise<void>((resolve) => running.push(resolve)) : undefined));
+  // The handlers are slower than the network: none ends before all have a record.
+  for (let offset = 0; offset < 25; offset++) {
+    await until(() => running.length === 14, "all handlers are running");
+    for (const resolve of running.splice(0)) resolve();
+  }
+  assert.ok(sentBytes() < 1.2 * 14 * 30 * RECORD_BYTES, `${sentBytes()} bytes were sent`);
 });
 
 test("slow partitions do not delay the others, and their memory is bounded", async (context) => {
