@@ -1,10 +1,10 @@
-import type { JobBatch } from "./job-batch.js";
+import type { CachedBatch } from "./job-batch.js";
 
-/** Limits the memory of the decoded batches of all partitions on one broker. The batch that was used longest ago is dropped first. */
+/** Limits the memory of the cached batches of all partitions on one broker. The batch that was used longest ago is dropped first. */
 export class BatchCache {
   readonly #bytesMax: number;
   /** In the order of their last use, each with the function that removes it from its partition. */
-  readonly #batches = new Map<JobBatch, (batch: JobBatch) => void>();
+  readonly #batches = new Map<CachedBatch, (batch: CachedBatch) => void>();
   #bytes = 0;
 
   constructor(bytesMax: number) {
@@ -16,7 +16,7 @@ export class BatchCache {
   }
 
   /** The added batch stays at least until the next call, even if it is larger than the limit. */
-  add(batch: JobBatch, drop: (batch: JobBatch) => void): void {
+  add(batch: CachedBatch, drop: (batch: CachedBatch) => void): void {
     for (const [oldest, dropOldest] of this.#batches) {
       if (this.#bytes + batch.bytes <= this.#bytesMax) break;
       dropOldest(oldest);
@@ -25,12 +25,12 @@ export class BatchCache {
     this.#bytes += batch.bytes;
   }
 
-  touch(batch: JobBatch): void {
+  touch(batch: CachedBatch): void {
     const drop = this.#batches.get(batch);
     if (drop !== undefined && this.#batches.delete(batch)) this.#batches.set(batch, drop);
   }
 
-  delete(batch: JobBatch): void {
+  delete(batch: CachedBatch): void {
     if (this.#batches.delete(batch)) this.#bytes -= batch.bytes;
   }
 }

@@ -40,6 +40,25 @@ const RECORD_BYTES = 8;
 const OBJECT_BYTES = 200;
 const NO_BYTES = Buffer.alloc(0);
 
+/** A compressed batch that was read together with another one. It is uncompressed only on demand, because it may grow a thousandfold. */
+export class CompressedBatch {
+  readonly from: number;
+  readonly to: number;
+  readonly bytes: number;
+  readonly frame: Frame;
+
+  constructor(frame: Frame) {
+    const { body, recordIndex } = frame;
+    this.from = frame.baseOffset;
+    this.to = endOffsetOf(frame);
+    this.bytes = BATCH_BYTES + body.length + (recordIndex?.bytes.length ?? 0);
+    // Slices would keep the buffer of the whole read alive.
+    this.frame = { ...frame, body: Buffer.from(body), recordIndex: recordIndex && { ...recordIndex, bytes: Buffer.from(recordIndex.bytes) } };
+  }
+}
+
+export type CachedBatch = JobBatch | CompressedBatch;
+
 export class AppendedBatch implements JobBatch {
   readonly from: number;
   readonly to: number;

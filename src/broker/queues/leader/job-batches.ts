@@ -8,7 +8,7 @@ import { compactedOffset } from "../../readable-range.js";
 import type { QueueServices } from "../queue-services.js";
 import { firstPosition } from "../state/first-position.js";
 import type { QueueState } from "../state/queue-state.js";
-import { AppendedBatch, CarriedBatch, type JobBatch, type LaidOut, laidOut } from "./job-batch.js";
+import { AppendedBatch, type CachedBatch, CarriedBatch, CompressedBatch, type JobBatch, type LaidOut, laidOut } from "./job-batch.js";
 import type { StepWriter } from "./step-writer.js";
 
 /** The size of one read. Further batches in it are kept too, because small batches would otherwise need a read each. */
@@ -23,7 +23,7 @@ export class JobBatches {
   readonly #services: QueueServices;
   readonly #writer: Pick<StepWriter, "write">;
   /** Sorted, and without overlaps. */
-  readonly #cached: JobBatch[] = [];
+  readonly #cached: CachedBatch[] = [];
   #last: JobBatch | undefined;
   /** No entry before `index` has a record from `offset` on. New records are found from here without a lookup. */
   #tail: { readonly offset: number; readonly index: LogIndex };
@@ -48,7 +48,8 @@ export class JobBatches {
     if (this.#newestGroup !== this.#state.newestGroup) this.#groupBegan();
     if (this.#last !== undefined && this.#last.positionOf(offset) >= 0) return this.#last;
     const batch = this.#cached[this.#place(offset)];
-    if (batch === undefined || batch.positionOf(offset) < 0) return offset === this.#tail.offset ? this.#readTail() : undefined;
+    if (batch === undefined || batch instanceof CompressedBatch || batch.positionOf(offset) < 0)
+      return offset === this.#tail.offset ? this.#readTail() : undefined;
     this.#services.cache.touch(batch);
     this.#last = batch;
     return batch;
@@ -75,7 +76,7 @@ export class JobBatches {
   }
 
   /** Drops the batches for which `isWanted` is false, so that an idle group takes no memory. */
-  retain(isWanted: (batch: JobBatch) => boolean): void {
+  retain(isWanted: (batch: CachedBatch) => boolean): void {
     for (const batch of this.#cached.filter((cached) => !isWanted(cached)).reverse()) this.#drop(batch);
   }
 
@@ -83,9 +84,9 @@ export class JobBatches {
    * Drops the newest batches, from the oldest of them on, until one is wanted. They keep the buffers of network messages alive. If these outlive two collections
    * of new objects, V8 has to collect its whole heap every few seconds, which delays jobs by tens of milliseconds.
    */
-  retainNew(isWanted: (batch: JobBatch) => boolean): void {
+  retainNew(isWanted: (batch: CachedBatch) => boolean): void {
     for (let at = this.#place(this.#newFrom); at < this.#cached.length; ) {
-      const batch = this.#cached[at] as JobBatch;
+      const batch = this.#cached[at] as CachedBatch;
       if (isWanted(batch)) return;
       this.#newFrom = batch.to;
       this.#drop(batch);
@@ -121,6 +122,8 @@ export class JobBatches {
   }
 
   async #readLog(offset: number): Promise<JobBatch | undefined> {
+    const cached = this.#cachedAt(offset);
+    if (cached instanceof CompressedBatch) return this.#keep(await this.#decode(cached.frame));
     const { log } = this.#replica;
     const index = await log.indexOfOffset(toOffset(offset));
     const frames = await log.read(index, this.#replica.appliedIndex, READ_BYTES);
@@ -129,8 +132,8 @@ export class JobBatches {
     const batch = await this.#decode(first);
     this.#passed(first);
     for (const frame of others) {
-      if (isCompressed(frame)) break;
-      this.#keep(await this.#decode(frame));
+      if (!isCompressed(frame)) this.#keep(await this.#decode(frame));
+      else if (this.#cachedAt(frame.baseOffset) === undefined) this.#keep(new CompressedBatch(frame));
       this.#passed(frame);
     }
     return this.#keep(batch);
@@ -175,25 +178,30 @@ export class JobBatches {
     return this.#keep(new CarriedBatch(frame, piece, this.#services.records));
   }
 
-  #keep(batch: JobBatch): JobBatch {
+  #keep<Batch extends CachedBatch>(batch: Batch): Batch {
     if (this.#isClosed) return batch;
     for (let other = this.#cached[this.#place(batch.from)]; other !== undefined && other.from < batch.to; other = this.#cached[this.#place(batch.from)]) {
       this.#drop(other);
     }
     this.#services.cache.add(batch, this.#drop);
     this.#cached.splice(this.#place(batch.from), 0, batch);
-    this.#last = batch;
+    if (!(batch instanceof CompressedBatch)) this.#last = batch;
     return batch;
   }
 
-  readonly #drop = (batch: JobBatch): void => {
+  readonly #drop = (batch: CachedBatch): void => {
     this.#cached.splice(this.#place(batch.from), 1);
     this.#services.cache.delete(batch);
     if (this.#last === batch) this.#last = undefined;
   };
 
+  #cachedAt(offset: number): CachedBatch | undefined {
+    const batch = this.#cached[this.#place(offset)];
+    return batch !== undefined && batch.from <= offset ? batch : undefined;
+  }
+
   /** Returns the position of the first cached batch that ends after `offset`. */
   #place(offset: number): number {
-    return firstPosition(this.#cached.length, (at) => (this.#cached[at] as JobBatch).to > offset);
+    return firstPosition(this.#cached.length, (at) => (this.#cached[at] as CachedBatch).to > offset);
   }
 }

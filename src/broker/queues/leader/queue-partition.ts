@@ -9,7 +9,7 @@ import { Dispatcher, type DispatcherOwner } from "../dispatch/dispatcher.js";
 import type { QueueServices } from "../queue-services.js";
 import { QueueState } from "../state/queue-state.js";
 import type { QueueStep } from "../state/queue-steps.js";
-import type { JobBatch } from "./job-batch.js";
+import type { CachedBatch } from "./job-batch.js";
 import { JobBatches } from "./job-batches.js";
 import { JobIntake } from "./job-intake.js";
 import type { LedQueuePartition } from "./led-partition.js";
@@ -110,7 +110,7 @@ export class QueuePartition implements LedQueuePartition {
     this.batches.retainNew(this.#hasWaitingJobs);
   }
 
-  readonly #hasWaitingJobs = ({ from, to }: JobBatch): boolean => {
+  readonly #hasWaitingJobs = ({ from, to }: CachedBatch): boolean => {
     for (const [id, group] of this.state.groups) {
       const granting = this.dispatchers.get(id)?.leases.granting.count(from, to) ?? 0;
       if (group.countUnfinished(from, to) > group.leased.count(from, to) + granting) return true;

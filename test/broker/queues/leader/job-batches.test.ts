@@ -1,0 +1,51 @@
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { type TestContext, test } from "node:test";
+import { KIB, MIB } from "../../../../src/base/limits.js";
+import { BatchCache } from "../../../../src/broker/queues/leader/batch-cache.js";
+import { JobBatches } from "../../../../src/broker/queues/leader/job-batches.js";
+import type { QueueServices } from "../../../../src/broker/queues/queue-services.js";
+import { QueueState } from "../../../../src/broker/queues/state/queue-state.js";
+import { recordCodec } from "../../../../src/node/record-codec.js";
+import { countDiskReads } from "../../../support/count-disk-reads.js";
+import { CompactedCluster, keyedBatch } from "../../compaction/compacted-cluster.js";
+
+const BATCHES = 200;
+
+/** Compressed batches of 2 KiB on disk. Each has one record, whose key is its offset. */
+async function backlog(context: TestContext, cacheBytes: number) {
+  const cluster = await CompactedCluster.start();
+  for (let at = 0; at < BATCHES; at++) await cluster.propose(keyedBatch([`${at}=${randomBytes(1_600).toString("hex")}`], { isCompressed: true }));
+  const cache = new BatchCache(cacheBytes);
+  const services = { cache, records: recordCodec, clock: cluster.clock } as unknown as QueueServices;
+  const batches = new JobBatches(cluster.leader, new QueueState(), services, { write: () => assert.fail("no step is expected") });
+  const assertLoads = async (offset: number): Promise<void> => {
+    const batch = (await batches.load(offset)) ?? assert.fail("no batch");
+    assert.equal(`${recordCodec.decode(batch.slice(0, 0)).key}`, `${offset}`);
+  };
+  return { batches, cache, assertLoads, reads: countDiskReads(context, cluster.leader.log) };
+}
+
+test("a backlog of small compressed batches is read once", async (context) => {
+  const { assertLoads, reads } = await backlog(context, MIB);
+  for (let at = 0; at < BATCHES; at++) await assertLoads(at);
+  assert.equal(reads.entries, BATCHES);
+});
+
+test("a read uncompresses only the wanted batch, and leaves the later ones ready that were ready before", async (context) => {
+  const { batches, assertLoads } = await backlog(context, MIB);
+  const uncompress = context.mock.method(recordCodec, "uncompress");
+  await assertLoads(5);
+  await assertLoads(0);
+  assert.deepEqual([uncompress.mock.callCount(), batches.find(5)?.from, batches.find(6)], [2, 5, undefined]);
+});
+
+test("compressed batches stay within the limit of the cache, and are dropped with their partition", async (context) => {
+  const { batches, cache, assertLoads } = await backlog(context, 32 * KIB);
+  for (let at = 0; at < BATCHES / 2; at++) {
+    await assertLoads(at);
+    assert.ok(cache.bytes <= 32 * KIB);
+  }
+  batches.close();
+  assert.equal(cache.bytes, 0);
+});
