@@ -2,6 +2,7 @@ import { QuireError } from "../base/errors.js";
 import { endOffsetOf, type Frame } from "../base/frame.js";
 import { frameBytes } from "../base/frame-codec.js";
 import { indexPlus, type LogIndex, type Offset, offset } from "../base/ids.js";
+import { KIB } from "../base/limits.js";
 import { EntryKind, type Replica } from "../replica/replica-ports.js";
 import type { ChunkCache } from "./compaction/chunk-cache.js";
 import { ChunkDirectory } from "./compaction/chunk-directory.js";
@@ -19,6 +20,8 @@ import type { ServedPartitions } from "./served-partitions.js";
  * Between two record batches, there may be a million commits of consumer groups.
  */
 const SKIPPED_MAX = 100;
+/** The growth of converted batches does not shorten a read below this size, which has room for `SKIPPED_MAX` small entries. */
+const SHORTENED_READ_BYTES_MIN = 32 * KIB;
 
 interface ReadOptions {
   readonly bytesMax: number;
@@ -65,6 +68,8 @@ export class Cursor {
   #seeks = 0;
   /** Whether the last read has found that all readable records were read already. */
   #wasCaughtUp = false;
+  /** The factor by which conversion has enlarged the last batches. The next read from disk is shorter by it, because batches that do not fit are read again. */
+  #growth = 1;
 
   constructor({ partitions, pace, reads, traffic, chunks, conversions }: CursorOptions, at: ReadTarget, position: Offset) {
     this.#partitions = partitions;
@@ -156,6 +161,7 @@ export class Cursor {
       const step = isCompacted ? this.#readChunk(replica, options, disk) : this.#readBatches(replica, options, disk);
       let taken = step instanceof Promise ? await step : step;
       if (taken?.some(this.#needsConversion)) taken = await this.#convert(taken, from, replica, options);
+      else if (taken !== undefined && taken.length > 0) this.#growth = 1;
       if (taken === undefined) continue;
       if (taken.length > 0) this.#traffic.read(replica.replicaSetId, taken);
       return taken;
@@ -169,6 +175,8 @@ export class Cursor {
     const seeks = this.#seeks;
     const taken: Frame[] = [];
     let bytes = 0;
+    let storedBytes = 0;
+    let convertedBytes = 0;
     const moveBackTo = ({ baseOffset, index }: Frame): Frame[] => {
       this.#position = offset(Math.max(from, baseOffset));
       // Within a chunk, the index is unknown, and the frame has that of the chunk.
@@ -183,6 +191,9 @@ export class Cursor {
         if (moveBackTo(frame).length > 0) return taken;
         throw parts;
       }
+      storedBytes += frameBytes(frame);
+      convertedBytes += bytesOf(parts);
+      this.#growth = convertedBytes / storedBytes;
       for (const part of parts) {
         if (endOffsetOf(part) <= from) continue;
         bytes += frameBytes(part);
@@ -279,8 +290,9 @@ export class Cursor {
   }
 
   async #readDisk(replica: Replica, from: LogIndex, through: LogIndex, bytesMax: number): Promise<Frame[] | undefined> {
+    const fittingBytes = Math.max(SHORTENED_READ_BYTES_MIN, Math.ceil(bytesMax / this.#growth));
     try {
-      return await replica.log.read(from, through, bytesMax);
+      return await replica.log.read(from, through, Math.min(bytesMax, fittingBytes));
     } catch (error) {
       // Retention may have deleted the segment during the read. The caller then looks up the position again, or finds that it is out of range.
       if (from <= replica.log.logStart.index) return undefined;

@@ -7,6 +7,7 @@ import { KIB, MIB } from "../../src/base/limits.js";
 import { Compression } from "../../src/base/record-batch.js";
 import type { FetchRequest, FetchResult } from "../../src/broker/data-plane-port.js";
 import { offerKafkaBatch } from "../../src/kafka/records/offer-kafka-batch.js";
+import { countDiskReads } from "../support/count-disk-reads.js";
 import { type BatchOptions, type KafkaRecord, kafkaBatch, kafkaRecord } from "../support/kafka-records.js";
 import { AT, CompactedCluster } from "./compaction/compacted-cluster.js";
 
@@ -108,4 +109,22 @@ test("a backup that continues within a Kafka batch repeats no record after compa
     (await exported(5)).map(([from]) => from),
     [5, 6, 8, 10],
   );
+});
+
+test("a reader of batches that grow reads them from disk about once, and returns to full reads after them", async (context) => {
+  const cluster = await CompactedCluster.start();
+  const count = 400;
+  const value = randomBytes(2 * KIB)
+    .toString("hex")
+    .repeat(6);
+  for (let at = 0; at < count; at++) await produce(cluster, [kafkaRecord("a", value)], { packing: "zstd" });
+  for (let at = 0; at < 60; at++) await cluster.write(`a=${value}`);
+  const reads = countDiskReads(context, cluster.leader.log);
+  const reader = cluster.dataPlane.reader({ ...AT, kafkaCompressions: 0 }, offset(0));
+  context.after(() => reader.close());
+  const next = async (): Promise<readonly Frame[]> => (await reader.next(384 * KIB))?.frames ?? assert.fail("no batches");
+  for (let expected = 0; expected < count; ) for (const { baseOffset } of await next()) assert.equal(baseOffset, expected++);
+  assert.ok(reads.entries < 1.5 * count, `${reads.entries} entries were read`);
+  await next();
+  assert.equal((await next()).length, 15);
 });
