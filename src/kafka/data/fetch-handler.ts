@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { BodyFormat, endOffsetOf } from "../../base/frame.js";
+import { frameBytes } from "../../base/frame-codec.js";
 import { offset } from "../../base/ids.js";
 import { MIB } from "../../base/limits.js";
 import type { FetchedPartition, FetchTarget, MultiFetcher } from "../../broker/data-plane-port.js";
@@ -26,6 +27,8 @@ interface Wanted extends FetchTarget {
 /** What a response contains so far. */
 interface Load {
   bytes: number;
+  /** The size of the same batches in the log. */
+  storedBytes: number;
   records: number;
   readonly bytesMax: number;
   readonly recordsMax: number;
@@ -36,6 +39,8 @@ interface Consumer {
   readonly fetcher: MultiFetcher;
   /** The average in the last response with records. It converts a quota of records to the bytes that are worth reading. */
   bytesPerRecord: number;
+  /** The factor by which conversion has enlarged that response; at least 1. The next read is shorter by it, because batches that do not fit are read again. */
+  growth: number;
 }
 
 /** Answers Fetch. Refuses sessions, so each request names all its partitions. */
@@ -62,8 +67,9 @@ export class FetchHandler {
     const bytesMax = Math.min(request.maxBytes, RESPONSE_BYTES_MAX, call.perSecond("bytesOutPerSecond"), recordsMax * consumer.bytesPerRecord);
     const waitMsMax = isRefused ? 0 : Math.min(request.maxWaitMs, WAIT_MS_MAX);
     const uncommitted = request.isolationLevel !== READ_COMMITTED;
-    const outcomes = await consumer.fetcher.fetch({ targets: wanted, uncommitted, bytesMax, bytesMin: request.minBytes, waitMsMax }, call.signal);
-    const load: Load = { bytes: 0, records: 0, bytesMax, recordsMax };
+    const read = { targets: wanted, uncommitted, bytesMax: Math.ceil(bytesMax / consumer.growth), bytesMin: request.minBytes, waitMsMax };
+    const outcomes = await consumer.fetcher.fetch(read, call.signal);
+    const load: Load = { bytes: 0, storedBytes: 0, records: 0, bytesMax, recordsMax };
     for (const [at, outcome] of outcomes.entries()) {
       const partition = wanted[at] as Wanted;
       if (outcome instanceof QuireError) partition.data.errorCode = readErrorCode(outcome);
@@ -71,7 +77,10 @@ export class FetchHandler {
       else if (outcome.nextOffset > partition.offset) await this.#fill(partition, outcome, load);
       else setRange(partition.data, outcome);
     }
-    if (load.records > 0) consumer.bytesPerRecord = Math.ceil(load.bytes / load.records);
+    if (load.records > 0) {
+      consumer.bytesPerRecord = Math.ceil(load.bytes / load.records);
+      consumer.growth = Math.max(1, load.bytes / load.storedBytes);
+    }
     call.charge({ bytesOutPerSecond: load.bytes, recordsOutPerSecond: load.records });
     return { errorCode: ErrorCode.NONE, topics };
   }
@@ -123,6 +132,7 @@ export class FetchHandler {
       }
       data.batches.push({ baseOffset: frame.baseOffset, leaderEpoch: frame.term, bytes });
       load.bytes += bytes.length;
+      load.storedBytes += frameBytes(frame);
       load.records += frame.batch.recordCount;
       end = endOffsetOf(frame);
     }
@@ -130,7 +140,7 @@ export class FetchHandler {
   }
 
   #consumerOf({ connection }: KafkaCall): Consumer {
-    const consumer = this.#consumers.get(connection) ?? { fetcher: this.#edge.routing.dataPlane.multiFetcher(), bytesPerRecord: 1 };
+    const consumer = this.#consumers.get(connection) ?? { fetcher: this.#edge.routing.dataPlane.multiFetcher(), bytesPerRecord: 1, growth: 1 };
     this.#consumers.set(connection, consumer);
     return consumer;
   }

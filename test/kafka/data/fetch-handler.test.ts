@@ -1,0 +1,40 @@
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { test } from "node:test";
+import { KIB, MIB } from "../../../src/base/limits.js";
+import { FetchHandler } from "../../../src/kafka/data/fetch-handler.js";
+import type { FetchRequest } from "../../../src/kafka/protocol/fetch.js";
+import type { KafkaCall, KafkaEdge } from "../../../src/kafka/server/api.js";
+import { AT, CompactedCluster, keyedBatch } from "../../broker/compaction/compacted-cluster.js";
+import { countDiskReads } from "../../support/count-disk-reads.js";
+
+/** Returns a function that fetches 256 KiB on one connection, and returns the offsets of the batches. */
+function consumerOf({ clock, dataPlane, topicId }: CompactedCluster): (offset: number) => Promise<number[]> {
+  const view = { topic: (name: string) => ({ name, topicId }) };
+  const handler = new FetchHandler({ routing: { clock, dataPlane, view } } as unknown as KafkaEdge);
+  const { signal } = new AbortController();
+  const call = { version: 12, connection: {}, signal, perSecond: () => Number.POSITIVE_INFINITY, charge: () => {} } as unknown as KafkaCall;
+  return async (offset) => {
+    const topics = [{ topic: AT.topic, partitions: [{ index: 0, offset, maxBytes: MIB }] }];
+    const request: FetchRequest = { sessionId: 0, maxBytes: 256 * KIB, minBytes: 1, maxWaitMs: 0, isolationLevel: 0, topics };
+    const batches = (await handler.fetch(request, call)).topics[0]?.partitions[0]?.batches ?? [];
+    assert.ok(batches.length > 0);
+    return batches.map(({ baseOffset }) => baseOffset);
+  };
+}
+
+test("batches that grow in their conversion are read about once, and responses are full again after them", async (context) => {
+  const cluster = await CompactedCluster.start();
+  const count = 400;
+  const value = randomBytes(2 * KIB)
+    .toString("hex")
+    .repeat(6);
+  for (let at = 0; at < count + 40; at++) await cluster.propose(keyedBatch([`a=${value}`], { isCompressed: at < count }));
+  const reads = countDiskReads(context, cluster.leader.log);
+  const fetch = consumerOf(cluster);
+  let next = 0;
+  while (next < count) for (const offset of await fetch(next)) assert.equal(offset, next++);
+  assert.ok(reads.entries < 1.5 * count, `${reads.entries} entries were read`);
+  next += (await fetch(next)).length;
+  assert.equal((await fetch(next)).length, 10);
+});
