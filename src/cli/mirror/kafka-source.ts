@@ -37,7 +37,7 @@ export function kafkaSource({ source, target }: { source: KafkaCluster; target: 
     },
     async read({ topic, topicId, partition }, offset, { bytesMax, waitMs = 0 }) {
       const at = { topic, partition, topicId: topicId?.startsWith(MADE_ID) ? undefined : topicId };
-      const range = await (bytesMax === 0 ? reader.look(at, offset, waitMs) : reader.read(at, offset));
+      const range = await (bytesMax === 0 ? reader.look(at, offset, waitMs) : reader.read(at, offset, bytesMax));
       return { ...range, origins: [], queuePositions: [] };
     },
     async endOffsets(topic) {

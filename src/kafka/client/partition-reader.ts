@@ -63,13 +63,13 @@ export class PartitionReader {
   }
 
   /**
-   * Returns committed records from `offset` on, or from the log start offset if that is higher.
+   * Returns committed records from `offset` on, or from the log start offset if that is higher. Fetches up to `bytesMax`, or one batch if that is larger.
    *
    * @throws QuireError OFFSET_OUT_OF_RANGE if the partition ends before `offset`; CORRUPT_BATCH, UNSUPPORTED
    */
-  read(at: ReadPartition, offset: number): Promise<KafkaRange> {
+  read(at: ReadPartition, offset: number, bytesMax: number = copyLimits.readBytes): Promise<KafkaRange> {
     return this.#cluster.retrying(async () => {
-      const fetched = await this.#fetch(at, offset);
+      const fetched = await this.#fetch(at, offset, bytesMax);
       if (fetched?.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) return await this.#rangeOf(succeeded(readingOf(at), fetched), offset);
       const logStartOffset = await this.offsets.get("earliest", at);
       // The next read begins there.
@@ -80,9 +80,9 @@ export class PartitionReader {
   }
 
   /** Returns undefined if the broker has throttled the request. */
-  async #fetch(at: ReadPartition, fetchOffset: number): Promise<PartitionData | undefined> {
+  async #fetch(at: ReadPartition, fetchOffset: number, bytesMax: number): Promise<PartitionData | undefined> {
     const { topic, topicId, partition } = at;
-    const bytes = copyLimits.readBytes;
+    const bytes = Math.min(bytesMax, copyLimits.readBytes);
     const topics = [{ topic, topicId: topicId ?? ZERO_UUID, partitions: [{ partition, fetchOffset, partitionMaxBytes: bytes }] }];
     const request = { replicaId: -1, maxWaitMs: 0, minBytes: 1, maxBytes: bytes, isolationLevel: 1, topics };
     const options = { isBulk: true, maxVersion: topicId === undefined ? FETCH_BY_ID_VERSION - 1 : FETCH_BY_ID_VERSION };
