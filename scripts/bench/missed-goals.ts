@@ -6,7 +6,10 @@ whose acknowledgements take 400 to 700 ms. Larger batches at full speed make up 
   "end-to-end-1k": `The profile of a broker is flat (\`perf record\`, with batches of 256 KiB): JavaScript with V8's builtins 32 %, kernel 31 %, copies 10 %, other native code of Node and V8 22 %, V8's compiler and
 garbage collection 5 %. Even without any JavaScript, more than half of the released version's time would remain. Receiving through Node's HTTP/2 and grpc-js takes 18 % and sending 12 %, most of
 the latter in the kernel, so another implementation of HTTP/2 could save about 15 %. Kafka without fsync leaves its writes in the page cache, and the baseline shows that this machine allows about
-95 MB/s with fsync. These changes brought nothing: large pages, garbage collection in one thread, and other sizes of the space for new objects.`,
+95 MB/s with fsync. These changes brought nothing: large pages, garbage collection in one thread, and other sizes of the space for new objects.
+
+These changes saved about 5 % each, too little for their price: a quarter of the checkpoints (longer restarts), synchronous writes of partial blocks (they can block the event loop), and passing HTTP/2's frames
+of 16 KiB around Node's streams into a decoder of our own (it depends on when Node resumes reading).`,
   "end-to-end-16k": "Brokers do not look into batches, so the reasons are those of end-to-end-1k.",
   "more-partitions": "The ranges of the three figures overlap, so three rounds do not show whether the cost grows.",
   "many-producers": `Both cores are fully used. The baseline has the same 64 clients, with one connection and one message for each record, and three processes that only append, replicate, sync and acknowledge.
@@ -41,8 +44,9 @@ turns of its broker and its worker. The speed of the machine decides: at 110,000
 a second batch in flight, more credit for the worker, fewer messages with credit, a third of the heartbeats, and sending the acknowledgement before the jobs.`,
   "jobs-delayed": `Brokers, sender and worker share two cores, and a job that is due waits for the turns of its broker and its worker.`,
   "jobs-million": `The failover without jobs takes most of the limit on this machine. With running jobs, the new leaders also list a third of a million of them to their workers, in slices between other work.`,
-  "transactions-transform": `Quire syncs every batch, and three brokers and the client share two cores and one disk. The loop is slower than Kafka without fsync even when it has no transactions. The brokers
-take three fifths of the time, with the profile of end-to-end-1k, and the client a quarter. It copies each byte four times, once because a transaction keeps its records until the commit. More or larger
-concurrent commits, and twice the memory for them, brought less than a tenth.`,
+  "transactions-transform": `Quire syncs every batch, and three brokers and the client share two cores and one disk. The disk of the Xeon syncs about 160 MB/s (\`dd oflag=direct,dsync bs=1M\`),
+which three replicas reach at 52,000 records/s. Kafka without fsync leaves the 300 MB of a run in the page cache. The loop is no faster without transactions. The brokers
+take two thirds of the processor time, with the profile of end-to-end-1k. The client copies each byte four times, once because a transaction keeps its records until the commit. More or larger
+concurrent commits, twice the memory for them, and unpaced reads brought less than a tenth.`,
   "transactions-held": `Readers wait for two rounds of replication and the delivery of the decision. Five processes share two cores, so the speed of the machine decides.`,
 };
