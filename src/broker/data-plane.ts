@@ -98,8 +98,10 @@ export class LocalDataPlane implements DataPlane {
     this.#inflight = new InflightBytes(inflightBytesMax, clock);
     this.#confirm = { partitions: this.#partitions, deadlines: this.#deadlines, confirmMsMax: CONFIRM_MS_MAX };
     const logger = options.logger.child({ part: "queues" });
+    const chunks = new ChunkCache(options.records);
     this.queues = new LocalQueues({
       ...options,
+      chunks,
       logger,
       partitions: this.#partitions,
       deadlines: this.#deadlines,
@@ -114,7 +116,7 @@ export class LocalDataPlane implements DataPlane {
     const room = { hasRoom, hasRoomAt, isAlive: (broker: NodeId) => view.isAlive(broker) };
     const commitSeconds = metrics.histogram("quire_commit_duration_seconds", {});
     this.#produce = { ...shared, ...room, ...modules, view, inflight: this.#inflight, recordBytesMax, batchBytesMax, commitSeconds, records: options.records };
-    const caches = { chunks: new ChunkCache(options.records), conversions: new KafkaConversions(options.records, clock) };
+    const caches = { chunks, conversions: new KafkaConversions(options.records, clock) };
     this.#fetch = { ...shared, ...caches, reads: new ReadMetrics(options), waitersMax: fetchWaitersMax, waiters: 0 };
     this.#readCopy = { view, fetch: this.#fetch, records: options.records, queues: this.queues };
     this.#writeCopy = { ...this.#produce, view, queues: this.queues };

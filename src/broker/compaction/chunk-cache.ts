@@ -16,7 +16,7 @@ export interface ChunkRequest {
   readonly atLeastOne: boolean;
 }
 
-/** Keeps the chunks of which consumers have read only a part, so that small reads do not read a whole chunk each. One cache serves all partitions. */
+/** Keeps the chunks of which consumers or queue groups have read only a part, so that small reads do not read a whole chunk each. One cache serves all partitions. */
 export class ChunkCache {
   readonly #records: Pick<RecordCodec, "uncompress">;
   /** In the order of their last use. */
@@ -30,22 +30,23 @@ export class ChunkCache {
     return this.#fragments.get(chunk);
   }
 
-  /** Returns the fragments that consumers can read. @throws QuireError as `readChunk` */
+  /** Returns the fragments, hidden ones too. @throws QuireError as `readChunk` */
   async load(log: ChunkLog, chunk: Chunk): Promise<readonly Fragment[]> {
-    return (await readChunk(log, chunk, this.#records)).fragments.filter(({ isHidden }) => !isHidden);
+    return (await readChunk(log, chunk, this.#records)).fragments;
   }
 
-  /** Returns the batches for a request, and the offset at which the next one continues. Keeps the fragments if some are left. */
+  /** Returns the batches for a consumer's request, and the offset at which the next one continues. Keeps the fragments if some are left. */
   take(chunk: Chunk, fragments: readonly Fragment[], { from, to, bytesMax, atLeastOne }: ChunkRequest): { readonly frames: Frame[]; readonly next: number } {
     const frames: Frame[] = [];
     let bytes = 0;
     let at = firstPosition(fragments.length, (position) => endOfFragment(fragments[position] as Fragment) > from);
-    this.#fragments.delete(chunk);
+    this.drop(chunk);
     for (let fragment = fragments[at]; fragment !== undefined && fragment.baseOffset < to; fragment = fragments[++at]) {
+      if (fragment.isHidden) continue;
       const frame = frameOfFragment(fragment, chunk.index);
       bytes += frameBytes(frame);
       if (bytes > bytesMax && !(atLeastOne && frames.length === 0)) {
-        this.#keep(chunk, fragments);
+        this.keep(chunk, fragments);
         return { frames, next: Math.max(from, fragment.baseOffset) };
       }
       frames.push(frame);
@@ -53,7 +54,12 @@ export class ChunkCache {
     return { frames, next: to };
   }
 
-  #keep(chunk: Chunk, fragments: readonly Fragment[]): void {
+  drop(chunk: Chunk): void {
+    this.#fragments.delete(chunk);
+  }
+
+  keep(chunk: Chunk, fragments: readonly Fragment[]): void {
+    this.drop(chunk);
     if (this.#fragments.size >= CHUNKS_MAX) for (const oldest of this.#fragments.keys()) if (this.#fragments.delete(oldest)) break;
     this.#fragments.set(chunk, fragments);
   }

@@ -1,10 +1,9 @@
 import type { Frame } from "../../base/frame.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import { findState } from "../partition-state.js";
-import type { RecordCodec } from "../queues/record-codec.js";
+import type { ChunkCache } from "./chunk-cache.js";
 import { ChunkDirectory } from "./chunk-directory.js";
 import { endOfFragment, frameOfFragment } from "./fragments.js";
-import { readChunk } from "./read-chunk.js";
 
 export interface CompactedFrames {
   /** The fragments from the offset on, hidden ones too. */
@@ -16,7 +15,7 @@ export interface CompactedFrames {
 /** Reads records for queue groups from one chunk, beginning at an offset that is compacted. @throws QuireError as `readChunk` */
 export async function compactedFrames(
   replica: Replica,
-  records: RecordCodec,
+  chunks: ChunkCache,
   { offset, framesMax }: { readonly offset: number; readonly framesMax: number },
 ): Promise<CompactedFrames> {
   // Trimmed records are missing too, but queue groups may have carried them forward.
@@ -25,10 +24,12 @@ export async function compactedFrames(
   const chunk = directory?.next(offset);
   const end = Math.min(chunk?.to ?? Number.POSITIVE_INFINITY, directory?.compactedTo ?? offset);
   if (chunk === undefined) return { frames: [], removed: [{ from: offset, to: end }] };
-  const { fragments } = await readChunk(replica.log, chunk, records);
-  if (directory?.next(offset) !== chunk) return await compactedFrames(replica, records, { offset, framesMax });
+  const fragments = chunks.find(chunk) ?? (await chunks.load(replica.log, chunk));
+  if (directory?.next(offset) !== chunk) return await compactedFrames(replica, chunks, { offset, framesMax });
   const later = fragments.filter((fragment) => endOfFragment(fragment) > offset && fragment.baseOffset < end);
   const taken = later.slice(0, framesMax);
+  if (taken.length < later.length) chunks.keep(chunk, fragments);
+  else chunks.drop(chunk);
   const starts = [offset, ...taken.map(endOfFragment)];
   const removed = starts.map((from, at) => ({ from, to: later[at]?.baseOffset ?? end })).filter(({ from, to }) => from < to);
   return { frames: taken.map((fragment) => frameOfFragment(fragment, chunk.index)), removed };

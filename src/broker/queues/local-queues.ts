@@ -27,6 +27,7 @@ import type { Demand, Loan } from "./queues-port.js";
 export interface LocalQueuesOptions extends QueueOptions {
   readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
   readonly partitions: ServedPartitions;
+  readonly chunks: QueueServices["chunks"];
   readonly deadlines: Deadlines;
   readonly traffic: TrafficCounters;
   readonly checkRoom: QueueServices["checkRoom"];

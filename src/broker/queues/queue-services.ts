@@ -3,6 +3,7 @@ import type { Clock, ClusterTime, Logger, Random } from "../../base/ports.js";
 import type { QueuesView } from "../../cluster/queue-info.js";
 import type { ClusterView, TopicPartition } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
+import type { ChunkCache } from "../compaction/chunk-cache.js";
 import type { Deadlines } from "../deadlines.js";
 import type { TrafficCounters } from "../partition-traffic.js";
 import type { BatchCache } from "./leader/batch-cache.js";
@@ -23,6 +24,7 @@ export interface QueueOptions {
 /** What the queue groups of one broker share. */
 export interface QueueServices extends QueueOptions {
   readonly cache: BatchCache;
+  readonly chunks: ChunkCache;
   readonly deadlines: Deadlines;
   readonly traffic: TrafficCounters;
   /** @throws QuireError DISK_FULL if the partition accepts no records */

@@ -64,7 +64,7 @@ export class JobBatches {
       if (source === undefined) return undefined;
       try {
         const { newestGroup } = this.#state;
-        const batch = await (source === "log" ? this.#readLog(offset) : source === "chunk" ? this.#readChunk(offset) : this.#readPiece(offset));
+        const batch = await (typeof source === "number" ? this.#readPiece(offset) : this.#readBatch(offset, source));
         if (newestGroup !== this.#state.newestGroup) this.#groupBegan();
         else if (batch !== undefined && batch.positionOf(offset) >= 0) return batch;
         else if (this.#sourceOf(offset) === source) return undefined;
@@ -121,9 +121,13 @@ export class JobBatches {
     return undefined;
   }
 
-  async #readLog(offset: number): Promise<JobBatch | undefined> {
+  async #readBatch(offset: number, source: "log" | "chunk"): Promise<JobBatch | undefined> {
     const cached = this.#cachedAt(offset);
     if (cached instanceof CompressedBatch) return this.#keep(await this.#decode(cached.frame));
+    return await (source === "log" ? this.#readLog(offset) : this.#readChunk(offset));
+  }
+
+  async #readLog(offset: number): Promise<JobBatch | undefined> {
     const { log } = this.#replica;
     const index = await log.indexOfOffset(toOffset(offset));
     const frames = await log.read(index, this.#replica.appliedIndex, READ_BYTES);
@@ -132,8 +136,7 @@ export class JobBatches {
     const batch = await this.#decode(first);
     this.#passed(first);
     for (const frame of others) {
-      if (!isCompressed(frame)) this.#keep(await this.#decode(frame));
-      else if (this.#cachedAt(frame.baseOffset) === undefined) this.#keep(new CompressedBatch(frame));
+      await this.#keepForLater(frame);
       this.#passed(frame);
     }
     return this.#keep(batch);
@@ -141,13 +144,18 @@ export class JobBatches {
 
   /** A group that has begun after a pass counts the removed records as unfinished, until a step omits them. */
   async #readChunk(offset: number): Promise<JobBatch | undefined> {
-    const { frames, removed } = await compactedFrames(this.#replica, this.#services.records, { offset, framesMax: READ_BATCHES_MAX });
+    const { frames, removed } = await compactedFrames(this.#replica, this.#services.chunks, { offset, framesMax: READ_BATCHES_MAX });
     const [first, ...others] = frames;
-    for (const frame of others) if (!isCompressed(frame)) this.#keep(await this.#decode(frame));
+    for (const frame of others) await this.#keepForLater(frame);
     const batch = first && this.#keep(await this.#decode(first));
     const offsets = removed.filter(({ from, to }) => this.#state.nextNeeded(from) < to).flatMap(({ from, to }) => [from, to]);
     if (offsets.length > 0) await this.#writer.write({ kind: "omit", offsets });
     return batch;
+  }
+
+  async #keepForLater(frame: Frame): Promise<void> {
+    if (!isCompressed(frame)) this.#keep(await this.#decode(frame));
+    else if (this.#cachedAt(frame.baseOffset) === undefined) this.#keep(new CompressedBatch(frame));
   }
 
   #passed(frame: Frame): void {

@@ -2,10 +2,12 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { type TestContext, test } from "node:test";
 import { KIB, MIB } from "../../../../src/base/limits.js";
+import { ChunkCache } from "../../../../src/broker/compaction/chunk-cache.js";
 import { BatchCache } from "../../../../src/broker/queues/leader/batch-cache.js";
 import { JobBatches } from "../../../../src/broker/queues/leader/job-batches.js";
 import type { QueueServices } from "../../../../src/broker/queues/queue-services.js";
 import { QueueState } from "../../../../src/broker/queues/state/queue-state.js";
+import { compactedOffset } from "../../../../src/broker/readable-range.js";
 import { recordCodec } from "../../../../src/node/record-codec.js";
 import { countDiskReads } from "../../../support/count-disk-reads.js";
 import { CompactedCluster, keyedBatch } from "../../compaction/compacted-cluster.js";
@@ -16,8 +18,12 @@ const BATCHES = 200;
 async function backlog(context: TestContext, cacheBytes: number) {
   const cluster = await CompactedCluster.start();
   for (let at = 0; at < BATCHES; at++) await cluster.propose(keyedBatch([`${at}=${randomBytes(1_600).toString("hex")}`], { isCompressed: true }));
+  return readerOf(context, cluster, cacheBytes);
+}
+
+function readerOf(context: TestContext, cluster: CompactedCluster, cacheBytes: number) {
   const cache = new BatchCache(cacheBytes);
-  const services = { cache, records: recordCodec, clock: cluster.clock } as unknown as QueueServices;
+  const services = { cache, chunks: new ChunkCache(recordCodec), records: recordCodec, clock: cluster.clock } as unknown as QueueServices;
   const batches = new JobBatches(cluster.leader, new QueueState(), services, { write: () => assert.fail("no step is expected") });
   const assertLoads = async (offset: number): Promise<void> => {
     const batch = (await batches.load(offset)) ?? assert.fail("no batch");
@@ -49,3 +55,17 @@ test("compressed batches stay within the limit of the cache, and are dropped wit
   batches.close();
   assert.equal(cache.bytes, 0);
 });
+
+for (const isCompressed of [false, true]) {
+  test(`a chunk of many ${isCompressed ? "compressed" : "plain"} batches is read once`, async (context) => {
+    const cluster = await CompactedCluster.start();
+    const count = 300;
+    for (let at = 0; at < count; at++) await cluster.propose(keyedBatch([`${at}=value`], { isCompressed, timestampMs: 1_000 + at }));
+    await cluster.write("replaced=1", "replaced=2");
+    await cluster.compact();
+    assert.ok(compactedOffset(cluster.leader) >= count);
+    const { assertLoads, reads } = readerOf(context, cluster, MIB);
+    for (let at = 0; at < count; at++) await assertLoads(at);
+    assert.equal(reads.calls, 1);
+  });
+}
