@@ -1,5 +1,5 @@
 import { EntryKind } from "../../base/entry-kind.js";
-import type { Frame } from "../../base/frame.js";
+import { endOffsetOf, type Frame } from "../../base/frame.js";
 import {
   FRAME_HEADER_BYTES_MAX,
   type FrameHeader,
@@ -33,6 +33,8 @@ const OUTLINE_BYTES = 256 * KIB;
 const SKIPPED_BODY_BYTES_MIN = 64 * KIB;
 /** The size of a read call for a single header in an outline, in bytes. */
 const HEADER_READ_BYTES = 4 * KIB;
+/** The size of a read call in a search, in bytes. The wanted header is often the first one. */
+const SEARCH_BYTES = 32 * KIB;
 const NO_MEMORY = Buffer.alloc(0);
 
 interface LogReaderOptions {
@@ -91,15 +93,21 @@ export class LogReader {
   }
 
   /** Returns the header of the first entry in the segment's file for which `isMatch` is true. The search begins at the place that `start` returns. */
-  async find(segment: Segment, start: (index: OffsetIndex) => Place, isMatch: (header: FrameHeader) => boolean): Promise<FrameHeader | undefined> {
+  async find(
+    segment: Segment,
+    start: (index: OffsetIndex, ends: ReadEnds) => Place,
+    isMatch: (header: FrameHeader) => boolean,
+  ): Promise<FrameHeader | undefined> {
     const { folder, openSegments } = this.#options;
+    this.#ends ??= new ReadEnds();
+    const ends = this.#ends;
     return openSegments.use(folder, segment, async (file, index) => {
       let found: FrameHeader | undefined;
       const last = Math.min(segment.last, this.writtenIndex);
-      const place = start(index);
+      const place = start(index, ends);
       if (place.index > last) return undefined;
       let expected = place.index;
-      const end = await walkHeaders(file, { position: place.position, end: segment.bytes }, (header, position) => {
+      const end = await walkHeaders(file, { position: place.position, end: segment.bytes, chunkBytes: SEARCH_BYTES }, (header, position) => {
         if (header.index > last) return false;
         if (header.index !== expected) throw corruptSegment(segment, position, "the log index of another entry");
         expected += 1;
@@ -107,6 +115,7 @@ export class LogReader {
         return found === undefined && header.index < last;
       });
       if (end.problem !== "end" && end.problem !== "stopped") throw corruptSegment(segment, end.position, end.problem);
+      if (found !== undefined && found.index > place.index) ends.add({ index: found.index, offset: found.baseOffset, position: end.position });
       return found;
     });
   }
@@ -155,7 +164,8 @@ async function readFrames(file: OpenFile, { segment, index, ends, isReadOnce, me
     const outlineBytes = part.bytes >= SKIPPED_BODY_BYTES_MIN * part.count ? HEADER_READ_BYTES : OUTLINE_BYTES;
     chunkBytes = Math.max(part.bytesNeeded, isOutline ? outlineBytes : Math.min(CHUNK_BYTES_MAX, READ_SLACK_BYTES + bytesLeft));
   }
-  ends.add({ index: expected, position });
+  const last = found.at(-1);
+  if (last !== undefined) ends.add({ index: expected, offset: endOffsetOf(last), position });
   return found;
 }
 

@@ -74,7 +74,7 @@ export class LogReads {
       assert(segment !== undefined, "every offset of the log is in a segment");
       const found = await reader.find(
         segment,
-        (index) => index.atOrBeforeOffset(offset),
+        (index, ends) => ends.atOffset(segment, offset) ?? index.atOrBeforeOffset(offset),
         (header) => header.offsetSpan > 0 && endOffsetOf(header) > offset,
       );
       if (found !== undefined) return found.index;

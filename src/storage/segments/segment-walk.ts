@@ -19,7 +19,7 @@ export interface WalkEnd {
  */
 export async function walkHeaders(
   file: OpenFile,
-  { position, end }: { position: number; end: number },
+  { position, end, chunkBytes = CHUNK_BYTES }: { position: number; end: number; chunkBytes?: number },
   visit: (header: FrameHeader, position: number) => boolean,
 ): Promise<WalkEnd> {
   let at = position;
@@ -28,7 +28,7 @@ export async function walkHeaders(
   while (at < end) {
     if (at + FRAME_HEADER_BYTES_MAX > chunkAt + chunk.length && chunkAt + chunk.length < end) {
       chunkAt = at;
-      chunk = await readFully(file, Buffer.allocUnsafe(Math.min(CHUNK_BYTES, end - at)), at);
+      chunk = await readFully(file, Buffer.allocUnsafe(Math.min(chunkBytes, end - at)), at);
     }
     const header = readFrameHeader(chunk, at - chunkAt);
     if (typeof header === "string") return { position: at, problem: header };

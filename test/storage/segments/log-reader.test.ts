@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex } from "../../../src/base/ids.js";
+import { logIndex, offset } from "../../../src/base/ids.js";
 import { KIB, MIB } from "../../../src/base/limits.js";
 import { FaultyFiles } from "../../support/faulty-files.js";
 import { frames } from "../../support/frames.js";
@@ -36,4 +36,17 @@ test("a read does not continue at the place of a truncated entry", async (contex
   log.append(replacing);
   await settled();
   assert.deepEqual(await log.read(logIndex(6), logIndex(10), MIB), replacing.slice(3));
+});
+
+test("a read continues where a search has ended, and a search where a read has ended", async (context) => {
+  const files = new FaultyFiles();
+  const { log, settled } = await openTestLog({ files, cacheBytes: 0, settings: { segmentBytes: 128 * MIB } });
+  context.after(() => log.close());
+  log.append(frames(1, 300, { bodyBytes: KIB }));
+  await settled();
+  const index = await log.indexOfOffset(offset(100));
+  files.bytesRead = 0;
+  assert.equal((await log.read(index, index, 0))[0]?.baseOffset, 100);
+  assert.equal(await log.indexOfOffset(offset(101)), index + 1);
+  assert.ok(files.bytesRead <= 64 * KIB, `${files.bytesRead} bytes were read`);
 });
