@@ -15,10 +15,14 @@ export class BatchCache {
     return this.#bytes;
   }
 
+  hasRoom(bytes: number): boolean {
+    return this.#bytes + bytes <= this.#bytesMax;
+  }
+
   /** The added batch stays at least until the next call, even if it is larger than the limit. */
   add(batch: CachedBatch, drop: (batch: CachedBatch) => void): void {
     for (const [oldest, dropOldest] of this.#batches) {
-      if (this.#bytes + batch.bytes <= this.#bytesMax) break;
+      if (this.hasRoom(batch.bytes)) break;
       dropOldest(oldest);
     }
     this.#batches.set(batch, drop);

@@ -1,7 +1,6 @@
 import { QuireError, toQuireError } from "../../../base/errors.js";
 import { BodyFormat, endOffsetOf, type Frame, hasPlainBody, isCompressed } from "../../../base/frame.js";
 import { indexPlus, type LogIndex, logIndex, offset as toOffset } from "../../../base/ids.js";
-import { KIB } from "../../../base/limits.js";
 import { EntryKind, type Replica } from "../../../replica/replica-ports.js";
 import { compactedFrames } from "../../compaction/compacted-frames.js";
 import { compactedOffset } from "../../readable-range.js";
@@ -9,10 +8,9 @@ import type { QueueServices } from "../queue-services.js";
 import { firstPosition } from "../state/first-position.js";
 import type { QueueState } from "../state/queue-state.js";
 import { AppendedBatch, type CachedBatch, CarriedBatch, CompressedBatch, type JobBatch, type LaidOut, laidOut } from "./job-batch.js";
+import { ReadAhead } from "./read-ahead.js";
 import type { StepWriter } from "./step-writer.js";
 
-/** The size of one read. Further batches in it are kept too, because small batches would otherwise need a read each. */
-const READ_BYTES = 128 * KIB;
 /** The maximum number of batches that one read adds to the cache. */
 const READ_BATCHES_MAX = 256;
 
@@ -22,6 +20,7 @@ export class JobBatches {
   readonly #state: QueueState;
   readonly #services: QueueServices;
   readonly #writer: Pick<StepWriter, "write">;
+  readonly #readAhead: ReadAhead;
   /** Sorted, and without overlaps. */
   readonly #cached: CachedBatch[] = [];
   #last: JobBatch | undefined;
@@ -38,6 +37,7 @@ export class JobBatches {
     this.#state = state;
     this.#services = services;
     this.#writer = writer;
+    this.#readAhead = new ReadAhead(services.cache);
     this.#newestGroup = state.newestGroup;
     this.#newFrom = replica.highWatermark;
     this.#tail = { offset: replica.highWatermark, index: indexPlus(replica.appliedIndex, 1) };
@@ -130,7 +130,9 @@ export class JobBatches {
   async #readLog(offset: number): Promise<JobBatch | undefined> {
     const { log } = this.#replica;
     const index = await log.indexOfOffset(toOffset(offset));
-    const frames = await log.read(index, this.#replica.appliedIndex, READ_BYTES);
+    const bytesMax = this.#readAhead.bytesAt(index);
+    const frames = await log.read(index, this.#replica.appliedIndex, bytesMax);
+    this.#readAhead.add({ index, bytesMax, entries: frames.length });
     const [first, ...others] = frames.filter(({ kind }) => kind === EntryKind.records).slice(0, READ_BATCHES_MAX);
     if (first === undefined) return undefined;
     const batch = await this.#decode(first);
@@ -181,7 +183,7 @@ export class JobBatches {
   async #readPiece(offset: number): Promise<JobBatch | undefined> {
     const piece = this.#state.pieceOf(offset);
     if (piece === undefined) return undefined;
-    const [frame] = await this.#replica.log.read(logIndex(piece.index), logIndex(piece.index), READ_BYTES);
+    const [frame] = await this.#replica.log.read(logIndex(piece.index), logIndex(piece.index), 0);
     if (frame?.kind !== EntryKind.carriedRecords) throw new QuireError("LOG_CORRUPT", `entry ${piece.index} does not contain the carried record ${offset}`);
     return this.#keep(new CarriedBatch(frame, piece, this.#services.records));
   }

@@ -69,3 +69,15 @@ for (const isCompressed of [false, true]) {
     assert.equal(reads.calls, 1);
   });
 }
+
+test("with a full cache, jobs out of log order cause short reads", async (context) => {
+  const { assertLoads, reads } = await backlog(context, 64 * KIB);
+  for (const at of [120, 90, 60, 30, 0]) await assertLoads(at);
+  assert.ok(reads.entries < 50, `${reads.entries} entries were read`);
+});
+
+test("with a full cache, jobs in log order cause long reads, even if they skip batches", async (context) => {
+  const { assertLoads, reads } = await backlog(context, 200 * KIB);
+  for (let at = 0; at < BATCHES; at += 10) await assertLoads(at);
+  assert.ok(reads.calls <= 4, `${reads.calls} reads`);
+});
