@@ -4,9 +4,9 @@ export const missedGoals: Readonly<Record<string, string>> = {
 well as for each byte: a message, three writes and a sync, each with a switch of threads. The window of \`sendAll\` keeps few batches in flight, so fewer of them share these steps than in the released version,
 whose acknowledgements take 400 to 700 ms. Larger batches at full speed make up for a part of that. The profile of a broker is that of end-to-end-1k.`,
   "end-to-end-1k": `The profile of a broker is flat (\`perf record\`, with batches of 256 KiB): JavaScript with V8's builtins 32 %, kernel 31 %, copies 10 %, other native code of Node and V8 22 %, V8's compiler and
-garbage collection 5 %. Even without any JavaScript, more than half of the released version's time would remain. Receiving through Node's HTTP/2 and grpc-js takes 18 % and sending 12 %, most of
-the latter in the kernel, so another implementation of HTTP/2 could save about 15 %. Kafka without fsync leaves its writes in the page cache, and the baseline shows that this machine allows about
-95 MB/s with fsync. These changes brought nothing: large pages, garbage collection in one thread, and other sizes of the space for new objects.
+garbage collection 5 %. Even without any JavaScript, about half of the released version's time would remain. Receiving through Node's HTTP/2 and grpc-js takes 18 % and sending 12 %, most of
+the latter in the kernel, so another implementation of HTTP/2 could save about 15 %. Kafka without fsync leaves its writes in the page cache, and the baseline shows what the machine allows
+with fsync. These changes brought nothing: large pages, garbage collection in one thread, and other sizes of the space for new objects.
 
 These changes saved about 5 % each, too little for their price: a quarter of the checkpoints (longer restarts), synchronous writes of partial blocks (they can block the event loop), and passing HTTP/2's frames
 of 16 KiB around Node's streams into a decoder of our own (it depends on when Node resumes reading).`,
