@@ -1,11 +1,17 @@
-import { readPage } from "../state/marks.js";
+import { queueLimits } from "../../../base/limits.js";
+import { type MarkPage, readPage } from "../state/marks.js";
 import type { QueueStep } from "../state/queue-steps.js";
 import type { LedQueuePartition } from "./led-partition.js";
 
 /** The number of pages of marks that one step examines, which takes a few milliseconds on every replica. */
-export const PAGES_PER_STEP = 64;
-/** Job ids are swept when this part of them is no longer needed, because a sweep examines all. */
+export const PAGES_PER_STEP = 16;
+/** The number of such ranges that the leader examines in a tick while none is worth a step. */
+const LOOKS_PER_TICK = 4;
+/** Job ids, and more than `FEW_MARKS` marks, are swept when this part of them is no longer needed, because a sweep examines all. */
 const REMOVABLE_PART_MIN = 0.25;
+const FEW_MARKS = 256;
+/** The pause after a step that keeps most of its marks. Such steps are not urgent, and a series of them would delay due jobs. */
+const PAUSE_MS = 200;
 
 /** Removes the marks, job ids and carried pieces of finished records. It looks first, so an idle partition writes nothing. */
 export class Sweeper {
@@ -15,21 +21,31 @@ export class Sweeper {
   /** The number of unfinished jobs and the end of the log at the beginning of the last round. While they are equal, another round finds nothing. */
   #roundState = "";
   #unapplied = 0;
+  #pauseMs = 0;
+  #isPaused = false;
 
   constructor(partition: LedQueuePartition) {
     this.#partition = partition;
   }
 
   tick(): void {
-    if (this.#unapplied > 0 || !this.#partition.isLed) return;
+    if (this.#unapplied > 0 || this.#isPaused || !this.#partition.isLed) return;
     // Steady traffic leaves marks to sweep in every tick, so the job ids must not wait for a tick without them.
     const steps = [this.#forMarks() ?? this.#forPieces(), this.#forIds()].filter((step) => step !== undefined);
     this.#unapplied = steps.length;
     for (const step of steps) {
       this.#partition.writer.add(step, () => {
-        if (--this.#unapplied === 0 && this.#next > 0) this.#partition.services.clock.soon(() => this.tick());
+        if (--this.#unapplied === 0 && this.#next > 0) this.#goOn();
       });
     }
+  }
+
+  #goOn(): void {
+    this.#isPaused = true;
+    this.#partition.services.clock.after(this.#pauseMs, () => {
+      this.#isPaused = false;
+      this.tick();
+    });
   }
 
   #forMarks(): QueueStep | undefined {
@@ -39,19 +55,27 @@ export class Sweeper {
       if (now === this.#roundState) return undefined;
       this.#roundState = now;
     }
-    const first = state.marks.pageAt(this.#next);
-    const pages = state.marks.pages.slice(first, first + PAGES_PER_STEP);
-    const from = this.#next;
-    const to = pages.at(-1)?.to ?? 0;
-    this.#next = pages.length < PAGES_PER_STEP ? 0 : to;
-    let isWorthwhile = false;
-    for (const page of pages) {
-      readPage(page, from, to, ({ offset }) => {
-        isWorthwhile ||= !state.isAwaited(offset);
-      });
-      if (isWorthwhile) return { kind: "sweep", from, to };
+    for (let looks = 0; looks < LOOKS_PER_TICK; looks++) {
+      const first = state.marks.pageAt(this.#next);
+      const pages = state.marks.pages.slice(first, first + PAGES_PER_STEP);
+      this.#next = pages[PAGES_PER_STEP - 1]?.to ?? 0;
+      const step = this.#forPages(pages);
+      if (step !== undefined || this.#next === 0) return step;
     }
     return undefined;
+  }
+
+  /** Jobs with random delays finish in all pages. Sweeping for each of them would rewrite all marks on all replicas in every round. */
+  #forPages(pages: readonly MarkPage[]): QueueStep | undefined {
+    const { state } = this.#partition;
+    const removable: number[] = [];
+    for (const page of pages) readPage(page, page.from, page.to, ({ offset }) => void (state.isAwaited(offset) || removable.push(offset)));
+    if (removable.length === 0) return undefined;
+    const [from, to] = [removable[0] as number, (removable.at(-1) as number) + 1];
+    const examined = state.marks.offsets.count(from, to);
+    this.#pauseMs = 2 * removable.length < examined ? PAUSE_MS : 0;
+    const isFull = state.marks.offsets.size >= queueLimits.marksPerPartition;
+    return isFull || examined <= FEW_MARKS || removable.length >= REMOVABLE_PART_MIN * examined ? { kind: "sweep", from, to } : undefined;
   }
 
   #forIds(): QueueStep | undefined {

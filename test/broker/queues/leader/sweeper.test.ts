@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Sweeper } from "../../../../src/broker/queues/leader/sweeper.js";
+import type { FakeClock } from "../../../support/fake-clock.js";
 import { Partition } from "../state/partition.js";
 import { leaderOf } from "./led-partition.js";
 
@@ -14,4 +15,23 @@ test("job ids are swept although marked jobs are finished in every second", () =
     sweeper.tick();
   }
   assert.deepEqual([partition.state.marks.offsets.size, partition.state.jobIds.size], [0, 0]);
+});
+
+test("the work of sweeping follows the finished jobs, even if these are scattered among many marks", () => {
+  const count = 4_000;
+  const partition = new Partition();
+  partition.step({ kind: "begin", group: 1, isOrdered: false, from: "earliest" });
+  partition.append(
+    count,
+    Array.from({ length: count }, (_, position) => ({ position, priority: 5 })),
+  );
+  const { led, written } = leaderOf(partition);
+  const sweeper = new Sweeper(led);
+  for (let second = 0; second < 100; second++) {
+    partition.step({ kind: "cancel", group: 1, offsets: Array.from({ length: count / 100 }, (_, at) => at * 100 + second) });
+    sweeper.tick();
+    (led.services.clock as FakeClock).advance(1_000);
+  }
+  assert.ok(written.length < 20, `${written.length} sweeps`);
+  assert.equal(partition.state.marks.offsets.size, 0);
 });
