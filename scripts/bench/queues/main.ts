@@ -9,6 +9,7 @@ import type { BenchResult } from "../../../src/cli/bench/result.js";
 import { bytes, type QueueOptions } from "../../../src/client/index.js";
 import { type MeasuredCluster, withCluster } from "../../measure/with-cluster.js";
 import { measured as measuredPhase } from "../rows.js";
+import { orderedRate, randomDelays } from "./backlogs.js";
 import { atFullSpeed, JOB_BYTES, type JobPair, type JobPlan, JobProcess, nowMs, peakRate, type Times } from "./job-process.js";
 import { measureMillion, QUIRE } from "./million.js";
 import { bullmqRate, rabbitmqRate } from "./peers.js";
@@ -156,6 +157,15 @@ const ROWS: Readonly<Record<string, () => Promise<Figures>>> = {
     const plan = { keys: 10_000, workers: 1_000, concurrency: 10 };
     const [rate, unordered] = [await quireRate(plan, { order: "key" }), await quireRate(plan)];
     return { rate, unordered, share: rate / unordered };
+  },
+  async "jobs-delayed-backlog"() {
+    const latenciesMs = await withQueue(({ quire }) => randomDelays(quire, Math.round(1_000_000 * share)));
+    return { p50: quantile(latenciesMs, 0.5), p99: quantile(latenciesMs, 0.99), onTime: latenciesMs.filter((ms) => ms <= 50).length / latenciesMs.length };
+  },
+  async "jobs-ordered-backlog"() {
+    const rateOf = (keys: "in turns" | "in runs") => withQueue(({ quire }) => orderedRate(quire, 300_000 * share, keys), { order: "key" });
+    const [rate, inTurns] = [await rateOf("in runs"), await rateOf("in turns")];
+    return { rate, inTurns, share: rate / inTurns };
   },
   "jobs-worker-killed": () => withQueue(workerKilled),
 };

@@ -78,6 +78,24 @@ export const queueRows: readonly QueueRow[] = [
     },
   },
   {
+    name: "jobs-delayed-backlog",
+    title: "a million 100 B jobs are sent at once, and are due in random order within 50 s",
+    figures: {
+      p50: { label: "late by, p50, ms" },
+      p99: { label: "late by, p99, ms", goal: { atMost: 50 } },
+      onTime: { label: "share that is late by at most 50 ms", digits: 2 },
+    },
+  },
+  {
+    name: "jobs-ordered-backlog",
+    title: "order by key with a backlog of 300 MB: 3,000 keys with 100 jobs of 1 KiB each",
+    figures: {
+      rate: { label: "each key was sent in one run, jobs/s" },
+      inTurns: { label: "the keys were sent in turns, jobs/s" },
+      share: { label: "share", digits: 2 },
+    },
+  },
+  {
     name: "jobs-worker-killed",
     title: "a worker with 50 jobs and a lease of 2 s is killed",
     figures: { beyondLease: { label: "all jobs run elsewhere after the lease and, ms", goal: { atMost: 500 } } },

@@ -34,6 +34,7 @@ export interface LocalQueuesOptions extends QueueOptions {
 }
 
 const CACHE_BYTES = 32 * MIB;
+const EXCERPT_CACHE_BYTES = 16 * MIB;
 const TICK_MS = 1_000;
 
 /** The queue groups and schedules of the partitions that this broker leads. Other partitions cost nothing here. */
@@ -51,7 +52,7 @@ export class LocalQueues implements QueuePartitionOwner {
 
   constructor(options: LocalQueuesOptions) {
     this.#options = options;
-    this.#services = { ...options, cache: new BatchCache(CACHE_BYTES), nowMs: () => queueTime(options) };
+    this.#services = { ...options, cache: new BatchCache(CACHE_BYTES), excerptCache: new BatchCache(EXCERPT_CACHE_BYTES), nowMs: () => queueTime(options) };
     this.#unwatch = options.view.watch((change) => this.#viewChanged(change));
   }
 
@@ -60,9 +61,9 @@ export class LocalQueues implements QueuePartitionOwner {
     return this.#options.queues();
   }
 
-  /** The memory of the decoded batches. */
+  /** The memory of the decoded batches and their excerpts. */
   get cacheBytes(): number {
-    return this.#services.cache.bytes;
+    return this.#services.cache.bytes + this.#services.excerptCache.bytes;
   }
 
   /** The groups that have a partition or a worker on this broker. */

@@ -24,6 +24,7 @@ export interface QueueOptions {
 /** What the queue groups of one broker share. */
 export interface QueueServices extends QueueOptions {
   readonly cache: BatchCache;
+  readonly excerptCache: BatchCache;
   readonly chunks: ChunkCache;
   readonly deadlines: Deadlines;
   readonly traffic: TrafficCounters;

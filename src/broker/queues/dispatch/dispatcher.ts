@@ -3,7 +3,7 @@ import { queueLimits } from "../../../base/limits.js";
 import type { Timer } from "../../../base/ports.js";
 import type { PrioritySet } from "../../../base/priority-share.js";
 import { isUntouchedCopy } from "../../copies/is-untouched-copy.js";
-import type { JobBatch } from "../leader/job-batch.js";
+import type { JobRecords } from "../leader/job-batch.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { Taker } from "../queues-port.js";
 import type { Finish, GroupState } from "../state/group-state.js";
@@ -12,6 +12,8 @@ import type { Lease } from "../state/lease.js";
 import type { TriedJob } from "../state/tried-jobs.js";
 import { DeadLetterWriter } from "./dead-letter-writer.js";
 import type { Allowance, DispatcherGroup } from "./dispatcher-group.js";
+import { DueReader } from "./due-reader.js";
+import { Excerpts } from "./excerpts.js";
 import { GroupLeases } from "./group-leases.js";
 import { JobCounter } from "./job-counter.js";
 import { JobEvents } from "./job-events.js";
@@ -34,6 +36,8 @@ const FIRST_LOOK_MS = 100;
 const READ_RETRY_MS = 500;
 /** The timer for due jobs is set for at most this time, because cluster time may be corrected. */
 const TIMER_MS_MAX = 1_000;
+/** The timer fires at most once in each such period. Otherwise, many due jobs would cause a small lease for each partition in every millisecond. */
+const TIMER_STEP_MS = 10;
 /** The maximum number of finished jobs that one call to `pick` passes over. */
 const DROPPED_MAX = 10_000;
 
@@ -49,6 +53,8 @@ export class Dispatcher implements GroupObserver {
   readonly leases: GroupLeases;
   readonly counter: JobCounter;
   readonly allowance: Allowance = { running: 0, starts: 0 };
+  readonly #excerpts: Excerpts;
+  readonly #dueReader: DueReader;
   readonly #events: JobEvents;
   readonly #unfit: UnfitJobs;
   readonly #deadLetters: DeadLetterWriter;
@@ -56,6 +62,8 @@ export class Dispatcher implements GroupObserver {
   #queue: { readonly lanes: JobLanes; readonly finder: JobFinder } | undefined;
   #lookUntilMs: number;
   #timer: { readonly dueMs: number; readonly timer: Timer } | undefined;
+  /** The time at which the timer has last fired. */
+  #timedMs = 0;
   readonly #loading = { ahead: false, next: false };
   readonly #wakeWhenDue = (): void => this.wake();
   #isWoken = false;
@@ -66,7 +74,9 @@ export class Dispatcher implements GroupObserver {
     this.group = group;
     this.state = state;
     this.totalsAtStart = { ...state.totals };
-    this.#events = new JobEvents(partition, group.watchers);
+    this.#excerpts = new Excerpts(state, partition.services);
+    this.#dueReader = new DueReader(partition, state, this.#excerpts);
+    this.#events = new JobEvents(partition, this.#excerpts, group.watchers);
     this.#unfit = new UnfitJobs(partition, group, state, () => this.wake());
     this.#deadLetters = new DeadLetterWriter(partition, group, state);
     this.leases = new GroupLeases({ partition, group, state, events: this.#events, granted: (freedKeys) => this.#granted(freedKeys), wake: () => this.wake() });
@@ -166,6 +176,8 @@ export class Dispatcher implements GroupObserver {
     const nowMs = this.partition.services.nowMs();
     this.#queue?.finder.tick(nowMs);
     this.#queue?.lanes.slots.shrink();
+    this.#excerpts.tick();
+    if (this.#queue !== undefined && !this.group.info.settings.paused) this.#dueReader.tick(this.#queue.lanes, nowMs);
     // The jobs of a copy run in its source. Their dead letters would collide with those that the mirror brings from there.
     if (!isUntouchedCopy(this.partition.replica)) this.#unfit.expireMarked(nowMs, this.leases.granting);
     // Jobs that were finished without running stay in the lanes until they are taken, which needs a worker.
@@ -178,6 +190,8 @@ export class Dispatcher implements GroupObserver {
     this.#isClosed = true;
     this.#queue = undefined;
     this.#timer?.timer.cancel();
+    this.#dueReader.close();
+    this.#excerpts.clear();
     this.leases.close();
     this.#deadLetters.close();
     this.partition.state.observers.delete(this.group.info.id);
@@ -258,7 +272,7 @@ export class Dispatcher implements GroupObserver {
       addTried(lanes, offset, job);
       return "dropped";
     }
-    const batch = this.partition.batches.find(offset);
+    const batch = this.partition.batches.find(offset) ?? this.#excerpts.find(offset);
     if (batch === undefined) {
       this.#load(offset, "next");
       return "unread";
@@ -273,7 +287,7 @@ export class Dispatcher implements GroupObserver {
     return "added";
   }
 
-  #isUnfit(batch: JobBatch, offset: number, nowMs: number): boolean {
+  #isUnfit(batch: JobRecords, offset: number, nowMs: number): boolean {
     const at = batch.positionOf(offset);
     const problem = batch.problem(at);
     const expiresMs = batch.job(at)?.expiresMs ?? 0;
@@ -297,7 +311,12 @@ export class Dispatcher implements GroupObserver {
       services.clock.after(READ_RETRY_MS, resume);
     };
     batches.load(offset).then(
-      (batch) => (batch !== undefined || !this.state.isUnfinished(offset) ? resume() : fail("its record is missing")),
+      (batch) => {
+        if (batch === undefined && this.state.isUnfinished(offset)) return fail("its record is missing");
+        // Jobs in log order begin with the first of their batch, and need no excerpt.
+        if (batch !== undefined && purpose === "next" && offset > batch.from && !this.#isClosed) this.#excerpts.add(batch, offset);
+        resume();
+      },
       (thrown: unknown) => fail(toQuireError(thrown).message),
     );
   }
@@ -305,7 +324,10 @@ export class Dispatcher implements GroupObserver {
   #setTimer(dueMs: number, nowMs: number): void {
     if (dueMs - nowMs > TIMER_MS_MAX || dueMs >= (this.#timer?.dueMs ?? Number.POSITIVE_INFINITY)) return;
     this.#timer?.timer.cancel();
-    const timer = this.partition.services.clock.after(Math.max(1, dueMs - nowMs), () => {
+    const nextStepMs = (Math.floor(Math.min(this.#timedMs, nowMs) / TIMER_STEP_MS) + 1) * TIMER_STEP_MS;
+    const atMs = Math.max(nowMs + 1, dueMs, nextStepMs);
+    const timer = this.partition.services.clock.after(atMs - nowMs, () => {
+      this.#timedMs = atMs;
       this.#timer = undefined;
       this.wake();
     });

@@ -46,6 +46,19 @@ export class DueHeap {
     return first;
   }
 
+  /** Returns the offsets of up to `countMax` jobs that are due by this time, in any order. */
+  offsetsUntil(timeMs: number, countMax: number): number[] {
+    const offsets: number[] = [];
+    const visit = (at: number): void => {
+      if (at >= this.#size || (this.#times[at] as number) > timeMs || offsets.length === countMax) return;
+      offsets.push(this.#table.offsets[this.#slots[at] as number] as number);
+      visit(2 * at + 1);
+      visit(2 * at + 2);
+    };
+    visit(0);
+    return offsets;
+  }
+
   #isBefore(timeMs: number, slot: number, other: number): boolean {
     const otherMs = this.#times[other] as number;
     const { offsets } = this.#table;

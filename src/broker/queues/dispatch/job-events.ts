@@ -2,6 +2,7 @@ import { Fifo } from "../../../base/fifo.js";
 import { abortedOffsets, readableOffset } from "../../readable-range.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { JobEvent, JobEventKind, JobWatcher } from "../queues-port.js";
+import type { Excerpts } from "./excerpts.js";
 
 /** The maximum number of events that wait for a read from disk, and of the appended records for which events are made at once. */
 const WAITING_MAX = 20_000;
@@ -12,6 +13,7 @@ type Details = Partial<Pick<JobEvent, "attempt" | "progress" | "error" | "dueMs"
 /** Tells watchers what happens to the jobs of one group and partition, in order. Costs nothing while nobody watches. */
 export class JobEvents {
   readonly #partition: LedQueuePartition;
+  readonly #excerpts: Excerpts;
   readonly #watchers: ReadonlySet<JobWatcher>;
   /** Events whose job id, and for new records whose due time, is not looked up yet. */
   readonly #waiting = new Fifo<JobEvent>();
@@ -20,8 +22,9 @@ export class JobEvents {
   #missed = 0;
   #isSending = false;
 
-  constructor(partition: LedQueuePartition, watchers: ReadonlySet<JobWatcher>) {
+  constructor(partition: LedQueuePartition, excerpts: Excerpts, watchers: ReadonlySet<JobWatcher>) {
     this.#partition = partition;
+    this.#excerpts = excerpts;
     this.#watchers = watchers;
     this.#next = readableOffset(partition.replica);
   }
@@ -63,8 +66,9 @@ export class JobEvents {
       const { offset, kind, attempt } = event;
       const isNew = kind === "waiting" && attempt === 0;
       const needsIndex = state.jobIds.hasOffset(offset) || kind === "duplicate" || (isNew && state.marks.offsets.has(offset));
+      const cached = batches.find(offset) ?? (isNew ? undefined : this.#excerpts.find(offset));
       // An event without its job id is better than none, so a failed read is ignored. The replica reports damage itself.
-      const batch = batches.find(offset) ?? (needsIndex ? await batches.load(offset).catch(() => undefined) : undefined);
+      const batch = cached ?? (needsIndex ? await batches.load(offset).catch(() => undefined) : undefined);
       const job = batch?.job(batch.positionOf(offset));
       if (!(isNew && job?.isDuplicate === true))
         events.push(job === undefined ? event : { ...event, jobId: job.jobId, dueMs: isNew ? job.dueMs : event.dueMs });

@@ -50,6 +50,11 @@ export class JobLanes {
     return Math.min(this.#delayed.firstMs, this.#retries.firstMs);
   }
 
+  /** Returns the offsets of up to `countMax` delayed jobs that will be due by this time, in any order. */
+  delayedUntil(timeMs: number, countMax: number): number[] {
+    return this.#delayed.offsetsUntil(timeMs, countMax);
+  }
+
   /** Adds a job that has not begun. `key` is 0 unless the job must wait for its key. `dueMs` is 0 if the job is due. */
   add(offset: number, priority: number, key: number, flow: number, dueMs: number): void {
     const slot = this.slots.create(offset, priority, key, flow);

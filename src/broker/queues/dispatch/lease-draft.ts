@@ -1,14 +1,14 @@
 import { KIB, queueLimits } from "../../../base/limits.js";
-import type { JobBatch } from "../leader/job-batch.js";
+import type { JobRecords } from "../leader/job-batch.js";
 import type { LeaseDelivery } from "../queues-port.js";
 import type { LeasedJobs } from "../state/lease.js";
 
 /** The approximate size of what a message says about a job, without its record and id. */
 const JOB_BYTES = 16;
 
-/** Jobs with consecutive offsets, whose records are one slice of their batch. `first` and `last` are positions in that batch. */
+/** Jobs whose records are one slice of their batch. `first` and `last` are positions in that batch. */
 interface Run {
-  readonly batch: JobBatch;
+  readonly batch: JobRecords;
   readonly first: number;
   last: number;
 }
@@ -39,7 +39,7 @@ export class LeaseDraft {
   }
 
   /** `key` is the key that the job has taken in an ordered group, or 0. */
-  add(batch: JobBatch, offset: number, priority: number, key: number, earlierAttempts: number): void {
+  add(batch: JobRecords, offset: number, priority: number, key: number, earlierAttempts: number): void {
     const position = batch.positionOf(offset);
     const at = this.offsets.push(offset) - 1;
     const run = this.#runs.at(-1);
@@ -96,9 +96,9 @@ export class LeaseDraft {
   #without(refused: ReadonlySet<number>): LeaseDraft {
     const rest = new LeaseDraft();
     rest.isAlone = this.isAlone;
-    const batches = this.#runs.splice(0).flatMap(({ batch, first, last }) => Array<JobBatch>(last - first + 1).fill(batch));
+    const batches = this.#runs.splice(0).flatMap(({ batch, first, last }) => Array<JobRecords>(last - first + 1).fill(batch));
     this.offsets.forEach((offset, at) => {
-      if (!refused.has(offset)) rest.add(batches[at] as JobBatch, offset, this.#priorities[at] ?? 0, this.#keys[at] ?? 0, this.#earlierAttempts[at] ?? 0);
+      if (!refused.has(offset)) rest.add(batches[at] as JobRecords, offset, this.#priorities[at] ?? 0, this.#keys[at] ?? 0, this.#earlierAttempts[at] ?? 0);
     });
     return rest;
   }

@@ -7,25 +7,26 @@ import { type CarriedRecord, decodeCarriedRecords } from "../state/carried-entry
 import { firstPosition } from "../state/first-position.js";
 import { decodeJobIndex, type IndexedJob } from "../state/job-index.js";
 import type { CarriedPiece } from "../state/queue-state.js";
+import type { Cached } from "./batch-cache.js";
 
-/** Records that are ready to be handed out: a batch, or carried records. A record is found by its position, which `positionOf` returns. */
-export interface JobBatch {
-  readonly from: number;
-  readonly to: number;
-  /** The approximate size in memory. */
-  readonly bytes: number;
+/** Records that are ready to be handed out. A record is found by its position, which `positionOf` returns. */
+export interface JobRecords extends Cached {
   /** Returns -1 if the batch lacks the record. */
   positionOf(offset: number): number;
   /** Says why the record cannot be read; undefined if it can. */
   problem(position: number): string | undefined;
-  key(position: number): number;
   job(position: number): IndexedJob | undefined;
   baseTimestampMs(position: number): number;
-  acceptedMs(position: number): number;
   /** The records from `first` through `last` as a `Records` message. More than one record only if `isContiguous`. */
   slice(first: number, last: number): Buffer;
   size(position: number): number;
   readonly isContiguous: boolean;
+}
+
+/** A batch, or carried records. */
+export interface JobBatch extends JobRecords {
+  key(position: number): number;
+  acceptedMs(position: number): number;
   /** Set if this broker lacks the compression of the records, which another broker may have. */
   readonly unsupported?: QuireError | undefined;
 }

@@ -5,8 +5,8 @@ import { EntryKind, type Replica } from "../../../replica/replica-ports.js";
 import { compactedFrames } from "../../compaction/compacted-frames.js";
 import { compactedOffset } from "../../readable-range.js";
 import type { QueueServices } from "../queue-services.js";
-import { firstPosition } from "../state/first-position.js";
 import type { QueueState } from "../state/queue-state.js";
+import { BatchList } from "./batch-list.js";
 import { AppendedBatch, type CachedBatch, CarriedBatch, CompressedBatch, type JobBatch, type LaidOut, laidOut } from "./job-batch.js";
 import { ReadAhead } from "./read-ahead.js";
 import type { StepWriter } from "./step-writer.js";
@@ -21,8 +21,7 @@ export class JobBatches {
   readonly #services: QueueServices;
   readonly #writer: Pick<StepWriter, "write">;
   readonly #readAhead: ReadAhead;
-  /** Sorted, and without overlaps. */
-  readonly #cached: CachedBatch[] = [];
+  readonly #cached: BatchList<CachedBatch>;
   #last: JobBatch | undefined;
   /** No entry before `index` has a record from `offset` on. New records are found from here without a lookup. */
   #tail: { readonly offset: number; readonly index: LogIndex };
@@ -37,6 +36,9 @@ export class JobBatches {
     this.#state = state;
     this.#services = services;
     this.#writer = writer;
+    this.#cached = new BatchList(services.cache, (dropped) => {
+      if (this.#last === dropped) this.#last = undefined;
+    });
     this.#readAhead = new ReadAhead(services.cache);
     this.#newestGroup = state.newestGroup;
     this.#newFrom = replica.highWatermark;
@@ -47,7 +49,7 @@ export class JobBatches {
   find(offset: number): JobBatch | undefined {
     if (this.#newestGroup !== this.#state.newestGroup) this.#groupBegan();
     if (this.#last !== undefined && this.#last.positionOf(offset) >= 0) return this.#last;
-    const batch = this.#cached[this.#place(offset)];
+    const batch = this.#cached.at(offset);
     if (batch === undefined || batch instanceof CompressedBatch || batch.positionOf(offset) < 0)
       return offset === this.#tail.offset ? this.#readTail() : undefined;
     this.#services.cache.touch(batch);
@@ -77,7 +79,7 @@ export class JobBatches {
 
   /** Drops the batches for which `isWanted` is false, so that an idle group takes no memory. */
   retain(isWanted: (batch: CachedBatch) => boolean): void {
-    for (const batch of this.#cached.filter((cached) => !isWanted(cached)).reverse()) this.#drop(batch);
+    this.#cached.retain(isWanted);
   }
 
   /**
@@ -85,11 +87,10 @@ export class JobBatches {
    * of new objects, V8 has to collect its whole heap every few seconds, which delays jobs by tens of milliseconds.
    */
   retainNew(isWanted: (batch: CachedBatch) => boolean): void {
-    for (let at = this.#place(this.#newFrom); at < this.#cached.length; ) {
-      const batch = this.#cached[at] as CachedBatch;
+    for (let batch = this.#cached.next(this.#newFrom); batch !== undefined; batch = this.#cached.next(this.#newFrom)) {
       if (isWanted(batch)) return;
       this.#newFrom = batch.to;
-      this.#drop(batch);
+      this.#cached.drop(batch);
     }
   }
 
@@ -122,7 +123,7 @@ export class JobBatches {
   }
 
   async #readBatch(offset: number, source: "log" | "chunk"): Promise<JobBatch | undefined> {
-    const cached = this.#cachedAt(offset);
+    const cached = this.#cached.at(offset);
     if (cached instanceof CompressedBatch) return this.#keep(await this.#decode(cached.frame));
     return await (source === "log" ? this.#readLog(offset) : this.#readChunk(offset));
   }
@@ -157,7 +158,7 @@ export class JobBatches {
 
   async #keepForLater(frame: Frame): Promise<void> {
     if (!isCompressed(frame)) this.#keep(await this.#decode(frame));
-    else if (this.#cachedAt(frame.baseOffset) === undefined) this.#keep(new CompressedBatch(frame));
+    else if (this.#cached.at(frame.baseOffset) === undefined) this.#keep(new CompressedBatch(frame));
   }
 
   #passed(frame: Frame): void {
@@ -190,28 +191,8 @@ export class JobBatches {
 
   #keep<Batch extends CachedBatch>(batch: Batch): Batch {
     if (this.#isClosed) return batch;
-    for (let other = this.#cached[this.#place(batch.from)]; other !== undefined && other.from < batch.to; other = this.#cached[this.#place(batch.from)]) {
-      this.#drop(other);
-    }
-    this.#services.cache.add(batch, this.#drop);
-    this.#cached.splice(this.#place(batch.from), 0, batch);
+    this.#cached.add(batch);
     if (!(batch instanceof CompressedBatch)) this.#last = batch;
     return batch;
-  }
-
-  readonly #drop = (batch: CachedBatch): void => {
-    this.#cached.splice(this.#place(batch.from), 1);
-    this.#services.cache.delete(batch);
-    if (this.#last === batch) this.#last = undefined;
-  };
-
-  #cachedAt(offset: number): CachedBatch | undefined {
-    const batch = this.#cached[this.#place(offset)];
-    return batch !== undefined && batch.from <= offset ? batch : undefined;
-  }
-
-  /** Returns the position of the first cached batch that ends after `offset`. */
-  #place(offset: number): number {
-    return firstPosition(this.#cached.length, (at) => (this.#cached[at] as CachedBatch).to > offset);
   }
 }

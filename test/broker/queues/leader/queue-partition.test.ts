@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QUEUES_LEVEL } from "../../../../src/base/feature-level.js";
 import { nodeId, replicaId } from "../../../../src/base/ids.js";
-import { defaultQueueSettings } from "../../../../src/base/queue-settings.js";
 import { systemRandom } from "../../../../src/base/system-ports.js";
 import { takeJobs } from "../../../../src/broker/queues/take-jobs.js";
 import { Queues } from "../../../../src/cluster/metadata/queues.js";
@@ -10,13 +9,7 @@ import type { PartitionInfo } from "../../../../src/cluster/view.js";
 import { settle } from "../../../support/fake-clock.js";
 import { FakeReplica } from "../../../support/fake-replica.js";
 import { AT, fixture } from "../../fixture.js";
-
-function withGroup(id: number): Queues {
-  const queues = new Queues();
-  const group = { id, topic: AT.topic, name: "workers", latestPartitions: 0, settings: defaultQueueSettings(AT.topic, "workers") };
-  queues.restore({ queues: { nextId: id + 1, version: id, groups: [group], schedules: [] } });
-  return queues;
-}
+import { withGroup } from "../with-group.js";
 
 test("the partition of a deleted topic does not take the group of a new topic with the same name", async () => {
   let queues = withGroup(1);

@@ -1,0 +1,94 @@
+import type { JobBatch, JobRecords } from "../leader/job-batch.js";
+import { firstPosition } from "../state/first-position.js";
+import type { IndexedJob } from "../state/job-index.js";
+
+const RECORD_BYTES = 24;
+const OPTIONS_BYTES = 200;
+
+export interface OffsetRange {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Copies of some readable records of a batch. It has the options only of jobs with an id or an expiry, because the lanes know the others. */
+export class Excerpt implements JobRecords {
+  /** The approximate size of an excerpt without records. */
+  static readonly EMPTY_BYTES = 800;
+  readonly from: number;
+  readonly to: number;
+  readonly bytes = Excerpt.EMPTY_BYTES as number;
+  readonly isContiguous = true;
+  readonly createdMs: number;
+  readonly #offsets: readonly number[];
+  readonly #baseTimestampsMs: readonly number[];
+  readonly #ends: readonly number[];
+  readonly #jobs = new Map<number, IndexedJob>();
+  readonly #body: Buffer;
+  /** The number of records at the start that `hasAny` has rejected. */
+  #rejected = 0;
+
+  /** Returns the approximate size of a record of the batch in an excerpt. */
+  static bytesOf(batch: JobBatch, position: number): number {
+    const job = keptJob(batch, position);
+    return RECORD_BYTES + batch.size(position) + (job === undefined ? 0 : OPTIONS_BYTES + job.jobId.length);
+  }
+
+  /** @param offsets sorted, and within the range */
+  constructor(batch: JobBatch, { from, to }: OffsetRange, offsets: readonly number[], createdMs: number) {
+    const positions = offsets.map((offset) => batch.positionOf(offset));
+    this.from = from;
+    this.to = to;
+    this.createdMs = createdMs;
+    this.#offsets = offsets;
+    this.#baseTimestampsMs = positions.map((position) => batch.baseTimestampMs(position));
+    // A buffer from Node's pool would keep the whole pool alive.
+    this.#body = Buffer.allocUnsafeSlow(positions.reduce((sum, position) => sum + batch.size(position), 0));
+    let end = 0;
+    this.#ends = positions.map((position) => (end += batch.slice(position, position).copy(this.#body, end)));
+    for (const [at, position] of positions.entries()) {
+      const job = keptJob(batch, position);
+      if (job !== undefined) this.#jobs.set(at, job);
+      this.bytes += Excerpt.bytesOf(batch, position);
+    }
+  }
+
+  /** Returns whether one of the records is wanted. A record that was not wanted is never asked about again. */
+  hasAny(isWanted: (offset: number) => boolean): boolean {
+    while (this.#rejected < this.#offsets.length && !isWanted(this.#offsets[this.#rejected] as number)) this.#rejected += 1;
+    return this.#rejected < this.#offsets.length;
+  }
+
+  positionOf(offset: number): number {
+    const position = firstPosition(this.#offsets.length, (at) => (this.#offsets[at] as number) >= offset);
+    return this.#offsets[position] === offset ? position : -1;
+  }
+
+  problem(): undefined {
+    return undefined;
+  }
+
+  job(position: number): IndexedJob | undefined {
+    return this.#jobs.get(position);
+  }
+
+  baseTimestampMs(position: number): number {
+    return this.#baseTimestampsMs[position] as number;
+  }
+
+  slice(first: number, last: number): Buffer {
+    return this.#body.subarray(this.#start(first), this.#ends[last]);
+  }
+
+  size(position: number): number {
+    return (this.#ends[position] as number) - this.#start(position);
+  }
+
+  #start(position: number): number {
+    return position === 0 ? 0 : (this.#ends[position - 1] as number);
+  }
+}
+
+function keptJob(batch: JobBatch, position: number): IndexedJob | undefined {
+  const job = batch.job(position);
+  return job !== undefined && (job.jobId !== "" || job.expiresMs !== 0) ? job : undefined;
+}

@@ -1,0 +1,43 @@
+import { queueLimits } from "../../../base/limits.js";
+import type { JobBatch } from "../leader/job-batch.js";
+import type { GroupState } from "../state/group-state.js";
+import type { OffsetRange } from "./excerpt.js";
+
+interface Candidate {
+  readonly offset: number;
+  readonly dueMs: number;
+  /** Equal for jobs that run in the order of their times and offsets: those of one key in an ordered group, otherwise those of one priority. */
+  readonly sequence: number;
+}
+
+const RETRIES = queueLimits.priority + 1;
+
+/**
+ * Returns the offsets of a batch's waiting jobs that are due by `untilMs`, in the order in which they will probably run. Keys, priorities and retries take
+ * turns, because the workers decide which of them advances. A wrong guess costs only a read.
+ */
+export function upcomingJobs(group: GroupState, batch: JobBatch, { from, to }: OffsetRange, untilMs: number): number[] {
+  const candidates: Candidate[] = [];
+  for (let offset = group.nextUnfinished(from); offset < to; offset = group.nextUnfinished(offset + 1)) {
+    const candidate = candidateAt(group, batch, offset);
+    if (candidate !== undefined && candidate.dueMs <= untilMs) candidates.push(candidate);
+  }
+  const counts = new Map<number, number>();
+  const turns: number[][] = [];
+  for (const { offset, sequence } of candidates.sort((a, b) => a.dueMs - b.dueMs)) {
+    const turn = counts.get(sequence) ?? 0;
+    counts.set(sequence, turn + 1);
+    turns[turn] ??= [];
+    turns[turn].push(offset);
+  }
+  return turns.flat();
+}
+
+function candidateAt(group: GroupState, batch: JobBatch, offset: number): Candidate | undefined {
+  const position = batch.positionOf(offset);
+  if (position < 0 || !group.isWaiting(offset) || batch.problem(position) !== undefined) return undefined;
+  const tried = group.tried.get(offset);
+  if (tried !== undefined) return { offset, dueMs: tried.dueMs, sequence: RETRIES };
+  const job = batch.job(position);
+  return { offset, dueMs: job?.dueMs ?? 0, sequence: (group.isOrdered && batch.key(position)) || (job?.priority ?? 0) };
+}
