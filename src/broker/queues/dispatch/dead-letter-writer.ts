@@ -5,7 +5,9 @@ import type { Timer } from "../../../base/ports.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { DecodedRecord } from "../record-codec.js";
 import type { GroupState } from "../state/group-state.js";
+import { OffsetSet } from "../state/offset-set.js";
 import type { DispatcherGroup } from "./dispatcher-group.js";
+import type { Excerpts } from "./excerpts.js";
 
 /** The approximate maximum size of one write. It is halved while the topic refuses it as too large. */
 const WRITE_BYTES = 256 * KIB;
@@ -24,21 +26,25 @@ export class DeadLetterWriter {
   readonly #partition: LedQueuePartition;
   readonly #group: DispatcherGroup;
   readonly #state: GroupState;
-  readonly #unwritten = new Set<number>();
+  /** These are written in the order of the log, so that many share a read. Those that are added meanwhile wait for the next round. */
+  #unwritten = new OffsetSet();
+  #added = new OffsetSet();
+  readonly #excerpts: Excerpts;
   #timer: Timer | undefined;
   #isWriting = false;
   #isClosed = false;
   #hasWarned = false;
 
-  constructor(partition: LedQueuePartition, group: DispatcherGroup, state: GroupState) {
+  constructor(partition: LedQueuePartition, group: DispatcherGroup, state: GroupState, excerpts: Excerpts) {
     this.#partition = partition;
     this.#group = group;
     this.#state = state;
+    this.#excerpts = excerpts;
     for (const [offset, { deadReason }] of state.tried.all) if (deadReason !== undefined) this.add(offset);
   }
 
   add(offset: number): void {
-    this.#unwritten.add(offset);
+    this.#added.add(offset);
     this.#start(0);
   }
 
@@ -66,7 +72,7 @@ export class DeadLetterWriter {
     }
     this.#hasWarned = error !== undefined;
     this.#isWriting = false;
-    if (this.#unwritten.size > 0) this.#start(error === undefined ? 0 : RETRY_MS);
+    if (this.#unwritten.size + this.#added.size > 0) this.#start(error === undefined ? 0 : RETRY_MS);
   }
 
   /** With `bytesMax` 0, writes one dead letter without its content. */
@@ -75,14 +81,15 @@ export class DeadLetterWriter {
     const offsets: number[] = [];
     const letters: Letter[] = [];
     let bytes = 0;
-    for (const offset of this.#unwritten) {
+    if (this.#unwritten.size === 0) [this.#unwritten, this.#added] = [this.#added, this.#unwritten];
+    for (const offset of this.#unwritten.list(0, queueLimits.jobsAtOnce)) {
       const letter = await this.#letter(offset, bytesMax > 0);
       if (letter === undefined) this.#unwritten.delete(offset);
       else {
         offsets.push(offset);
         letters.push(letter);
         bytes += bytesOf(letter);
-        if (bytes >= bytesMax || offsets.length >= queueLimits.jobsAtOnce) break;
+        if (bytes >= bytesMax) break;
       }
     }
     if (offsets.length === 0 || this.#isClosed) return;
@@ -100,7 +107,7 @@ export class DeadLetterWriter {
 
   async #letter(offset: number, hasContent: boolean): Promise<Letter | undefined> {
     const { batches, services, topic, partition } = this.#partition;
-    const batch = await batches.load(offset);
+    const batch = this.#excerpts.find(offset) ?? (await batches.load(offset));
     const job = this.#state.tried.get(offset);
     if (batch === undefined || job?.deadReason === undefined) return undefined;
     const at = batch.positionOf(offset);

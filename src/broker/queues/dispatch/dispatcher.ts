@@ -78,7 +78,7 @@ export class Dispatcher implements GroupObserver {
     this.#dueReader = new DueReader(partition, state, this.#excerpts);
     this.#events = new JobEvents(partition, this.#excerpts, group.watchers);
     this.#unfit = new UnfitJobs(partition, group, state, () => this.wake());
-    this.#deadLetters = new DeadLetterWriter(partition, group, state);
+    this.#deadLetters = new DeadLetterWriter(partition, group, state, this.#excerpts);
     this.leases = new GroupLeases({ partition, group, state, events: this.#events, granted: (freedKeys) => this.#granted(freedKeys), wake: () => this.wake() });
     this.counter = new JobCounter(partition, state);
     this.#lookUntilMs = partition.services.clock.monotonicMs() + FIRST_LOOK_MS;
@@ -313,8 +313,7 @@ export class Dispatcher implements GroupObserver {
     batches.load(offset).then(
       (batch) => {
         if (batch === undefined && this.state.isUnfinished(offset)) return fail("its record is missing");
-        // Jobs in log order begin with the first of their batch, and need no excerpt.
-        if (batch !== undefined && purpose === "next" && offset > batch.from && !this.#isClosed) this.#excerpts.add(batch, offset);
+        if (batch !== undefined && purpose === "next" && this.#queue !== undefined) this.#excerpts.missed(batch, offset, this.#queue.lanes);
         resume();
       },
       (thrown: unknown) => fail(toQuireError(thrown).message),

@@ -27,7 +27,7 @@ export class DueReader {
     const offsets = lanes.delayedUntil(nowMs + LEAD_MS, JOBS_MAX);
     if (offsets.length === 0 || offsets.length === JOBS_MAX) return;
     this.#isReading = true;
-    void this.#read(Float64Array.from(offsets).sort()).finally(() => {
+    void this.#read(Float64Array.from(offsets).sort(), lanes).finally(() => {
       this.#isReading = false;
     });
   }
@@ -36,7 +36,7 @@ export class DueReader {
     this.#isClosed = true;
   }
 
-  async #read(offsets: Float64Array): Promise<void> {
+  async #read(offsets: Float64Array, lanes: JobLanes): Promise<void> {
     const { batches, services } = this.#partition;
     let next = 0;
     for (const offset of offsets) {
@@ -44,7 +44,7 @@ export class DueReader {
       // The dispatcher reports a failed read when the job is due.
       const batch = await batches.load(offset).catch(() => undefined);
       if (batch === undefined || this.#isClosed) return;
-      next = this.#excerpts.add(batch, offset);
+      next = this.#excerpts.add(batch, offset, lanes);
       // Without room, further reads would only evict records that are needed sooner.
       if (!this.#isKept(offset) && this.#group.isWaiting(offset)) return;
       await new Promise<void>((resolve) => services.clock.soon(resolve));

@@ -4,6 +4,7 @@ import type { JobBatch, JobRecords } from "../leader/job-batch.js";
 import type { QueueServices } from "../queue-services.js";
 import type { GroupState } from "../state/group-state.js";
 import { Excerpt } from "./excerpt.js";
+import type { JobLanes } from "./job-lanes.js";
 import { upcomingJobs } from "./upcoming-jobs.js";
 
 const BYTES_MAX = 128 * KIB;
@@ -32,15 +33,21 @@ export class Excerpts {
     return excerpt !== undefined && excerpt.positionOf(offset) >= 0 ? excerpt : undefined;
   }
 
+  /** Notes that a job had to wait for a read. Jobs that seem to run in log order get no excerpt, which would only cost time. */
+  missed(batch: JobBatch, offset: number, lanes: JobLanes): void {
+    const dueMs = (this.#group.tried.get(offset) ?? batch.job(batch.positionOf(offset)))?.dueMs ?? 0;
+    if (offset > batch.from && (this.#group.isOrdered || dueMs > 0)) this.add(batch, offset, lanes);
+  }
+
   /** Makes an excerpt around the job at `offset`, unless its batch will stay cached. Returns the end of the offsets that were considered. */
-  add(batch: JobBatch, offset: number): number {
+  add(batch: JobBatch, offset: number, lanes: JobLanes): number {
     const { cache, excerptCache, clock, nowMs } = this.#services;
     if (!cache.isNearlyFull) return batch.to;
     const from = offset - ((offset - batch.from) % OFFSETS_MAX);
     const range = { from, to: Math.min(batch.to, from + OFFSETS_MAX) };
     const offsets: number[] = [];
     let room = Math.min(BYTES_MAX, excerptCache.shareBytes) - Excerpt.EMPTY_BYTES;
-    for (const upcoming of upcomingJobs(this.#group, batch, range, nowMs() + LIFETIME_MS)) {
+    for (const upcoming of upcomingJobs({ group: this.#group, lanes }, batch, range, nowMs() + LIFETIME_MS)) {
       room -= Excerpt.bytesOf(batch, batch.positionOf(upcoming));
       if (room < 0) break;
       offsets.push(upcoming);

@@ -55,6 +55,11 @@ export class JobLanes {
     return this.#delayed.offsetsUntil(timeMs, countMax);
   }
 
+  /** Estimates how many jobs of its key run before a job, up to `countMax`. */
+  countPredecessors({ key, offset }: { readonly key: number; readonly offset: number }, countMax: number): number {
+    return this.slots.countThrough(this.#keys.get(key) ?? EMPTY, offset, countMax);
+  }
+
   /** Adds a job that has not begun. `key` is 0 unless the job must wait for its key. `dueMs` is 0 if the job is due. */
   add(offset: number, priority: number, key: number, flow: number, dueMs: number): void {
     const slot = this.slots.create(offset, priority, key, flow);

@@ -56,6 +56,16 @@ export class JobSlots {
     return this.#nexts[list] as number;
   }
 
+  /** Counts the jobs at the start of a list whose offsets are at most `offset`, up to `countMax`. */
+  countThrough(list: SlotList, offset: number, countMax: number): number {
+    if (list === EMPTY) return 0;
+    let count = 0;
+    for (let slot = this.first(list); (this.offsets[slot] as number) <= offset; slot = this.#nexts[slot] as number) {
+      if (++count >= countMax || slot === list) break;
+    }
+    return count;
+  }
+
   withFirst(list: SlotList, slot: number): SlotList {
     if (list === EMPTY) {
       this.#nexts[slot] = slot;

@@ -2,6 +2,12 @@ import { queueLimits } from "../../../base/limits.js";
 import type { JobBatch } from "../leader/job-batch.js";
 import type { GroupState } from "../state/group-state.js";
 import type { OffsetRange } from "./excerpt.js";
+import type { JobLanes } from "./job-lanes.js";
+
+interface WaitingJobs {
+  readonly group: GroupState;
+  readonly lanes: JobLanes;
+}
 
 interface Candidate {
   readonly offset: number;
@@ -11,21 +17,25 @@ interface Candidate {
 }
 
 const RETRIES = queueLimits.priority + 1;
+/** The numbers of predecessors that are counted for all keys of a batch, and for one. */
+const PREDECESSORS_MAX = 65_536;
+const KEY_PREDECESSORS_MAX = 1_024;
 
 /**
  * Returns the offsets of a batch's waiting jobs that are due by `untilMs`, in the order in which they will probably run. Keys, priorities and retries take
  * turns, because the workers decide which of them advances. A wrong guess costs only a read.
  */
-export function upcomingJobs(group: GroupState, batch: JobBatch, { from, to }: OffsetRange, untilMs: number): number[] {
+export function upcomingJobs({ group, lanes }: WaitingJobs, batch: JobBatch, { from, to }: OffsetRange, untilMs: number): number[] {
   const candidates: Candidate[] = [];
   for (let offset = group.nextUnfinished(from); offset < to; offset = group.nextUnfinished(offset + 1)) {
     const candidate = candidateAt(group, batch, offset);
     if (candidate !== undefined && candidate.dueMs <= untilMs) candidates.push(candidate);
   }
+  const countMax = Math.min(KEY_PREDECESSORS_MAX, PREDECESSORS_MAX / new Set(candidates.map(({ sequence }) => sequence)).size);
   const counts = new Map<number, number>();
   const turns: number[][] = [];
   for (const { offset, sequence } of candidates.sort((a, b) => a.dueMs - b.dueMs)) {
-    const turn = counts.get(sequence) ?? 0;
+    const turn = counts.get(sequence) ?? lanes.countPredecessors({ key: sequence, offset }, countMax);
     counts.set(sequence, turn + 1);
     turns[turn] ??= [];
     turns[turn].push(offset);

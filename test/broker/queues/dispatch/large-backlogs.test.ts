@@ -5,7 +5,7 @@ import { QUEUES_LEVEL } from "../../../../src/base/feature-level.js";
 import { KIB, MIB } from "../../../../src/base/limits.js";
 import { plainHeader } from "../../../../src/base/record-batch.js";
 import { systemRandom } from "../../../../src/base/system-ports.js";
-import type { LeaseDelivery } from "../../../../src/broker/queues/queues-port.js";
+import type { LeaseDelivery, QueueCluster } from "../../../../src/broker/queues/queues-port.js";
 import { encodeJobIndex, type IndexedJob } from "../../../../src/broker/queues/state/job-index.js";
 import { takeJobs } from "../../../../src/broker/queues/take-jobs.js";
 import { recordCodec } from "../../../../src/node/record-codec.js";
@@ -30,7 +30,8 @@ interface Backlog {
 
 async function backlog(context: TestContext, { orderByKey = false, jobAt }: Backlog) {
   const queues = withGroup(1, { orderByKey });
-  const { dataPlane, view, replica, clock } = fixture({ queues: () => queues });
+  const cluster = { writeDeadLetters: async () => {} } as unknown as QueueCluster;
+  const { dataPlane, view, replica, clock } = fixture({ queues: () => queues, queueCluster: () => cluster });
   for (let at = 0; at < BATCHES; at++) {
     const offsets = Array.from({ length: BATCH_JOBS }, (_, position) => at * BATCH_JOBS + position);
     const body = Buffer.concat(offsets.map(recordAt));
@@ -114,4 +115,15 @@ test("jobs that are due in every millisecond are handed out in few leases", asyn
     leases.push(...(await take(BATCHES)));
   }
   assert.ok(offsetsOf(leases).length > 90 && leases.length <= 15, `${offsetsOf(leases).length} jobs in ${leases.length} leases`);
+});
+
+test("dead letters that pile up out of log order share their reads", async (context) => {
+  const { queues, reads, pass } = await backlog(context, { jobAt: scattered });
+  const { partition, state } = queues.dispatcher(1, 0);
+  for (let position = 0; position < 5; position++) {
+    const offsets = Array.from({ length: BATCHES }, (_, at) => at * BATCH_JOBS + position);
+    await partition.writer.write({ kind: "condemn", group: 1, offsets, reason: "expired", error: "" });
+  }
+  for (let turn = 0; turn < 20; turn++) await pass(1);
+  assert.deepEqual([state.totals.deadLettered, reads.calls], [5 * BATCHES, BATCHES]);
 });
