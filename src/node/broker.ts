@@ -14,6 +14,7 @@ import { openBrokerTransport } from "./broker-transport.js";
 import type { ReplicaManagerObserver } from "./create-replica-manager.js";
 import { openDisk } from "./disk.js";
 import { endAll } from "./end-all.js";
+import { foundingObstacle } from "./founding-obstacle.js";
 import { openAudit } from "./open-audit.js";
 import { refusePendingRecovery } from "./pending-recovery.js";
 import { recordDurations } from "./record-durations.js";
@@ -90,6 +91,7 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
       self,
       peers: addresses.founders,
       join: config.join,
+      foundingObstacle: await foundingObstacle(config, ports.files),
       store: disk.membership,
       network: formationPeers,
       clock,

@@ -21,6 +21,8 @@ export interface FormationSituation {
   readonly peers: readonly FoundingPeer[];
   /** The outcomes of the probes of all founders except this broker, and of all join addresses. */
   readonly probed: readonly Probed[];
+  /** Why this broker must not create a cluster. It may still join one. */
+  readonly foundingObstacle?: string | undefined;
 }
 
 export type FormationStep =
@@ -47,10 +49,11 @@ export type FormationStep =
  *
  * The peer list is ignored if a cluster answers at a join address. That cluster may have replaced all its founders, and they must not found a second one.
  */
-export function decideFormation({ self, peers, probed }: FormationSituation): FormationStep {
+export function decideFormation({ self, peers, probed, foundingObstacle }: FormationSituation): FormationStep {
   const joinable = probed.filter(({ nodeId }) => nodeId === undefined);
   if (peers.length === 0 || joinable.some(({ answer }) => answer?.state === "formed")) return decide({ self, peers: [], probed: joinable });
-  return decide({ self, peers, probed: probed.filter(({ nodeId }) => nodeId !== undefined) });
+  const step = decide({ self, peers, probed: probed.filter(({ nodeId }) => nodeId !== undefined) });
+  return step.kind === "found" && foundingObstacle !== undefined ? { kind: "problem", why: foundingObstacle } : step;
 }
 
 /** `situation.probed` contains either founders or join addresses. */

@@ -24,6 +24,8 @@ export interface FormationOptions {
   readonly peers: readonly FoundingPeer[];
   /** Peer addresses of a cluster to join. With `peers` too, a cluster that answers at one of them comes first. */
   readonly join: readonly string[];
+  /** See `FormationSituation`. */
+  readonly foundingObstacle?: string | undefined;
   readonly store: ClusterMembershipStore;
   readonly network: FormationPeers;
   readonly clock: Clock;
@@ -75,6 +77,7 @@ export class Formation implements FormationHandler {
 
   /** Resolves when this broker belongs to a cluster. Waits for other brokers without a time limit. @throws QuireError SHUTTING_DOWN when aborted; BROKER_REMOVED */
   async form(signal: AbortSignal): Promise<ClusterMembership> {
+    const { self, peers, foundingObstacle } = this.#options;
     const stop = (): void => this.#wake();
     signal.addEventListener("abort", stop);
     try {
@@ -82,7 +85,7 @@ export class Formation implements FormationHandler {
         await this.#saving?.done;
         if (this.#membership !== undefined) return this.#membership;
         if (signal.aborted) throw new QuireError("SHUTTING_DOWN", "stopped before this broker belonged to a cluster");
-        await this.#act(decideFormation({ self: this.#options.self, peers: this.#options.peers, probed: await this.#probeAll() }));
+        await this.#act(decideFormation({ self, peers, foundingObstacle, probed: await this.#probeAll() }));
         if (this.#membership === undefined && !signal.aborted) await this.#pause(pauseMs);
       }
     } finally {

@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { nodeId } from "../../src/base/ids.js";
+import { type Logger, silentLogger } from "../../src/base/ports.js";
+import { freePorts } from "../../src/cli/local/free-ports.js";
+import { resolve } from "../../src/config/resolve.js";
+import { startBroker } from "../../src/node/broker.js";
+import { nodeFiles } from "../../src/storage/disk/node-files.js";
+import { writeIdentity } from "../../src/storage/identity.js";
+
+test("an emptied first broker creates no cluster while a further broker of its machine belongs to one", async (context) => {
+  const folder = mkdtempSync(join(tmpdir(), "quire-machine-"));
+  context.after(() => rmSync(folder, { recursive: true }));
+  const further = join(folder, "broker-1001");
+  mkdirSync(further);
+  const identity = { formatVersion: 2, nodeId: nodeId(1001), incarnation: "disk" };
+  const [port] = await freePorts(2);
+  const { config } = resolve({ flags: { processes: 2, "data-folder": folder, listen: "127.0.0.1:0", "peer-listen": `127.0.0.1:${port}` } });
+  const firstError = new AbortController();
+  const logger: Logger = { ...silentLogger, error: (fields) => firstError.abort(JSON.stringify(fields)), child: () => logger };
+
+  await writeIdentity(nodeFiles, further, { ...identity, clusterId: "former" });
+  const started = startBroker(config, { logger, signal: firstError.signal }).then((broker) => broker.stop());
+  await assert.rejects(started, { reason: "SHUTTING_DOWN" });
+  assert.match(firstError.signal.reason, /broker 1001 of this machine belongs to cluster former.*set join/);
+
+  await writeIdentity(nodeFiles, further, identity);
+  await (await startBroker(config)).stop();
+});
