@@ -113,7 +113,7 @@ export class AutoBalancer {
 
   /** Returns why the brokers must wait, or undefined if they no longer do. */
   async #share(brokers: readonly NodeId[]): Promise<string | undefined> {
-    const { admin, plan, settings, logger } = this.#options;
+    const { admin, settings, logger } = this.#options;
     if (!settings.newBrokers) {
       // Otherwise the brokers would receive their share whenever the setting is turned on, perhaps years later.
       await admin.changeBalanceNotes({ served: brokers });
@@ -122,7 +122,7 @@ export class AutoBalancer {
     }
     const earlyObstacle = this.#obstacle();
     if (earlyObstacle !== undefined) return earlyObstacle;
-    const moves = await plan({ kind: "share", receivers: brokers }, admin.balanceNotes().pinned);
+    const moves = await this.#plan({ kind: "share", receivers: brokers });
     const obstacle = this.#obstacle();
     if (obstacle !== undefined) return obstacle;
     // The moves start before the note changes. If the controller fails in between, the next one waits for the moves, and then plans the rest.
@@ -147,7 +147,7 @@ export class AutoBalancer {
   }
 
   async #relieve(disks: ReadonlyMap<NodeId, DiskUse>): Promise<void> {
-    const { admin, plan, diskLimits, clock, logger } = this.#options;
+    const { admin, diskLimits, clock, logger } = this.#options;
     const full = new Map([...disks].filter(([, disk]) => needsRelief(disk, diskLimits)));
     const allowReliefs = [...admin.balanceNotes().declinedReliefs].filter((nodeId) => disks.has(nodeId) && !full.has(nodeId));
     if (allowReliefs.length > 0) await admin.changeBalanceNotes({ allowReliefs });
@@ -163,7 +163,7 @@ export class AutoBalancer {
     const isRoomElsewhere = [...disks.values()].some((disk) => roomBytesOf(disk, diskLimits) > 0);
     // Brokers that share one disk, as in development, have nowhere to move to. The problems of the statistics warn about such a disk.
     if (!isRoomElsewhere) return;
-    const moves = await plan({ kind: "relieve", excessBytes }, admin.balanceNotes().pinned);
+    const moves = await this.#plan({ kind: "relieve", excessBytes });
     const fields = { brokers, percentMax: diskLimits.percentMax };
     if (moves.length === 0) {
       this.#reliefDueMs = clock.monotonicMs() + RELIEF_RETRY_MS;
@@ -172,6 +172,14 @@ export class AutoBalancer {
       this.#filling = new Set();
       logger.info({ ...fields, ...summaryOf(moves) }, "started moves that relieve a nearly full disk");
     }
+  }
+
+  /** Reads the ids of the topics first, so that the controller refuses the moves of a topic that is deleted and created again during the planning. */
+  async #plan(goal: BalanceGoal): Promise<PlannedMove[]> {
+    const { view, admin, plan } = this.#options;
+    const topicIds = new Map(allTopics(view).map(({ name, topicId }) => [name, topicId]));
+    const moves = await plan(goal, admin.balanceNotes().pinned);
+    return moves.map((move) => ({ ...move, topicId: topicIds.get(move.topic) }));
   }
 
   /** Starts the moves whose partitions nobody has changed since the plan was made. Returns false if the moves were no longer wanted before all had started. */
@@ -185,7 +193,7 @@ export class AutoBalancer {
     for (let first = 0; first < moves.length; first += limits.movesPerRequest) {
       if (this.#isStopped || !isWanted()) return false;
       const part = moves.slice(first, first + limits.movesPerRequest).filter(isUnchanged);
-      if (part.length > 0) await admin.startMoves(part.map(({ topic, partition, target }) => ({ topic, partition, target })));
+      if (part.length > 0) await admin.startMoves(part.map(({ topic, topicId, partition, target }) => ({ topic, topicId, partition, target })));
     }
     return true;
   }

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { OPERATIONS_LEVEL } from "../../../src/base/feature-level.js";
 import { type NodeId, nodeId, replicaId, replicaSetId } from "../../../src/base/ids.js";
 import { silentLogger } from "../../../src/base/ports.js";
+import { topicNotFound } from "../../../src/base/refusals.js";
 import { AutoBalancer, type AutoBalancerOptions } from "../../../src/cluster/balance/auto-balancer.js";
 import type { BalanceGoal } from "../../../src/cluster/balance/balance-types.js";
 import { Balance } from "../../../src/cluster/metadata/balance.js";
@@ -24,6 +25,7 @@ class Scene {
   notes = new Balance();
   controller = ONE;
   started = 0;
+  topicId = "first";
   partition: PartitionInfo = { partition: 0, replicaSetId: replicaSetId(7), replicas: [{ nodeId: ONE, replicaId: replicaId(1) }] };
   whilePlanning = (): void => {};
 
@@ -39,7 +41,7 @@ class Scene {
         featureLevel: OPERATIONS_LEVEL,
         brokers: () => [...this.#brokers.values()],
         isAlive: (id) => !this.down.has(id),
-        topics: () => [{ name: "t", assignments: [this.partition] } as unknown as TopicInfo],
+        topics: () => [{ name: "t", topicId: this.topicId, assignments: [this.partition] } as unknown as TopicInfo],
         topic: () => undefined,
         partition: () => this.partition,
         watch: (changed) => {
@@ -48,7 +50,8 @@ class Scene {
         },
       },
       admin: {
-        startMoves: async () => {
+        startMoves: async (moves) => {
+          if (moves.some(({ topicId = this.topicId }) => topicId !== this.topicId)) throw topicNotFound("t");
           this.started += 1;
           this.setMoving(true);
         },
@@ -145,6 +148,19 @@ test("a partition that an operator places during the planning stays", async () =
   scene.join(TWO);
   await scene.pass(DELAY_MS);
   assert.deepEqual([scene.goals.length, scene.started], [1, 0]);
+});
+
+test("a share is planned again if a topic is deleted and created again during the planning", async () => {
+  const scene = new Scene();
+  scene.balancer();
+  scene.whilePlanning = () => {
+    scene.topicId = "second";
+  };
+  scene.join(TWO);
+  await scene.pass(DELAY_MS);
+  assert.deepEqual([scene.goals.length, scene.started], [1, 0]);
+  await scene.pass(DELAY_MS);
+  assert.deepEqual([scene.goals.length, scene.started], [2, 1]);
 });
 
 test("nothing moves to a broker that joined before the upgrade, or while the setting was off", async () => {
