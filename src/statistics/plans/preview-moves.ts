@@ -102,16 +102,23 @@ function previewRemoval({ view }: MeasureOptions, cluster: MeasuredCluster, { no
   const has = (replicas: readonly { readonly nodeId: NodeId }[] = []): boolean => replicas.some((replica) => replica.nodeId === nodeId);
   const affected = cluster.partitions.filter((at) => at.replicas.includes(nodeId) || (at.isFixed && has(view.partition(at)?.replicas)));
   const bytes = affected.reduce((sum, partition) => sum + partition.bytes, 0);
-  const others = cluster.brokers.filter((broker) => broker.nodeId !== nodeId && broker.isAvailable);
-  const receivers = others.filter((broker) => (successor ?? broker.nodeId) === broker.nodeId);
-  const lacksRoom = receivers.length > 0 && cluster.silent.length === 0 && bytes > receivers.reduce((sum, { roomBytes }) => sum + Math.max(0, roomBytes), 0);
-  const notes = lacksRoom ? ["The disks that receive the replicas will be nearly full, or too small. Add a broker first, or shorten retention."] : [];
+  const receivers = cluster.brokers.filter((broker) =>
+    successor === undefined ? broker.nodeId !== nodeId && broker.isAvailable : broker.nodeId === successor && view.isAlive(successor),
+  );
+  const notes = aboutRoom(cluster, receivers, bytes);
   if (!view.isAlive(nodeId)) notes.push(...aboutLeaderless(view, affected));
   const rackLosses = countRackLosses(view, { nodeId, successor });
   if (rackLosses > 0) notes.push(`${plural(rackLosses, "partition")} will be in fewer racks. To avoid that, replace the broker with one in its rack.`);
   // The leaving broker hands its leaderships over, so the other brokers of each partition send it.
   const sentBytesMax = mostBytes(affected, ({ replicas }) => (replicas.length === 1 ? replicas : replicas.filter((other) => other !== nodeId)));
   return { ...NO_LIST, notes, bytes, work: { moves: affected.length, sentBytesMax, receivedBytesMax: bytes / Math.max(1, receivers.length) } };
+}
+
+function aboutRoom({ silent }: MeasuredCluster, receivers: MeasuredCluster["brokers"], bytes: number): string[] {
+  if (receivers.length === 0 || bytes <= receivers.reduce((sum, { roomBytes }) => sum + Math.max(0, roomBytes), 0)) return [];
+  const unknown = receivers.map(({ nodeId }) => nodeId).filter((nodeId) => silent.includes(nodeId));
+  if (unknown.length > 0) return about(unknown, "The room for the replicas was not checked, because no report has come from");
+  return ["The disks that receive the replicas will be nearly full, or too small. Add a broker first, or shorten retention."];
 }
 
 function aboutLeaderless(view: MeasureOptions["view"], partitions: MeasuredCluster["partitions"]): string[] {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { MIB } from "../../../src/base/limits.js";
 import { checkHigherQuorums } from "../../../src/cli/moves/check-higher-quorums.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { Scenario, SECOND_MS } from "./scenario.js";
@@ -52,6 +53,23 @@ test("the plan for the removal of a lost broker names the partitions that cannot
     },
     { partitions: 3, replicas: 2 },
   ));
+
+test("the plan for a replacement warns of a full successor, or says that its room is unknown", () =>
+  Scenario.run(async (scenario, { quire: { admin }, topic }) => {
+    const notes = async (): Promise<string> => (await admin.planRemoval(3, { successor: 4 })).notes.join();
+    await topic.send(1);
+    const [successor, other] = [scenario.join(4, { through: 1 }), scenario.join(5, { through: 1 })];
+    successor.disk.capacityBytes = MIB;
+    await scenario.sleep(3 * SECOND_MS);
+    await admin.drainBroker(4);
+    await scenario.until(async () => /nearly full/.test(await notes()), 5 * SECOND_MS);
+    await scenario.sleep(SECOND_MS);
+    other.process?.pause();
+    assert.match(await notes(), /nearly full/);
+    await scenario.sleep(SECOND_MS);
+    successor.process?.pause();
+    assert.match(await notes(), /was not checked.*broker 4/);
+  }));
 
 test("a cancellation that cancels nothing leaves a new broker its share", () =>
   Scenario.run(
