@@ -125,12 +125,18 @@ test("a transaction whose marker may be lost is aborted in doubt, because its co
 });
 
 for (const [what, lost] of Object.entries({ committed: [], "held by a committed transaction": ['"marker"', '"complete"'] })) {
-  test(`the report names an offset of a Kafka group that is ${what}, and lies beyond the kept records`, async () => {
+  test(`the report names an offset of a Kafka group that is ${what}, and lies beyond the kept records; a reset lowers it`, async () => {
     const folder = copyOfFolder();
     await withKafka(folder, () => commitOffset("orders", "3").then(() => startInstance("shop")));
     for (const text of ["third", ...lost]) cutBefore(folder, text);
     const report = await recoverIn(folder);
     assert.match(lossText(report), /audit +orders\/0 +3 +2/);
     assert.deepEqual(report.kafkaOffsetsBeyondEnd, [{ group: "audit", topic: "orders", partition: 0, offset: 3, keptTo: 2 }]);
+    await withKafka(folder, async (quire) => {
+      const reset = () => quire.groups().reset("audit", { kafka: true, topics: { orders: [0] }, to: "latest" });
+      await reset();
+      await startInstance("shop");
+      assert.equal((await reset())[0]?.before, 2);
+    });
   });
 }
