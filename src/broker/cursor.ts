@@ -14,6 +14,7 @@ import type { ReadMetrics } from "./read-metrics.js";
 import type { ReadPace, Turn } from "./read-pace.js";
 import { abortedOffsets, compactedOffset, earliestOffset, readableOffset } from "./readable-range.js";
 import type { ServedPartitions } from "./served-partitions.js";
+import { OpenTransactions } from "./transactions/participant/open-transactions.js";
 
 /**
  * If a read returns at least this many entries but none of the wanted records, the cursor looks up the log index of the next record instead of reading on.
@@ -208,7 +209,7 @@ export class Cursor {
   #readBatches(replica: Replica, options: ReadOptions, disk: DiskTurn): Step | Promise<Step> {
     const from = this.#knownIndex(replica);
     if (from === undefined) return this.#lookUp(replica);
-    const through = replica.commitIndex;
+    const through = this.#lastReadableIndex(replica);
     if (from > through) return [];
     const cached = replica.log.readCached(from, through, options.bytesMax);
     if (cached !== undefined) return this.#advance(cached, replica, options);
@@ -222,6 +223,12 @@ export class Cursor {
       // The partition forgets which of the compacted batches were aborted.
       return seeks !== this.#seeks || this.#position < compactedOffset(replica) ? undefined : this.#advance(frames, replica, options);
     });
+  }
+
+  /** A read ends before an open transaction. While transactions overlap, the batches behind it would otherwise be read again after each commit. */
+  #lastReadableIndex(replica: Replica): LogIndex {
+    const unreadable = this.end(replica) < replica.highWatermark ? findState(replica, OpenTransactions)?.firstUnreadableIndex() : undefined;
+    return unreadable === undefined ? replica.commitIndex : indexPlus(unreadable, -1);
   }
 
   #advance(frames: readonly Frame[], replica: Replica, { bytesMax, atLeastOne }: ReadOptions): Step {

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { nodeId, offset, term } from "../../src/base/ids.js";
 import { MIB } from "../../src/base/limits.js";
 import type { DataPlane, FetchRequest, FetchResult } from "../../src/broker/data-plane-port.js";
+import { OpenTransactions } from "../../src/broker/transactions/participant/open-transactions.js";
 import { EntryKind } from "../../src/replica/replica-ports.js";
 import { batchOf, headerOf } from "../support/batches.js";
 import { settle } from "../support/fake-clock.js";
@@ -160,4 +161,21 @@ test("commits of consumer groups do not wake a waiting fetch", async () => {
   assert.deepEqual([...replica.watchers], [watcher], "the fetch still waits");
   replica.add(["a"]);
   assert.equal((await answer).frames.length, 1);
+});
+
+test("a reader behind overlapping transactions reads each batch from disk once", async (t) => {
+  const { dataPlane, replica } = fixture();
+  Object.assign(replica, { isCached: false, commitsAtOnce: false });
+  const [batch, producerIds] = [batchOf(["a"]), [1, 2, 3, 4]];
+  for (const producerId of producerIds) replica.propose({ kind: EntryKind.records, batch: { ...headerOf(batch), producerId }, body: batch.body }, () => {});
+  for (const frame of replica.frames) Object.assign(frame, { isTransactional: true });
+  replica.commitAll();
+  assert.deepEqual(offsets(await fetch(dataPlane, { uncommitted: true })), [0, 1, 2, 3]);
+  const read = t.mock.method(replica.log, "read");
+  const open = replica.machine.stateOf(OpenTransactions);
+  for (const [at, transaction] of [...open.all.values()].entries()) {
+    open.reveal(transaction);
+    assert.deepEqual(offsets(await fetch(dataPlane, { offset: offset(at) })), [at]);
+  }
+  assert.equal((await Promise.all(read.mock.calls.map(({ result }) => result))).flat().length, producerIds.length);
 });

@@ -7,7 +7,7 @@ export const brokerMutants: readonly Mutant[] = [
   mutant(
     "readers get uncommitted records",
     ["replica/replica.js", "return this.#runner.state.nextOffset;", "return this.log.endOffset;"],
-    ["broker/cursor.js", "const through = replica.commitIndex;", "const through = replica.log.lastIndex;"],
+    ["broker/cursor.js", "const through = this.#lastReadableIndex(replica);", "const through = replica.log.lastIndex;"],
   ),
   leftTo(
     "test/rpc/produce-stream.test.ts",

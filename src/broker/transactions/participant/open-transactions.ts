@@ -2,7 +2,7 @@ import { unreachable } from "../../../base/assert.js";
 import { EntryKind } from "../../../base/entry-kind.js";
 import { endOffsetOf, type Frame } from "../../../base/frame.js";
 import type { GroupOffsetChange } from "../../../base/group-offsets-entry.js";
-import { offset as toOffset } from "../../../base/ids.js";
+import { type LogIndex, offset as toOffset } from "../../../base/ids.js";
 import { type TransactionId, transactionName } from "../../../base/transaction-id.js";
 import { GroupOffsetTable } from "../../group-offsets/group-offset-table.js";
 import { StoredGroups } from "../../kafka-groups/stored-groups.js";
@@ -42,8 +42,11 @@ export class OpenTransactions implements ModuleState {
   readonly #states: ModuleStates;
   /** The transactions with records, sorted by their first offsets. */
   readonly #withRecords = new Set<OpenTransaction>();
-  /** Those of them that the leader does not know to be committed. Not part of the state: without that knowledge, readers only wait longer. */
-  readonly #unreadable = new Set<OpenTransaction>();
+  /**
+   * Those of them that the leader does not know to be committed, with the log indexes of their first batches. Not part of the state: without that knowledge,
+   * readers only wait longer and read further ahead.
+   */
+  readonly #unreadable = new Map<OpenTransaction, LogIndex | undefined>();
   /** The transaction that holds an offset of each group. */
   readonly #holders = new Map<string, OpenTransaction>();
 
@@ -62,7 +65,12 @@ export class OpenTransactions implements ModuleState {
 
   /** Returns the offset at which readers stop, or infinity. */
   firstUnreadableOffset(): number {
-    return this.#unreadable.size === 0 ? Number.POSITIVE_INFINITY : firstOffsetOf(this.#unreadable.values().next().value);
+    return this.#unreadable.size === 0 ? Number.POSITIVE_INFINITY : firstOffsetOf(this.#unreadable.keys().next().value);
+  }
+
+  /** Returns the log index of the batch at which readers stop. Undefined if there is none, or if its transaction comes from a snapshot. */
+  firstUnreadableIndex(): LogIndex | undefined {
+    return this.#unreadable.values().next().value;
   }
 
   /** Lets readers pass a transaction that its coordinator has committed, before the marker is in the log. */
@@ -109,7 +117,7 @@ export class OpenTransactions implements ModuleState {
     const last = transaction.ranges.at(-1);
     if (last?.[1] === entry.baseOffset) last[1] = endOffsetOf(entry);
     else transaction.ranges.push([entry.baseOffset, endOffsetOf(entry)]);
-    if (last === undefined) this.#noteRecords(transaction);
+    if (last === undefined) this.#noteRecords(transaction, entry.index);
   }
 
   /** Kafka's groups keep their held offsets themselves, and have already applied the entry. */
@@ -117,9 +125,9 @@ export class OpenTransactions implements ModuleState {
     for (const holder of this.#states.stateOf(StoredGroups).holders.values()) this.#open(holder, entry);
   }
 
-  #noteRecords(transaction: OpenTransaction): void {
+  #noteRecords(transaction: OpenTransaction, firstIndex?: LogIndex): void {
     this.#withRecords.add(transaction);
-    this.#unreadable.add(transaction);
+    this.#unreadable.set(transaction, firstIndex);
   }
 
   #open({ producerId, epoch }: TransactionId, { acceptedTimeMs }: Frame): OpenTransaction {
