@@ -34,6 +34,7 @@ export class StoredGroups implements ModuleState {
   readonly #groups = new Map<string, StoredGroup>();
   readonly #holders = new Map<string, Holder>();
   #bytes = 0;
+  #newHolders: Holder[] = [];
   /** The results of the steps in the last applied entry. */
   results: readonly GroupStepResult[] = [];
 
@@ -44,6 +45,11 @@ export class StoredGroups implements ModuleState {
   /** The open transactions, by `transactionName`. */
   get holders(): ReadonlyMap<string, Holder> {
     return this.#holders;
+  }
+
+  /** The open transactions whose first hold is in the last applied entry. */
+  get newHolders(): readonly Holder[] {
+    return this.#newHolders.filter((holder) => this.#holders.get(transactionName(holder)) === holder);
   }
 
   /** The sum of `groupBytes`. */
@@ -58,6 +64,7 @@ export class StoredGroups implements ModuleState {
   apply({ body, index }: Pick<Frame, "body" | "index">): void {
     checkVersion("an entry of Kafka's groups", body[0] ?? 0, ENTRY_VERSION);
     const steps = readEntrySteps(body) as GroupStep[];
+    this.#newHolders = [];
     try {
       this.results = steps.map((step) => this.step(step, index));
     } catch (cause) {
@@ -161,9 +168,15 @@ export class StoredGroups implements ModuleState {
     for (const [partition, offset] of put) (name === undefined ? group.offsets : offsets).set(partition, offset);
     if (step.kind === "commit" || name === undefined) return "done";
     group.held.set(name, offsets);
-    if (!this.#holders.has(name)) this.#holders.set(name, { producerId: step.producerId, epoch: step.epoch, groups: new Set() });
-    this.#holders.get(name)?.groups.add(step.group);
+    (this.#holders.get(name) ?? this.#addHolder(step)).groups.add(step.group);
     return "done";
+  }
+
+  #addHolder({ producerId, epoch }: TransactionId): Holder {
+    const holder = { producerId, epoch, groups: new Set<string>() };
+    this.#holders.set(transactionName(holder), holder);
+    this.#newHolders.push(holder);
+    return holder;
   }
 
   #end(step: Step<"end">): void {

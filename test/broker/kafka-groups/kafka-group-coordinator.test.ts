@@ -6,6 +6,7 @@ import { type ReplicaSetId, replicaSetId, term } from "../../../src/base/ids.js"
 import { kafkaGroupLimits } from "../../../src/base/limits.js";
 import { ClassicMembership } from "../../../src/broker/kafka-groups/classic/classic-membership.js";
 import { kafkaCoordinatorOf } from "../../../src/broker/kafka-groups/kafka-groups-port.js";
+import { OpenTransactions } from "../../../src/broker/transactions/participant/open-transactions.js";
 import { encodeAssignment, encodeSubscription } from "../../../src/kafka/protocol/consumer-protocol.js";
 import { settle } from "../../support/fake-clock.js";
 import { FakeReplica } from "../../support/fake-replica.js";
@@ -149,4 +150,13 @@ test("a coordinator with the maximum number of groups refuses only new ones", as
   assert.match((await commit("orders", 1))?.message ?? "", /5000 groups, which is the limit/);
   assert.ok("refusal" in coordinator().open("g", "classic", ClassicMembership));
   assert.equal(await commit("orders", 2, "group 7"), undefined);
+});
+
+test("an entry does not visit the transactions that earlier entries have opened", async (t) => {
+  const { commit, coordinator, offsetOf, replica } = coordinating();
+  for (const producerId of [1, 2, 3]) await coordinator().holdOffsets({ producerId, epoch: 0 }, "g", [offsetOf("orders", 2)]);
+  const { all } = replica.machine.stateOf(OpenTransactions);
+  const lookUp = t.mock.method(all, "get");
+  await commit("payments", 1);
+  assert.deepEqual([all.size, lookUp.mock.callCount()], [3, 0]);
 });

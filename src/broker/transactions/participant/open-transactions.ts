@@ -122,7 +122,7 @@ export class OpenTransactions implements ModuleState {
 
   /** Kafka's groups keep their held offsets themselves, and have already applied the entry. */
   #openHolders(entry: Frame): void {
-    for (const holder of this.#states.stateOf(StoredGroups).holders.values()) this.#open(holder, entry);
+    for (const holder of this.#states.stateOf(StoredGroups).newHolders) this.#open(holder, entry);
   }
 
   #noteRecords(transaction: OpenTransaction, firstIndex?: LogIndex): void {
