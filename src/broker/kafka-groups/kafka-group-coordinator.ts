@@ -124,14 +124,19 @@ export class KafkaGroupCoordinator {
   /**
    * Returns the offsets of a group in the topics that exist. The answer is linearizable only right after `confirm`.
    *
-   * @throws QuireError NOT_READY if this broker does not know one of the partitions yet. Without its offset, a consumer would start at the wrong record.
+   * @param wanted if given, the offsets of other partitions may be left out
+   * @throws QuireError NOT_READY if this broker does not know one of the group's partitions yet. Without its offset, a consumer would start at the wrong record.
    */
-  offsets(groupId: string): KafkaGroupOffset[] {
+  offsets(groupId: string, wanted?: readonly TopicPartition[]): KafkaGroupOffset[] {
     const { view, isDeleted } = this.#services;
     const group = this.stored.groups.get(groupId);
     if (group === undefined) return [];
     const held = new Set([...group.held.values()].flatMap((some) => [...some.keys()]));
-    return [...new Set([...group.offsets.keys(), ...held])].flatMap((id) => {
+    const ids =
+      wanted !== undefined && this.#knowsAllPartitions()
+        ? wanted.flatMap((at) => view.partition(at)?.replicaSetId ?? []).filter((id) => group.offsets.has(id) || held.has(id))
+        : [...new Set([...group.offsets.keys(), ...held])];
+    return ids.flatMap((id) => {
       const found = view.partitionOf(id);
       if (found === undefined && isDeleted(id)) return [];
       if (found === undefined) throw new QuireError("NOT_READY", `broker ${view.self} does not know all topics of the group yet; try again in a moment`);
@@ -210,6 +215,13 @@ export class KafkaGroupCoordinator {
   async #write(step: GroupStep): Promise<GroupStepResult> {
     this.#checkLed();
     return await this.#writer.write(step);
+  }
+
+  /** Ids are assigned in rising order, so cluster metadata that knows the newest partition, or its deletion, knows the others too. */
+  #knowsAllPartitions(): boolean {
+    const { view, isDeleted } = this.#services;
+    const id = this.stored.newestPartition;
+    return id === undefined || view.partitionOf(id) !== undefined || isDeleted(id);
   }
 
   #checkLed(): void {

@@ -1,5 +1,6 @@
 import { corruptEntry, readEntrySteps } from "../../base/corrupt-entry.js";
 import type { Frame } from "../../base/frame.js";
+import type { ReplicaSetId } from "../../base/ids.js";
 import { kafkaGroupLimits } from "../../base/limits.js";
 import { type TransactionId, transactionName } from "../../base/transaction-id.js";
 import type { ModuleState } from "../partition-module.js";
@@ -34,6 +35,7 @@ export class StoredGroups implements ModuleState {
   readonly #groups = new Map<string, StoredGroup>();
   readonly #holders = new Map<string, Holder>();
   #bytes = 0;
+  #newestPartition: ReplicaSetId | undefined;
   #newHolders: Holder[] = [];
   /** The results of the steps in the last applied entry. */
   results: readonly GroupStepResult[] = [];
@@ -50,6 +52,11 @@ export class StoredGroups implements ModuleState {
   /** The open transactions whose first hold is in the last applied entry. */
   get newHolders(): readonly Holder[] {
     return this.#newHolders.filter((holder) => this.#holders.get(transactionName(holder)) === holder);
+  }
+
+  /** No committed or held offset belongs to a partition with a higher id. Not part of the state. */
+  get newestPartition(): ReplicaSetId | undefined {
+    return this.#newestPartition;
   }
 
   /** The sum of `groupBytes`. */
@@ -105,6 +112,7 @@ export class StoredGroups implements ModuleState {
     const { groups, holders } = JSON.parse(content.toString()) as { groups: GroupRow[]; holders: (TransactionId & { groups: string[] })[] };
     for (const row of groups) this.#groups.set(row.id, fromRow(row));
     for (const holder of holders) this.#holders.set(transactionName(holder), { ...holder, groups: new Set(holder.groups) });
+    for (const { offsets, held } of this.#groups.values()) for (const some of [offsets, ...held.values()]) this.#notePartitions(some);
     this.#bytes = sumOf(this.#groups, ([id, group]) => groupBytes(id, group));
   }
 
@@ -112,6 +120,11 @@ export class StoredGroups implements ModuleState {
     this.#groups.clear();
     this.#holders.clear();
     this.#bytes = 0;
+    this.#newestPartition = undefined;
+  }
+
+  #notePartitions(offsets: Offsets): void {
+    for (const id of offsets.keys()) if (id > (this.#newestPartition ?? -1)) this.#newestPartition = id;
   }
 
   /**
@@ -165,6 +178,7 @@ export class StoredGroups implements ModuleState {
       sumOf(put, ([partition, offset]) => offsetBytes(offset) - bytesIfAny(offsets.get(partition))),
     );
     if (group === undefined) return "full";
+    this.#notePartitions(put);
     for (const [partition, offset] of put) (name === undefined ? group.offsets : offsets).set(partition, offset);
     if (step.kind === "commit" || name === undefined) return "done";
     group.held.set(name, offsets);

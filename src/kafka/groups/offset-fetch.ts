@@ -62,7 +62,8 @@ function fetchGroup(edge: GroupEdge, query: Query, requireStable: boolean, call:
     const refusal =
       memberId === null && memberEpoch < 0 ? undefined : coordinator.membership(groupId)?.checkFetch?.({ memberId: memberId ?? "", epoch: memberEpoch });
     if (refusal !== undefined) return refuse(edge.codeOf(groupId, refusal));
-    const offsets = coordinator.offsets(groupId);
+    const wanted = asked === null ? undefined : [...asked].flatMap(([topic, partitions]) => [...partitions].map((partition) => ({ topic, partition })));
+    const offsets = coordinator.offsets(groupId, wanted);
     const byName = new Map(offsets.map((each) => [`${each.topic}/${each.partition}`, each]));
     const topics = topicsOf(asked ?? visible(offsets, call), (topic, partitionIndex) => {
       const found = byName.get(`${topic}/${partitionIndex}`);

@@ -160,3 +160,16 @@ test("an entry does not visit the transactions that earlier entries have opened"
   await commit("payments", 1);
   assert.deepEqual([all.size, lookUp.mock.callCount()], [3, 0]);
 });
+
+test("a request for one offset does not visit the others, but is refused while one of their partitions is unknown", async (t) => {
+  const { view, coordinator, offsetOf } = coordinating();
+  const offsets = view.addTopic("wide", 100).assignments.map(({ replicaSetId, partition }) => ({ ...offsetOf("wide", partition), replicaSetId }));
+  await coordinator().commitOffsets("g", offsets);
+  const fetchOne = () => coordinator().offsets("g", [{ topic: "wide", partition: 7 }]);
+  const lookUp = t.mock.method(view, "partitionOf");
+  assert.deepEqual([fetchOne().map(({ offset }) => offset), lookUp.mock.callCount()], [[7], 2]);
+  await coordinator().commitOffsets("g", [{ ...offsetOf("wide", 3), replicaSetId: replicaSetId(999) }]);
+  assert.throws(fetchOne, { reason: "NOT_READY" });
+  coordinator().stored.decode(coordinator().stored.encode());
+  assert.throws(fetchOne, { reason: "NOT_READY" });
+});
