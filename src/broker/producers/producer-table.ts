@@ -7,6 +7,7 @@ import { decodeProducersEntry, type ProducersEntry } from "../../base/producers-
 import { EntryKind, type Frame } from "../../replica/replica-ports.js";
 import type { ModuleState } from "../partition-module.js";
 import { kafkaSequenceAfter } from "./kafka-sequences.js";
+import { RecencyMap } from "./recency-map.js";
 
 /** The fields of a committed batch that are needed to answer a retry. */
 export interface WrittenBatch {
@@ -35,10 +36,8 @@ const BATCH_BYTES = 4 + 4 + 8;
  * The table is sorted by idle time: each batch moves its producer to the end.
  */
 export class ProducerTable implements ModuleState {
-  readonly #producers = new Map<number, ProducerState>();
+  readonly #producers = new RecencyMap<number, ProducerState>();
   #timeMs = 0;
-  /** The producer at the end of the table, if known. */
-  #last: number | undefined;
 
   get size(): number {
     return this.#producers.size;
@@ -82,16 +81,11 @@ export class ProducerTable implements ModuleState {
     const continues =
       known?.epoch === producerEpoch || (spansEpochs && known !== undefined && baseSequence === kafkaSequenceAfter(known.batches.at(-1) as WrittenBatch));
     const kept = continues ? known.batches.slice(1 - limits.producerBatchesKept) : [];
-    const state = { epoch: producerEpoch, batches: kept.concat(written), idleSinceMs: 0 };
-    // A producer that is already the last one is not moved. If it is the only one, moving it would make V8 reallocate the map for each batch.
-    if (producerId !== this.#last) this.#producers.delete(producerId);
-    this.#producers.set(producerId, state);
-    this.#last = producerId;
+    this.#producers.setNewest(producerId, { epoch: producerEpoch, batches: kept.concat(written), idleSinceMs: 0 });
   }
 
   advanceTime({ nowMs, forgotten }: ProducersEntry): void {
     for (const id of forgotten) this.#producers.delete(id);
-    this.#last = undefined;
     // The time must not go back when a leader's clock is behind that of its predecessor. Otherwise a producer would seem to have been idle for longer than it
     // was.
     this.#timeMs = Math.max(this.#timeMs, nowMs);
@@ -101,7 +95,6 @@ export class ProducerTable implements ModuleState {
   clear(): void {
     this.#producers.clear();
     this.#timeMs = 0;
-    this.#last = undefined;
   }
 
   /** Encodes the time, and then for each producer: id, epoch, `idleSinceMs`, number of batches, and the sequence, record count and offset of each batch. */
