@@ -7,7 +7,7 @@ import type { Committer, KafkaGroupDescription, KafkaGroupState, Refusal } from 
 import type { Membership, MembershipHost } from "../membership.js";
 import type { StoredMembership } from "../stored-group.js";
 import { AWAY, type ConsumerGroup, EMPTY_GROUP, subscriptionOf } from "./consumer-group.js";
-import { type Heartbeat, heartbeat, mayCommit, removeMembers } from "./heartbeat.js";
+import { type Accepted, type Decided, type Heartbeat, heartbeats, mayCommit, removeMembers, senderNames } from "./heartbeat.js";
 import { MemberDeadlines } from "./member-deadlines.js";
 import { isSameSet, type PartitionSet, union } from "./partition-set.js";
 import { bytesOf, changeOf, groupFrom, PROTOCOL_TYPE } from "./stored-form.js";
@@ -19,12 +19,20 @@ export interface HeartbeatAnswer {
   readonly intervalMs: number;
 }
 
+/** Heartbeats that wait together. With a turn for each, a thousand members that start would cause a thousand assignments and writes, one after another. */
+interface SharedTurn {
+  readonly requests: Heartbeat[];
+  readonly senders: Set<string>;
+  readonly outcomes: Promise<Decided["outcomes"] | Refusal>;
+}
+
 /** Kafka's defaults have this ratio: a session of 45 seconds, and a heartbeat every 5. */
 const HEARTBEATS_PER_SESSION = 9;
 const INTERVAL_MS_MAX = 5_000;
 /** A member that waits for partitions asks more often, because nobody reads them once they are released. */
 const WAITING_INTERVAL_MS = 500;
 const CHECK_MS = 1_000;
+const HEARTBEATS_PER_TURN_MAX = 250;
 
 const CLOSED: Refusal = { refusal: "NOT_COORDINATOR" };
 
@@ -40,6 +48,8 @@ export class ConsumerMembership implements Membership {
   #isUncertain = false;
   #lastTurn: Promise<unknown> = Promise.resolve();
   #turns = 0;
+  /** The last turn, if it is one of heartbeats and has not begun. */
+  #gathering: SharedTurn | undefined;
   #check: Timer | undefined;
   #isClosed = false;
 
@@ -72,20 +82,17 @@ export class ConsumerMembership implements Membership {
   }
 
   /** @throws QuireError if this broker no longer leads, or if the outcome of a write is unknown */
-  heartbeat(request: Heartbeat): Promise<HeartbeatAnswer | Refusal> {
-    const { clock, view, settings } = this.#host;
-    const heard = (): void => this.#deadlines.heard(request.memberId, clock.monotonicMs());
+  async heartbeat(request: Heartbeat): Promise<HeartbeatAnswer | Refusal> {
+    const { clock, settings } = this.#host;
     // A member must not expire while its heartbeat waits for its turn.
-    if (this.#group.members.get(request.memberId)?.holding.epoch === request.epoch) heard();
-    return this.#inTurn(async () => {
-      const outcome = await runSliced(clock, heartbeat(this.#group, request, view));
-      if ("refusal" in outcome) return outcome;
-      const refusal = await this.#change(outcome.group, { mayGrow: request.epoch < 0 });
-      if (refusal !== undefined) return refusal;
-      heard();
-      const usualMs = Math.min(INTERVAL_MS_MAX, Math.ceil(settings.sessionTimeoutMs / HEARTBEATS_PER_SESSION));
-      return { epoch: outcome.epoch, assigned: outcome.assigned, intervalMs: outcome.isWaiting ? Math.min(usualMs, WAITING_INTERVAL_MS) : usualMs };
-    });
+    if (this.#group.members.get(request.memberId)?.holding.epoch === request.epoch) this.#deadlines.heard(request.memberId, clock.monotonicMs());
+    const turn = this.#turnFor(senderNames(request));
+    const at = turn.requests.push(request) - 1;
+    const outcomes = await turn.outcomes;
+    const outcome = "refusal" in outcomes ? outcomes : (outcomes[at] as Accepted | Refusal);
+    if ("refusal" in outcome) return outcome;
+    const usualMs = Math.min(INTERVAL_MS_MAX, Math.ceil(settings.sessionTimeoutMs / HEARTBEATS_PER_SESSION));
+    return { epoch: outcome.epoch, assigned: outcome.assigned, intervalMs: outcome.isWaiting ? Math.min(usualMs, WAITING_INTERVAL_MS) : usualMs };
   }
 
   subscribedTopics(): ReadonlySet<string> {
@@ -133,8 +140,39 @@ export class ConsumerMembership implements Membership {
     this.#check?.cancel();
   }
 
+  #turnFor(senders: readonly string[]): SharedTurn {
+    const last = this.#gathering;
+    if (last !== undefined && last.requests.length < HEARTBEATS_PER_TURN_MAX && !senders.some((name) => last.senders.has(name))) {
+      for (const name of senders) last.senders.add(name);
+      return last;
+    }
+    const requests: Heartbeat[] = [];
+    const outcomes = this.#inTurn(() => {
+      if (this.#gathering?.requests === requests) this.#gathering = undefined;
+      return this.#decide(requests);
+    });
+    this.#gathering = { requests, senders: new Set(senders), outcomes };
+    return this.#gathering;
+  }
+
+  async #decide(requests: readonly Heartbeat[]): Promise<Decided["outcomes"]> {
+    const { clock, view } = this.#host;
+    const { group, outcomes } = await runSliced(clock, heartbeats(this.#group, requests, view));
+    const accepted = requests.filter((_, at) => !("refusal" in (outcomes[at] as Accepted | Refusal)));
+    const refusal = accepted.length === 0 ? undefined : await this.#change(group, { mayGrow: accepted.every(({ epoch }) => epoch < 0) });
+    if (refusal === undefined) {
+      for (const { memberId } of accepted) this.#deadlines.heard(memberId, clock.monotonicMs());
+      return outcomes;
+    }
+    if (requests.length === 1 || this.#isClosed) return requests.map(() => refusal);
+    // A limit must refuse only the heartbeats that need the room.
+    const half = requests.length >> 1;
+    return [...(await this.#decide(requests.slice(0, half))), ...(await this.#decide(requests.slice(half)))];
+  }
+
   #inTurn<Result>(run: () => Promise<Result>): Promise<Result | Refusal> {
     this.#turns += 1;
+    this.#gathering = undefined;
     const result = this.#lastTurn.then<Result | Refusal>(() => (this.#isClosed ? CLOSED : run()));
     const ended = (): void => {
       this.#turns -= 1;

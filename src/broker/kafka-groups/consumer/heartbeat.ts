@@ -1,4 +1,4 @@
-/** Decides what a heartbeat does to a group. The functions here change nothing: they return the next state. */
+/** Decides what heartbeats do to a group. The functions here change nothing: they return the next state. */
 import { kafkaGroupLimits } from "../../../base/limits.js";
 import type { Sliced } from "../../groups/sliced.js";
 import type { Refusal } from "../kafka-groups-port.js";
@@ -30,13 +30,24 @@ export interface Heartbeat extends Claim {
 }
 
 export interface Accepted {
-  /** The same object as before if the heartbeat changes nothing. */
-  readonly group: ConsumerGroup;
   readonly epoch: number;
   /** Undefined if the member knows its partitions. */
   readonly assigned: PartitionSet | undefined;
   /** Whether the member waits for partitions that others have not released yet. */
   readonly isWaiting: boolean;
+}
+
+export interface Decided {
+  /** The same object as before if the heartbeats change nothing. */
+  readonly group: ConsumerGroup;
+  /** One for each heartbeat. */
+  readonly outcomes: readonly (Accepted | Refusal)[];
+}
+
+interface Admitted {
+  readonly group: ConsumerGroup;
+  /** Whether the targets must be computed again. */
+  readonly isOutdated: boolean;
 }
 
 const NO_PROFILE: Profile = {
@@ -51,14 +62,47 @@ const NO_PROFILE: Profile = {
   assignor: "",
 };
 
-export function* heartbeat(before: ConsumerGroup, request: Heartbeat, view: Topics): Sliced<Accepted | Refusal> {
+/** Computes the targets at most once for all requests. No two of them may have one of their `senderNames` in common. */
+export function* heartbeats(before: ConsumerGroup, requests: readonly Heartbeat[], view: Topics): Sliced<Decided> {
+  let group = before;
+  let isOutdated = false;
+  const refusals = new Map<Heartbeat, Refusal>();
+  for (const request of requests) {
+    const admitted: Admitted | Refusal = yield* admit(group, request, view);
+    if ("refusal" in admitted) refusals.set(request, admitted);
+    else [group, isOutdated] = [admitted.group, isOutdated || admitted.isOutdated];
+    yield;
+  }
+  if (isOutdated) group = yield* retarget(group, view);
+  const outcomes: (Accepted | Refusal)[] = [];
+  for (const request of requests) {
+    const refusal = refusals.get(request);
+    const next = refusal === undefined ? advance(group, request) : { group, outcome: refusal };
+    group = next.group;
+    outcomes.push(next.outcome);
+    yield;
+  }
+  return { group, outcomes };
+}
+
+/** Heartbeats with a common name need separate turns, because the later one is checked against the holding that the earlier one gets. */
+export const senderNames = ({ memberId, profile: { instanceId } }: Heartbeat): string[] =>
+  instanceId ? [`m ${memberId}`, `i ${instanceId}`] : [`m ${memberId}`];
+
+/** Applies a heartbeat to the members and their subscriptions. */
+function* admit(before: ConsumerGroup, request: Heartbeat, view: Topics): Sliced<Admitted | Refusal> {
   const { memberId, epoch } = request;
   const admitted = epoch === JOIN ? join(before, request) : recognize(before, request);
   if ("refusal" in admitted) return admitted;
-  if (epoch === LEAVE || epoch === AWAY) return { group: yield* leave(before, request, view), epoch, assigned: undefined, isWaiting: false };
-  const subscribed = yield* subscribe(admitted, request);
-  const isOutdated = subscribed.isChanged || !admitted.members.has(memberId) || hasChangedTopics(subscribed.group, memberId, view);
-  const group = isOutdated ? yield* retarget(subscribed.group, view) : subscribed.group;
+  if (epoch === LEAVE || epoch === AWAY) return leave(before, request);
+  const { group, isChanged } = yield* subscribe(admitted, request);
+  return { group, isOutdated: isChanged || !admitted.members.has(memberId) || hasChangedTopics(group, memberId, view) };
+}
+
+/** Moves the sender of an admitted heartbeat towards its target. */
+function advance(group: ConsumerGroup, request: Heartbeat): { readonly group: ConsumerGroup; readonly outcome: Accepted } {
+  const { memberId, epoch } = request;
+  if (epoch === LEAVE || epoch === AWAY) return { group, outcome: { epoch, assigned: undefined, isWaiting: false } };
   const member = memberOf(group, memberId);
   const holding = reconcile(group, member, request);
   // After an error, a member sends all its fields, because it may have missed an answer.
@@ -66,9 +110,7 @@ export function* heartbeat(before: ConsumerGroup, request: Heartbeat, view: Topi
   const isNews = mayHaveMissed || holding.epoch !== epoch || !isSameSet(holding.assigned, member.holding.assigned);
   return {
     group: holding === member.holding ? group : withMember(group, memberId, { ...member, holding }),
-    epoch: holding.epoch,
-    assigned: isNews ? holding.assigned : undefined,
-    isWaiting: !isSubset(member.target, holding.assigned),
+    outcome: { epoch: holding.epoch, assigned: isNews ? holding.assigned : undefined, isWaiting: !isSubset(member.target, holding.assigned) },
   };
 }
 
@@ -122,11 +164,11 @@ function recognize(group: ConsumerGroup, { memberId, epoch, owned, profile: { in
   return { refusal: "FENCED_MEMBER_EPOCH", message: `the member's epoch is ${holding.epoch}, not ${epoch}; give up all partitions and join again` };
 }
 
-function* leave(group: ConsumerGroup, { memberId, epoch }: Heartbeat, view: Topics): Sliced<ConsumerGroup> {
+function leave(group: ConsumerGroup, { memberId, epoch }: Heartbeat): Admitted {
   const member = memberOf(group, memberId);
-  if (epoch === LEAVE || member.profile.instanceId === "") return yield* removeMembers(group, [memberId], view);
+  if (epoch === LEAVE || member.profile.instanceId === "") return { group: withoutMembers(group, [memberId]), isOutdated: true };
   const holding = { ...NO_HOLDING, epoch: AWAY, assigned: intersection(member.holding.assigned, member.target) };
-  return withMember(group, memberId, { ...member, holding });
+  return { group: withMember(group, memberId, { ...member, holding }), isOutdated: false };
 }
 
 /** Stores the member's profile and the matches of its pattern. `isChanged` says whether this affects the targets. */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { replicaSetId } from "../../../../src/base/ids.js";
 import type { Sliced } from "../../../../src/broker/groups/sliced.js";
 import { type ConsumerGroup, EMPTY_GROUP, type Profile } from "../../../../src/broker/kafka-groups/consumer/consumer-group.js";
-import { type Accepted, heartbeat, removeMembers } from "../../../../src/broker/kafka-groups/consumer/heartbeat.js";
+import { type Accepted, heartbeats, removeMembers } from "../../../../src/broker/kafka-groups/consumer/heartbeat.js";
 import type { PartitionSet } from "../../../../src/broker/kafka-groups/consumer/partition-set.js";
 import type { AssignedTopic } from "../../../../src/broker/kafka-groups/consumer/retarget.js";
 import { changeOf, groupFrom } from "../../../../src/broker/kafka-groups/consumer/stored-form.js";
@@ -43,14 +43,14 @@ export class TestGroup {
       yield;
       return names.filter((name) => name.startsWith(prefix));
     }
-    const outcome = finish(heartbeat(this.state, { memberId, epoch, owned, profile, match }, this.#view));
-    if ("group" in outcome) this.#store(outcome.group);
-    return outcome;
+    const { group, outcomes } = finish(heartbeats(this.state, [{ memberId, epoch, owned, profile, match }], this.#view));
+    this.#store(group);
+    return outcomes[0] ?? assert.fail("there is no outcome");
   }
 
   beat(memberId: string, epoch: number, beat: Beat = {}): Accepted {
     const outcome = this.send(memberId, epoch, beat);
-    assert.ok("group" in outcome, JSON.stringify(outcome));
+    assert.ok("epoch" in outcome, JSON.stringify(outcome));
     return outcome;
   }
 
