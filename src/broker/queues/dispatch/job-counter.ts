@@ -18,6 +18,13 @@ interface PageCounts {
   readonly oldestMs: number;
 }
 
+interface PageSums {
+  readonly waitingByPriority: number[];
+  readonly delayed: number;
+  readonly begunSince: number;
+  readonly oldestMs: number;
+}
+
 /** The number of pages that are decoded, and of offsets that are passed over, before other work may run. */
 const PAGES_PER_SLICE = 100;
 const OFFSETS_PER_SLICE = 20_000;
@@ -60,15 +67,8 @@ export class JobCounter {
     }
     const { leased, tried, dead, totals } = this.#state;
     const nowMs = services.nowMs();
-    const waitingByPriority = noPriorities();
-    let delayed = 0;
-    let oldestMs = plainMs;
-    for (const page of state.marks.pages) {
-      const counts = this.#countsOf(page, nowMs);
-      delayed += counts.delayed;
-      oldestMs = Math.min(oldestMs, counts.oldestMs);
-      counts.byPriority.forEach((count, priority) => add(waitingByPriority, priority, count));
-    }
+    const { waitingByPriority, delayed, begunSince, ...marked } = this.#sumPages(nowMs);
+    let oldestMs = Math.min(plainMs, marked.oldestMs);
     let retrying = 0;
     let unwritten = 0;
     for (const [offset, job] of tried.all) {
@@ -81,8 +81,9 @@ export class JobCounter {
         oldestMs = Math.min(oldestMs, this.noteWaiting(job));
       }
     }
-    const waiting = this.#state.countUnfinished(0, replica.highWatermark) - leased.size - unwritten - retrying - delayed;
-    waitingByPriority[0] = waiting - waitingByPriority.slice(1).reduce((sum, count) => sum + count, 0);
+    const prioritized = waitingByPriority.slice(1).reduce((sum, count) => sum + count, 0);
+    const waiting = Math.max(prioritized, this.#state.countUnfinished(0, replica.highWatermark) + begunSince - leased.size - unwritten - retrying - delayed);
+    waitingByPriority[0] = waiting - prioritized;
     return {
       waiting,
       delayed,
@@ -97,29 +98,48 @@ export class JobCounter {
     };
   }
 
+  /**
+   * Jobs with random delays change all pages while `count` pauses, and decoding them again at once would block the broker. Beyond one slice, pages therefore
+   * count as they were then. `begunSince` is the number of jobs in their ranges that have begun or ended meanwhile.
+   */
+  #sumPages(nowMs: number): PageSums {
+    const sums = { waitingByPriority: noPriorities(), delayed: 0, begunSince: 0, oldestMs: Number.POSITIVE_INFINITY };
+    let decoded = 0;
+    for (const page of this.#partition.state.marks.pages) {
+      const known = this.#pages.get(page);
+      const isKept = known !== undefined && decoded >= PAGES_PER_SLICE;
+      const counts = isKept ? known : this.#countsOf(page, nowMs);
+      const { from, to } = page;
+      if (isKept) sums.begunSince += counts.unfinished - counts.running - (this.#state.countUnfinished(from, to) - this.#state.leased.count(from, to));
+      if (counts !== known) decoded += 1;
+      sums.delayed += counts.delayed;
+      sums.oldestMs = Math.min(sums.oldestMs, counts.oldestMs);
+      counts.byPriority.forEach((count, priority) => add(sums.waitingByPriority, priority, count));
+    }
+    return sums;
+  }
+
   #countsOf(page: MarkPage, nowMs: number): PageCounts {
     const state = this.#state;
     const unfinished = state.countUnfinished(page.from, page.to);
     const running = state.leased.count(page.from, page.to);
     const known = this.#pages.get(page);
     if (known?.unfinished === unfinished && known.running === running && known.validUntilMs > nowMs) return known;
-    const byPriority: number[] = [];
-    let delayed = 0;
-    let validUntilMs = Number.POSITIVE_INFINITY;
-    let oldestMs = Number.POSITIVE_INFINITY;
+    const counts = { unfinished, running, validUntilMs: Number.POSITIVE_INFINITY, delayed: 0, byPriority: [], oldestMs: Number.POSITIVE_INFINITY };
+    const soonMs = nowMs + this.#validMs();
     readPage(page, page.from, page.to, ({ offset, priority, isDelayed, timeMs }) => {
+      const isDue = !isDelayed || timeMs <= nowMs;
       // A job can get a history without a change to the two numbers: it is handed out and fails between two counts.
-      if (state.isUnfinished(offset) && !(isDelayed && timeMs > nowMs)) validUntilMs = Math.min(validUntilMs, nowMs + this.#validMs());
+      if (isDue && soonMs < counts.validUntilMs && state.isUnfinished(offset)) counts.validUntilMs = soonMs;
       if (!state.isUntouched(offset)) return;
-      if (isDelayed && timeMs > nowMs) {
-        delayed += 1;
-        validUntilMs = Math.min(validUntilMs, timeMs);
+      if (isDue) {
+        add(counts.byPriority, priority, 1);
+        counts.oldestMs = Math.min(counts.oldestMs, timeMs);
       } else {
-        add(byPriority, priority, 1);
-        oldestMs = Math.min(oldestMs, timeMs);
+        counts.delayed += 1;
+        counts.validUntilMs = Math.min(counts.validUntilMs, timeMs);
       }
     });
-    const counts = { unfinished, running, validUntilMs, delayed, byPriority, oldestMs };
     this.#pages.set(page, counts);
     return counts;
   }

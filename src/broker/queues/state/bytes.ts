@@ -81,7 +81,7 @@ export class ByteReader {
 
   signed(): number {
     const value = this.number();
-    return value % 2 === 0 ? value / 2 : -(value + 1) / 2;
+    return (value & 1) === 0 ? value / 2 : -(value + 1) / 2;
   }
 
   hash(): number {
