@@ -34,6 +34,8 @@ export class HeldJobs implements LeaseOwner {
   readonly #unreceived = new Set<string>();
   /** The partitions whose leader has sent reminders since the last check. It may not have come to all leases yet. */
   readonly #reminding = new Set<number>();
+  /** The common source of each partition's leases, or "unchecked" if they may differ or be orphaned. Saves `checkOrphans` from visiting every lease. */
+  readonly #sources = new Map<number, LeaseSource | "unchecked">();
 
   constructor(parts: HeldJobsParts) {
     this.topic = parts.topic;
@@ -56,6 +58,7 @@ export class HeldJobs implements LeaseOwner {
     if (this.#unreceived.delete(keyOf(partition, id)) || !source.isConfirmed(nowMs)) return results.release(partition, id, [...offsets]);
     const lease = new HeldLease(message, source, nowMs, this);
     this.#leases.set(keyOf(partition, id), lease);
+    this.#noteSource(lease);
     runner.add(lease);
   }
 
@@ -72,7 +75,10 @@ export class HeldJobs implements LeaseOwner {
       else if (typeof stage === "object" && stage.reportedProgress !== undefined) this.onProgress(stage);
     });
     if (lease === undefined) this.#noteUnreceived(partition, leaseId);
-    else lease.source = source;
+    else {
+      lease.source = source;
+      this.#noteSource(lease);
+    }
     if (unknown.size > 0) this.#parts.results.release(partition, leaseId, [...unknown]);
   }
 
@@ -85,10 +91,13 @@ export class HeldJobs implements LeaseOwner {
 
   /** Stops the jobs of leases that no leader has known of for a whole lease time. `elapsedMs` is the time since the last call. */
   checkOrphans(elapsedMs: number): void {
-    for (const lease of this.#leases.values()) {
-      if (this.#reminding.has(lease.partition)) continue;
-      lease.orphanedMs = lease.source === this.#parts.sourceOf(lease.partition) ? 0 : lease.orphanedMs + elapsedMs;
-      if (lease.orphanedMs >= this.#parts.leaseMs) lease.offsets.forEach((_, position) => this.#revoke(lease, position, "orphaned"));
+    // With few leases, visiting them is cheaper, and forgets the partitions that have none.
+    if (this.#leases.size < this.#sources.size || this.#mayHaveOrphans()) {
+      this.#sources.clear();
+      for (const lease of this.#leases.values()) {
+        if (!this.#reminding.has(lease.partition)) this.#checkOrphan(lease, elapsedMs);
+        this.#noteSource(lease);
+      }
     }
     if (this.#reminding.size > 0) this.#reminding.clear();
   }
@@ -100,6 +109,21 @@ export class HeldJobs implements LeaseOwner {
 
   onEnded({ partition, id }: HeldLease): void {
     this.#leases.delete(keyOf(partition, id));
+  }
+
+  #mayHaveOrphans(): boolean {
+    for (const [partition, source] of this.#sources) if (source !== this.#parts.sourceOf(partition)) return true;
+    return false;
+  }
+
+  #checkOrphan(lease: HeldLease, elapsedMs: number): void {
+    lease.orphanedMs = lease.source === this.#parts.sourceOf(lease.partition) ? 0 : lease.orphanedMs + elapsedMs;
+    if (lease.orphanedMs >= this.#parts.leaseMs) lease.offsets.forEach((_, position) => this.#revoke(lease, position, "orphaned"));
+  }
+
+  #noteSource({ partition, source, orphanedMs }: HeldLease): void {
+    const isCommon = orphanedMs === 0 && (this.#sources.get(partition) ?? source) === source;
+    this.#sources.set(partition, isCommon ? source : "unchecked");
   }
 
   #noteUnreceived(partition: number, leaseId: number): void {

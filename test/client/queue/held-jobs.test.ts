@@ -50,3 +50,34 @@ test("jobs that are lost or cancelled while they wait do not run, and the others
 test("a lease that arrives after the last confirmation has run out does not run", () => {
   assert.equal(receive(source(false)), "returns");
 });
+
+test("a tick visits the leases only while one of them may be orphaned", (context) => {
+  let leader = source(true);
+  const sourceOf = context.mock.fn(() => leader);
+  const returned: number[] = [];
+  const add = (lease: HeldLease, position: number): void => {
+    returned.push(lease.id);
+    lease.end(position);
+  };
+  const held = new HeldJobs({ leaseMs: 100, runner: { add() {}, remove() {} }, results: { add }, sourceOf } as unknown as HeldJobsParts);
+  const lookupsOfTick = (): number => {
+    sourceOf.mock.resetCalls();
+    held.checkOrphans(50);
+    return sourceOf.mock.callCount();
+  };
+  const encoder = new RecordsEncoder(256);
+  encoder.append(undefined, Buffer.from("1"), 0, []);
+  const message = { ...JOBS, records: encoder.take(), baseTimestampsMs: [0], earlierAttempts: [], priorities: [], jobIds: [], alone: false };
+  for (let leaseId = 0; leaseId < 100; leaseId++) held.received({ ...message, leaseId }, leader, 0);
+  assert.equal(lookupsOfTick(), 1);
+
+  leader = source(true);
+  for (let leaseId = 1; leaseId < 100; leaseId++) held.reminded({ ...JOBS, leaseId }, leader);
+  for (let tick = 0; tick < 4; tick++) held.checkOrphans(50);
+  assert.deepEqual(returned, [0]);
+  assert.equal(lookupsOfTick(), 1);
+
+  leader = source(true);
+  for (let tick = 0; tick < 2; tick++) held.checkOrphans(50);
+  assert.equal(returned.length, 100);
+});
