@@ -26,6 +26,8 @@ export interface Row<Value> {
 
 /** The memory that a row needs besides its key and value, as estimated for V8. */
 const ROW_BYTES = 200;
+/** The memory that deleted keys may keep, as a fraction of the table's size. */
+const VACATED_PART = 1 / 64;
 
 /**
  * The content of a table. Performs no IO.
@@ -36,11 +38,16 @@ const ROW_BYTES = 200;
  * @internal
  */
 export class TableRows<Value> {
-  readonly #visible = new Map<string, Row<Value>>();
+  /** The value is undefined for a key that was deleted recently. */
+  readonly #visible = new Map<string, Row<Value> | undefined>();
+  /** The keys that were deleted recently. Some may have a row again. */
+  readonly #vacated = new Set<string>();
   readonly #topic: string;
   readonly #bytesMax: number;
   readonly #listener: TableListener<Value>;
   #bytes = 0;
+  #vacatedBytes = 0;
+  #size = 0;
 
   constructor(topic: string, bytesMax: number, listener: TableListener<Value>) {
     this.#topic = topic;
@@ -48,12 +55,20 @@ export class TableRows<Value> {
     this.#listener = listener;
   }
 
-  get visible(): ReadonlyMap<string, Row<Value>> {
-    return this.#visible;
+  get size(): number {
+    return this.#size;
   }
 
   get bytes(): number {
     return this.#bytes;
+  }
+
+  visible(key: string): Row<Value> | undefined {
+    return this.#visible.get(key);
+  }
+
+  *entries(): Generator<[string, Value], undefined> {
+    for (const [key, row] of this.#visible) if (row !== undefined) yield [key, row.value];
   }
 
   /** Returns the rows of a key, the visible one first. */
@@ -79,10 +94,12 @@ export class TableRows<Value> {
     const after = row === undefined ? others : inserted(others, row);
     if (after === before) return;
     if (after !== undefined) {
+      if (before === undefined) this.#size += 1;
       this.#visible.set(key, after);
       this.#listener.onChange({ kind: "set", key, value: after.value, previous: before?.value });
     } else if (before !== undefined) {
-      this.#visible.delete(key);
+      this.#size -= 1;
+      this.#vacate(key);
       this.#listener.onChange({ kind: "delete", key, value: undefined, previous: before.value });
     }
   }
@@ -95,11 +112,25 @@ export class TableRows<Value> {
     }
   }
 
+  /**
+   * Keeps the entry of a deleted key for a while, so that the key can use it again. V8 leaves each deleted entry of a `Map` in the key's bucket until the map
+   * is full, so a key that is set and deleted repeatedly in a large table would become slower each time.
+   */
+  #vacate(key: string): void {
+    this.#visible.set(key, undefined);
+    if (!this.#vacated.has(key)) this.#vacatedBytes += key.length + ROW_BYTES;
+    this.#vacated.add(key);
+    if (this.#vacatedBytes <= this.#bytes * VACATED_PART) return;
+    for (const vacated of this.#vacated) if (this.#visible.get(vacated) === undefined) this.#visible.delete(vacated);
+    this.#vacated.clear();
+    this.#vacatedBytes = 0;
+  }
+
   #full(bytes: number): QuireError {
     const [topic, limit] = [this.#topic, this.#bytesMax];
     return new QuireError(
       "TABLE_FULL",
-      `the table of topic ${topic} has ${this.#visible.size} keys and would grow to ${bytes} bytes; the limit is ${limit} (bytesMax). Raise it, or use read()`,
+      `the table of topic ${topic} has ${this.#size} keys and would grow to ${bytes} bytes; the limit is ${limit} (bytesMax). Raise it, or use read()`,
       { details: { topic, limit } },
     );
   }

@@ -24,7 +24,7 @@ export interface TableParts<Value, Input> extends CatchUpParts<Value> {
 
 /**
  * The newest value of each key of a topic, in memory and kept up to date. `Topic.table` creates it. It contains only committed records, and is read like a
- * `Map`. The values are shared, so the program must not change them.
+ * `Map`, but its keys have no defined order. The values are shared, so the program must not change them.
  *
  * After it has ended, the table keeps its last content. After an error, `done` rejects. If this rejection is not handled, the process ends, so that no program
  * continues with outdated values without knowing it.
@@ -86,7 +86,7 @@ export class Table<Value, Input = Value> implements ReadonlyMap<string, Value>, 
 
   /** The number of keys. */
   get size(): number {
-    return this.#rows.visible.size;
+    return this.#rows.size;
   }
 
   /** The size that counts toward `bytesMax`. */
@@ -95,23 +95,23 @@ export class Table<Value, Input = Value> implements ReadonlyMap<string, Value>, 
   }
 
   get(key: string): Value | undefined {
-    return this.#rows.visible.get(key)?.value;
+    return this.#rows.visible(key)?.value;
   }
 
   has(key: string): boolean {
-    return this.#rows.visible.has(key);
+    return this.#rows.visible(key) !== undefined;
   }
 
   *keys(): Generator<string, undefined> {
-    yield* this.#rows.visible.keys();
+    for (const [key] of this) yield key;
   }
 
   *values(): Generator<Value, undefined> {
-    for (const { value } of this.#rows.visible.values()) yield value;
+    for (const [, value] of this) yield value;
   }
 
-  *entries(): Generator<[string, Value], undefined> {
-    for (const [key, { value }] of this.#rows.visible) yield [key, value];
+  entries(): Generator<[string, Value], undefined> {
+    return this.#rows.entries();
   }
 
   [Symbol.iterator](): Generator<[string, Value], undefined> {
@@ -119,7 +119,7 @@ export class Table<Value, Input = Value> implements ReadonlyMap<string, Value>, 
   }
 
   forEach(visit: (value: Value, key: string, table: Table<Value, Input>) => void, thisArg?: unknown): void {
-    for (const [key, { value }] of this.#rows.visible) visit.call(thisArg, value, key, this);
+    for (const [key, value] of this) visit.call(thisArg, value, key, this);
   }
 
   /**
