@@ -82,10 +82,11 @@ export class CatchUp<Value> {
       const tombstoneRetentionMs = await this.#ask(() => this.#describe(signal), signal);
       const partitions = feed.partitions.slice();
       const passes = partitions.map(({ pass }) => pass);
+      const { restarts } = feed;
       const ends = await this.#ask(() => offsets.offsets(topic, [...partitions.keys()], latest, { signal }, signal), signal);
-      const isReached = (): boolean => partitions.every((progress, at) => progress.hasReached(ends.get(at) ?? 0));
+      const isReached = allReached(partitions, ends);
       // After a new pass has begun, the end offsets may belong to records that no longer exist.
-      const isOutdated = (): boolean => partitions.some(({ pass }, at) => pass !== passes[at]);
+      const isOutdated = (): boolean => feed.restarts !== restarts && partitions.some(({ pass }, at) => pass !== passes[at]);
       while (!isReached() && !isOutdated()) await feed.until(() => isReached() || isOutdated(), signal);
       signal.throwIfAborted();
       if (!isOutdated() && this.#confirm(partitions, asked, tombstoneRetentionMs)) return;
@@ -158,4 +159,16 @@ export class CatchUp<Value> {
       for (const stopListening of listeners) stopListening();
     }
   }
+}
+
+/** Returns a test of whether all partitions have reached their ends. It runs after each batch, so it begins with the partition that was behind last time. */
+function allReached(partitions: readonly PartitionProgress[], ends: ReadonlyMap<number, number>): () => boolean {
+  let at = 0;
+  return () => {
+    for (let left = partitions.length; left > 0; left--) {
+      if (partitions[at]?.hasReached(ends.get(at) ?? 0) === false) return false;
+      at = (at + 1) % partitions.length;
+    }
+    return true;
+  };
 }

@@ -13,6 +13,8 @@ import { type Moment, PartitionProgress } from "./partition-progress.js";
 export class TableFeed<Value> {
   /** Indexed by partition number. */
   readonly partitions: PartitionProgress[] = [];
+  /** The number of calls to `readAgain`. */
+  restarts = 0;
   readonly #parts: ReaderParts<Value>;
   readonly #target: RecordTarget<Value>;
   readonly #stop: AbortSignal;
@@ -58,6 +60,7 @@ export class TableFeed<Value> {
   }
 
   readAgain(partition: number, keepsOffsets: boolean): void {
+    this.restarts += 1;
     this.partitions[partition]?.beginPass(this.now(), keepsOffsets);
     this.#session.add(partition, earliest);
   }

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { connectWith, systemClientPorts } from "../../../src/client/connect.js";
 import { bytes, type QuireError, type Table, type TableChange, text } from "../../../src/client/index.js";
+import { PartitionProgress } from "../../../src/client/table/partition-progress.js";
 import { connected, until } from "../harness.js";
 
 const DAY_MS = 86_400_000;
@@ -176,4 +177,12 @@ test("a table closes with its client, and keeps its content", async (context) =>
   assert.equal(table.get("a"), "1");
   await assert.rejects(table.set("a", "2"), { reason: "CANCELLED" });
   await assert.rejects(topic.table(), { reason: "CANCELLED" });
+});
+
+test("a table that loads does not visit every partition after each batch", async (context) => {
+  const { writer, topic } = await setUp(context, 50);
+  for (let key = 0; key < 50; key++) await writer.send("value", { key: `${key}`, partition: 49 });
+  const { mock } = context.mock.method(PartitionProgress.prototype, "hasReached");
+  assert.equal((await topic.table()).size, 50);
+  assert.ok(mock.callCount() < 500, `${mock.callCount()} visits`);
 });
