@@ -1,5 +1,6 @@
 import type { ReplicaSetId } from "../../base/ids.js";
 import { matcher } from "../../base/matcher.js";
+import { placeOf } from "../../base/sorted-names.js";
 import type { GroupMemberInfo, GroupSubscription } from "../../cluster/group-info.js";
 import type { TopicInfo } from "../../cluster/view.js";
 import type { AssignmentInput, MemberClass } from "./assignment.js";
@@ -7,13 +8,17 @@ import type { Sliced } from "./sliced.js";
 
 const CHARACTERS_PER_SLICE = 200_000;
 
-/** Prepares the input of `assign`: groups members by subscription, and finds the topics of each subscription. Names of missing topics are ignored. */
+/**
+ * Prepares the input of `assign`: groups members by subscription, and finds the topics of each subscription. Names of missing topics are ignored. The result
+ * contains only subscribed topics, so that the cost of a rebalance does not grow with the cluster.
+ *
+ * @param topics sorted by name
+ */
 export function* assignmentInput(
   members: Iterable<GroupMemberInfo>,
   topics: readonly TopicInfo[],
   owner: (id: ReplicaSetId) => string | undefined,
 ): Sliced<AssignmentInput> {
-  const places = new Map(topics.map(({ name }, at) => [name, at]));
   const classes = new Map<string, { subscription: GroupSubscription; members: [order: string, memberId: string][] }>();
   const order = new Map<string, string>();
   let characters = 0;
@@ -37,19 +42,31 @@ export function* assignmentInput(
   const list: MemberClass[] = [];
   for (const { subscription, members: ranked } of classes.values()) {
     ranked.sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
-    list.push({ members: ranked.map(([, memberId]) => memberId), topics: subscribedPlaces(subscription, topics, places) });
+    list.push({ members: ranked.map(([, memberId]) => memberId), topics: subscribedPlaces(subscription, topics) });
     yield;
   }
-  return {
-    classes: list,
-    topics: topics.map(({ assignments }) => assignments.map(({ replicaSetId }) => replicaSetId)),
-    order: (memberId) => order.get(memberId) ?? "",
-    owner,
-  };
+  return { ...(yield* onlySubscribed(list, topics)), order: (memberId) => order.get(memberId) ?? "", owner };
 }
 
-function subscribedPlaces({ topics: names, pattern }: GroupSubscription, topics: readonly TopicInfo[], places: ReadonlyMap<string, number>): number[] {
-  if (pattern === "") return names.flatMap((name) => places.get(name) ?? []);
+/** Leaves out the topics without subscribers, and renumbers the others in the same order. */
+function* onlySubscribed(classes: readonly MemberClass[], topics: readonly TopicInfo[]): Sliced<Pick<AssignmentInput, "classes" | "topics">> {
+  const subscribed = new Set<number>();
+  for (const { topics: places } of classes) {
+    for (const place of places) subscribed.add(place);
+    yield;
+  }
+  const kept = [...subscribed].sort((a, b) => a - b);
+  const newPlaces = new Map(kept.map((place, at) => [place, at]));
+  const renumbered: MemberClass[] = [];
+  for (const { members, topics: places } of classes) {
+    renumbered.push({ members, topics: places.map((place) => newPlaces.get(place) as number) });
+    yield;
+  }
+  return { classes: renumbered, topics: kept.map((place) => (topics[place] as TopicInfo).assignments.map(({ replicaSetId }) => replicaSetId)) };
+}
+
+function subscribedPlaces({ topics: names, pattern }: GroupSubscription, topics: readonly TopicInfo[]): number[] {
+  if (pattern === "") return names.map((name) => placeOf(topics, name)).filter((place, at) => topics[place]?.name === names[at]);
   const matches = matcher(pattern);
   return topics.flatMap(({ name }, at) => (matches(name) ? [at] : []));
 }

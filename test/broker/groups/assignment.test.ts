@@ -170,10 +170,10 @@ test("members are grouped by subscription, and patterns become topics", () => {
   const members = [member("b", { topics: ["orders.eu", "none"] }), member("c", { pattern: "orders.*" }), member("a", { topics: ["orders.eu", "none"] })];
   const input = finish(assignmentInput(members, topics as never, () => undefined));
   assert.deepEqual(input.classes, [
-    { members: ["a", "b"], topics: [1] },
-    { members: ["c"], topics: [1, 2] },
+    { members: ["a", "b"], topics: [0] },
+    { members: ["c"], topics: [0, 1] },
   ]);
-  assert.deepEqual(input.topics, [[1], [2, 3], [4]]);
+  assert.deepEqual(input.topics, [[2, 3], [4]]);
 });
 
 test("a star matches any characters, and matching time is bounded", () => {
@@ -182,4 +182,18 @@ test("a star matches any characters, and matching time is bounded", () => {
   for (const pattern of ["", "order", "*x*", "orders.*", "o*o*s", "*rs*rs", "rders*"]) assert.ok(!matcher(pattern)("orders"), pattern);
   assert.ok(!matcher("aa*a")("aa"), "the first and the last piece must not overlap");
   assert.ok(!matcher(`${"*a".repeat(100)}b`)("a".repeat(249)));
+});
+
+test("the input has only the topics that members subscribe to", () => {
+  const topics = Array.from({ length: 900 }, (_, at) => ({ name: `t${100 + at}`, assignments: [{ replicaSetId: 100 + at }] }));
+  const members = [
+    { memberId: "a", instanceId: "", topics: ["missing", "t700", "unknown"], pattern: "" },
+    { memberId: "b", instanceId: "", topics: ["t200", "t700"], pattern: "" },
+  ];
+  const input = finish(assignmentInput(members as never, topics as never, () => undefined));
+  assert.deepEqual(input.topics, [[200], [700]]);
+  assert.deepEqual(input.classes, [
+    { members: ["a"], topics: [1] },
+    { members: ["b"], topics: [0, 1] },
+  ]);
 });
