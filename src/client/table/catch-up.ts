@@ -48,7 +48,7 @@ export class CatchUp<Value> {
     return this.#within(limits, "the record is written, but ", async (signal) => {
       this.#feed.include(partition + 1);
       const progress = this.#feed.partitions[partition];
-      await this.#feed.until(() => progress?.hasReached(offset + 1) === true, signal);
+      await this.#feed.until(() => progress?.hasReached(offset + 1) === true, signal, partition);
       if (offset < 0 || progress?.isInDoubt === true) await this.#check(signal);
     });
   }

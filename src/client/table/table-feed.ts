@@ -20,7 +20,8 @@ export class TableFeed<Value> {
   readonly #stop: AbortSignal;
   readonly #session: ReadSession;
   readonly #decompressor: BodyDecompressor;
-  readonly #waiters = new Set<() => void>();
+  /** Keyed by the partition on which their conditions depend. */
+  readonly #waiters = new Map<number | "any", Set<() => void>>();
   #wake: () => void = () => {};
 
   constructor(parts: ReaderParts<Value>, target: RecordTarget<Value>, stop: AbortSignal) {
@@ -39,7 +40,7 @@ export class TableFeed<Value> {
       onSkip: (partition) => this.readAgain(partition, false),
       onStart: (partition, offset) => {
         this.partitions[partition]?.started(offset);
-        this.progressed();
+        this.progressed(partition);
       },
     };
     this.#session = new ReadSession(plan, parts, () => this.#wake());
@@ -65,20 +66,22 @@ export class TableFeed<Value> {
     this.#session.add(partition, earliest);
   }
 
-  /** Resolves when `condition` is true, which is tested after each progress. Rejects with the signal's reason. */
-  until(condition: () => boolean, signal: AbortSignal): Promise<void> {
+  /** Resolves when `condition` is true, which is tested after each progress of `partition`. Rejects with the signal's reason. */
+  until(condition: () => boolean, signal: AbortSignal, partition: number | "any" = "any"): Promise<void> {
     return new Promise((resolve, reject) => {
       signal.throwIfAborted();
       if (condition()) return resolve();
+      const waiters = this.#waiters.get(partition) ?? new Set();
+      this.#waiters.set(partition, waiters);
       const waiter = (): void => {
         if (!signal.aborted && !condition()) return;
-        this.#waiters.delete(waiter);
+        waiters.delete(waiter);
         stopListening();
         if (signal.aborted) reject(signal.reason);
         else resolve();
       };
       const stopListening = onAbort(signal, waiter);
-      this.#waiters.add(waiter);
+      waiters.add(waiter);
     });
   }
 
@@ -118,11 +121,12 @@ export class TableFeed<Value> {
       applyRecord(this.#target, record, progress);
     }
     progress.advance(fetched, this.now());
-    this.progressed();
+    this.progressed(fetched.partition);
   }
 
-  /** Tests the conditions of `until` again. */
-  progressed(): void {
-    for (const waiter of this.#waiters) waiter();
+  /** Tests the conditions of `until` again: those for any partition, and those for the given one. */
+  progressed(partition?: number): void {
+    for (const waiter of this.#waiters.get("any") ?? []) waiter();
+    if (partition !== undefined) for (const waiter of this.#waiters.get(partition) ?? []) waiter();
   }
 }
