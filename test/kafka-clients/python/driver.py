@@ -1,9 +1,11 @@
 """The commands of pipeline.ts for confluent-kafka. Any error that the library does not call retriable or abortable ends the program."""
 import itertools
 import json
+import os
 import signal
 import sys
 import threading
+import traceback
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer
 
@@ -100,4 +102,9 @@ def copy():
     consumer.close()
 
 
-{"produce": produce, "consume": consume, "copy": copy}[command]()
+try:
+    {"produce": produce, "consume": consume, "copy": copy}[command]()
+except KafkaException:
+    traceback.print_exc()
+    # After an error in a delivery callback, the interpreter's normal shutdown can end with SIGSEGV.
+    os._exit(1)
