@@ -23,6 +23,7 @@ import { LocalQueue } from "./local-queue.js";
 import { type QueueOptions, type QueueServices, queueTime } from "./queue-services.js";
 import { queuesModule } from "./queues-module.js";
 import type { Demand, Loan } from "./queues-port.js";
+import { SharedTurns } from "./shared-turns.js";
 
 export interface LocalQueuesOptions extends QueueOptions {
   readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
@@ -52,7 +53,13 @@ export class LocalQueues implements QueuePartitionOwner {
 
   constructor(options: LocalQueuesOptions) {
     this.#options = options;
-    this.#services = { ...options, cache: new BatchCache(CACHE_BYTES), excerptCache: new BatchCache(EXCERPT_CACHE_BYTES), nowMs: () => queueTime(options) };
+    this.#services = {
+      ...options,
+      cache: new BatchCache(CACHE_BYTES),
+      excerptCache: new BatchCache(EXCERPT_CACHE_BYTES),
+      turns: new SharedTurns(options.clock),
+      nowMs: () => queueTime(options),
+    };
     this.#unwatch = options.view.watch((change) => this.#viewChanged(change));
   }
 

@@ -9,6 +9,7 @@ import type { TrafficCounters } from "../partition-traffic.js";
 import type { BatchCache } from "./leader/batch-cache.js";
 import type { QueueCluster } from "./queues-port.js";
 import type { RecordCodec } from "./record-codec.js";
+import type { SharedTurns } from "./shared-turns.js";
 
 export interface QueueOptions {
   readonly view: ClusterView;
@@ -25,6 +26,7 @@ export interface QueueOptions {
 export interface QueueServices extends QueueOptions {
   readonly cache: BatchCache;
   readonly excerptCache: BatchCache;
+  readonly turns: SharedTurns;
   readonly chunks: ChunkCache;
   readonly deadlines: Deadlines;
   readonly traffic: TrafficCounters;

@@ -1,4 +1,3 @@
-import { toQuireError } from "../../../base/errors.js";
 import { queueLimits } from "../../../base/limits.js";
 import type { Timer } from "../../../base/ports.js";
 import type { PrioritySet } from "../../../base/priority-share.js";
@@ -12,13 +11,12 @@ import type { Lease } from "../state/lease.js";
 import type { TriedJob } from "../state/tried-jobs.js";
 import { DeadLetterWriter } from "./dead-letter-writer.js";
 import type { Allowance, DispatcherGroup } from "./dispatcher-group.js";
-import { DueReader } from "./due-reader.js";
-import { Excerpts } from "./excerpts.js";
 import { GroupLeases } from "./group-leases.js";
 import { JobCounter } from "./job-counter.js";
 import { JobEvents } from "./job-events.js";
 import { JobFinder } from "./job-finder.js";
 import { JobLanes } from "./job-lanes.js";
+import { JobLoader } from "./job-loader.js";
 import { EMPTY } from "./job-slots.js";
 import type { LeaseDraft } from "./lease-draft.js";
 import { isSuspect } from "./retry-rules.js";
@@ -33,7 +31,6 @@ export interface DispatcherOwner extends DispatcherGroup {
 
 /** A dispatcher first looks for jobs for up to this time, so that it does not begin with low priorities while higher ones are unknown to it. */
 const FIRST_LOOK_MS = 100;
-const READ_RETRY_MS = 500;
 /** The timer for due jobs is set for at most this time, because cluster time may be corrected. */
 const TIMER_MS_MAX = 1_000;
 /** The timer fires at most once in each such period. Otherwise, many due jobs would cause a small lease for each partition in every millisecond. */
@@ -53,8 +50,7 @@ export class Dispatcher implements GroupObserver {
   readonly leases: GroupLeases;
   readonly counter: JobCounter;
   readonly allowance: Allowance = { running: 0, starts: 0 };
-  readonly #excerpts: Excerpts;
-  readonly #dueReader: DueReader;
+  readonly #loader: JobLoader;
   readonly #events: JobEvents;
   readonly #unfit: UnfitJobs;
   readonly #deadLetters: DeadLetterWriter;
@@ -64,7 +60,6 @@ export class Dispatcher implements GroupObserver {
   #timer: { readonly dueMs: number; readonly timer: Timer } | undefined;
   /** The time at which the timer has last fired. */
   #timedMs = 0;
-  readonly #loading = { ahead: false, next: false };
   readonly #wakeWhenDue = (): void => this.wake();
   #isWoken = false;
   #isClosed = false;
@@ -74,11 +69,10 @@ export class Dispatcher implements GroupObserver {
     this.group = group;
     this.state = state;
     this.totalsAtStart = { ...state.totals };
-    this.#excerpts = new Excerpts(state, partition.services);
-    this.#dueReader = new DueReader(partition, state, this.#excerpts);
-    this.#events = new JobEvents(partition, this.#excerpts, group.watchers);
+    this.#loader = new JobLoader(partition, state, () => this.wake());
+    this.#events = new JobEvents(partition, this.#loader.excerpts, group.watchers);
     this.#unfit = new UnfitJobs(partition, group, state, () => this.wake());
-    this.#deadLetters = new DeadLetterWriter(partition, group, state, this.#excerpts);
+    this.#deadLetters = new DeadLetterWriter(partition, group, state, this.#loader.excerpts);
     this.leases = new GroupLeases({ partition, group, state, events: this.#events, granted: (freedKeys) => this.#granted(freedKeys), wake: () => this.wake() });
     this.counter = new JobCounter(partition, state);
     this.#lookUntilMs = partition.services.clock.monotonicMs() + FIRST_LOOK_MS;
@@ -103,7 +97,7 @@ export class Dispatcher implements GroupObserver {
 
   /** The number of jobs that can be handed out now. */
   get available(): number {
-    if (this.#loading.next || this.partition.writer.isStalled || this.#unfit.isFull || this.leases.hasLateResults) return 0;
+    if (this.#loader.isLoadingNext || this.partition.writer.isStalled || this.#unfit.isFull || this.leases.hasLateResults) return 0;
     const { concurrencyMax, rateMax } = this.group.info.settings;
     const runningMax = concurrencyMax > 0 ? this.allowance.running : queueLimits.leasedPerPartition;
     const jobs = Math.min(this.backlog, runningMax - this.leases.running, rateMax > 0 ? this.allowance.starts : Number.POSITIVE_INFINITY);
@@ -126,11 +120,12 @@ export class Dispatcher implements GroupObserver {
     this.#queue ??= this.#build();
     const { lanes, finder } = this.#queue;
     const nowMs = services.nowMs();
+    const loaded = this.#loader.takeAhead();
     const isHeldUp = this.#unfit.isFull || this.state.isFull;
-    const next = isHeldUp ? (lanes.admitDue(nowMs, DROPPED_MAX) ? "done" : "again") : finder.advance(nowMs);
+    const next = isHeldUp ? (lanes.admitDue(nowMs, DROPPED_MAX) ? "done" : "again") : finder.advance(nowMs, loaded);
     this.#unfit.flush();
     if (next === "again") this.wake();
-    else if (next !== "done") this.#load(next, "ahead");
+    else if (next !== "done") this.#loader.load(next, "ahead", lanes);
     if (next === "done" || services.clock.monotonicMs() >= this.#lookUntilMs) this.#lookUntilMs = 0;
     // Due jobs may wait for the read, which wakes the dispatcher. A timer would fire every millisecond until then.
     if (typeof next === "number" && lanes.nextDueMs <= nowMs) return;
@@ -167,6 +162,7 @@ export class Dispatcher implements GroupObserver {
   grant(draft: LeaseDraft, taker: Taker): void {
     this.leases.grant(draft, taker);
     this.partition.granted();
+    this.#loader.granted();
     // The look-ahead has room again.
     if (this.#queue?.finder.isWaitingForRoom === true) this.wake();
   }
@@ -176,8 +172,7 @@ export class Dispatcher implements GroupObserver {
     const nowMs = this.partition.services.nowMs();
     this.#queue?.finder.tick(nowMs);
     this.#queue?.lanes.slots.shrink();
-    this.#excerpts.tick();
-    if (this.#queue !== undefined && !this.group.info.settings.paused) this.#dueReader.tick(this.#queue.lanes, nowMs);
+    this.#loader.tick(this.group.info.settings.paused ? undefined : this.#queue?.lanes, nowMs);
     // The jobs of a copy run in its source. Their dead letters would collide with those that the mirror brings from there.
     if (!isUntouchedCopy(this.partition.replica)) this.#unfit.expireMarked(nowMs, this.leases.granting);
     // Jobs that were finished without running stay in the lanes until they are taken, which needs a worker.
@@ -190,8 +185,7 @@ export class Dispatcher implements GroupObserver {
     this.#isClosed = true;
     this.#queue = undefined;
     this.#timer?.timer.cancel();
-    this.#dueReader.close();
-    this.#excerpts.clear();
+    this.#loader.close();
     this.leases.close();
     this.#deadLetters.close();
     this.partition.state.observers.delete(this.group.info.id);
@@ -272,9 +266,9 @@ export class Dispatcher implements GroupObserver {
       addTried(lanes, offset, job);
       return "dropped";
     }
-    const batch = this.partition.batches.find(offset) ?? this.#excerpts.find(offset);
+    const batch = this.#loader.find(offset);
     if (batch === undefined) {
-      this.#load(offset, "next");
+      this.#loader.load(offset, "next", lanes);
       return "unread";
     }
     if (this.#isUnfit(batch, offset, job?.mayExpire === false ? 0 : nowMs)) return "dropped";
@@ -295,29 +289,6 @@ export class Dispatcher implements GroupObserver {
     else if (expiresMs !== 0 && expiresMs <= nowMs) this.#unfit.expired(offset);
     else return false;
     return true;
-  }
-
-  #load(offset: number, purpose: "ahead" | "next"): void {
-    if (this.#loading[purpose]) return;
-    this.#loading[purpose] = true;
-    const { batches, services, topic, partition } = this.partition;
-    const resume = (): void => {
-      this.#loading[purpose] = false;
-      this.wake();
-    };
-    const fail = (why: string): void => {
-      if (this.#isClosed) return;
-      services.logger.warn({ topic, partition, offset, why }, "a job could not be read; trying again");
-      services.clock.after(READ_RETRY_MS, resume);
-    };
-    batches.load(offset).then(
-      (batch) => {
-        if (batch === undefined && this.state.isUnfinished(offset)) return fail("its record is missing");
-        if (batch !== undefined && purpose === "next" && this.#queue !== undefined) this.#excerpts.missed(batch, offset, this.#queue.lanes);
-        resume();
-      },
-      (thrown: unknown) => fail(toQuireError(thrown).message),
-    );
   }
 
   #setTimer(dueMs: number, nowMs: number): void {

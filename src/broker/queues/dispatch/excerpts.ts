@@ -12,6 +12,9 @@ const BYTES_MAX = 128 * KIB;
 const OFFSETS_MAX = 16_384;
 const LIFETIME_MS = 120_000;
 
+/** A larger record would leave little room for others, and is not much cheaper to keep than its batch. */
+export const isExcerptable = (batch: JobBatch, offset: number): boolean => batch.size(batch.positionOf(offset)) <= BYTES_MAX / 2;
+
 /**
  * Keeps the next jobs of each batch, for one group and partition. Random delays and order by key take jobs from hundreds of batches in turn. If these batches
  * exceed the cache, each job would otherwise cost a read of its whole batch.
@@ -48,6 +51,7 @@ export class Excerpts {
     const offsets: number[] = [];
     let room = Math.min(BYTES_MAX, excerptCache.shareBytes) - Excerpt.EMPTY_BYTES;
     for (const upcoming of upcomingJobs({ group: this.#group, lanes }, batch, range, nowMs() + LIFETIME_MS)) {
+      if (!isExcerptable(batch, upcoming)) continue;
       room -= Excerpt.bytesOf(batch, batch.positionOf(upcoming));
       if (room < 0) break;
       offsets.push(upcoming);

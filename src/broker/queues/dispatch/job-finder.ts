@@ -1,5 +1,5 @@
 import { readableOffset } from "../../readable-range.js";
-import type { JobBatch } from "../leader/job-batch.js";
+import { type JobBatch, withRecord } from "../leader/job-batch.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { GroupState } from "../state/group-state.js";
 import type { Mark } from "../state/marks.js";
@@ -67,17 +67,17 @@ export class JobFinder {
   }
 
   /** Examines further records, as far as the look-ahead allows. Jobs that have become due come first, because later records of their keys must follow them. */
-  advance(nowMs: number): Advance {
+  advance(nowMs: number, loaded?: JobBatch): Advance {
     this.#budget = JOBS_PER_SLICE;
     if (this.#farFirstMs <= nowMs) this.tick(nowMs);
     if (this.#farFirstMs <= nowMs || !this.#lanes.admitDue(nowMs, JOBS_PER_SLICE, this.#isReplaying ? 0 : nowMs)) return "again";
-    const next = this.#examine(nowMs);
+    const next = this.#examine(nowMs, loaded);
     if (next !== "done" || !this.#isReplaying) return next;
     this.#isReplaying = false;
     return this.#lanes.admitDue(nowMs, JOBS_PER_SLICE) ? "done" : "again";
   }
 
-  #examine(nowMs: number): Advance {
+  #examine(nowMs: number, loaded: JobBatch | undefined): Advance {
     const end = readableOffset(this.#partition.replica);
     const { isOrdered } = this.#group;
     while (this.#budget > 0) {
@@ -86,7 +86,7 @@ export class JobFinder {
       if (isOrdered && this.isWaitingForRoom) return "done";
       if (!this.#addMarks(isOrdered ? plain : end, nowMs) || this.#budget <= 0) return "again";
       if (plain >= end || this.isWaitingForRoom) return "done";
-      const batch = this.#partition.batches.find(plain);
+      const batch = this.#partition.batches.find(plain) ?? withRecord(loaded, plain);
       if (batch === undefined) return plain;
       this.#addPlain(batch, nowMs);
     }

@@ -31,6 +31,9 @@ export interface JobBatch extends JobRecords {
   readonly unsupported?: QuireError | undefined;
 }
 
+/** Returns the batch if it has the record. */
+export const withRecord = (batch: JobBatch | undefined, offset: number): JobBatch | undefined => (batch?.positionOf(offset) === -1 ? undefined : batch);
+
 export interface LaidOut {
   readonly body: Buffer;
   readonly layout: RecordLayout;

@@ -29,7 +29,7 @@ export interface CarriedPiece {
  * With this many marks, only delayed records get one. A leader finds the priority and the expiry of other records when it reads them, so these options then
  * apply only within its look-ahead.
  */
-const UNDELAYED_MARKS_MAX = queueLimits.marksPerPartition / 4;
+export const UNDELAYED_MARKS_MAX = queueLimits.marksPerPartition / 4;
 
 interface SavedState {
   readonly newestGroup: number;

@@ -127,3 +127,19 @@ test("dead letters that pile up out of log order share their reads", async (cont
   for (let turn = 0; turn < 20; turn++) await pass(1);
   assert.deepEqual([state.totals.deadLettered, reads.calls], [5 * BATCHES, BATCHES]);
 });
+
+test("jobs are found and handed out although each batch is evicted right after its read", async (context) => {
+  const { queues, pass, take } = await backlog(context, {});
+  const dispatcher = queues.dispatcher(1, 0);
+  const { batches } = dispatcher.partition;
+  const load = batches.load.bind(batches);
+  let loads = 0;
+  context.mock.method(batches, "load", (offset: number) =>
+    ++loads > 2 * BATCHES ? new Promise(() => {}) : load(offset).finally(() => batches.retain(() => false)),
+  );
+  dispatcher.cleared();
+  await pass(0);
+  await take(2);
+  await pass(0);
+  assert.deepEqual(offsetsOf(await take(2)), [0, 1]);
+});

@@ -35,3 +35,21 @@ test("the work of sweeping follows the finished jobs, even if these are scattere
   assert.ok(written.length < 20, `${written.length} sweeps`);
   assert.equal(partition.state.marks.offsets.size, 0);
 });
+
+for (const [where, count, carried] of [
+  ["of carried records", 1_000, 1_000],
+  ["near a limit", 800_000, 0],
+] as const) {
+  test(`even a few scattered marks ${where} are swept`, () => {
+    const partition = new Partition();
+    partition.step({ kind: "begin", group: 1, isOrdered: false, from: "earliest" });
+    const positions = Array.from({ length: 1_000 }, (_, position) => position);
+    const jobs = positions.map((position) => ({ position, priority: 5 }));
+    for (let added = 0; added < count; added += jobs.length) partition.append(jobs.length, jobs);
+    if (carried > 0) partition.carry(0, carried, positions);
+    partition.trim(carried);
+    partition.step({ kind: "cancel", group: 1, offsets: [0, 999] });
+    new Sweeper(leaderOf(partition).led).tick();
+    assert.equal(partition.state.marks.offsets.size, count - 2);
+  });
+}

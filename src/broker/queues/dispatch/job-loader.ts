@@ -1,0 +1,88 @@
+import { toQuireError } from "../../../base/errors.js";
+import { type JobBatch, type JobRecords, withRecord } from "../leader/job-batch.js";
+import type { LedQueuePartition } from "../leader/led-partition.js";
+import type { GroupState } from "../state/group-state.js";
+import { DueReader } from "./due-reader.js";
+import { Excerpts } from "./excerpts.js";
+import type { JobLanes } from "./job-lanes.js";
+
+const READ_RETRY_MS = 500;
+
+/** Provides the records for one dispatcher. It has at most one read in flight for the look-ahead, and one for the next job, and calls `wake` after each. */
+export class JobLoader {
+  readonly excerpts: Excerpts;
+  readonly #partition: LedQueuePartition;
+  readonly #group: GroupState;
+  readonly #wake: () => void;
+  readonly #dueReader: DueReader;
+  readonly #loading = { ahead: false, next: false };
+  /** The batches that were just read, until their first use. Two batches that do not fit into the cache together could otherwise evict each other for ever. */
+  readonly #loaded: Record<"ahead" | "next", JobBatch | undefined> = { ahead: undefined, next: undefined };
+  #isClosed = false;
+
+  constructor(partition: LedQueuePartition, group: GroupState, wake: () => void) {
+    this.excerpts = new Excerpts(group, partition.services);
+    this.#partition = partition;
+    this.#group = group;
+    this.#wake = wake;
+    this.#dueReader = new DueReader(partition, group, this.excerpts);
+  }
+
+  get isLoadingNext(): boolean {
+    return this.#loading.next;
+  }
+
+  /** Returns records that include this one, if that needs no wait. */
+  find(offset: number): JobRecords | undefined {
+    return this.#partition.batches.find(offset) ?? this.excerpts.find(offset) ?? withRecord(this.#loaded.next, offset);
+  }
+
+  /** Returns the batch that was read for the look-ahead since the last call. */
+  takeAhead(): JobBatch | undefined {
+    const { ahead } = this.#loaded;
+    this.#loaded.ahead = undefined;
+    return ahead;
+  }
+
+  load(offset: number, purpose: "ahead" | "next", lanes: JobLanes): void {
+    if (this.#loading[purpose]) return;
+    this.#loading[purpose] = true;
+    const { batches, services, topic, partition } = this.#partition;
+    const resume = (): void => {
+      this.#loading[purpose] = false;
+      this.#wake();
+    };
+    const fail = (why: string): void => {
+      if (this.#isClosed) return;
+      services.logger.warn({ topic, partition, offset, why }, "a job could not be read; trying again");
+      services.clock.after(READ_RETRY_MS, resume);
+    };
+    batches.load(offset).then(
+      (batch) => {
+        if (batch === undefined && this.#group.isUnfinished(offset)) return fail("its record is missing");
+        if (batch !== undefined && purpose === "next" && !this.#isClosed) this.excerpts.missed(batch, offset, lanes);
+        this.#loaded[purpose] = batch;
+        resume();
+      },
+      (thrown: unknown) => fail(toQuireError(thrown).message),
+    );
+  }
+
+  granted(): void {
+    this.#loaded.next = undefined;
+    this.#dueReader.granted();
+  }
+
+  /** Called every second. With `lanes`, reads the jobs that will be due soon. */
+  tick(lanes: JobLanes | undefined, nowMs: number): void {
+    this.#loaded.next = undefined;
+    this.excerpts.tick();
+    if (lanes !== undefined) this.#dueReader.tick(lanes, nowMs);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#dueReader.close();
+    this.excerpts.clear();
+  }
+}
