@@ -41,7 +41,11 @@ factor of 2.5 within minutes: the three peaks that the row for half of the peak 
   "jobs-one-at-a-time": `A job needs a grant and a settlement in the log, which travel with a later batch, and two more messages than a record. Each p99 rests on about twenty samples.`,
   "jobs-half-rate": `At a fixed rate, batches and leases are small, and half of the peak takes 75 to 85 % of both cores. A job waits for the round of replication before its own, for its own, and for the
 turns of its broker and its worker. The speed of the machine decides: at 110,000 jobs/s, the p50 of equal runs ranges from 8 to 19 ms. These changes brought a tenth or less: a sender that lingers,
-a second batch in flight, more credit for the worker, fewer messages with credit, a third of the heartbeats, and sending the acknowledgement before the jobs.`,
+a second batch in flight, more credit for the worker, fewer messages with credit, a third of the heartbeats, and sending the acknowledgement before the jobs.
+
+A collection of a broker's whole heap, about once a minute, delays the jobs around it by 60 to 85 ms. Fewer background threads for V8, or a lower priority for them, showed no gain above the noise.`,
+  "jobs-delayed-backlog": `With 20,000 jobs/s out of log order, brokers and worker leave little of both cores idle. Every replica applies each job on its own rather than in a run, and the leaders read and
+decode each batch several times.`,
   "jobs-delayed": `Brokers, sender and worker share two cores, and a job that is due waits for the turns of its broker and its worker.`,
   "jobs-million": `The failover without jobs takes most of the limit on this machine. With running jobs, the new leaders also list a third of a million of them to their workers, in slices between other work.`,
   "transactions-transform": `Quire syncs every batch, and three brokers and the client share two cores and one disk. The disk of the Xeon syncs about 160 MB/s (\`dd oflag=direct,dsync bs=1M\`),
