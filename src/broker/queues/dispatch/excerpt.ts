@@ -5,10 +5,7 @@ import type { IndexedJob } from "../state/job-index.js";
 const RECORD_BYTES = 24;
 const OPTIONS_BYTES = 200;
 
-export interface OffsetRange {
-  readonly from: number;
-  readonly to: number;
-}
+export type ExcerptRange = Pick<JobRecords, "from" | "to">;
 
 /** Copies of some readable records of a batch. It has the options only of jobs with an id or an expiry, because the lanes know the others. */
 export class Excerpt implements JobRecords {
@@ -16,7 +13,7 @@ export class Excerpt implements JobRecords {
   static readonly EMPTY_BYTES = 800;
   readonly from: number;
   readonly to: number;
-  readonly bytes = Excerpt.EMPTY_BYTES as number;
+  readonly bytes: number = Excerpt.EMPTY_BYTES;
   readonly isContiguous = true;
   readonly createdMs: number;
   readonly #offsets: readonly number[];
@@ -34,7 +31,7 @@ export class Excerpt implements JobRecords {
   }
 
   /** @param offsets sorted, and within the range */
-  constructor(batch: JobBatch, { from, to }: OffsetRange, offsets: readonly number[], createdMs: number) {
+  constructor(batch: JobBatch, { from, to }: ExcerptRange, offsets: readonly number[], createdMs: number) {
     const positions = offsets.map((offset) => batch.positionOf(offset));
     this.from = from;
     this.to = to;

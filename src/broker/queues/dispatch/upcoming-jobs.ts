@@ -1,7 +1,7 @@
 import { queueLimits } from "../../../base/limits.js";
 import type { JobBatch } from "../leader/job-batch.js";
 import type { GroupState } from "../state/group-state.js";
-import type { OffsetRange } from "./excerpt.js";
+import type { ExcerptRange } from "./excerpt.js";
 import type { JobLanes } from "./job-lanes.js";
 
 interface WaitingJobs {
@@ -25,7 +25,7 @@ const KEY_PREDECESSORS_MAX = 1_024;
  * Returns the offsets of a batch's waiting jobs that are due by `untilMs`, in the order in which they will probably run. Keys, priorities and retries take
  * turns, because the workers decide which of them advances. A wrong guess costs only a read.
  */
-export function upcomingJobs({ group, lanes }: WaitingJobs, batch: JobBatch, { from, to }: OffsetRange, untilMs: number): number[] {
+export function upcomingJobs({ group, lanes }: WaitingJobs, batch: JobBatch, { from, to }: ExcerptRange, untilMs: number): number[] {
   const candidates: Candidate[] = [];
   for (let offset = group.nextUnfinished(from); offset < to; offset = group.nextUnfinished(offset + 1)) {
     const candidate = candidateAt(group, batch, offset);

@@ -13,8 +13,9 @@ const REMOVABLE_PART_MIN = 0.25;
 const FEW_MARKS = 256;
 /** The pause after a step that keeps most of its marks. Such steps are not urgent, and a series of them would delay due jobs. */
 const PAUSE_MS = 200;
-/** Near the limit of marks, no pause follows a step that removes this part. */
-const URGENT_PART_MIN = 0.02;
+/** No pause follows a step that removes this part. */
+const URGENT_PART_MIN = 0.5;
+const URGENT_PART_MIN_NEAR_LIMIT = 0.02;
 
 /** Removes the marks, job ids and carried pieces of finished records. It looks first, so an idle partition writes nothing. */
 export class Sweeper {
@@ -72,13 +73,17 @@ export class Sweeper {
   #forPages(pages: readonly MarkPage[]): QueueStep | undefined {
     const { state, replica } = this.#partition;
     const removable: number[] = [];
-    for (const page of pages) readPage(page, page.from, page.to, ({ offset }) => void (state.isAwaited(offset) || removable.push(offset)));
+    for (const page of pages) {
+      readPage(page, page.from, page.to, ({ offset }) => {
+        if (!state.isAwaited(offset)) removable.push(offset);
+      });
+    }
     if (removable.length === 0) return undefined;
     const [from, to] = [removable[0] as number, (removable.at(-1) as number) + 1];
     const examined = state.marks.offsets.count(from, to);
     const { size } = state.marks.offsets;
     const isNear = (limit: number): boolean => size >= (1 - REMOVABLE_PART_MIN) * limit;
-    this.#pauseMs = removable.length < examined * (isNear(queueLimits.marksPerPartition) ? URGENT_PART_MIN : 0.5) ? PAUSE_MS : 0;
+    this.#pauseMs = removable.length < examined * (isNear(queueLimits.marksPerPartition) ? URGENT_PART_MIN_NEAR_LIMIT : URGENT_PART_MIN) ? PAUSE_MS : 0;
     // Finished marks count toward the limits, and would give a new group the carried records that retention has deleted.
     const isHarmful = isNear(UNDELAYED_MARKS_MAX) || from < replica.logStartOffset;
     return isHarmful || examined <= FEW_MARKS || removable.length >= REMOVABLE_PART_MIN * examined ? { kind: "sweep", from, to } : undefined;
