@@ -12,7 +12,7 @@ import { withCluster } from "./with-cluster.js";
 
 const PROGRAM = join("scripts", "measure", "KafkaPerformance.java");
 /** Java needs more than a minute to compile Kafka's brokers on two cores. */
-const STREAMS = { warmUpRounds: 3, rounds: 3 };
+const STREAMS = { warmUpRounds: 3, rounds: 9 };
 /** The time for Kafka's brokers to reconnect after a suspension, or to delete the files of a topic. */
 const SETTLE_MS = 1_000;
 /** The turns are short, because the speed of a machine can change by more than the measured difference within seconds. */

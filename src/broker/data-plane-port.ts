@@ -109,6 +109,8 @@ export interface FetchTarget extends TopicPartition {
 export interface MultiFetch extends Pick<FetchRequest, "bytesMax" | "bytesMin" | "waitMsMax"> {
   readonly targets: readonly FetchTarget[];
   readonly uncommitted: boolean;
+  /** Ends the wait for new records. Those that are readable are still read. */
+  readonly interrupt?: AbortSignal;
 }
 
 export interface FetchedPartition extends Pick<FetchResult, "frames" | "nextOffset"> {

@@ -40,6 +40,7 @@ export class LocalMultiFetcher implements MultiFetcher {
     const { clock } = this.#options;
     const waitUntilMs = clock.monotonicMs() + request.waitMsMax;
     const parts = this.#partsOf(request);
+    const signals = request.interrupt === undefined ? [signal] : [signal, request.interrupt];
     let bytes = 0;
     let { bytesMax } = request;
     for (;;) {
@@ -51,8 +52,8 @@ export class LocalMultiFetcher implements MultiFetcher {
         if (part.isFull && bytesMax - bytes < part.target.bytesMax - part.bytes) bytesMax = bytes;
       }
       const waitMs = waitUntilMs - clock.monotonicMs();
-      if (bytes >= request.bytesMin || waitMs <= 0 || signal.aborted || parts.some(endsWait)) return parts.map(outcomeOf);
-      if (parts.every((part) => this.#isCaughtUp(part))) await this.#waitForChange(parts, waitMs, signal);
+      if (bytes >= request.bytesMin || waitMs <= 0 || signals.some(({ aborted }) => aborted) || parts.some(endsWait)) return parts.map(outcomeOf);
+      if (parts.every((part) => this.#isCaughtUp(part))) await this.#waitForChange(parts, waitMs, signals);
     }
   }
 
@@ -108,18 +109,18 @@ export class LocalMultiFetcher implements MultiFetcher {
     }
   }
 
-  #waitForChange(parts: readonly Part[], waitMs: number, signal: AbortSignal): Promise<void> {
+  #waitForChange(parts: readonly Part[], waitMs: number, signals: readonly AbortSignal[]): Promise<void> {
     const { watch, clock } = this.#options;
     return new Promise((resolve) => {
       const end = (): void => {
         for (const unwatch of watches) unwatch?.();
         timer.cancel();
-        signal.removeEventListener("abort", end);
+        for (const signal of signals) signal.removeEventListener("abort", end);
         resolve();
       };
       const watches = parts.map(({ replica, cursor }) => replica && watch.watch(replica, () => cursor.isCaughtUp(replica) || end()));
       const timer = clock.after(waitMs, end);
-      signal.addEventListener("abort", end, { once: true });
+      for (const signal of signals) signal.addEventListener("abort", end, { once: true });
     });
   }
 }

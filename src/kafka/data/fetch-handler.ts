@@ -65,10 +65,11 @@ export class FetchHandler {
     const consumer = this.#consumerOf(call);
     const recordsMax = call.perSecond("recordsOutPerSecond");
     const bytesMax = Math.min(request.maxBytes, RESPONSE_BYTES_MAX, call.perSecond("bytesOutPerSecond"), recordsMax * consumer.bytesPerRecord);
-    const waitMsMax = isRefused ? 0 : Math.min(request.maxWaitMs, WAIT_MS_MAX);
+    // Kafka's Java consumer sends a request without partitions when it closes, and waits for the response.
+    const waitMsMax = isRefused || wanted.length === 0 ? 0 : Math.min(request.maxWaitMs, WAIT_MS_MAX);
     const uncommitted = request.isolationLevel !== READ_COMMITTED;
     const read = { targets: wanted, uncommitted, bytesMax: Math.ceil(bytesMax / consumer.growth), bytesMin: request.minBytes, waitMsMax };
-    const outcomes = await consumer.fetcher.fetch(read, call.signal);
+    const outcomes = await consumer.fetcher.fetch({ ...read, interrupt: call.interrupt }, call.signal);
     const load: Load = { bytes: 0, storedBytes: 0, records: 0, bytesMax, recordsMax };
     for (const [at, outcome] of outcomes.entries()) {
       const partition = wanted[at] as Wanted;

@@ -56,6 +56,8 @@ export interface KafkaCall extends CallContext {
   readonly version: number;
   /** The same object for all requests of a connection, as a key for what a handler keeps between them. */
   readonly connection: object;
+  /** Aborted when this request holds up a later one of its connection. A wait for new records should end then. Like `signal`, it outlives the request. */
+  readonly interrupt: AbortSignal;
   /** Empty if the client names none. */
   readonly clientId: string;
   readonly isEncrypted: boolean;

@@ -31,6 +31,8 @@ export interface RequestHandler {
   concurrency(request: Buffer): number;
   /** A promise delays the request, and all after it, for a short time. */
   accept(request: Buffer): Accepted | Promise<Accepted>;
+  /** A small request waits behind one that runs alone. Called at most once for it, before `accept`. */
+  queued(request: Buffer): void;
   /** The client has gone, or the broker stops: requests should end their waits. */
   cancel(why: QuireError): void;
 }
@@ -67,6 +69,8 @@ export class Connection {
   #next: Buffer | undefined;
   /** Whether the newest pending request lets no other start. */
   #isExclusive = false;
+  /** Whether the handler knows the request that waits behind it. */
+  #hasReportedQueued = false;
   #lingering: Lingering | undefined;
   #hasInputEnded = false;
   /** Whether no further request starts. */
@@ -163,6 +167,7 @@ export class Connection {
   #advance(): void {
     try {
       while (!this.#isClosing && this.#startNext());
+      this.#reportQueued();
     } catch (error) {
       this.#report(error);
       this.#stopReading();
@@ -173,6 +178,14 @@ export class Connection {
     if (this.#pending.size > 0) return;
     const hasWork = this.#next !== undefined || this.#reader.isWaitingForMemory || this.#isBackedUp;
     if (this.#isClosing || (this.#hasInputEnded && !hasWork)) this.#finish();
+  }
+
+  #reportQueued(): void {
+    if (this.#pending.size === 0 || !this.#isExclusive || this.#hasReportedQueued) return;
+    const request = this.#reader.peekSmall();
+    if (request === undefined) return;
+    this.#hasReportedQueued = true;
+    this.#options.handler.queued(request);
   }
 
   get #isBackedUp(): boolean {
@@ -191,6 +204,7 @@ export class Connection {
     if (this.#isBackedUp || running >= concurrency || (running > 0 && budget.isExhausted)) return false;
     const accepted = handler.accept(request);
     this.#next = undefined;
+    this.#hasReportedQueued = false;
     this.#incompleteMs = this.#idleMs = this.#stalledMs = 0;
     this.#isExclusive = concurrency === 1 || accepted instanceof Promise || accepted.turn !== undefined;
     void this.#run(accepted, request);

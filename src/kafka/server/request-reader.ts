@@ -75,6 +75,15 @@ export class RequestReader {
     return request;
   }
 
+  /** Returns the request that `next` will return, if it is small and complete. Takes no memory from the budget. */
+  peekSmall(): Buffer | undefined {
+    if (this.#length >= 0 || this.#unreadBytes < LENGTH_BYTES) return undefined;
+    const length = this.#peek(LENGTH_BYTES).readInt32BE(this.#at);
+    const bytes = LENGTH_BYTES + length;
+    if (length < 0 || length > SMALL_REQUEST_BYTES || bytes > this.#unreadBytes) return undefined;
+    return this.#peek(bytes).subarray(this.#at + LENGTH_BYTES, this.#at + bytes);
+  }
+
   /** Forgets all bytes, and returns the memory of an incomplete request. */
   discard(): void {
     const { budget } = this.#options;

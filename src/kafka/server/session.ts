@@ -12,7 +12,6 @@ import { UserPermissions } from "../../security/user-permissions.js";
 import type { ConnectionSecurity } from "../../tls/connection-security.js";
 import { ApiVersions } from "../protocol/generated/api-versions.js";
 import { encodeResponse, type RequestHeader, readRequestBody, readRequestHeader } from "../protocol/headers.js";
-import { Produce, readProduceHead } from "../protocol/produce.js";
 import { KafkaReader } from "../protocol/reader.js";
 import type { KafkaCall, KafkaEdge, ServedApi } from "./api.js";
 import { type ApiTable, PRODUCE_KEY } from "./api-table.js";
@@ -20,6 +19,7 @@ import type { Accepted, Reply, RequestHandler } from "./connection.js";
 import { ConnectionQuota } from "./connection-quota.js";
 import { ConnectionRefusal } from "./connection-refusal.js";
 import { type ListenerLimits, REQUEST_BYTES_MAX, SMALL_REQUEST_BYTES } from "./listener-limits.js";
+import { acksOf, asksForRecords } from "./peek-request.js";
 import { ConnectionLogin, type LoginPolicy } from "./sasl/connection-login.js";
 
 const REQUEST_MS = 30_000;
@@ -70,6 +70,7 @@ export class Session implements RequestHandler {
   readonly #login: ConnectionLogin;
   readonly #quota: ConnectionQuota;
   readonly #whenClosed: (() => void)[] = [];
+  #interrupt = new AbortController();
 
   constructor(parts: SessionParts, { address, security, close }: SessionOptions) {
     this.#parts = parts;
@@ -102,6 +103,7 @@ export class Session implements RequestHandler {
   }
 
   accept(bytes: Buffer): Accepted | Promise<Accepted> {
+    if (this.#interrupt.signal.aborted) this.#interrupt = new AbortController();
     const login = this.#login;
     if (login.expectsBareToken) return { run: () => login.bareToken(bytes) };
     const { apis } = this.#parts;
@@ -111,6 +113,11 @@ export class Session implements RequestHandler {
     if (api === undefined) return { run: async () => (header.apiKey === ApiVersions.key ? { parts: apis.versions(header) } : login.sasl(header, reader)) };
     const request = { api, header, reader, bytes };
     return login.isSettled ? this.#admit(request) : login.settle(clientIdOf(header)).then(() => this.#admit(request));
+  }
+
+  queued(request: Buffer): void {
+    // Two idle consumers that share a connection would interrupt each other without a pause.
+    if (!asksForRecords(request)) this.#interrupt.abort();
   }
 
   cancel(why: QuireError): void {
@@ -176,6 +183,7 @@ export class Session implements RequestHandler {
       remainingMs: countdown(routing.clock, REQUEST_MS),
       version: header.apiVersion,
       connection: this,
+      interrupt: this.#interrupt.signal,
       clientId: header.clientId ?? "",
       isEncrypted: this.#isEncrypted,
       may,
@@ -209,12 +217,6 @@ export class Session implements RequestHandler {
       audit({ event: "denied", caller, fields: { method: methodOf(apiName), ...permission } });
     return new UserPermissions({ access: view.access, caller: { ...caller, principal }, signal, denied });
   }
-}
-
-function acksOf(produceRequest: Buffer): number {
-  const reader = new KafkaReader(produceRequest);
-  const { apiVersion } = readRequestHeader(reader);
-  return readRequestBody({ ...Produce, readRequest: readProduceHead }, reader, apiVersion).acks;
 }
 
 const methodOf = (apiName: string): string => `kafka/${apiName}`;

@@ -113,6 +113,26 @@ test("the errors of a request do not repeat its long names", async () => {
   assert.match(responses[0]?.partitionResponses[0]?.errorMessage ?? "", /^transactional id "x{100}"\.\.\. has expired/);
 });
 
+test("the empty Fetch of a consumer that closes ends the wait before it, and does not wait itself", async () => {
+  const [connection, other] = [await newTopic("closing"), await cluster.connect()];
+  // This wait would end before either of the others.
+  const witness = fetch(other, "closing", 0, { maxWaitMs: 20_000 });
+  const waiting = fetch(connection, "closing", 0, { maxWaitMs: 30_000 });
+  await connection.send(FetchClient, 12, { maxWaitMs: 30_000, minBytes: 1, topics: [] });
+  assert.deepEqual([(await waiting).errorCode, (await waiting).highWatermark], [0, 0]);
+  await produce(connection, "closing", batchAt(1));
+  assert.equal((await witness).highWatermark, 1);
+});
+
+test("fetches that share a connection do not interrupt each other, and an interrupted one still returns the readable records", async () => {
+  const connection = await newTopic("shared");
+  const fetches = [1, 2].map(() => fetch(connection, "shared", 0, { maxWaitMs: 30_000 }));
+  const behind = offsetAt(connection, "shared", -1);
+  await produce(await cluster.connect(), "shared", batchAt(1));
+  for (const { records } of await Promise.all(fetches)) assert.equal(records?.length, batchAt(1).length);
+  assert.equal((await behind).offset, 1);
+});
+
 test("batches keep their order while they wait for memory", async () => {
   const connection = await newTopic("order");
   const large = Buffer.concat([batchAt(1).subarray(0, At.records), Buffer.alloc(900_000)]);

@@ -116,6 +116,21 @@ test("Produce requests run together and are answered in order, and another reque
   assert.equal((await answers).map(({ bytes }) => bytes).join(""), "0123");
 });
 
+test("a request interrupts the fetch before it, and no later one", async (t) => {
+  const scene = await listen(t);
+  const socket = await scene.raw();
+  for (const at of [0, 2]) {
+    socket.write(requestOf(FETCH));
+    const { call, answer } = await scene.request(at);
+    assert.equal(call.interrupt.aborted, false);
+    socket.write(requestOf(HEARTBEAT));
+    await until(() => call.interrupt.aborted);
+    assert.equal(call.signal.aborted, false);
+    answer({});
+    (await scene.request(at + 1)).answer({});
+  }
+});
+
 test("the end of a connection cancels its fetch, and the records that were sent before are still handled", async (t) => {
   const scene = await listen(t);
   (await scene.raw()).end(Buffer.concat([requestOf(FETCH), requestOf(PRODUCE), requestOf(PRODUCE)]));

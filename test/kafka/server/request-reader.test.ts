@@ -29,7 +29,11 @@ test("requests come out whole and in order, wherever their bytes are cut", () =>
         reader.add(rest.subarray(0, cut));
         rest = rest.subarray(cut);
         if (at % chunksPerRead !== 0 && rest.length > 0) continue;
-        for (let request = reader.next(); request !== undefined; request = reader.next()) read.push(request);
+        for (let request = reader.next(); request !== undefined; request = reader.next()) {
+          const following = sent[read.push(request)];
+          const isVisible = following !== undefined && following.length <= 300 && reader.unreadBytes >= 4 + following.length;
+          assert.deepEqual(reader.peekSmall(), isVisible ? following : undefined);
+        }
       }
       assert.deepEqual(read, sent);
       assert.equal(reader.unreadBytes, 0);
