@@ -7,11 +7,10 @@ import type { Snapshot } from "../storage/replica-store.js";
 const CHECKPOINT_BYTES = 16 * MIB;
 /** After a large snapshot, this many times its size is applied before the next one, so that snapshots remain a small part of the writes. */
 const BYTES_PER_SNAPSHOT_BYTE = 8;
-/**
- * The maximum number of snapshots at the ends of segments. If there are more, every second one is deleted, which leaves
- * fewer places where the log can be cut.
- */
+/** The maximum number of snapshots at the ends of segments. A log with more segments can be cut only at some of their ends. */
 const SEGMENT_END_SNAPSHOTS_MAX = 64;
+/** This many of the newest ones always stay, because compaction and trims often cut a log close to its end. */
+const NEWEST_END_SNAPSHOTS = 16;
 
 /**
  * Where a log may be cut. A cut at a log index drops all entries through that index.
@@ -80,11 +79,12 @@ export class SnapshotPlan {
     const last = this.#saved.at(-1);
     if (last !== undefined && last >= index) return undefined;
     const { syncedIndex, logStart } = this.#log;
-    const ends = new Set<LogIndex>(this.#log.segments().map((segment) => segment.last.index));
+    const ends = new Map(this.#log.segments().map((segment, i) => [segment.last.index, i + 1]));
     const newestSynced = index > syncedIndex ? this.#saved.findLast((at) => at <= syncedIndex) : undefined;
     const isNeeded = (at: LogIndex): boolean => at === logStart.index || at === newestSynced;
-    const keep = this.#saved.filter((at) => isNeeded(at) || (at > logStart.index && ends.has(at)));
-    return keep.length > SEGMENT_END_SNAPSHOTS_MAX ? keep.filter((at, i) => isNeeded(at) || i % 2 === 0) : keep;
+    const places = this.#saved.flatMap((at) => ends.get(at) ?? []);
+    const keptPlaces = new Set(thinnedEvenly(places));
+    return this.#saved.filter((at) => isNeeded(at) || keptPlaces.has(ends.get(at) ?? 0));
   }
 
   /** Notes that the snapshots at `index` and `kept` are on disk, and no others. */
@@ -131,6 +131,20 @@ export class SnapshotPlan {
     }
     return false;
   }
+}
+
+/**
+ * Reduces the places at which a log can be cut to `SEGMENT_END_SNAPSHOTS_MAX`. A place is the number of segments before it. Each step removes the place that
+ * leaves the smallest gap, so no new gap exceeds a 24th of the log. Old places must stay as dense as newer ones: retention cuts at the old end, and frees
+ * nothing if every place is removed before its segment expires.
+ */
+function thinnedEvenly(places: readonly number[]): number[] {
+  const kept = [...places];
+  while (kept.length > SEGMENT_END_SNAPSHOTS_MAX) {
+    const gaps = kept.slice(0, -NEWEST_END_SNAPSHOTS).map((place, i) => (kept[i + 1] ?? place) - (kept[i - 1] ?? 0));
+    kept.splice(gaps.indexOf(Math.min(...gaps)), 1);
+  }
+  return kept;
 }
 
 /**

@@ -84,13 +84,29 @@ test("if the newest snapshot is beyond the synced log, the newest one within it 
   assert.deepEqual(plan.keptBeside(logIndex(30)), [25]);
 });
 
-test("with very many segments, every second snapshot is deleted, but never the one at the log start", () => {
+test("with very many segments, some snapshots are deleted, but neither the one at the log start nor the newest ones", () => {
   const ends = Array.from({ length: 70 }, (_, i) => 10 * (i + 1));
   const plan = new SnapshotPlan(logOf({ start: 10, ends: ends.slice(1), last: 900 }), indexes(...ends));
   const kept = plan.keptBeside(logIndex(800)) ?? [];
   assert.equal(kept[0], 10);
-  assert.ok(kept.length > 30 && kept.length < 40);
+  assert.equal(kept.length, 1 + 64);
+  assert.deepEqual(kept.slice(-16), ends.slice(-16));
 });
+
+for (const retained of [60, 200, 1_000]) {
+  test(`a log whose retention covers ${retained} segments keeps at most 5 % more`, () => {
+    const log = { ...logOf({ last: 0 }) };
+    const plan = new SnapshotPlan(log, indexes(0));
+    let start = 0;
+    for (let end = 1; end <= 3 * retained; end++) {
+      const segments = logOf({ ends: Array.from({ length: end - start }, (_, i) => start + i + 1), last: end + 1 }).segments();
+      Object.assign(log, logOf({ start, last: end + 1 }), { segments: () => segments });
+      plan.saved(logIndex(end), plan.keptBeside(logIndex(end)) ?? []);
+      start = plan.cutAt("records", logIndex(Math.max(0, end - retained))) ?? start;
+      assert.ok(end - start <= 1.05 * retained, `${end - start} of ${end} segments are left`);
+    }
+  });
+}
 
 test("a snapshot that is older than an installed one is not saved", () => {
   const plan = new SnapshotPlan(logOf({ last: 25 }), indexes(0));
