@@ -30,12 +30,21 @@ export async function mirrorQueues(context: MirrorContext, topics: ReadonlyMap<s
     const subjects = new Set(groups.map(({ topic }) => subjectOf(topic)));
     findings.forget((subject) => subject.startsWith(subjectOf("")) && !subjects.has(subject));
   });
-  const mirrors = [...topics.values()].filter((mirror) => groups.some(({ topic }) => topic === mirror.source.name));
-  await Promise.all(mirrors.map((mirror) => attempt(context, subjectOf(mirror.source.name), () => mirrorTopic(context, mirror, { groups, copies }))));
+  const [groupsByTopic, copiesByTopic] = [byTopic(groups), byTopic(copies)];
+  const follow = (mirror: TopicMirror): Promise<void> =>
+    mirrorTopic(context, mirror, { groups: groupsByTopic.get(mirror.source.name) ?? [], copies: copiesByTopic.get(mirror.copy.name) ?? [] });
+  const mirrors = [...topics.values()].filter((mirror) => groupsByTopic.has(mirror.source.name));
+  await Promise.all(mirrors.map((mirror) => attempt(context, subjectOf(mirror.source.name), () => follow(mirror))));
   return groups.length;
 }
 
 const subjectOf = (topic: string): string => `queue groups of ${topic}`;
+
+function byTopic(groups: readonly QueueDescription[]): Map<string, QueueDescription[]> {
+  const found = new Map(groups.map(({ topic }): [string, QueueDescription[]] => [topic, []]));
+  for (const group of groups) found.get(group.topic)?.push(group);
+  return found;
+}
 
 async function mirrorTopic(
   context: MirrorContext,
@@ -44,8 +53,8 @@ async function mirrorTopic(
 ): Promise<void> {
   const followed = new Set<string>();
   let refusal: QuireError | undefined;
-  for (const original of groups.filter(({ topic }) => topic === mirror.source.name)) {
-    const copy = copies.find(({ topic, group }) => topic === mirror.copy.name && group === original.group);
+  for (const original of groups) {
+    const copy = copies.find(({ group }) => group === original.group);
     if (copy !== undefined && copy.workers.length > 0) {
       context.findings.notice(`queue group ${original.group} of ${original.topic}`, "has workers in the target, so it is not copied");
       continue;

@@ -9,13 +9,13 @@ import { clusterWithTopic } from "../../testing/support.js";
 
 const SKIPS = /^queue group a of numbers: has unfinished jobs that workers in the target would not get[^\n]*$/;
 
-async function setUp(context: TestContext) {
+async function setUp(context: TestContext, pattern = "numbers") {
   const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1 });
   const lines: string[] = [];
   const mirror = new Mirror({
     source: quireSource({ source: quire, target: quire }),
     target: quire,
-    choice: topicChoice({ topics: [topic.name], exclude: [], groups: ["*"], prefix: "copy." }),
+    choice: topicChoice({ topics: [pattern], exclude: [], groups: ["*"], prefix: "copy." }),
     followsSettings: true,
     clock: new FakeClock(),
     findings: new Findings((line) => lines.push(line)),
@@ -28,7 +28,7 @@ async function setUp(context: TestContext) {
     await mirror.followGroups();
     return lines.join("\n");
   };
-  return { clock: cluster.clock, topic, copy: quire.topic("copy.numbers"), round };
+  return { clock: cluster.clock, quire, mirror, topic, copy: quire.topic("copy.numbers"), round };
 }
 
 test("a queue group whose settings the target refuses does not stop the other groups", async (context) => {
@@ -50,6 +50,8 @@ test("a mirror reports a retried dead letter that the target counts as done", as
   await clock.advance("1 second");
   await worker.close();
   assert.equal(await round(), "");
+  await copy.queue("a").retryDead("all");
+  assert.equal((await copy.queue("a").describe()).waiting, 0);
   await topic.queue("a").retryDead("all");
   assert.match(await round(), SKIPS);
   await copy.queue("a").delete();
@@ -75,4 +77,25 @@ test("records that compaction removed before a group began are no missing jobs",
   await topic.queue("a").create();
   await round();
   assert.equal(await round(), "");
+});
+
+test("a round does not search all queue groups for each topic", async (context) => {
+  const { quire, mirror, round } = await setUp(context, "jobs-*");
+  for (let i = 0; i < 20; i++) {
+    await quire.topic(`jobs-${i}`).create({ partitions: 1 });
+    await quire.topic(`jobs-${i}`).queue("a").create();
+  }
+  await round();
+  let reads = 0;
+  const groups = (await quire.queues()).map((group) => ({
+    ...group,
+    get topic() {
+      reads += 1;
+      return group.topic;
+    },
+  }));
+  context.mock.method(quire, "queues", async () => groups);
+  assert.equal(await round(), "");
+  assert.equal(mirror.groupCount, 20);
+  assert.ok(reads <= 8 * groups.length, `${reads} reads`);
 });
