@@ -79,7 +79,10 @@ export class BrokerKeeper {
     const { name } = broker.machine;
     world.note(name, `broker ends: ${reason instanceof Error ? reason.message : String(reason)}`);
     if (!(reason instanceof QuireError)) {
-      if (!DISK_ERRORS.has((reason as NodeJS.ErrnoException).code ?? "")) world.fail(reason);
+      const { code = "" } = reason as NodeJS.ErrnoException;
+      // A fault may remove a file that the start is working on, such as a checkpoint before its rename. On an undamaged disk, a missing file is a bug.
+      const isLostFile = code === "ENOENT" && this.damaged.has(broker);
+      if (!DISK_ERRORS.has(code) && !isLostFile) world.fail(reason);
       return;
     }
     if (reason.reason === "BROKER_REMOVED") this.switchOff(broker);

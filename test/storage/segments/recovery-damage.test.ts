@@ -216,3 +216,13 @@ test("whatever happens to one file of a closed log, each entry is read back, is 
     { numRuns: 150, includeErrorInReport: true },
   );
 });
+
+test("a recovery whose new checkpoint vanishes before its rename fails, and the next one has the same entries and doubt", async (context) => {
+  const files = await written(10, { isClosed: false });
+  files.damage(path(1), flip(frameAt(10) + 50));
+  const rename = files.rename.bind(files);
+  context.mock.method(files, "rename", (from: string, to: string) => files.remove(from).then(() => rename(from, to)), { times: 1 });
+  await assert.rejects(reopen(files), { code: "ENOENT" });
+  const { log } = await reopen(files.restart());
+  assert.deepEqual([log.lastIndex, log.doubt], [9, { kind: "torn", from: 10 }]);
+});
