@@ -6,8 +6,9 @@ const FORMAT = 1;
 
 export const sha256 = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
 
+/** @throws QuireError UNSUPPORTED if the content is longer than a string can be */
 export function encodeDocument(content: object): Buffer {
-  const line = Buffer.from(`${JSON.stringify(content)}\n`);
+  const line = lineOf(content);
   return Buffer.concat([Buffer.from(`${JSON.stringify({ format: FORMAT, sha256: sha256(line) })}\n`), line]);
 }
 
@@ -21,6 +22,17 @@ export function decodeDocument<Content>(name: string, bytes: Buffer): Content {
   const content = format === FORMAT && stated === sha256(line) ? parse(line) : undefined;
   if (typeof content === "object" && content !== null) return content as Content;
   throw new QuireError("BACKUP_DAMAGED", `${name} does not match its checksum; replace it with a good copy, or delete it`);
+}
+
+function lineOf(content: object): Buffer {
+  try {
+    return Buffer.from(`${JSON.stringify(content)}\n`);
+  } catch (cause) {
+    if (!(cause instanceof RangeError)) throw cause;
+    throw new QuireError("UNSUPPORTED", "the list of the backup's chunks exceeds 512 MiB; use --topic to spread the topics over several destinations", {
+      cause,
+    });
+  }
 }
 
 function parse(bytes: Buffer): unknown {
