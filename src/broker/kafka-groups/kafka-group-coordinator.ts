@@ -122,7 +122,31 @@ export class KafkaGroupCoordinator {
   }
 
   /**
-   * Returns the offsets of a group in the topics that exist. The answer is linearizable only right after `confirm`.
+   * Waits for at most `waitMs` until the transactions that now hold offsets of a group have ended.
+   *
+   * @param wanted if given, only the offsets of these partitions count
+   */
+  async awaitHolders(groupId: string, wanted: readonly TopicPartition[] | undefined, waitMs: number): Promise<void> {
+    const { view, clock } = this.#services;
+    const ids = wanted && new Set(wanted.map((at) => view.partition(at)?.replicaSetId));
+    const held = [...(this.stored.groups.get(groupId)?.held ?? [])].filter(([, offsets]) => [...offsets.keys()].some((id) => ids?.has(id) ?? true));
+    if (held.length === 0) return;
+    await new Promise<void>((resolve) => {
+      const end = (): void => {
+        unwatch();
+        timer.cancel();
+        resolve();
+      };
+      const unwatch = this.replica.watch(() => {
+        if (!this.isLed || !held.some(([name]) => this.stored.holders.has(name))) end();
+      });
+      const timer = clock.after(waitMs, end);
+    });
+    this.#checkLed();
+  }
+
+  /**
+   * Returns the offsets of a group in the topics that exist. The answer is linearizable only if the same request has called `confirm`.
    *
    * @param wanted if given, the offsets of other partitions may be left out
    * @throws QuireError NOT_READY if this broker does not know one of the group's partitions yet. Without its offset, a consumer would start at the wrong record.

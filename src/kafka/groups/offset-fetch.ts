@@ -15,6 +15,11 @@ import type { GroupEdge } from "./group-edge.js";
 /** The first versions with a feature. */
 const FROM = { groupError: 2, severalGroups: 8 } as const;
 const GROUPS_AT_A_TIME = 64;
+/**
+ * EndTxn is answered before the markers are written, and clients pause for 100 ms or more after UNSTABLE_OFFSET_COMMIT. The wait is short because the
+ * transaction may still be open, and heartbeats use the same connection.
+ */
+const MARKER_WAIT_MS = 100;
 
 /** Partitions by topic. */
 type Asked = Map<string, Set<number>>;
@@ -58,11 +63,12 @@ function fetchGroup(edge: GroupEdge, query: Query, requireStable: boolean, call:
   return edge.withGroup(call, { operation: "describe", groupId }, refuse, async (coordinator) => {
     const denied = new Set<string>();
     for (const topic of asked?.keys() ?? []) if (!(await call.may("describe", "topic", topic))) denied.add(topic);
+    const wanted = asked === null ? undefined : [...asked].flatMap(([topic, partitions]) => [...partitions].map((partition) => ({ topic, partition })));
     await coordinator.confirm();
+    if (requireStable) await coordinator.awaitHolders(groupId, wanted, MARKER_WAIT_MS);
     const refusal =
       memberId === null && memberEpoch < 0 ? undefined : coordinator.membership(groupId)?.checkFetch?.({ memberId: memberId ?? "", epoch: memberEpoch });
     if (refusal !== undefined) return refuse(edge.codeOf(groupId, refusal));
-    const wanted = asked === null ? undefined : [...asked].flatMap(([topic, partitions]) => [...partitions].map((partition) => ({ topic, partition })));
     const offsets = coordinator.offsets(groupId, wanted);
     const byName = new Map(offsets.map((each) => [`${each.topic}/${each.partition}`, each]));
     const topics = topicsOf(asked ?? visible(offsets, call), (topic, partitionIndex) => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { type AccessRule, allows, type Permission } from "../../../src/base/access.js";
 import { ownCall } from "../../../src/base/call-context.js";
 import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../src/base/coordinator-topic.js";
@@ -69,7 +70,7 @@ function broker() {
   }
 
   return {
-    ...{ send, user, connection, replicas, view, dataPlane },
+    ...{ send, user, connection, replicas, view, dataPlane, clock },
     async member() {
       const { memberId, generationId } = await send(JoinGroupClient, 3, JOIN);
       await send(SyncGroupClient, 3, { groupId: GROUP, memberId, generationId, assignments: [{ memberId, assignment: Buffer.from("share") }] });
@@ -141,14 +142,42 @@ test("while a group has members, a tool can neither commit nor delete the group 
   assert.deepEqual(await fetch(null), ["orders 5 NONE"]);
 });
 
+/** A broker with the committed offset 5 in `orders`, and a transaction that holds the offset 9 in the given topics. */
+async function brokerWithHolder(topics: string[]) {
+  const scene = broker();
+  await scene.commit(["orders"]);
+  const partitions = topics.flatMap((name) => scene.view.topic(name)?.assignments ?? []);
+  const held = partitions.map(({ replicaSetId }) => ({ replicaSetId, offset: 9, leaderEpoch: -1, metadata: "" }));
+  const coordinator = scene.dataPlane.kafkaGroups.of(GROUP);
+  await coordinator.holdOffsets({ producerId: 1, epoch: 0 }, GROUP, held);
+  return { ...scene, coordinator };
+}
+
 test("an offset that a transaction holds is unstable only for a client that asks for stable offsets", async () => {
-  const { commit, fetch, dataPlane, view } = broker();
-  await commit(["orders"]);
-  const offsets = ["orders", "payments"].flatMap((name) => view.topic(name)?.assignments ?? []);
-  const held = offsets.map(({ replicaSetId }) => ({ replicaSetId, offset: 9, leaderEpoch: -1, metadata: "" }));
-  await dataPlane.kafkaGroups.of(GROUP).holdOffsets({ producerId: 1, epoch: 0 }, GROUP, held);
+  const { fetch, clock } = await brokerWithHolder(["orders", "payments"]);
   assert.deepEqual(await fetch(null), ["orders 5 NONE"]);
-  assert.deepEqual(await fetch(["orders", "payments"], { requireStable: true }), ["orders -1 UNSTABLE_OFFSET_COMMIT", "payments -1 UNSTABLE_OFFSET_COMMIT"]);
+  const stable = fetch(["orders", "payments"], { requireStable: true });
+  await nextTurn();
+  clock.advance(100);
+  assert.deepEqual(await stable, ["orders -1 UNSTABLE_OFFSET_COMMIT", "payments -1 UNSTABLE_OFFSET_COMMIT"]);
+});
+
+test("a request for stable offsets waits for the marker of a transaction that holds one of them", async () => {
+  const { fetch, coordinator } = await brokerWithHolder(["orders"]);
+  const stable = fetch(["orders"], { requireStable: true });
+  assert.deepEqual(await fetch(["payments"], { requireStable: true }), ["payments -1 NONE"]);
+  await nextTurn();
+  coordinator.stored.step({ kind: "end", producerId: 1, epoch: 0, commit: true }, coordinator.replica.appliedIndex + 1);
+  coordinator.replica.notifyWatchers();
+  assert.deepEqual(await stable, ["orders 9 NONE"]);
+});
+
+test("the wait for a marker ends with the term of the coordinator", async () => {
+  const { fetch, replicas } = await brokerWithHolder(["orders"]);
+  const stable = fetch(["orders"], { requireStable: true });
+  await nextTurn();
+  for (const replica of replicas.values()) replica.stepDown(null);
+  assert.equal(await stable, "NOT_COORDINATOR");
 });
 
 test("a broker that does not lead, or cannot confirm that it leads, reports no offsets", async () => {
