@@ -46,6 +46,11 @@ export class LocalReplicaManager implements ReplicaManager {
   readonly #replicas = new Map<ReplicaSetId, LocalReplica>();
   /** The last task of each replica set. The tasks of one set run one after the other, because its log must not be opened while it is being removed. */
   readonly #tasks = new Map<ReplicaSetId, Promise<unknown>>();
+  /**
+   * The pre-vote for the first term of each replica set that is being opened. Brokers create their replicas at about the same time, and the first candidate
+   * would otherwise often have to wait for its next attempt.
+   */
+  readonly #earlyPreVotes = new Map<ReplicaSetId, { readonly from: NodeId; readonly envelope: ReplicaEnvelope }>();
   readonly #down = new Set<NodeId>();
   readonly #ticker: ReplicaTicker;
   readonly #known: KnownReplicas;
@@ -96,11 +101,12 @@ export class LocalReplicaManager implements ReplicaManager {
 
   /**
    * Passes a message from another broker to the replica that it is addressed to. Drops the message if that replica is not
-   * open on this broker, or if the disk has no room for the records in the message.
+   * open on this broker (except a first pre-vote while it opens), or if the disk has no room for the records in the message.
    */
   receive(from: NodeId, envelope: ReplicaEnvelope): void {
     const replica = this.#replicas.get(envelope.replicaSetId);
-    if (replica === undefined || replica.replicaId !== envelope.to) return;
+    if (replica === undefined) return this.#holdPreVote(from, envelope);
+    if (replica.replicaId !== envelope.to) return;
     // The message shows that the broker is up, even if its link was reported as down.
     this.#down.delete(from);
     const bytes = newRecordBytes(replica, envelope);
@@ -155,6 +161,11 @@ export class LocalReplicaManager implements ReplicaManager {
     if (errors.length > 0) throw errors[0];
   }
 
+  #holdPreVote(from: NodeId, envelope: ReplicaEnvelope): void {
+    const { replicaSetId, message } = envelope;
+    if (message.kind === "pre-vote" && message.term === 1 && this.#tasks.has(replicaSetId)) this.#earlyPreVotes.set(replicaSetId, { from, envelope });
+  }
+
   #enqueue<T>(id: ReplicaSetId, task: () => Promise<T>): Promise<T> {
     const before = this.#tasks.get(id) ?? Promise.resolve();
     const done = before
@@ -165,6 +176,7 @@ export class LocalReplicaManager implements ReplicaManager {
       })
       .finally(() => {
         if (this.#tasks.get(id) === done) this.#tasks.delete(id);
+        this.#earlyPreVotes.delete(id);
       });
     this.#tasks.set(id, done);
     return done;
@@ -227,6 +239,8 @@ export class LocalReplicaManager implements ReplicaManager {
     this.#replicas.set(replicaSetId, replica);
     this.#setTicking(replica, replica.ticking);
     for (const nodeId of this.#down) replica.step({ kind: "peer-down", nodeId });
+    const early = this.#earlyPreVotes.get(replicaSetId);
+    if (early !== undefined && !this.#down.has(early.from)) this.receive(early.from, early.envelope);
     return replica;
   }
 

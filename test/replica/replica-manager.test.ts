@@ -31,6 +31,7 @@ class Fixture {
   readonly store = new MemoryStore();
   readonly open = new Set<string>();
   readonly events: string[] = [];
+  readonly sent: unknown[] = [];
   hasRoom = true;
   /** Run when a log is opened, deleted or closed. */
   onOpen: () => Promise<void> = async () => undefined;
@@ -55,7 +56,7 @@ class Fixture {
         this.events.push(`delete ${nameOf(record)}`);
       },
     },
-    peers: { send: () => false, queuedBytes: () => 0, takesRecords: () => true },
+    peers: { send: (_to, { message }) => this.sent.push(message) > 0, queuedBytes: () => 0, takesRecords: () => true },
     clock: this.clock,
     random: { below: () => 0, uuid: () => "" },
     logger: silentLogger,
@@ -215,4 +216,24 @@ test("`stop` waits for a replica that is being opened, and refuses later tasks",
   await assert.rejects(after, { reason: "SHUTTING_DOWN" });
   await stop;
   assert.equal(open.size, 0);
+});
+
+test("a first pre-vote that arrives while its replica opens is answered afterwards, unless the opening fails", async () => {
+  const fixture = new Fixture();
+  const { manager, sent } = fixture;
+  const voters = [2, 1, 3].map((id) => ({ replicaId: replicaId(id), nodeId: nodeId(id) }));
+  const start = (set: number) => manager.start({ ...specOf(1, replicaSetId(set)), initial: { voters, learners: [], w: 2, r: 2 } });
+  const message = { kind: "pre-vote", term: term(1), last: { index: logIndex(0), term: term(0) } } as const;
+  const ask = (set: number) => manager.receive(nodeId(2), { replicaSetId: replicaSetId(set), from: replicaId(2), to: replicaId(1), message });
+  fixture.onOpen = async () => {
+    ask(7);
+    throw new Error("no disk");
+  };
+  await assert.rejects(start(7), /no disk/);
+  fixture.onOpen = async () => ask(8);
+  await start(7);
+  assert.deepEqual(sent, []);
+  await start(8);
+  assert.deepEqual(sent, [{ kind: "pre-vote-reply", term: 1, granted: true }]);
+  await manager.stop();
 });
