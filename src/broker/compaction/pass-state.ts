@@ -143,9 +143,7 @@ export class PassState implements ModuleState {
     passes.isBehind = true;
     const all = [...passes.recent, { index, offset, lastIndex: index, lastOffset: offset, bytes: 0 }];
     passes.recent = all.filter((_, at) => (all[at + 1]?.offset ?? Number.POSITIVE_INFINITY) > Math.max(compactedTo, logStartOffset));
-    if (passes.recent.length <= LIST_LENGTH_MAX) return;
-    const [first, second] = passes.recent as [RecentPass, RecentPass];
-    passes.recent.splice(0, 2, { ...first, lastIndex: second.lastIndex, lastOffset: second.lastOffset, bytes: first.bytes + second.bytes });
+    if (passes.recent.length > LIST_LENGTH_MAX) mergeClosest(passes.recent);
   }
 
   #fits(step: ChunkStep | EndStep, { writtenTo }: RunningPass, { baseOffset: nextOffset }: Frame, logStartOffset: number): boolean {
@@ -188,6 +186,17 @@ export class PassState implements ModuleState {
     passes.tombstones.push({ to: passes.cleanTo, sinceMs: Math.max(acceptedTimeMs, passes.tombstones.at(-1)?.sinceMs ?? 0) });
     if (passes.tombstones.length > LIST_LENGTH_MAX) passes.tombstones.splice(mostCrowded(passes.tombstones), 1);
   }
+}
+
+/**
+ * Merges the two neighbours that span the fewest entries, but never the running pass. An item that took part in every merge would never leave the list, and
+ * retention would subtract its long deleted chunks from the size of the partition.
+ */
+function mergeClosest(recent: RecentPass[]): void {
+  const spans = recent.slice(2).map(({ index }, before) => index - (recent[before] as RecentPass).index);
+  const at = spans.indexOf(Math.min(...spans));
+  const [first, second] = recent.slice(at) as [RecentPass, RecentPass];
+  recent.splice(at, 2, { ...first, lastIndex: second.lastIndex, lastOffset: second.lastOffset, bytes: first.bytes + second.bytes });
 }
 
 /** Returns the position of the item whose neighbours are closest in time. Without this item, its tombstones wait for the time of the next one. */

@@ -224,6 +224,19 @@ test("retention by size counts a record once, although the log has old copies of
   assert.ok(cluster.leader.logStartOffset > 0);
 });
 
+test("retention by size keeps working after hundreds of passes within the lag", async () => {
+  const cluster = await CompactedCluster.start({ cleanup: "compact-delete", compactionLagMs: 100 * HOUR_MS });
+  await cluster.write(`a=${"v".repeat(2 * KIB)}`);
+  for (let round = 0; round < 400; round++) {
+    await cluster.write(`b=${"v".repeat(KIB)}`);
+    await cluster.compact({ afterMs: HOUR_MS });
+  }
+  cluster.configure({ retentionBytes: 110 * KIB });
+  await cluster.expire();
+  const { length } = await cluster.read();
+  assert.ok(length > 65 && length < 90, `${length} records are left`);
+});
+
 test("a pass that loses its leader at any read leaves the latest values, and the next leader completes the work", async () => {
   const value = "v".repeat(20 * KIB);
   const keysOf = (records: readonly string[]): string[] => [
