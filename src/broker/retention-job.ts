@@ -6,6 +6,8 @@ import type { ClusterView, TopicPartition } from "../cluster/view.js";
 import type { Replica } from "../replica/replica-ports.js";
 import type { SegmentInfo } from "../storage/log.js";
 import { retainedParts } from "./compaction/retained-parts.js";
+import { findState } from "./partition-state.js";
+import { QueueState } from "./queues/state/queue-state.js";
 import { readableOffset } from "./readable-range.js";
 import { expiredThrough, type Retention } from "./retention.js";
 
@@ -87,8 +89,19 @@ export class RetentionJob {
 function expiredSegments(replica: Replica, retention: Retention, { earliestMs }: Moment): readonly SegmentInfo[] {
   const { parts: segments, bytes: logBytes } = retainedParts(replica);
   const last = expiredThrough(segments, retention, { logBytes, earliestMs });
-  if (last === undefined || last.endOffset <= replica.logStartOffset || last.endOffset > readableOffset(replica)) return [];
-  return segments.slice(0, segments.indexOf(last) + 1);
+  if (last === undefined || last.endOffset > readableOffset(replica)) return [];
+  const expired = segments.slice(0, segments.indexOf(last) + 1);
+  return last.endOffset > replica.logStartOffset || isHeldByCarriedRecords(replica, expired) ? expired : [];
+}
+
+/**
+ * Whether an expired segment follows all carried records. They must then be carried again, or a partition without new records would keep all later entries,
+ * such as the attempts of its jobs. Their own segments do not count, because a small `retentionBytes` would let each copy cause the next one.
+ */
+function isHeldByCarriedRecords(replica: Replica, expired: readonly SegmentInfo[]): boolean {
+  const pieces = findState(replica, QueueState)?.pieces ?? [];
+  const through = expired.at(-2)?.last.index ?? 0;
+  return pieces.length > 0 && pieces.every(({ index }) => index <= through);
 }
 
 /** Only complete segments expire, and only an entry completes one. Without this check, a partition that gets no more entries would keep its last records. */
