@@ -9,7 +9,8 @@ the latter in the kernel, so another implementation of HTTP/2 could save about 1
 with fsync. These changes brought nothing: large pages, garbage collection in one thread, and other sizes of the space for new objects.
 
 These changes saved about 5 % each, too little for their price: a quarter of the checkpoints (longer restarts), synchronous writes of partial blocks (they can block the event loop), and passing HTTP/2's frames
-of 16 KiB around Node's streams into a decoder of our own (it depends on when Node resumes reading).`,
+of 16 KiB around Node's streams into a decoder of our own (it depends on when Node resumes reading). So did padding write groups to whole blocks, for one direct write instead of three
+writes (it changes the format of segments, and Linux does not promise that a concurrent read leaves no stale page of the rewritten block).`,
   "end-to-end-16k": "Brokers do not look into batches, so the reasons are those of end-to-end-1k.",
   "more-partitions": "The ranges of the three figures overlap, so three rounds do not show whether the cost grows.",
   "many-producers": `Both cores are fully used. The baseline has the same 64 clients, with one connection and one message for each record, and three processes that only append, replicate, sync and acknowledge.
@@ -49,8 +50,9 @@ decode each batch several times.`,
   "jobs-delayed": `Brokers, sender and worker share two cores, and a job that is due waits for the turns of its broker and its worker.`,
   "jobs-million": `The failover without jobs takes most of the limit on this machine. With running jobs, the new leaders also list a third of a million of them to their workers, in slices between other work.`,
   "transactions-transform": `Quire syncs every batch, and three brokers and the client share two cores and one disk. The disk of the Xeon syncs about 160 MB/s (\`dd oflag=direct,dsync bs=1M\`),
-which three replicas reach at 52,000 records/s. Kafka without fsync leaves the 300 MB of a run in the page cache. The loop is no faster without transactions. The brokers
+which three replicas reach at 52,000 records/s. Kafka without fsync leaves the 300 MB of a run in the page cache. The loop is little faster without transactions. The brokers
 take two thirds of the processor time, with the profile of end-to-end-1k. The client copies each byte four times, once because a transaction keeps its records until the commit. More or larger
-concurrent commits, twice the memory for them, and unpaced reads brought less than a tenth.`,
+concurrent commits, twice the memory for them, and unpaced reads brought less than a tenth, also together. Commits come in bursts, so processor and disk take turns, and a
+quarter of the processor time stays idle. Sending records before their commit would at best reach the rate of the loop without transactions.`,
   "transactions-held": `Readers wait for two rounds of replication and the delivery of the decision. Five processes share two cores, so the speed of the machine decides.`,
 };

@@ -72,7 +72,10 @@ export class Quire implements AsyncDisposable {
   readonly #transactionRunner: TransactionRunner;
   readonly #admin: Admin;
   readonly #offsets: OffsetLookup;
-  /** The writer of each topic, by name. All `Topic` objects of a topic share its writer, which keeps their records in order. */
+  /**
+   * The writer of each topic, by name. All `Topic` objects of a topic share its writer, which keeps their records in order. Idle writers stay, because a new
+   * one would repeat their sequences, and brokers would take its batches for duplicates.
+   */
   readonly #writers = new Map<string, TopicWriter>();
   readonly #members: MemberHandles;
   readonly #consumers: Consumers;
