@@ -20,7 +20,11 @@ const CHEAP_BYTES = 16 * MIB;
 export async function carryForward(partition: LedQueuePartition, expired: readonly SegmentInfo[]): Promise<number> {
   const { replica, state } = partition;
   const start = replica.logStartOffset;
-  await sweepMarks(partition, expired.at(-1)?.endOffset ?? start);
+  const end = expired.at(-1)?.endOffset ?? start;
+  // Carried records that are too many to copy stay expired for months, and each check would examine all their marks.
+  // The sweeper removes the marks of finished jobs, but without groups only this sweep removes due ones.
+  if (end <= start && state.groups.size > 0 && lastWorthwhile(partition, expired) === undefined) return start;
+  await sweepMarks(partition, end);
   const last = lastWorthwhile(partition, expired);
   if (last === undefined) return start;
   const ranges = piecesThrough(partition, last.last.index);

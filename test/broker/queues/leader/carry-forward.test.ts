@@ -41,3 +41,15 @@ test("retention keeps a job whose compression this broker lacks, and deletes a b
   await assert.rejects(carryForward(led, expiredBefore(2)), { reason: "UNSUPPORTED" });
   assert.equal(partition.trim(2), 1);
 });
+
+test("retention examines no marks while only carried records have expired, and they are too many to carry again", async (t) => {
+  const partition = new Partition();
+  partition.append(1, [{ dueMs: NOW_MS - 1 }]);
+  partition.step({ kind: "begin", group: 1, isOrdered: false, from: "earliest" });
+  partition.carry(0, 1, [0]);
+  partition.trim(1);
+  for (const piece of partition.state.pieces) Object.assign(piece, { recordBytes: 1e9 });
+  const { led } = leaderOf(partition, batchAt);
+  t.mock.method(partition.state, "keepsMark", () => assert.fail("a mark was examined"));
+  assert.equal(await carryForward(led, expiredBefore(1, 1e9)), 1);
+});
