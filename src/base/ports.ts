@@ -26,7 +26,7 @@ export interface Clock {
 
 /** Timers that follow `Clock.wallMs`, which a test moves. They are for the times that a user's program chooses, such as the delay of a job. */
 export interface Calendar extends Pick<Clock, "after"> {
-  /** Calls `wake` when `wallMs` reaches a time, if that time is in the future. Replaces the earlier call with the same function. */
+  /** Calls `wake` when `wallMs` reaches a time, if that time is in the future. Replaces the earlier call with the same function; Infinity only cancels it. */
   wakeAt(timeMs: number, wake: () => void): void;
 }
 

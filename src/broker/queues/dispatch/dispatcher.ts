@@ -185,6 +185,7 @@ export class Dispatcher implements GroupObserver {
     this.#isClosed = true;
     this.#queue = undefined;
     this.#timer?.timer.cancel();
+    this.partition.services.clock.calendar?.wakeAt(Number.POSITIVE_INFINITY, this.#wakeWhenDue);
     this.#loader.close();
     this.leases.close();
     this.#deadLetters.close();
