@@ -22,15 +22,18 @@ export interface GrpcServerOptions extends ChannelOptions {
 }
 
 const SILENCE_MS_MAX = 5_000;
+/** The stream ids of a connection end at 2^31 - 1. The rest is for the calls that a client begins before it learns that the connection closes. */
+const STREAM_ID_MAX = 2 ** 31 - 2 ** 24;
 
 /**
- * A gRPC server on a real network, with five additions to the server of grpc-js:
+ * A gRPC server on a real network, with six additions to the server of grpc-js:
  * - A larger HTTP/2 receive window. grpc-js 1.14 fixes a server's window at 64 KiB, so a stream of large messages would spend most of its time waiting for
  *   window updates (grpc-node PR 3058).
  * - Many messages of a stream in one turn of the event loop (`writeTogether`).
  * - For a request that cannot be decoded, an answer that contains the reason.
  * - Limits on the number of connections and on the silence of new ones. Without them, idle connections could use up the file descriptors that the logs need.
  * - TLS and the limits before a login, from `ServerGuard`. grpc-js itself can neither accept TLS and plaintext on one port nor pace handshakes.
+ * - A graceful close of a connection before its stream ids run out, after a billion calls. A client of grpc-js would keep it, and fail every further call.
  */
 export class GrpcServer extends Server implements RpcServer {
   readonly #sessions = new OpenSessions();
@@ -57,6 +60,9 @@ export class GrpcServer extends Server implements RpcServer {
         session.setLocalWindowSize(limits.flowControlWindowBytes);
         session.setTimeout(silenceMsMax, () => session.destroy());
         session.once("remoteSettings", () => session.setTimeout(0));
+        session.on("stream", ({ id = 0 }) => {
+          if (id > STREAM_ID_MAX) session.close();
+        });
       });
       return server;
     };
