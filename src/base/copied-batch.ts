@@ -29,8 +29,8 @@ export const copyLimits = {
   batchesPerWrite: 1_000,
   origins: 16,
   originLength: 64,
-  /** The highest end of a copy. Half of the safe integers remain for the records that producers append later. */
-  offset: 2 ** 52,
+  /** The highest end of a copy. Job ids store offsets in 48 bits, and half of that range remains for the records that producers append later. */
+  offset: 2 ** 47,
 } as const;
 
 export const batchEnd = ({ baseOffset, recordCount }: CopiedBatch): number => baseOffset + recordCount;

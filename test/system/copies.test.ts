@@ -1,7 +1,8 @@
 /** Appends at given offsets, and everything that reads a partition with gaps. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import type { CopiedBatch } from "../../src/base/copied-batch.js";
+import { type CopiedBatch, copyLimits } from "../../src/base/copied-batch.js";
+import { encodeJobIndex } from "../../src/broker/queues/state/job-index.js";
 import type { Copier } from "../../src/client/copy/copier.js";
 import type { Quire } from "../../src/client/index.js";
 import type { WriteCopyRequest } from "../../src/wire/copy-messages.js";
@@ -75,7 +76,7 @@ test("a request with an invalid part writes nothing", async () => {
   const refusals: [Init<WriteCopyRequest>, string][] = [
     [{ batches: [batchAt(0, 2), batchAt(1)] }, "INVALID_FIELD"],
     [{ batches: [batchAt(0, 2)], endOffset: 1 }, "INVALID_FIELD"],
-    [{ batches: [batchAt(0)], endOffset: 2 ** 52 + 1 }, "INVALID_FIELD"],
+    [{ batches: [batchAt(0)], endOffset: copyLimits.offset + 1 }, "INVALID_FIELD"],
     [{ batches: [batchAt(4)], logStartOffset: 5 }, "INVALID_FIELD"],
     [{ batches: [batchAt(0), { ...batchAt(1), crc32: 1 }] }, "CORRUPT_BATCH"],
     [{ batches: [batchAt(0), { ...batchAt(1), jobs: Buffer.from([1, 0, 200]) }] }, "INVALID_FIELD"],
@@ -195,4 +196,17 @@ test("consumer groups and queue groups count and get only the records, also afte
     await worker.close();
     assert.deepEqual(sorted(worked), SPARSE_OFFSETS);
   }
+});
+
+test("job ids work after the highest end of a copy", async () => {
+  await copy("highest", [], copyLimits.offset);
+  const topic = quire.topic("highest");
+  await topic.send("first", { jobId: "id" });
+  assert.equal((await topic.send("again", { jobId: "id" })).duplicateOf, copyLimits.offset);
+});
+
+test("a job id that is unique for longer than a replica can store is refused", async () => {
+  const job = { position: 0, priority: 0, dueMs: 0, expiresMs: 0, key: 0, tenant: 0, jobId: "id", uniqueUntilMs: 2 ** 48, isDuplicate: false };
+  const jobs = encodeJobIndex({ occurrence: undefined, jobs: [job] });
+  await assert.rejects(copy("unique", [{ ...batchAt(0), jobs }], 1), { reason: "INVALID_FIELD" });
 });

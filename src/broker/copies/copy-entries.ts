@@ -10,6 +10,7 @@ import { encodeTrimEntry } from "../../base/trim-entry.js";
 import type { Proposal, Replica } from "../../replica/replica-ports.js";
 import { checkBatch } from "../check-batch.js";
 import { findState } from "../partition-state.js";
+import { UNIQUE_UNTIL_MS_MAX } from "../queues/state/job-ids.js";
 import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../queues/state/job-index.js";
 import { QueueState } from "../queues/state/queue-state.js";
 import { earliestOffset } from "../readable-range.js";
@@ -91,7 +92,8 @@ function checkedJobs({ jobs: bytes, recordCount, baseOffset }: CopiedBatch): rea
   const isValid = ({ position, priority, dueMs, expiresMs, uniqueUntilMs, jobId }: IndexedJob): boolean =>
     position < recordCount &&
     priority <= queueLimits.priority &&
-    Math.max(dueMs, expiresMs, uniqueUntilMs) <= limits.timestampMsMax &&
+    Math.max(dueMs, expiresMs) <= limits.timestampMsMax &&
+    uniqueUntilMs <= UNIQUE_UNTIL_MS_MAX &&
     Buffer.byteLength(jobId) <= queueLimits.nameBytes;
   let problem = "a job has a position or an option that is out of range";
   try {

@@ -6,6 +6,7 @@ import { firstPosition } from "./first-position.js";
 const ROW_BYTES = 20;
 const OFFSET_AT = 8;
 const UNTIL_AT = 14;
+export const UNIQUE_UNTIL_MS_MAX = 2 ** 48 - 1;
 
 export interface KnownJobId {
   readonly offset: number;
