@@ -1,5 +1,5 @@
 /** Creates, finds, describes and changes queue groups through any broker. */
-import type { CallContext } from "../../base/call-context.js";
+import { type CallContext, countdown } from "../../base/call-context.js";
 import { QUEUES_LEVEL } from "../../base/feature-level.js";
 import type { NodeId } from "../../base/ids.js";
 import { metadataBehind, queueNotFound, queuesNotEnabled } from "../../base/refusals.js";
@@ -13,7 +13,7 @@ import { allAnswered, askBroker, askController, askPartitions } from "./peer-req
 
 /** The maximum time that a request waits until this broker has applied a change. */
 const VISIBLE_MS_MAX = 2_000;
-/** The maximum time that a change of settings waits for the leaders of its partitions. */
+/** The maximum time that a new group or a change of settings waits for the leaders of its partitions. */
 const LEADERS_MS_MAX = 1_000;
 /** A broker that has not reported within this time counts as missing. */
 const REPORT_MS_MAX = 2_000;
@@ -31,13 +31,22 @@ export async function changeQueues(routing: Routing, command: QueueCommand, cont
 
 /** Creates or changes a group. A group that skips the present records is returned only after it has begun in every partition, so it misses no later record. */
 export async function configureQueue(routing: Routing, request: Omit<ConfigureQueue, "kind">, context: CallContext): Promise<QueueGroupInfo> {
+  const before = routing.queues.view.groupsOf(request.topic).find(({ name }) => name === request.name);
   const { id, version } = await changeQueues(routing, { kind: "configure-queue", ...request }, context);
   const group = routing.queues.view.group(id);
   if (group === undefined)
     throw routing.queues.view.isDeleted(id) ? queueNotFound(request.topic, request.name) : metadataBehind(routing.view.self, request.topic);
   if (request.create === "latest") allAnswered(await askPartitions(routing, forPartitions(routing, group, { kind: "begin" }), context));
-  if (Object.keys(request.settings).length > 0) await awaitLeaders(routing, group, version, context);
+  const isNew = request.create === "earliest" && before?.id !== id;
+  const hasSettings = Object.keys(request.settings).length > 0;
+  await Promise.all([isNew && awaitBeginning(routing, group, context), hasSettings && awaitLeaders(routing, group, version, context)]);
   return group;
+}
+
+/** Waits until the partitions have begun a new group, because reports lack their jobs until then. A partition without a leader is no error. */
+async function awaitBeginning(routing: Routing, group: QueueGroupInfo, context: CallContext): Promise<void> {
+  const soon = { ...context, remainingMs: countdown(routing.clock, Math.min(LEADERS_MS_MAX, context.remainingMs() * 0.5)) };
+  await askPartitions(routing, forPartitions(routing, group, { kind: "begin" }), soon);
 }
 
 /** Waits until the leaders obey new settings, such as a pause. A leader that does not answer is no error, because the change is committed. */

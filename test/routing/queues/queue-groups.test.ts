@@ -35,3 +35,24 @@ test("the limit that a worker sets applies to its first jobs", async (t) => {
 
   assert.equal((await queue.describe()).running, 1);
 });
+
+test("a group that was just created counts the jobs of all partitions", async (t) => {
+  const { topic } = await spreadQueue(t);
+  const queue = topic.queue("new");
+
+  await queue.create();
+
+  const { waiting, unreportedPartitions } = await queue.describe();
+  assert.deepEqual({ waiting, unreportedPartitions }, { waiting: 3, unreportedPartitions: 0 });
+});
+
+test("a group can be created while a partition has no leader", async (t) => {
+  const { cluster, quire } = await clusterWithTopic(t);
+  const topic = quire.topic<number>("jobs");
+  await topic.create({ partitions: 3, replicas: 1 });
+  cluster.kill(3);
+
+  await topic.queue("group").create();
+
+  assert.equal((await topic.queue("group").describe()).unreportedPartitions, 1);
+});
