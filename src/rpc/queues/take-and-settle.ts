@@ -16,6 +16,7 @@ import { leaseMsField, queueNamed, resultFields } from "./queue-fields.js";
 
 const LEASE_MS = 30_000;
 const WAIT_MS_MAX = 60_000;
+const LEASE_REMEDY = "use a longer lease_ms, or extend it with OUTCOME_PROGRESS";
 /** The deadline of a call without one. It leaves room for the longest wait. */
 export const TAKE_DEADLINE_MS = 70_000;
 
@@ -71,9 +72,11 @@ function refusalIn({ lost, settled, cancelled }: Verdict, { topic, partition, of
   const job = `the job at offset ${offset} of ${topic}/${partition}`;
   const details = { partition, offset };
   if (cancelled.length > 0) return new QuireError("JOB_CANCELLED", `${job} was cancelled; stop it, and settle it with OUTCOME_RELEASE`, { details });
-  if (settled.length > 0) return new QuireError("LEASE_LOST", `${job} is finished or has a result already, so this one changes nothing`, { details });
+  if (settled.length > 0) {
+    // The state does not tell a repeated result from one whose job was leased again.
+    const message = `${job} has a result already, or another worker has got it, so this result changes nothing; if the lease has ended, ${LEASE_REMEDY}`;
+    return new QuireError("LEASE_LOST", message, { details });
+  }
   if (lost.length === 0) return undefined;
-  return new QuireError("LEASE_LOST", `${job} is not leased with this token, and runs again; use a longer lease_ms, or extend it with OUTCOME_PROGRESS`, {
-    details,
-  });
+  return new QuireError("LEASE_LOST", `${job} is not leased with this token, and runs again; ${LEASE_REMEDY}`, { details });
 }

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { Calls } from "../../../src/client/connection/calls.js";
 import { startTestCluster } from "../../../src/testing/start-test-cluster.js";
 import { queueService } from "../../../src/wire/services.js";
 
-test("a Take without a wait lets the partition borrow a share of the limits", async (t) => {
+async function clusterWithCalls(t: TestContext) {
   const cluster = await startTestCluster({ seed: 1 });
   t.after(() => cluster.stop());
   const call = t.mock.method(Calls.prototype, "call");
@@ -12,6 +12,11 @@ test("a Take without a wait lets the partition borrow a share of the limits", as
   await topic.create({ partitions: 1 });
   // The client has no method for Take.
   const calls = call.mock.calls.at(-1)?.this as Calls;
+  return { cluster, topic, calls };
+}
+
+test("a Take without a wait lets the partition borrow a share of the limits", async (t) => {
+  const { cluster, topic, calls } = await clusterWithCalls(t);
   await topic.queue("group").create({ limits: { concurrency: 10 } });
   await cluster.clock.advance("1 second");
 
@@ -20,4 +25,17 @@ test("a Take without a wait lets the partition borrow a share of the limits", as
     const { jobs } = await calls.call(queueService.Take, { topic: "jobs", group: "group" }, {});
     assert.equal(jobs.length, 1);
   }
+});
+
+test("a result for a job that another worker has got names the lease as a cause", async (t) => {
+  const { topic, calls } = await clusterWithCalls(t);
+  await topic.send(1);
+  const request = { topic: "jobs", group: "group", maxWaitMs: 5_000 };
+  const [first] = (await calls.call(queueService.Take, { ...request, leaseMs: 500 }, {})).jobs;
+  const [second] = (await calls.call(queueService.Take, request, {})).jobs;
+  assert.equal(second?.attempt, 2);
+
+  const settled = calls.call(queueService.Settle, { results: [{ token: first?.token }] }, {});
+
+  await assert.rejects(settled, { reason: "LEASE_LOST", message: /another worker.*longer lease_ms/ });
 });
