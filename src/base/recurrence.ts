@@ -12,6 +12,7 @@ export interface Recurrence {
 }
 
 const CRON_LENGTH_MAX = 200;
+const CRON_FIELDS_MIN = 5;
 const CRON_FIELDS_MAX = 6;
 /** The times that summer time skips begin and end with a quarter of an hour. */
 const QUARTER_MS = 900_000;
@@ -71,7 +72,9 @@ export function checkRecurrence(recurrence: Recurrence, nowMs: number): void {
   if (cron.length > CRON_LENGTH_MAX || cron.includes(":")) refuse("cron", `${shown} is not a cron expression; ${example}`);
   // With a field for years, croner would search up to the year 9999, which takes seconds.
   const fields = cron.trim().split(/\s+/).length;
-  if (fields > CRON_FIELDS_MAX) refuse("cron", `${shown} has ${fields} fields; use five, or six of which the first are seconds`);
+  // A single word may be a name such as @daily.
+  if (fields > CRON_FIELDS_MAX || (fields > 1 && fields < CRON_FIELDS_MIN))
+    refuse("cron", `${shown} has ${fields} fields; use five, or six of which the first are seconds`);
   checkTimeZone(timeZone);
   let next: number | undefined;
   let hasDay: boolean;

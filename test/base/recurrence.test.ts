@@ -61,3 +61,9 @@ test("a schedule that cannot work is refused with the reason", () => {
 test("a day and a weekday that coincide only once in 28 years are accepted", () => {
   for (let weekday = 0; weekday < 7; weekday++) checkRecurrence({ cron: `0 0 29 2 +${weekday}`, timeZone: "", everyMs: 0 }, Date.parse("2027-01-01"));
 });
+
+test("an expression with too few fields is refused with the numbers that are allowed", () => {
+  const check = (cron: string) => checkRecurrence({ cron, timeZone: "", everyMs: 0 }, 0);
+  assert.throws(() => check("30 8 * *"), { reason: "INVALID_SCHEDULE", message: /has 4 fields; use five, or six/ });
+  check("@daily");
+});
