@@ -26,6 +26,7 @@ import { Copier } from "./copy/copier.js";
 import { checkNames } from "./option-checks.js";
 import { Producer } from "./produce/producer.js";
 import { TopicWriter } from "./produce/topic-writer.js";
+import { TopicWriters } from "./produce/topic-writers.js";
 import { type ListQueuesOptions, listQueues } from "./queue/queue.js";
 import type { QueueDescription } from "./queue/queue-description.js";
 import { type ScheduleDescription, Schedules } from "./queue/schedules.js";
@@ -72,11 +73,7 @@ export class Quire implements AsyncDisposable {
   readonly #transactionRunner: TransactionRunner;
   readonly #admin: Admin;
   readonly #offsets: OffsetLookup;
-  /**
-   * The writer of each topic, by name. All `Topic` objects of a topic share its writer, which keeps their records in order. Idle writers stay, because a new
-   * one would repeat their sequences, and brokers would take its batches for duplicates.
-   */
-  readonly #writers = new Map<string, TopicWriter>();
+  readonly #writers: TopicWriters;
   readonly #members: MemberHandles;
   readonly #consumers: Consumers;
   readonly #workers: Workers;
@@ -104,6 +101,8 @@ export class Quire implements AsyncDisposable {
     this.#connections = new Connections({ ...options, clientId: processName().replace(/[^!-~]+/g, "-") }, ports);
     this.#metadata = new Metadata(options, ports, this.#connections, this.#closing.signal);
     this.#producer = new Producer(options, ports, this.#metadata, this.#connections, compressor);
+    const create = (topic: string): TopicWriter => new TopicWriter(topic, options, ports, this.#metadata, this.#producer);
+    this.#writers = new TopicWriters({ create, buffer: this.#producer.buffer, clock: ports.clock });
     this.#admin = new Admin(this.#metadata, options.adminTimeoutMs);
     this.#offsets = new OffsetLookup(this.#metadata, options, ports);
     this.#groups = new Groups(this.#metadata, options.adminTimeoutMs);
@@ -209,7 +208,7 @@ export class Quire implements AsyncDisposable {
       metadata: this.#metadata,
       connections: this.#connections,
       closing: this.#closing.signal,
-      writer: this.#writer(name),
+      writers: this.#writers,
       admin: this.#admin,
       offsets: this.#offsets,
       consumers: this.#consumers,
@@ -317,7 +316,7 @@ export class Quire implements AsyncDisposable {
 
   /** Resolves when every record that was sent before this call is acknowledged or rejected. */
   async flush(): Promise<void> {
-    const writers = [...this.#writers.values()];
+    const writers = this.#writers.all();
     const round = async (): Promise<void> => {
       await Promise.all(writers.map((writer) => writer.lookupsDone()));
       await this.#producer.flush();
@@ -369,21 +368,12 @@ export class Quire implements AsyncDisposable {
     const flushed = Promise.all([this.flush(), this.#transactionRunner.stop()]);
     const timeout = recordsMs === undefined ? givenUp : pause(this.#ports.clock, recordsMs, this.#closing.signal);
     await Promise.race([flushed, timeout, givenUp]);
-    for (const writer of this.#writers.values()) writer.close();
+    for (const writer of this.#writers.all()) writer.close();
     this.#producer.close();
     this.#closing.abort(closedError());
     this.#committer.close();
     this.#connections.close();
     this.#releaseProcess();
-  }
-
-  #writer(topic: string): TopicWriter {
-    let writer = this.#writers.get(topic);
-    if (writer === undefined) {
-      writer = new TopicWriter(topic, this.#options, this.#ports, this.#metadata, this.#producer);
-      this.#writers.set(topic, writer);
-    }
-    return writer;
   }
 }
 

@@ -21,6 +21,7 @@ import {
   writeRequest,
 } from "./produce/send-options.js";
 import type { TopicWriter, WriteRequest } from "./produce/topic-writer.js";
+import type { TopicWriters } from "./produce/topic-writers.js";
 import type { JobHandler } from "./queue/job.js";
 import { Queue } from "./queue/queue.js";
 import type { ScheduleDescription, ScheduleOptions, Schedules } from "./queue/schedules.js";
@@ -43,7 +44,7 @@ import type { AddHeaders, Tracing } from "./tracing/tracing.js";
 
 /** @internal */
 export interface TopicParts<Value> extends ReaderParts<Value> {
-  readonly writer: TopicWriter;
+  readonly writers: TopicWriters;
   readonly admin: Admin;
   readonly offsets: OffsetLookup;
   readonly consumers: Consumers;
@@ -63,6 +64,7 @@ export class Topic<Value, Input = Value> {
   readonly name: string;
   readonly #parts: TopicParts<Value>;
   readonly #inputSerializer: Serializer<Input>;
+  #lastWriter: TopicWriter | undefined;
 
   /** @internal */
   constructor(parts: TopicParts<Value>) {
@@ -83,15 +85,17 @@ export class Topic<Value, Input = Value> {
   send(value: Input, options: SendOptions = {}): Promise<SendResult> {
     return new Promise((resolve, reject) => {
       checkSendOptions(options);
-      const { writer, ports, tracing } = this.#parts;
+      const { ports, tracing } = this.#parts;
       const { signal } = options;
       signal?.throwIfAborted();
       const request = writeRequest(value, this.#inputSerializer, ports.clock.wallMs(), options, options);
       const isTraced = tracing.isActive;
-      if (signal === undefined && !isTraced) return writer.write(request, new SendCompletion(resolve, reject, request.timestampMs), ports.clock.monotonicMs());
+      if (signal === undefined && !isTraced) {
+        return this.#writer.write(request, new SendCompletion(resolve, reject, request.timestampMs), ports.clock.monotonicMs());
+      }
       const write = (written: WriteRequest): Promise<SendResult> => {
         const sent = new Promise<SendResult>((done, failed) =>
-          writer.write(written, new SendCompletion(done, failed, request.timestampMs), ports.clock.monotonicMs()),
+          this.#writer.write(written, new SendCompletion(done, failed, request.timestampMs), ports.clock.monotonicMs()),
         );
         return signal === undefined ? sent : abortable(sent, signal);
       };
@@ -127,11 +131,11 @@ export class Topic<Value, Input = Value> {
 
   /** Converts a value now, so that the program may change it. Returns the function that sends the record with further headers. @internal */
   sendLater(value: Input, options: Omit<SendOptions, "signal">): (added: Headers) => Promise<SendResult> {
-    const { writer, ports, tracing } = this.#parts;
+    const { ports, tracing } = this.#parts;
     const request = writeRequest(value, this.#inputSerializer, ports.clock.wallMs(), options, options);
     if (request.validation instanceof Error) throw request.validation;
     const write = (written: WriteRequest): Promise<SendResult> =>
-      new Promise((resolve, reject) => writer.write(written, new SendCompletion(resolve, reject, request.timestampMs), ports.clock.monotonicMs()));
+      new Promise((resolve, reject) => this.#writer.write(written, new SendCompletion(resolve, reject, request.timestampMs), ports.clock.monotonicMs()));
     return (added) => {
       const complete = { ...request, headers: headerList([...request.headers, ...headerList(added)]) };
       return tracing.isActive ? tracing.send(this.name, complete, write) : write(complete);
@@ -147,10 +151,11 @@ export class Topic<Value, Input = Value> {
    * `details.notAcknowledged` then count the records.
    */
   async sendAll(values: Iterable<Input> | AsyncIterable<Input>, options: SendAllOptions<Input> = {}): Promise<SendAllResult> {
-    const { writer, ports, tracing } = this.#parts;
+    const { ports, tracing } = this.#parts;
+    const writer = this.#writer;
     const send = (sendOptions: SendAllOptions<Input>, addHeaders?: AddHeaders): Promise<SendAllResult> =>
       sendAll(values, sendOptions, { serializer: this.#inputSerializer, writer, clock: ports.clock, addHeaders });
-    return await (tracing.isActive ? tracing.sendAll(this.name, options, send) : send(options));
+    return await writer.hold(() => (tracing.isActive ? tracing.sendAll(this.name, options, send) : send(options)));
   }
 
   /**
@@ -350,5 +355,10 @@ export class Topic<Value, Input = Value> {
    */
   trim(partition: number, beforeOffset: number, limits: CallLimits = {}): Promise<number> {
     return this.#parts.admin.trim(this.name, partition, beforeOffset, limits);
+  }
+
+  get #writer(): TopicWriter {
+    if (this.#lastWriter === undefined || this.#lastWriter.isReleased) this.#lastWriter = this.#parts.writers.writerOf(this.name);
+    return this.#lastWriter;
   }
 }

@@ -15,6 +15,7 @@ import { type Completion, OutgoingBatch, type OutgoingRecord } from "./outgoing-
 import { PartitionQueue } from "./partition-queue.js";
 import type { ProduceConnection } from "./produce-connection.js";
 import type { ProducerIdentity } from "./producer-identity.js";
+import type { ReleasedNumbers } from "./released-numbers.js";
 import type { SendBuffer } from "./send-buffer.js";
 import type { SendWindow } from "./send-window.js";
 import { SequenceCounter, withSequence } from "./sequence-counter.js";
@@ -33,6 +34,7 @@ export interface PartitionProducerParts {
   readonly metadata: Metadata;
   readonly buffer: SendBuffer;
   readonly encoders: EncoderPool;
+  readonly released: ReleasedNumbers;
   readonly compressor: BatchCompressor | undefined;
   /** Undefined without idempotence. */
   readonly identity: Pick<ProducerIdentity, "epochs" | "renew" | "error"> | undefined;
@@ -82,7 +84,7 @@ export class PartitionProducer {
   readonly partition: number;
   readonly #parts: PartitionProducerParts;
   readonly #queue: PartitionQueue<OutgoingBatch>;
-  readonly #sequences = new SequenceCounter();
+  readonly #sequences: SequenceCounter;
   /** The connection on which the batches in flight were sent. */
   #connection: ProduceConnection<Attempt> | undefined;
   /** The node id of the leader that `send` used last. */
@@ -99,7 +101,8 @@ export class PartitionProducer {
     this.topic = topic;
     this.partition = partition;
     this.#parts = parts;
-    this.#queue = new PartitionQueue<OutgoingBatch>({ inFlightMax: parts.options.inFlightBatchesMax });
+    this.#queue = new PartitionQueue<OutgoingBatch>({ inFlightMax: parts.options.inFlightBatchesMax, firstRun: parts.released.firstRun });
+    this.#sequences = new SequenceCounter(parts.released);
   }
 
   get isEmpty(): boolean {
@@ -194,7 +197,7 @@ export class PartitionProducer {
       const overtaken = this.#queue.acknowledged(batch, provesWritten);
       this.#parts.onAccepted?.(result.participant);
       batch.acknowledge(result.baseOffset, result.duplicates);
-      this.#release(batch);
+      this.#free(batch);
       for (const other of overtaken) {
         other.reject(overtakenError(this, other));
         this.#giveUp(other);
@@ -265,6 +268,12 @@ export class PartitionProducer {
    */
   async settled(): Promise<void> {
     await Promise.all(this.#queue.batches().map((batch) => new Promise<void>((resolve) => batch.whenSettled(resolve))));
+  }
+
+  /** Allows another producer for this partition. This one must be empty, and must not be used again. */
+  release(): void {
+    this.#sequences.release();
+    this.#parts.released.addRun(this.#queue.run);
   }
 
   #begin(record: OutgoingRecord, sentMs: number, lingerMs: number): OutgoingBatch {
@@ -339,10 +348,10 @@ export class PartitionProducer {
   /** Gives up the sequence of a batch that is not sent again, and frees its memory. */
   #giveUp(batch: OutgoingBatch): void {
     this.#sequences.giveUp(batch.sequence);
-    this.#release(batch);
+    this.#free(batch);
   }
 
-  #release(batch: OutgoingBatch): void {
+  #free(batch: OutgoingBatch): void {
     const { buffer, onIdle } = this.#parts;
     if (this.#queue.isEmpty) {
       onIdle(this);

@@ -16,6 +16,8 @@ export interface QueuedBatch {
 export interface PartitionQueueOptions {
   /** The maximum number of batches in flight. At the beginning and after a failure, the maximum is 1 until the leader accepts a batch. */
   readonly inFlightMax: number;
+  /** The number of the first run. Default: 1. */
+  readonly firstRun?: number;
 }
 
 /**
@@ -38,7 +40,7 @@ export class PartitionQueue<Batch extends QueuedBatch> {
   #failed: Batch[] = [];
   /** The current maximum number of batches in flight. */
   #window = 1;
-  #run = 1;
+  #run: number;
   /** Whether the current run has ended because a batch failed. No more batches are sent in this run. */
   #isRunBroken = false;
   #failuresInRow = 0;
@@ -46,6 +48,7 @@ export class PartitionQueue<Batch extends QueuedBatch> {
 
   constructor(options: PartitionQueueOptions) {
     this.#options = options;
+    this.#run = options.firstRun ?? 1;
   }
 
   /** The batch that still accepts records. */

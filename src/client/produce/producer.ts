@@ -10,6 +10,7 @@ import { EncoderPool } from "./encoder-pool.js";
 import { type Attempt, PartitionProducer, type PartitionProducerParts } from "./partition-producer.js";
 import { ProduceConnection } from "./produce-connection.js";
 import { ProducerIdentity } from "./producer-identity.js";
+import { ReleasedNumbers } from "./released-numbers.js";
 import { SendBuffer } from "./send-buffer.js";
 import type { ProducerEpochs } from "./sequence-counter.js";
 import { bufferFullError } from "./write-errors.js";
@@ -69,6 +70,7 @@ export class Producer {
       metadata,
       buffer: this.buffer,
       encoders: new EncoderPool(options.batchBytes),
+      released: new ReleasedNumbers(),
       compressor,
       identity: this.#identity,
       onAccepted: undefined,
@@ -134,11 +136,11 @@ export class Producer {
   }
 
   #partsFor({ epochs, timeoutMs, onAccepted, onGap }: TransactionOfPartition): PartitionProducerParts {
-    const { ports, metadata, buffer, encoders, compressor, connectionTo, onBusy, onIdle, onChange } = this.#parts;
+    const { ports, metadata, buffer, encoders, released, compressor, connectionTo, onBusy, onIdle, onChange } = this.#parts;
     const options = this.#transactionOptions.get(timeoutMs) ?? { ...this.#options, acks: "quorum", deliveryTimeoutMs: timeoutMs };
     this.#transactionOptions.set(timeoutMs, options);
     const identity = { epochs: () => epochs, renew: onGap, error: undefined };
-    return { options, ports, metadata, buffer, encoders, compressor, identity, onAccepted, connectionTo, onFenced: onGap, onBusy, onIdle, onChange };
+    return { options, ports, metadata, buffer, encoders, released, compressor, identity, onAccepted, connectionTo, onFenced: onGap, onBusy, onIdle, onChange };
   }
 
   /** Schedules one call to `#run` for all partitions that change in this turn of the event loop. */

@@ -47,6 +47,13 @@ export class SendBuffer {
     return new Promise((resolve) => this.#waiting.push({ sentMs, admit: resolve, refuse: () => resolve() }));
   }
 
+  /** Returns the lowest `sentMs` of the waiting sends, or infinity. A send that has waited for a lookup can be behind later ones. */
+  oldestWaitingMs(): number {
+    let oldestMs = Number.POSITIVE_INFINITY;
+    for (let at = 0; at < this.#waiting.size; at++) oldestMs = Math.min(oldestMs, (this.#waiting.at(at) as WaitingSend).sentMs);
+    return oldestMs;
+  }
+
   add(bytes: number): void {
     this.#bytes += bytes;
   }

@@ -1,5 +1,6 @@
 import { limits } from "../../base/limits.js";
 import { withBody } from "../../base/record-batch.js";
+import type { ReleasedNumbers } from "./released-numbers.js";
 
 /** A producer id, and the epochs that this client may use with it. */
 export interface ProducerEpochs {
@@ -21,19 +22,25 @@ export interface BatchSequence {
  * given-up batch later (KIP-360).
  */
 export class SequenceCounter {
+  readonly #released: ReleasedNumbers;
   #epochs: ProducerEpochs | undefined;
   #epoch = 0;
   #next = 0;
   #isBroken = false;
 
+  constructor(released: ReleasedNumbers) {
+    this.#released = released;
+  }
+
   /** Whether the next batch needs a new epoch and `epochs` has none left. */
   isExhausted(epochs: ProducerEpochs): boolean {
-    return this.#epochs === epochs && this.#epoch === epochs.lastEpoch && this.#needsEpoch;
+    if (this.#epochs !== epochs) return this.#released.firstEpoch(epochs) > epochs.lastEpoch;
+    return this.#epoch === epochs.lastEpoch && this.#needsEpoch;
   }
 
   /** Returns a new sequence for a batch with this number of records. Begins a new epoch if one is needed. `isExhausted` must be false. */
   next(epochs: ProducerEpochs, records: number): BatchSequence {
-    if (this.#epochs !== epochs) this.#begin(epochs, epochs.firstEpoch);
+    if (this.#epochs !== epochs) this.#begin(epochs, this.#released.firstEpoch(epochs));
     else if (this.#needsEpoch) this.#begin(epochs, this.#epoch + 1);
     const baseSequence = this.#next;
     this.#next += records;
@@ -48,6 +55,11 @@ export class SequenceCounter {
   /** Whether the sequence has the newest epoch that this client has used in the partition. */
   isCurrent({ epochs, epoch }: BatchSequence): boolean {
     return epochs === this.#epochs && epoch === this.#epoch;
+  }
+
+  /** Makes later counters begin in a higher epoch. This counter must not be used again. */
+  release(): void {
+    if (this.#epochs !== undefined) this.#released.addEpoch(this.#epochs, this.#epoch);
   }
 
   get #needsEpoch(): boolean {

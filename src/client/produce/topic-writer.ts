@@ -53,6 +53,10 @@ export class TopicWriter {
   readonly #lookups: RouteLookups;
   readonly #validations: ValidationQueue;
   #run: Run | undefined;
+  /** The monotonic time of the latest send. */
+  #sentMs = Number.NEGATIVE_INFINITY;
+  #holds = 0;
+  #isReleased = false;
 
   constructor(topic: string, options: ClientOptions, ports: ClientPorts, metadata: Metadata, producer: Producer) {
     this.#topic = topic;
@@ -89,6 +93,7 @@ export class TopicWriter {
    */
   write(request: WriteRequest, completion: Completion, sentMs: number): void {
     this.#run = undefined;
+    if (sentMs > this.#sentMs) this.#sentMs = sentMs;
     if (request.validation !== undefined || !this.#validations.isEmpty) this.#writeValidated(request, completion, sentMs);
     else if (this.#isOpen) this.#append(request, completion, sentMs);
     else {
@@ -140,6 +145,33 @@ export class TopicWriter {
   /** Resolves when the current validations, and the lookups of the topic and its partitions, have ended. */
   lookupsDone(): Promise<void> {
     return this.#validations.isEmpty ? this.#lookups.settled() : this.#validations.settled().then(() => this.#lookups.settled());
+  }
+
+  /** Keeps this writer from being released until `use` has ended. */
+  async hold<Result>(use: () => Promise<Result>): Promise<Result> {
+    this.#holds += 1;
+    try {
+      return await use();
+    } finally {
+      this.#holds -= 1;
+    }
+  }
+
+  /** Whether the last send was before this monotonic time, the writer is not held, and no record is in a validation, a lookup or a batch. */
+  isIdleSince(sinceMs: number): boolean {
+    const isWaiting = this.#lookups.hasTopic || this.#lookups.hasPartitions || !this.#validations.isEmpty;
+    return this.#sentMs < sinceMs && this.#holds === 0 && !isWaiting && this.#partitions.every(({ isEmpty }) => isEmpty);
+  }
+
+  /** Allows another writer for the topic. This one must be idle, and must not be used again. */
+  release(): void {
+    this.#isReleased = true;
+    for (const partition of this.#partitions.splice(0)) partition?.release();
+    this.#run = undefined;
+  }
+
+  get isReleased(): boolean {
+    return this.#isReleased;
   }
 
   /** Rejects the records that still wait for a validator. */
