@@ -35,6 +35,7 @@ import { raiseDataFormat } from "./raise-data-format.js";
 import { recordCodec } from "./record-codec.js";
 import { startKafkaListener } from "./start-kafka-listener.js";
 import { addStatisticsGauges } from "./statistics-gauges.js";
+import { explainUnusable } from "./unusable-folder.js";
 
 /** Settings for the log of the cluster metadata. The log stays small, because snapshots replace its older entries. */
 const METADATA_LOG: LogSettings = { segmentBytes: 8 * 1024 * 1024, segmentAgeMs: 0, flush: "batch", flushIntervalMs: 1_000 };
@@ -96,16 +97,19 @@ export class BrokerNode {
 
   /** Opens all replicas on this broker's disk, and then serves clients. */
   async start(): Promise<void> {
-    const { membership, self, kafka, disk, logger } = this.#context;
+    const { config, membership, self, kafka, disk, logger } = this.#context;
     const { metadata, view, network, replicas, controlPlane, clientServer } = this.parts;
     announceDiskRoom(this.#context, network);
     raiseDataFormat(disk.folder, metadata, logger);
     const addLoggedBrokers = followBrokers(this.#context, this.parts);
-    const metadataReplica = await replicas.start({
+    const spec = {
       replicaSetId: METADATA_REPLICA_SET,
       replicaId: membership.metadataReplicaId,
       initial: { ...metadataInitial(membership.founding), learners: [] },
       logSettings: METADATA_LOG,
+    };
+    const metadataReplica = await replicas.start(spec).catch((thrown: unknown) => {
+      throw explainUnusable(config.dataFolder, thrown);
     });
     view.attachMetadata(metadataReplica);
     await addLoggedBrokers(metadataReplica);

@@ -13,6 +13,7 @@ import { type BrokerPorts, systemPorts } from "./broker-ports.js";
 import { openBrokerTransport } from "./broker-transport.js";
 import type { ReplicaManagerObserver } from "./create-replica-manager.js";
 import { openDisk } from "./disk.js";
+import { explainDiskFailure } from "./disk-failure.js";
 import { endAll } from "./end-all.js";
 import { foundingObstacle } from "./founding-obstacle.js";
 import { openAudit } from "./open-audit.js";
@@ -57,7 +58,7 @@ const PEER_GRACE_MS = 500;
  * founders.
  *
  * @throws QuireError SHUTTING_DOWN if `signal` was aborted before the broker belonged to a cluster; otherwise the reason why the broker cannot start, such as
- * INVALID_SETTING or DATA_FOLDER_IN_USE
+ * INVALID_SETTING, DATA_FOLDER_IN_USE, DISK_FULL, or REPLICA_FAILED if the disk fails
  */
 export async function startBroker(config: Config, options: StartOptions = {}): Promise<RunningBroker> {
   const { logger = silentLogger, httpAddress = "", ports = systemPorts, signal = new AbortController().signal } = options;
@@ -128,7 +129,7 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
   } catch (error) {
     // The first error explains the failure better than an error during the clean-up.
     await stop().catch((problem: unknown) => logger.warn({ error: problem }, "the broker could not start, and another error occurred while it closed"));
-    throw error;
+    throw explainDiskFailure(config.dataFolder, error);
   }
 }
 
