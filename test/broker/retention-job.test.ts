@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB } from "../../src/base/limits.js";
-import { startTestCluster } from "../../src/testing/index.js";
+import { isDeepStrictEqual } from "node:util";
+import { KIB, MIB } from "../../src/base/limits.js";
+import { SegmentedLog } from "../../src/storage/segments/segmented-log.js";
+import { startTestCluster } from "../../src/testing/start-test-cluster.js";
 
 const HOUR_MS = 3_600_000;
 
@@ -28,4 +30,39 @@ test("a carried job does not let the log of a partition without new records grow
   isFailing = false;
   await cluster.clock.advance(2 * HOUR_MS);
   assert.deepEqual(done, ["poll"]);
+});
+
+test("small segments do not pile up behind carried jobs that are too many to copy at each expiry", async (t) => {
+  const cluster = await startTestCluster({ seed: 1, brokers: 1 });
+  t.after(() => cluster.stop());
+  const segments = t.mock.method(SegmentedLog.prototype, "segments").mock;
+  const quire = await cluster.connect();
+  const topic = quire.topic<string>("jobs");
+  await topic.create({ partitions: 1, settings: { retentionMs: 2 * HOUR_MS, segmentAgeMs: HOUR_MS } });
+  const done: string[] = [];
+  let attempts = 0;
+  const handle = (value: string): void => {
+    if (value === "poll") throw new Error(`attempt ${++attempts}`);
+    done.push(value);
+  };
+  await topic.work("pollers", handle, { retries: { attempts: 1_000, delayMsMin: HOUR_MS, delayMsMax: HOUR_MS } });
+  // The finished records make it worthwhile to carry the delayed ones once.
+  const large = Array.from({ length: 36 }, (_, at) => String(at).padEnd(MIB / 2, "x"));
+  await topic.sendAll(large, { job: () => ({ delayMs: 300 * HOUR_MS }) });
+  await topic.sendAll([...large, ...large]);
+  await topic.send("poll");
+
+  let segmentsMax = 0;
+  for (let hours = 0; hours < 200; hours++) {
+    await cluster.clock.advance(HOUR_MS);
+    segmentsMax = Math.max(segmentsMax, ...segments.calls.map(({ result }) => result?.length ?? 0));
+    segments.resetCalls();
+  }
+  assert.ok(attempts > 150, `${attempts} attempts`);
+  assert.ok(segmentsMax < 100, `the log had ${segmentsMax} segments`);
+
+  done.length = 0;
+  cluster.restart(1);
+  await cluster.clock.advance(101 * HOUR_MS);
+  assert.ok(isDeepStrictEqual(done.sort(), large.sort()), "each delayed job runs once");
 });

@@ -11,6 +11,11 @@ const ENTRY_BYTES = 256 * KIB;
 const RECORD_BYTES = 64;
 /** This many bytes are always copied. More only if they are at most half of the deleted ones, or a long backlog would be rewritten again and again. */
 const CHEAP_BYTES = 16 * MIB;
+/**
+ * A deleted segment counts as at least this many bytes, which limits the expired segments that stay to eight for each needed MiB. A higher value would let
+ * the segments of the copies count for more than their size, and each copy could cause the next one.
+ */
+const SEGMENT_BYTES_MIN = ENTRY_BYTES;
 
 /**
  * Carries the needed records of as many expired segments as is worthwhile. Returns the offset before which the log may then be trimmed.
@@ -80,7 +85,7 @@ function lastWorthwhile(partition: LedQueuePartition, expired: readonly SegmentI
     for (const { from, to, recordBytes } of pieces) copiedBytes += countNeeded(partition, from, to) * recordBytes;
     const recordBytes = segment.bytes / Math.max(1, segment.endOffset - previous.offset);
     copiedBytes += countNeeded(partition, Math.max(first, previous.offset), segment.endOffset) * recordBytes;
-    deletedBytes += segment.bytes;
+    deletedBytes += Math.max(segment.bytes, SEGMENT_BYTES_MIN);
     if (copiedBytes <= Math.max(CHEAP_BYTES, deletedBytes / 2)) worthwhile = segment;
     previous = { offset: segment.endOffset, index: segment.last.index };
   }
