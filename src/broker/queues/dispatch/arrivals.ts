@@ -29,6 +29,8 @@ export class Arrivals {
   #backlog = EMPTY;
   /** Newer than the jobs of both other lists. */
   #unsorted = EMPTY;
+  /** The flow of all jobs, while they have the same one. No job is sorted then, because none could pass. */
+  #onlyFlow: number | undefined;
   #pauseJobs = 0;
   #hasPassed = false;
   size = 0;
@@ -37,8 +39,17 @@ export class Arrivals {
     this.#slots = slots;
   }
 
+  /** False if the jobs may belong to several flows. */
+  get hasOneFlow(): boolean {
+    return this.#onlyFlow !== undefined;
+  }
+
   push(slot: number): void {
-    if (this.size === 0) this.#pauseJobs = 0;
+    const flow = this.#slots.flows[slot] as number;
+    if (this.size === 0) {
+      this.#pauseJobs = 0;
+      this.#onlyFlow = flow;
+    } else if (this.hasOneFlow && flow !== this.#onlyFlow) this.#endOnlyFlow();
     this.#unsorted = this.#slots.withLast(this.#unsorted, slot);
     this.size += 1;
     this.sort();
@@ -46,7 +57,7 @@ export class Arrivals {
 
   /** Sorts a bounded number of further jobs into passing ones and backlogs. */
   sort(): void {
-    if (this.size <= SHORT_JOBS_MAX) return;
+    if (this.size <= SHORT_JOBS_MAX || this.hasOneFlow) return;
     for (let left = SORTED_AT_ONCE; left > 0 && this.#pauseJobs === 0 && this.#unsorted !== EMPTY; left--) {
       if (this.#flows.size === FLOWS_MAX) this.#pauseJobs = PAUSE_JOBS;
       else this.#place(this.#shiftUnsorted());
@@ -74,6 +85,16 @@ export class Arrivals {
       this.#last = undefined;
     }
     return slot;
+  }
+
+  /** Sorts the jobs of the only flow in constant time, so that the first job of another flow need not wait for that. */
+  #endOnlyFlow(): void {
+    this.#onlyFlow = undefined;
+    if (this.size <= SHORT_JOBS_MAX) return;
+    for (let left = PASSING_JOBS_MAX; left > 0; left--) this.#place(this.#shiftUnsorted());
+    this.#countsOf(this.#slots.first(this.#unsorted)).backlog = this.size - PASSING_JOBS_MAX;
+    this.#backlog = this.#unsorted;
+    this.#unsorted = EMPTY;
   }
 
   #isPassingNext(): boolean {

@@ -86,6 +86,8 @@ export class FairLane {
       return slot;
     }
     const turn = this.#turns.at(0);
+    // Without a second flow, a parked job would be the next one again.
+    if (turn === undefined && this.#main.hasOneFlow) return this.#main.shift();
     const isTurnQuiet = turn !== undefined && !this.#recent.isNoisy(turn);
     this.#hasServedParked = !this.#hasServedParked && isTurnQuiet;
     if (this.#hasServedParked) return this.#takeParked();

@@ -29,6 +29,7 @@ export class LeaseDraft {
   readonly #priorities: number[] = [];
   readonly #keys: number[] = [];
   readonly #earlierAttempts: number[] = [];
+  #isSorted = true;
   bytes = 0;
   isAlone = false;
   /** Whether the next job needs a lease of its own. */
@@ -42,6 +43,7 @@ export class LeaseDraft {
   add(batch: JobRecords, offset: number, priority: number, key: number, earlierAttempts: number): void {
     const position = batch.positionOf(offset);
     const at = this.offsets.push(offset) - 1;
+    if (at > 0 && offset < (this.offsets[at - 1] as number)) this.#isSorted = false;
     const run = this.#runs.at(-1);
     if (run?.batch === batch && batch.isContiguous && position === run.last + 1) run.last = position;
     else this.#runs.push({ batch, first: position, last: position });
@@ -58,8 +60,7 @@ export class LeaseDraft {
   /** Returns the jobs as the replicated state keeps them. */
   sorted(): LeasedJobs {
     const { offsets } = this;
-    const isSorted = offsets.every((offset, at) => at === 0 || offset > (offsets[at - 1] as number));
-    const order = isSorted ? undefined : offsets.map((_, at) => at).sort((a, b) => (offsets[a] as number) - (offsets[b] as number));
+    const order = this.#isSorted ? undefined : offsets.map((_, at) => at).sort((a, b) => (offsets[a] as number) - (offsets[b] as number));
     const sort = (values: number[]): number[] => order?.map((at) => values[at] as number) ?? values;
     const unlessZero = (values: number[]): number[] | undefined => (values.length > 0 ? sort(values) : undefined);
     return { offsets: sort(offsets), priorities: unlessZero(this.#priorities), keys: unlessZero(this.#keys) };

@@ -112,7 +112,11 @@ export function ownCopy(...parts: readonly Buffer[]): Buffer {
 }
 
 /** Returns each number minus the one before it. Sorted offsets then take one or two characters each in JSON. */
-export const toDifferences = (values: readonly number[]): number[] => values.map((value, at) => (at === 0 ? value : value - (values[at - 1] as number)));
+export function toDifferences(values: readonly number[]): number[] {
+  const differences = values.slice();
+  for (let at = 1; at < values.length; at++) differences[at] = (values[at] as number) - (values[at - 1] as number);
+  return differences;
+}
 
 export function fromDifferences(differences: readonly number[]): number[] {
   const values = differences.slice();

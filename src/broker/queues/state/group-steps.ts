@@ -198,10 +198,10 @@ export class GroupSteps {
     const { observer } = this.#context;
     this.#group.leased.delete(from, to);
     this.#group.finish(from, to, "done");
-    for (let offset = from, position = first; offset < to; offset++, position++) {
-      lease.remove(position);
-      observer?.finished(offset, "done", undefined);
-      if (lease.keyAt(position) !== 0) observer?.keyFreed(lease.keyAt(position));
+    lease.remove(first, to - from);
+    for (let offset = from, position = first; observer !== undefined && offset < to; offset++, position++) {
+      observer.finished(offset, "done", undefined);
+      if (lease.keyAt(position) !== 0) observer.keyFreed(lease.keyAt(position));
     }
     return true;
   }

@@ -111,9 +111,14 @@ export class Lease implements LeaseTerms {
     return this.#keys?.[position] ?? 0;
   }
 
-  remove(position: number): void {
-    this.#distances[position] = -1 - (this.#distances[position] as number);
-    this.#size -= 1;
+  /** Settles `count` consecutive jobs. */
+  remove(position: number, count = 1): void {
+    const distances = this.#distances;
+    const end = position + count;
+    // V8 takes a path that is ten times slower for an assignment that meets both typed and plain arrays.
+    if (distances instanceof Int16Array) for (let at = position; at < end; at++) distances[at] = -1 - (distances[at] as number);
+    else for (let at = position; at < end; at++) distances[at] = -1 - (distances[at] as number);
+    this.#size -= count;
   }
 
   /** Frees the memory of settled jobs if they are many. */

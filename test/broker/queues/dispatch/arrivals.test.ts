@@ -57,3 +57,16 @@ test("backlogs keep every second turn while single jobs arrive without end", () 
   }
   assert.ok(ofBacklogs >= 500 && ofBacklogs < 600, `${ofBacklogs} of 1,000`);
 });
+
+test("a single job passes the backlog of the only flow, however long that is", () => {
+  const { push, shift } = createArrivals();
+  for (let offset = 0; offset < 100_000; offset++) push(offset, 1);
+  assert.equal(shift().offset, 0);
+  push(100_000, 2);
+  const next = Array.from({ length: 10 }, () => shift().offset);
+  assert.ok(next.includes(100_000), String(next));
+  assert.deepEqual(
+    next.filter((offset) => offset < 100_000),
+    [1, 2, 3, 4, 5, 6, 7, 8, 9],
+  );
+});
