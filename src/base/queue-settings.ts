@@ -24,7 +24,8 @@ export const QUEUE_NUMBERS = {
   failuresMax: { value: 3, min: 1, max: 1_000_000 },
   retryDelayMsMin: { value: 1_000, min: 1, max: queueLimits.delayMs },
   retryDelayMsMax: { value: 3_600_000, min: 1, max: queueLimits.delayMs },
-  lostLeasesMax: { value: 10, min: 1, max: 1_000_000 },
+  /** With 1, no job would run alone before its last attempt, and one crash would make dead letters of all jobs that the worker has fetched. */
+  lostLeasesMax: { value: 10, min: 2, max: 1_000_000 },
   concurrencyMax: { value: 0, min: 0, max: 1_000_000 },
   rateMax: { value: 0, min: 0, max: 1_000_000_000 },
   ratePeriodMs: { value: 1_000, min: 1, max: 86_400_000 },

@@ -35,7 +35,7 @@ export interface QueueRetries {
   readonly delayMsMin?: number;
   /** The longest pause in milliseconds, at most 366 days. Default: one hour. */
   readonly delayMsMax?: number;
-  /** The number of times that a worker may die with the job before it is a dead letter. These do not count as `attempts`. 1 to 1,000,000; default 10. */
+  /** The number of times that a worker may die with the job before it is a dead letter. These do not count as `attempts`. 2 to 1,000,000; default 10. */
   readonly lostLeases?: number;
 }
 

@@ -22,6 +22,7 @@ test("wrong values are refused with the name of their option", () => {
   const cases: readonly (readonly [() => unknown, RegExp])[] = [
     [() => settings({}), /nothing to change/],
     [() => settings({ attempts: 0 }), /--attempts 0 is not a number from 1 to 1,000,000/],
+    [() => settings({ "lost-leases": 1 }), /--lost-leases 1 is not a number from 2 to 1,000,000/],
     [() => settings({ "rate-period": "2d" }), /--rate-period 2d is not a duration from 1ms to 1d/],
     [() => durationWithin("delay", "10", { min: 0, max: 60_000 }), /--delay 10 has no unit/],
     [() => priorityOf(10), /--priority 10 is not a number from 0 to 9/],

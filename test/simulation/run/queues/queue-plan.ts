@@ -102,7 +102,7 @@ function drawSender(random: RandomStream, topic: TopicPlan): SenderPlan {
 function drawGroup(random: RandomStream, { topic, name }: Pick<QueueGroupPlan, "topic" | "name">, mayPoll: boolean): QueueGroupPlan {
   const settings: QueueOptions = {
     ...(random.oneIn(2) && { order: "key", afterDeadLetter: random.oneIn(2) ? "hold" : "pass" }),
-    retries: { attempts: 1 + random.below(4), delayMsMin: random.pick([1, 100, 1_000]) ?? 1, delayMsMax: 5_000, lostLeases: random.pick([1, 2, 4, 10]) ?? 10 },
+    retries: { attempts: 1 + random.below(4), delayMsMin: random.pick([1, 100, 1_000]) ?? 1, delayMsMax: 5_000, lostLeases: random.pick([2, 2, 4, 10]) ?? 10 },
     deadLetterTopic: `dead-letters-of-${topic}`,
     onExpiry: random.oneIn(2) ? "discard" : "deadLetter",
     limits: { concurrency: random.oneIn(4) ? 1 + random.below(6) : 0, rate: random.oneIn(6) ? 20 + random.below(40) : 0 },
