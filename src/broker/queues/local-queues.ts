@@ -24,6 +24,7 @@ import { type QueueOptions, type QueueServices, queueTime } from "./queue-servic
 import { queuesModule } from "./queues-module.js";
 import type { Demand, Loan } from "./queues-port.js";
 import { SharedTurns } from "./shared-turns.js";
+import { SlicedRounds } from "./sliced-rounds.js";
 
 export interface LocalQueuesOptions extends QueueOptions {
   readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
@@ -46,6 +47,7 @@ export class LocalQueues implements QueuePartitionOwner {
   readonly #queues = new Map<number, LocalQueue>();
   /** The lenders of this broker as the controller in one term, by group. */
   #lenders = { term: 0, byGroup: new Map<number, LimitLender>() };
+  readonly #ticks: SlicedRounds<QueuePartition>;
   readonly #unwatch: () => void;
   #timer: Timer | undefined;
   #version = -1;
@@ -60,6 +62,7 @@ export class LocalQueues implements QueuePartitionOwner {
       turns: new SharedTurns(options.clock),
       nowMs: () => queueTime(options),
     };
+    this.#ticks = new SlicedRounds(options.clock, (partition) => partition.tick());
     this.#unwatch = options.view.watch((change) => this.#viewChanged(change));
   }
 
@@ -215,9 +218,7 @@ export class LocalQueues implements QueuePartitionOwner {
     const found = view.partitionOf(replica.replicaSetId);
     const partition = new QueuePartition({ topic: found?.topic.name ?? "", partition: found?.partition.partition ?? 0 }, replica, this.#services, this);
     this.#led.set(replica, partition);
-    this.#timer ??= clock.every(TICK_MS, () => {
-      for (const led of [...this.#led.values()]) led.tick();
-    });
+    this.#timer ??= clock.every(TICK_MS, () => this.#ticks.begin(this.#led.values()));
     return partition;
   }
 }

@@ -33,7 +33,7 @@ export class DueReader {
     const offsets = lanes.delayedUntil(nowMs + LEAD_MS, JOBS_MAX);
     if (offsets.length === 0 || offsets.length === JOBS_MAX) return;
     this.#isReading = true;
-    void this.#read(Float64Array.from(offsets).sort(), lanes).finally(() => {
+    void this.#read(new Float64Array(offsets).sort(), lanes).finally(() => {
       this.#isReading = false;
     });
   }
