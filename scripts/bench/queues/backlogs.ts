@@ -3,7 +3,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { bytes, type Quire } from "../../../src/client/index.js";
 import { JOB_BYTES, nowMs } from "./job-process.js";
 
-const DUE_PER_MS = 20;
 const LEAD_MS = 20_000;
 const RUN_JOBS = 100;
 const ORDERED_JOB_BYTES = 1_024;
@@ -20,16 +19,28 @@ function* numbered(count: number, valueBytes: number, numberOf: (at: number) => 
 
 const numberIn = (value: Uint8Array): number => (value as Buffer).readDoubleLE();
 
-/** Returns how late each job has run, which is infinity for those that have not run soon after the last was due. */
-export async function randomDelays(quire: Quire, count: number): Promise<number[]> {
+interface RandomDelays {
+  readonly count: number;
+  readonly duePerMs: number;
+  /** Only the jobs that are due within this time after the first one are awaited. */
+  readonly measuredMs: number;
+}
+
+/** Returns how late each awaited job has run, which is infinity for those that have not run soon after the last was due. */
+export async function randomDelays(quire: Quire, { count, duePerMs, measuredMs }: RandomDelays): Promise<number[]> {
   const topic = quire.topic("jobs", { serializer: bytes });
-  const latenciesMs = Array<number>(count).fill(Number.POSITIVE_INFINITY);
+  const firstMs = Date.now() + LEAD_MS;
+  const endMs = firstMs + measuredMs;
+  const dueTimesMs = Array.from({ length: count }, () => firstMs + Math.floor((Math.random() * count) / duePerMs));
+  const latenciesMs = dueTimesMs.filter((dueMs) => dueMs < endMs).fill(Number.POSITIVE_INFINITY);
   let done = 0;
-  await using _worker = await topic.work("workers", (value) => (latenciesMs[done++] = Date.now() - numberIn(value)), { concurrency: 1_000 });
-  const [firstMs, spanMs] = [Date.now() + LEAD_MS, count / DUE_PER_MS];
-  const values = numbered(count, JOB_BYTES, () => firstMs + Math.floor(Math.random() * spanMs));
+  const handler = (value: Uint8Array): void => {
+    if (numberIn(value) < endMs) latenciesMs[done++] = Date.now() - numberIn(value);
+  };
+  await using _worker = await topic.work("workers", handler, { concurrency: 1_000 });
+  const values = numbered(count, JOB_BYTES, (at) => dueTimesMs[at] as number);
   await topic.sendAll(values, { job: (value) => ({ deliverAt: new Date(numberIn(value)) }) });
-  while (done < count && Date.now() < firstMs + spanMs + LEAD_MS) await sleep(100);
+  while (done < latenciesMs.length && Date.now() < endMs + LEAD_MS) await sleep(100);
   return latenciesMs;
 }
 

@@ -133,6 +133,11 @@ async function workerKilled({ cluster, quire }: MeasuredCluster): Promise<Figure
   return { beyondLease: Math.max(...runs) - killedMs - leaseMs };
 }
 
+async function delayedBacklog(duePerMs: number): Promise<Figures> {
+  const latenciesMs = await withQueue(({ quire }) => randomDelays(quire, { count: Math.round(1_000_000 * share), duePerMs, measuredMs: 50_000 * share }));
+  return { p50: quantile(latenciesMs, 0.5), p99: quantile(latenciesMs, 0.99), onTime: latenciesMs.filter((ms) => ms <= 50).length / latenciesMs.length };
+}
+
 const ROWS: Readonly<Record<string, () => Promise<Figures>>> = {
   async jobs() {
     const [rate, bullmq, rabbitmq] = [await quireRate({}), await bullmqRate(loadedTimes), await rabbitmqRate(loadedTimes)];
@@ -158,10 +163,8 @@ const ROWS: Readonly<Record<string, () => Promise<Figures>>> = {
     const [rate, unordered] = [await quireRate(plan, { order: "key" }), await quireRate(plan)];
     return { rate, unordered, share: rate / unordered };
   },
-  async "jobs-delayed-backlog"() {
-    const latenciesMs = await withQueue(({ quire }) => randomDelays(quire, Math.round(1_000_000 * share)));
-    return { p50: quantile(latenciesMs, 0.5), p99: quantile(latenciesMs, 0.99), onTime: latenciesMs.filter((ms) => ms <= 50).length / latenciesMs.length };
-  },
+  "jobs-delayed-million": () => delayedBacklog(2),
+  "jobs-delayed-backlog": () => delayedBacklog(20),
   async "jobs-ordered-backlog"() {
     const rateOf = (keys: "in turns" | "in runs") => withQueue(({ quire }) => orderedRate(quire, 300_000 * share, keys), { order: "key" });
     const [rate, inTurns] = [await rateOf("in runs"), await rateOf("in turns")];

@@ -16,6 +16,12 @@ const recovery = (name: string, what: string): QueueRow["figures"] => ({
   [`${name}Restart`]: { label: `${what}: serves after SIGKILL, s`, goal: { atMost: 3 }, digits: 2 },
 });
 
+const LATENESS: QueueRow["figures"] = {
+  p50: { label: "late by, p50, ms" },
+  p99: { label: "late by, p99, ms", goal: { atMost: 50 } },
+  onTime: { label: "share that is late by at most 50 ms", digits: 2 },
+};
+
 export const queueRows: readonly QueueRow[] = [
   {
     name: "jobs",
@@ -78,14 +84,11 @@ export const queueRows: readonly QueueRow[] = [
     },
   },
   {
-    name: "jobs-delayed-backlog",
-    title: "a million 100 B jobs are sent at once, and are due in random order within 50 s",
-    figures: {
-      p50: { label: "late by, p50, ms" },
-      p99: { label: "late by, p99, ms", goal: { atMost: 50 } },
-      onTime: { label: "share that is late by at most 50 ms", digits: 2 },
-    },
+    name: "jobs-delayed-million",
+    title: "a million 100 B jobs are sent at once, and are due in random order, 2,000 a second; the first 50 s",
+    figures: LATENESS,
   },
+  { name: "jobs-delayed-backlog", title: "a million 100 B jobs are sent at once, and are due in random order within 50 s", figures: LATENESS },
   {
     name: "jobs-ordered-backlog",
     title: "order by key with a backlog of 300 MB: 3,000 keys with 100 jobs of 1 KiB each",
