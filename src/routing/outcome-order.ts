@@ -44,6 +44,10 @@ export class OutcomeOrder<Outcome> {
     return this.#underWay;
   }
 
+  hasPending(topic: string, partition: number): boolean {
+    return this.#queues.has(keyOf(topic, partition));
+  }
+
   begin(correlationId: number, topic: string, partition: number): PendingBatch<Outcome> {
     const key = keyOf(topic, partition);
     let queue = this.#queues.get(key);

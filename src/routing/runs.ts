@@ -2,7 +2,12 @@ import { QuireError } from "../base/errors.js";
 import type { Term } from "../base/ids.js";
 import type { ProduceRequest } from "../broker/data-plane-port.js";
 
+/** A stream forgets completed runs only when it has this many, so that a busy producer does not pay for each of its partitions again and again. */
+export const RUNS_KEPT = 10_000;
+
 interface Run {
+  readonly topic: string;
+  readonly partition: number;
   readonly number: number;
   /** The term in which all batches of the run are appended. Undefined until the first of them is appended. */
   term: Term | undefined;
@@ -18,6 +23,13 @@ interface Run {
 export class Runs {
   /** The newest run of each partition. */
   readonly #byPartition = new Map<string, Run>();
+  readonly #isPending: (topic: string, partition: number) => boolean;
+  #sizeMax = RUNS_KEPT;
+
+  /** @param isPending returns whether a batch of the partition has no outcome yet */
+  constructor(isPending: (topic: string, partition: number) => boolean) {
+    this.#isPending = isPending;
+  }
 
   /**
    * Passes the batch to `append`, which returns the term in which the batch was appended. Batches with run number 0 are not kept in order.
@@ -50,9 +62,16 @@ export class Runs {
     const key = keyOf(request);
     const known = this.#byPartition.get(key);
     if (known !== undefined && known.number === number) return known;
-    const run: Run = { number, term: undefined, isBroken: false };
+    if (this.#byPartition.size >= this.#sizeMax) this.#forgetCompleted();
+    const run: Run = { topic: request.topic, partition: request.partition, number, term: undefined, isBroken: false };
     this.#byPartition.set(key, run);
     return run;
+  }
+
+  /** Bounds the memory for short-lived topics. No batch of an unbroken run without pending batches is sent again, so none can be overtaken. */
+  #forgetCompleted(): void {
+    for (const [key, { topic, partition, isBroken }] of this.#byPartition) if (!isBroken && !this.#isPending(topic, partition)) this.#byPartition.delete(key);
+    this.#sizeMax = Math.max(RUNS_KEPT, 2 * this.#byPartition.size);
   }
 }
 

@@ -46,7 +46,7 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
   readonly #edge: Edge;
   readonly #stream: BidiStream<ProduceRequest, Init<ProduceResponse>>;
   readonly #order: OutcomeOrder<Init<ProduceResult>>;
-  readonly #runs = new Runs();
+  readonly #runs = new Runs((topic, partition) => this.#order.hasPending(topic, partition));
   #results: Init<ProduceResult>[] = [];
   #isFlushScheduled = false;
   /** The message whose batches from `next` on are not written yet, because `produce.inflightBytesMax` is reached or too many outcomes wait for the client. */
