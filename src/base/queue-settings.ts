@@ -31,6 +31,9 @@ export const QUEUE_NUMBERS = {
   ratePeriodMs: { value: 1_000, min: 1, max: 86_400_000 },
 } as const;
 
+/** Committed metadata may have a lower number than a request may ask for. Refusing it during a replay would give later groups other ids. */
+const STORED_NUMBERS = { ...QUEUE_NUMBERS, lostLeasesMax: { ...QUEUE_NUMBERS.lostLeasesMax, min: 1 } };
+
 const DEAD_LETTER_SUFFIX = ".dead";
 
 export const defaultQueueSettings = (topic: string, group: string): QueueSettings => ({
@@ -55,17 +58,24 @@ export const isLimited = ({ concurrencyMax, rateMax }: QueueSettings): boolean =
 /** Whether a job is sent only after its lease is committed. Order and limits depend on it, because a new leader must know every running job. */
 export const isStrict = (settings: QueueSettings): boolean => settings.strict || settings.orderByKey || isLimited(settings);
 
-/** @throws QuireError INVALID_SETTING, INVALID_NAME */
+/** Checks the numbers of a request. @throws QuireError INVALID_SETTING */
+export function checkQueueNumbers(given: Partial<QueueSettings>): void {
+  for (const [name, bounds] of Object.entries(QUEUE_NUMBERS)) if (name in given) checkNumber(given, name, bounds);
+}
+
+/** Checks the settings that a metadata command would leave. @throws QuireError INVALID_SETTING, INVALID_NAME */
 export function checkQueueSettings(settings: QueueSettings, topic: string): void {
-  for (const [name, { min, max }] of Object.entries(QUEUE_NUMBERS)) {
-    const value = settings[name as keyof typeof QUEUE_NUMBERS];
-    if (!Number.isInteger(value) || value < min || value > max) refuse(name, `is ${value}; use a whole number from ${min} to ${max}`);
-  }
+  for (const [name, bounds] of Object.entries(STORED_NUMBERS)) checkNumber(settings, name, bounds);
   const { retryDelayMsMin, retryDelayMsMax, deadLetterTopic, holdKeys, orderByKey } = settings;
   if (retryDelayMsMin > retryDelayMsMax) refuse("retryDelayMsMin", `is ${retryDelayMsMin}; it must not exceed the longest delay, ${retryDelayMsMax}`);
   if (holdKeys && !orderByKey) refuse("holdKeys", "is set, but the group is not ordered by key; set both, or neither");
   checkTopicName(deadLetterTopic);
   if (deadLetterTopic === topic) refuse("deadLetterTopic", `is ${topic}, the topic of the jobs, where dead letters would run again; name another topic`);
+}
+
+function checkNumber(settings: Partial<QueueSettings>, name: string, { min, max }: { readonly min: number; readonly max: number }): void {
+  const value = settings[name as keyof typeof QUEUE_NUMBERS] as number;
+  if (!Number.isInteger(value) || value < min || value > max) refuse(name, `is ${value}; use a whole number from ${min} to ${max}`);
 }
 
 function refuse(name: string, problem: string): never {

@@ -40,6 +40,13 @@ async function nextWith(stream: Stream, list: string): Promise<Message[]> {
   }
 }
 
+test("a group cannot be set to give up a job after its first lost lease", async () => {
+  const { queue, elsewhere } = await create("one-lease");
+  const request = { topic: "one-lease", group: GROUP, settings: { lostLeasesMax: 1 } };
+  await assert.rejects(elsewhere.ask("QueueService.ConfigureQueue", request), { reason: "INVALID_SETTING" });
+  await assert.rejects(queue.describe(), { reason: "GROUP_NOT_FOUND" });
+});
+
 test("Append, Take and Settle are enough for a worker, with priorities, ids and failures", async () => {
   const { queue, elsewhere, take, settle } = await create("unary");
   const records = [

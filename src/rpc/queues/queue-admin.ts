@@ -1,7 +1,7 @@
 /** The RPCs about queue groups as a whole. */
 
 import { type CallContext, maySee } from "../../base/call-context.js";
-import { QUEUE_NUMBERS, type QueueSettings } from "../../base/queue-settings.js";
+import { checkQueueNumbers, QUEUE_NUMBERS, type QueueSettings } from "../../base/queue-settings.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import { allAnswered, askPartitions } from "../../routing/queues/peer-requests.js";
 import * as routing from "../../routing/queues/queue-groups.js";
@@ -25,13 +25,15 @@ export async function configureQueue(
   context: CallContext,
 ): Promise<Init<messages.ConfigureQueueResponse>> {
   const given = Object.entries(request.settings ?? {}).filter(([name, value]) => SETTING_NAMES.includes(name) && value !== undefined);
+  const settings: Partial<QueueSettings> = Object.fromEntries(given);
+  checkQueueNumbers(settings);
   const group = await routing.configureQueue(
     edge,
     {
       topic: topicName(request.topic, "topic"),
       name: groupName(request.group, "group"),
       create: request.mustExist ? undefined : request.fromLatest ? "latest" : "earliest",
-      settings: Object.fromEntries(given) as Partial<QueueSettings>,
+      settings,
     },
     context,
   );
