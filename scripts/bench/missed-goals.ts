@@ -39,7 +39,7 @@ partition became old objects of the heap, and 680 ms when each log had its own s
 a peer, a quarter of the heartbeats, larger heaps.`,
   jobs: `Both cores are fully used: a job takes 3 to 6 µs in each broker, 3 to 5 in the worker, and 1 to 3 in the sender. No function stands out in a profile. The speed of this machine varies by a
 factor of 2.5 within minutes: the three peaks that the row for half of the peak measured in the same way were 92,000, 155,000 and 211,000 jobs/s.`,
-  "jobs-one-at-a-time": `A job needs a grant and a settlement in the log, which travel with a later batch, and two more messages than a record. Each p99 rests on about twenty samples.`,
+  "jobs-one-at-a-time": `A job needs a grant and a settlement in the log, which travel with a later batch, and two more messages than a record. Each p99 rests on fewer than a hundred samples.`,
   "jobs-half-rate": `At a fixed rate, batches and leases are small, and half of the peak takes 75 to 85 % of both cores. A job waits for the round of replication before its own, for its own, and for the
 turns of its broker and its worker. The speed of the machine decides: at 110,000 jobs/s, the p50 of equal runs ranges from 8 to 19 ms. These changes brought a tenth or less: a sender that lingers,
 a second batch in flight, more credit for the worker, fewer messages with credit, a third of the heartbeats, and sending the acknowledgement before the jobs.

@@ -17,13 +17,17 @@ interface Pending {
 const LINGER_MS = 20;
 /** While batches arrive more often than this, the step then waits for the next batch, up to this time in all. It shares that batch's messages and syncs. */
 const BUSY_LINGER_MS = 150;
+/** Steps for fewer offsets than this let batches pass for `FEW_LINGER_MS`. Their entry would slow down the job in that batch, and a failover repeats few jobs. */
+const FEW_OFFSETS = 32;
+const FEW_LINGER_MS = 100;
 /** The pause after a refusal. A leader refuses entries while it tries to transfer its leadership, which may fail. */
 const RETRY_MS = 20;
 /** The approximate maximum size of an entry. */
 const ENTRY_BYTES = 512 * KIB;
 
-const bytesAtMost = (step: QueueStep): number =>
-  ("offsets" in step ? 32 * (step.offsets?.length ?? 0) : 0) + ("error" in step ? 6 * (step.error?.length ?? 0) : 0) + 256;
+const offsetsIn = (step: QueueStep): number => ("offsets" in step ? (step.offsets?.length ?? 0) : 0);
+
+const bytesAtMost = (step: QueueStep): number => 32 * offsetsIn(step) + ("error" in step ? 6 * (step.error?.length ?? 0) : 0) + 256;
 
 /** Proposes the steps of one partition in order, many in one entry. A step fails only if the leadership ends. */
 export class StepWriter {
@@ -75,7 +79,9 @@ export class StepWriter {
   batchProposed(): void {
     this.#previousBatchMs = this.#lastBatchMs;
     this.#lastBatchMs = this.#clock.monotonicMs();
-    if (this.#lastBatchMs - this.#addedMs >= LINGER_MS) this.flush();
+    const waitedMs = this.#lastBatchMs - this.#addedMs;
+    if (waitedMs < LINGER_MS) return;
+    if (waitedMs >= FEW_LINGER_MS || this.#pending.reduce((sum, { step }) => sum + offsetsIn(step), 0) >= FEW_OFFSETS) this.flush();
   }
 
   /** Resolves when the step is applied. */
