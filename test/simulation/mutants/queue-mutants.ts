@@ -84,7 +84,7 @@ const inLeases: readonly Mutant[] = [
       "group.takerOf(worker)?.end(timeUnknown());",
     ]),
   ),
-  leftTo(LEASE_SCENARIOS, mutant("a job that kills its workers does not run alone", [RETRIES, "=> lostLeases >= ", "=> false && lostLeases >= "])),
+  leftTo(LEASE_SCENARIOS, mutant("a job that kills its workers does not run alone", [RETRIES, "lostLeases > 0 && ", "false && "])),
 ];
 
 const inOrder: readonly Mutant[] = [

@@ -17,7 +17,7 @@ export interface Rules {
 const LOST = "the lease ended, because the worker did not renew it";
 
 /** Whether the job has lost so many leases that it may be what ends its workers. It then runs alone, so that it uses up no attempts of other jobs. */
-export const isSuspect = ({ lostLeases }: TriedJob, { lostLeasesMax }: QueueSettings): boolean => lostLeases >= Math.floor(lostLeasesMax / 2);
+export const isSuspect = ({ lostLeases }: TriedJob, { lostLeasesMax }: QueueSettings): boolean => lostLeases > 0 && lostLeases >= Math.floor(lostLeasesMax / 2);
 
 export function fateOf({ outcome, error, delayMs }: Pick<Settlement, "outcome" | "error" | "delayMs">, job: TriedJob, rules: Rules): Fate {
   const cut = error.slice(0, queueLimits.errorLength);

@@ -115,7 +115,7 @@ export class Lease implements LeaseTerms {
   remove(position: number, count = 1): void {
     const distances = this.#distances;
     const end = position + count;
-    // V8 takes a path that is ten times slower for an assignment that meets both typed and plain arrays.
+    // V8 calls into its runtime for each element if one assignment meets both typed and plain arrays.
     if (distances instanceof Int16Array) for (let at = position; at < end; at++) distances[at] = -1 - (distances[at] as number);
     else for (let at = position; at < end; at++) distances[at] = -1 - (distances[at] as number);
     this.#size -= count;

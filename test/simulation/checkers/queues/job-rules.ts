@@ -57,7 +57,7 @@ function grantProblem({ record, dueMs, lostLeases }: LedgerJob, { offsets, lease
   const actual = `it is in lease ${lease} with the jobs ${offsets.join(", ")} at ${time.nowMs()}`;
   if (record.isDuplicate) return { invariant: "a duplicate does not run", expected: `${name} is skipped`, actual };
   if (isInFuture(dueMs, time)) return { invariant: DUE, expected: `${name} waits until ${dueMs}`, actual };
-  if (offsets.length === 1 || lostLeases < Math.floor(settings.lostLeasesMax / 2)) return undefined;
+  if (offsets.length === 1 || lostLeases < Math.max(1, Math.floor(settings.lostLeasesMax / 2))) return undefined;
   return { invariant: "a job whose workers keep dying runs alone", expected: `a lease of its own for ${name} after ${lostLeases} lost ones`, actual };
 }
 
