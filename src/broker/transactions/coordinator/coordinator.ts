@@ -91,6 +91,7 @@ export class Coordinator {
     const { producerId, epoch, commit, participants, user } = request;
     if (this.#kafkaIds.ofProducer(producerId) !== undefined) return await this.kafka.abort(request);
     const id = { producerId, epoch };
+    this.#keepName(producerId);
     if (commit && this.#pause.ended !== undefined) await this.#pause.ended;
     if (commit) this.#pause.admitted += 1;
     if (commit && !this.#state.committing.has(transactionName(id))) this.#checkCommit(participants);
@@ -141,6 +142,12 @@ export class Coordinator {
     const token = this.#confirmedToken();
     this.#pause.end();
     return token;
+  }
+
+  /** Counts a transaction as a use of its producer's name. Its batches have another id, so the name would expire, and the next instance would fence nothing. */
+  #keepName(producerId: number): void {
+    const named = this.#state.producers.get(producerId)?.named;
+    if (named !== undefined) this.#services.producerEpoch(named.producerId);
   }
 
   /** The empty step follows all commits that the token counts, and proves that no other leader has committed any. */
