@@ -22,14 +22,7 @@ const REFRESH_MS = 600_000;
 
 /** Adds offsets and jobs to a transaction. Returns one outcome for each, the offsets first. */
 export async function addProgress(routing: Routing, id: TransactionId, { offsets, jobs }: Progress, context: CallContext): Promise<(Held | QuireError)[]> {
-  const { producerId, epoch } = id;
-  const holds: (Hold | QuireError)[] = [];
-  // One after the other, because several offsets may create the same group.
-  for (const item of offsets) {
-    const generation = item.memberId === "" ? await generationWithoutMember(routing, item, context).catch(toQuireError) : item.generation;
-    holds.push(generation instanceof QuireError ? generation : { kind: "hold-offset", producerId, epoch, ...item, generation });
-  }
-  for (const item of jobs) holds.push(holdOfJobs(routing, id, item));
+  const holds = [...(await holdsOfOffsets(routing, id, offsets, context)), ...jobs.map((item) => holdOfJobs(routing, id, item))];
   const asked = holds.filter((hold): hold is Hold => !(hold instanceof QuireError));
   const answers = askLeaders<Hold["kind"]>(routing, asked, context).map(async (answer, at) => {
     const first = await answer;
@@ -39,6 +32,27 @@ export async function addProgress(routing: Routing, id: TransactionId, { offsets
   });
   const outcomes = (await Promise.all(answers)).values();
   return holds.map((hold) => (hold instanceof QuireError ? hold : (outcomes.next().value as Held | QuireError)));
+}
+
+/** The offsets without a member get the last generation of their group, because each topic that is new to the group begins another one. */
+async function holdsOfOffsets(
+  routing: Routing,
+  { producerId, epoch }: TransactionId,
+  offsets: Progress["offsets"],
+  context: CallContext,
+): Promise<(Hold | QuireError)[]> {
+  const generations = new Map<string, number>();
+  const refusals = new Map<OffsetProgress, QuireError>();
+  // One after the other, because several offsets may create the same group.
+  for (const item of offsets.filter(({ memberId }) => memberId === "")) {
+    const generation = await generationWithoutMember(routing, item, context).catch(toQuireError);
+    if (generation instanceof QuireError) refusals.set(item, generation);
+    else generations.set(item.group, generation);
+  }
+  return offsets.map((item) => {
+    const generation = item.memberId === "" ? (generations.get(item.group) as number) : item.generation;
+    return refusals.get(item) ?? { kind: "hold-offset", producerId, epoch, ...item, generation };
+  });
 }
 
 function holdOfJobs({ queues }: Routing, { producerId, epoch }: TransactionId, jobs: Progress["jobs"][number]): Hold | QuireError {
