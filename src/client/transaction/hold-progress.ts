@@ -60,12 +60,30 @@ function byLease(requests: readonly CommitRequest[]): Item[] {
   return items;
 }
 
+/** Divides items by the group and topic on which they need permissions. */
+function byPermission(items: readonly Item[]): Item[][] {
+  const lists = new Map<string, Item[]>();
+  for (const item of items) {
+    const [{ offset, job }] = item;
+    const key = offset === undefined ? `${job?.queueId}` : `${offset.group} ${offset.topic}`;
+    if (lists.get(key)?.push(item) === undefined) lists.set(key, [item]);
+  }
+  return [...lists.values()];
+}
+
 async function hold(calls: Calls, producer: RegisteredProducer, { items, toMessage }: Holding, participants: Set<number>): Promise<Refusal | undefined> {
   const { producerId, epoch, timeoutMs } = producer;
   const byRequest = new Map<CommitRequest, QuireError>();
-  while (items.length > 0) {
-    const asked = items.splice(0, transactionLimits.progressPerRequest);
+  const unasked: Item[][] = [];
+  while (items.length > 0) unasked.push(items.splice(0, transactionLimits.progressPerRequest));
+  for (let asked = unasked.shift(); asked !== undefined; asked = unasked.shift()) {
     const answer = await calls.call(transactionService.AddProgress, { producerId, epoch, progress: toMessage(asked) }, { timeoutMs }).catch(toQuireError);
+    // One missing permission refuses the whole call, and must not end the other consumers and workers of this client.
+    const parts = answer instanceof QuireError && answer.reason === "PERMISSION_DENIED" ? byPermission(asked) : [];
+    if (parts.length > 1) {
+      unasked.unshift(...parts);
+      continue;
+    }
     let first: QuireError | undefined;
     asked.forEach((item, at) => {
       const result = answer instanceof QuireError ? undefined : answer.results[at];
