@@ -5,7 +5,7 @@ import type { Clock, Timer } from "../../base/ports.js";
 import type { Committer } from "../transaction/committer.js";
 import type { StagedRecord } from "../transaction/staged-record.js";
 import type { Transaction } from "../transaction/transaction.js";
-import type { PartitionCommits } from "./partition-commits.js";
+import type { OwnedPartition, PartitionCommits } from "./partition-commits.js";
 
 export interface TransactionalCommitsParts {
   readonly group: string;
@@ -150,11 +150,14 @@ export class PartitionTransactions {
     this.#bytes = 0;
     this.#range = undefined;
     const { topic, partition } = this.#commits.owned;
-    const isSourceDeleted = error.reason === "TOPIC_NOT_FOUND" && error.details["topic"] === topic;
-    if (!LOSES_PARTITION.has(error.reason) && !isSourceDeleted) {
+    if (!LOSES_PARTITION.has(error.reason) && !showsDeleted(error, this.#commits.owned)) {
       const message = `the output of offsets ${firstOffset} to ${offset - 1} of ${topic}/${partition} cannot be committed: ${error.message}`;
       this.#all.parts.onFailure(new QuireError(error.reason, message, { details: error.details, cause: error }));
     }
     this.#commits.onRefused(error);
   }
 }
+
+/** Whether the error says that this partition is deleted. Its topic may have been created again with fewer partitions. */
+const showsDeleted = ({ reason, details }: QuireError, { topic, partition }: OwnedPartition): boolean =>
+  details["topic"] === topic && (reason === "TOPIC_NOT_FOUND" || (reason === "PARTITION_NOT_FOUND" && Number(details["partition"]) === partition));

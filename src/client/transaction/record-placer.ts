@@ -28,7 +28,9 @@ export class RecordPlacer {
   place({ records, offset, job }: CommitRequest): "ready" | "leaderless" | StagedRecord {
     const { cache } = this.#metadata;
     const source = offset ?? job;
-    let isReady = source === undefined || cache.topic(source.topic) === undefined || cache.leader(source.topic, source.partition) !== undefined;
+    // A deleted source gets no leader again. The attempt begins, and its refusal ends the request.
+    const hasSource = source !== undefined && cache.topic(source.topic)?.partitions[source.partition] !== undefined;
+    let isReady = !hasSource || cache.leader(source.topic, source.partition) !== undefined;
     let previous: StagedRecord | undefined;
     for (const record of records) {
       const { topic, key, bytes, chosenPartition: partition } = record;
