@@ -101,8 +101,8 @@ export class LocalGroupOffsets implements GroupOffsets {
     const claim = { ...query, memberId, generation };
     const { begunAfter } = await this.#owners.check({ ...claim, replicaSetId: replica.replicaSetId });
     let known = writer.table.get(query.group);
-    // The offset of a transaction of a deleted group must not arrive after the claim, which removes the offsets of that group.
-    if (known !== undefined && known.generation <= begunAfter) await this.#untilFree(query, replica, HELD_MS_MAX);
+    // The offset of a transaction of a deleted group, even a forgotten one, must not arrive after the claim, which removes the offsets of that group.
+    if (known === undefined || known.generation <= begunAfter) await this.#untilFree(query, replica, HELD_MS_MAX);
     if (known?.generation === generation) await confirm(this.#options, query, replica);
     else if (known === undefined || known.generation < generation)
       await this.#write(writer, query, [{ kind: "claim", group: query.group, generation, since: begunAfter }]);

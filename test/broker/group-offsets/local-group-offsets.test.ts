@@ -5,6 +5,7 @@ import { decodeGroupOffsetsEntry } from "../../../src/base/group-offsets-entry.j
 import { offset } from "../../../src/base/ids.js";
 import { limits } from "../../../src/base/limits.js";
 import { groupOffsetsModule } from "../../../src/broker/group-offsets/group-offsets-module.js";
+import { encodeSteps } from "../../../src/broker/transactions/steps-codec.js";
 import { EntryKind } from "../../../src/replica/replica-ports.js";
 import { settle } from "../../support/fake-clock.js";
 import { refusal } from "../../support/refusals.js";
@@ -253,6 +254,22 @@ test("the offset of a deleted group is hidden at once, and forgotten by an entry
   assert.deepEqual([replica.groupOffsets.size, entries().length], [0, 2]);
   await tell();
   assert.equal(entries().length, 2);
+});
+
+test("a group that is created again inherits no offset from an open transaction of the old one, even after that is forgotten", async () => {
+  const { begin, groups, replica, dataPlane, generation } = owned();
+  const write = (step: object) =>
+    replica.propose({ kind: EntryKind.transaction, body: encodeSteps([JSON.stringify({ producerId: 1, epoch: 0, ...step })]) }, () => {});
+  write({ kind: "hold-offset", group: "billing", generation, since: 0, offset: 3 });
+  await settle();
+  groups.delete("billing");
+  dataPlane.leaderships.tick(groupOffsetsModule, replica);
+  await settle();
+  assert.equal(replica.groupOffsets.size, 0);
+  const begun = begin("n", groups.own("billing", replica.replicaSetId, "n"));
+  await settle();
+  write({ kind: "marker", commit: true });
+  assert.equal((await begun).offset, undefined);
 });
 
 test("a group that is created again under its old name inherits no offset, even before the old one is forgotten", async () => {
