@@ -56,17 +56,17 @@ export async function append(edge: Edge, request: AppendRequest, context: CallCo
  * @throws QuireError RECORD_TOO_LARGE, BATCH_TOO_LARGE
  */
 function encodeParts(
-  { limits: edgeLimits, time, view }: Edge,
+  edge: Edge,
   { records, topic, acks, producer, isTransactional }: ParsedAppend,
   parts: readonly routing.PartitionRecords[],
 ): routing.PartitionAppend[] {
-  const now = time.now().latestMs;
+  const now = edge.time.now().latestMs;
   const appends = parts.map((part): routing.PartitionAppend => {
-    const batch = { ...encodeBatch(part, now, edgeLimits.recordBytesMax), ...producer };
+    const batch = { ...encodeBatch(part, now, edge.limits.recordBytesMax, (position) => `records[${position}]`), ...producer };
     return { topic, partition: part.partition, acks, batch, records: part.records, isTransactional };
   });
   const bytes = appends.reduce((sum, { batch }) => sum + batch.body.length, 0);
-  const max = Math.min(edgeLimits.batchBytesMax, view.topic(topic)?.settings.batchBytesMax ?? edgeLimits.batchBytesMax);
+  const max = batchBytesMaxOf(edge, topic);
   if (bytes <= max) return appends;
   throw new QuireError(
     "BATCH_TOO_LARGE",
@@ -77,6 +77,9 @@ function encodeParts(
     },
   );
 }
+
+export const batchBytesMaxOf = ({ limits: { batchBytesMax }, view }: Edge, topic: string): number =>
+  Math.min(batchBytesMax, view.topic(topic)?.settings.batchBytesMax ?? batchBytesMax);
 
 /** @throws QuireError INVALID_FIELD, INVALID_NAME */
 function parseAppend(request: AppendRequest, nowMs: number): ParsedAppend {
@@ -116,8 +119,13 @@ function parseProducer({ producerId, producerEpoch, baseSequence, partition }: A
   return { producerId, producerEpoch, baseSequence };
 }
 
-/** @throws QuireError RECORD_TOO_LARGE */
-export function encodeBatch({ records, positions }: routing.PartitionRecords, now: number, recordBytesMax: number): OfferedBatch {
+/** `fieldOf` names the field of the request that contains the record at a position. @throws QuireError RECORD_TOO_LARGE */
+export function encodeBatch(
+  { records, positions }: routing.PartitionRecords,
+  now: number,
+  recordBytesMax: number,
+  fieldOf: (position: number) => string,
+): OfferedBatch {
   let baseTimestampMs = Number.POSITIVE_INFINITY;
   let maxTimestampMs = 0;
   for (const { timestampMs = now } of records) {
@@ -128,11 +136,11 @@ export function encodeBatch({ records, positions }: routing.PartitionRecords, no
   for (const { key, value, headers, timestampMs = now } of records) encoder.append(key, value, timestampMs - baseTimestampMs, headers);
   const body = encoder.take();
   const walk = walkRecords(body);
-  if (walk !== undefined && walk.largestBytes > recordBytesMax) refuseLargeRecord(positions[walk.largest] ?? 0, walk.largestBytes, recordBytesMax);
+  if (walk !== undefined && walk.largestBytes > recordBytesMax) refuseLargeRecord(fieldOf(positions[walk.largest] ?? 0), walk.largestBytes, recordBytesMax);
   return { ...plainHeader(body, { recordCount: records.length, baseTimestampMs, maxTimestampMs }), body };
 }
 
-function refuseLargeRecord(position: number, bytes: number, limit: number): never {
-  const message = `records[${position}] is ${bytes} bytes; the limit is ${limit} (produce.recordBytesMax); store large values elsewhere and send a reference`;
-  throw new QuireError("RECORD_TOO_LARGE", message, { details: { bytes, limit }, fields: [{ field: `records[${position}]`, description: message }] });
+function refuseLargeRecord(field: string, bytes: number, limit: number): never {
+  const message = `${field} is ${bytes} bytes; the limit is ${limit} (produce.recordBytesMax); store large values elsewhere and send a reference`;
+  throw new QuireError("RECORD_TOO_LARGE", message, { details: { bytes, limit }, fields: [{ field, description: message }] });
 }

@@ -224,3 +224,16 @@ test("invalid requests are refused with their reasons, and write nothing that co
   for (const [method, request, reason] of cases) await assert.rejects(ask(method, request), { reason }, JSON.stringify(request));
   assert.deepEqual(await read("refused"), []);
 });
+
+test("Transact names the record or the partition that is too large, and writes nothing", async () => {
+  await create("small", "large");
+  const small = { topic: "small", records: recordsOf(1, 2) };
+  const withLarge = (...sizes: number[]) =>
+    ask("TransactionService.Transact", { topics: [small, { topic: "large", records: sizes.map((bytes) => ({ value: Buffer.alloc(bytes) })) }] });
+  await assert.rejects(withLarge(1, 1_500_000), { reason: "RECORD_TOO_LARGE", message: /topics\[1\]\.records\[1\] is 15000\d\d bytes/ });
+  await assert.rejects(withLarge(900_000, 900_000, 900_000), {
+    reason: "BATCH_TOO_LARGE",
+    message: /the 3 records for large\/0 take 27000\d\d bytes; the limit is 2097152 .*RegisterProducer/,
+  });
+  assert.deepEqual(await read("small", { isolation: "uncommitted" }), []);
+});

@@ -1,11 +1,12 @@
 import type { CallContext } from "../../base/call-context.js";
+import { QuireError } from "../../base/errors.js";
 import { queueLimits, transactionLimits } from "../../base/limits.js";
 import { type PartitionAppend, type PartitionRecords, type PlainRecord, partitionRecords, type WrittenRecords } from "../../routing/append.js";
 import { findTopic } from "../../routing/topics.js";
 import type { WholeTransactions } from "../../routing/transactions/whole-transactions.js";
 import type { Init } from "../../wire/messages.js";
 import type { TransactRequest, TransactResponse } from "../../wire/transaction-messages.js";
-import { checkRecords, encodeBatch } from "../append.js";
+import { batchBytesMaxOf, checkRecords, encodeBatch } from "../append.js";
 import { answerByRecord } from "../append-answer.js";
 import type { Edge } from "../edge.js";
 import { count, partitionNumber, refuseField, topicName } from "../validate.js";
@@ -29,15 +30,33 @@ export async function transact(edge: Edge, whole: WholeTransactions, request: Tr
   edge.transactions.checkEnabled();
   const parts = await partsOf(edge, request, context);
   count(parts, "the partitions of topics", 0, transactionLimits.participants - transactionLimits.progressPerRequest);
-  const appends = parts.map((part): PartitionAppend => {
-    const { topic, partition, records } = part;
-    return { topic, partition, acks: "quorum", batch: encodeBatch(part, nowMs, edge.limits.recordBytesMax), records };
-  });
+  const appends = parts.map((part) => appendOf(edge, request, part, nowMs));
   const written = await whole.run(appends, progress, context);
   return answerByRecord(
     parts.map(({ partition, positions }, at) => ({ partition, positions, outcome: written[at] as WrittenRecords })),
     total,
   );
+}
+
+/** @throws QuireError RECORD_TOO_LARGE, BATCH_TOO_LARGE */
+function appendOf(edge: Edge, request: TransactRequest, part: Part, nowMs: number): PartitionAppend {
+  const { topic, partition, records } = part;
+  const batch = encodeBatch(part, nowMs, edge.limits.recordBytesMax, (position) => fieldOf(request, position));
+  const bytes = batch.body.length;
+  const limit = batchBytesMaxOf(edge, topic);
+  if (bytes <= limit) return { topic, partition, acks: "quorum", batch, records };
+  const message = `the ${records.length} records for ${topic}/${partition} take ${bytes} bytes; the limit is ${limit} (produce.batchBytesMax, or the topic's batch_bytes_max); divide the transaction, or use Produce with RegisterProducer`;
+  throw new QuireError("BATCH_TOO_LARGE", message, { details: { bytes, limit }, fields: [{ field: "topics", description: message }] });
+}
+
+/** `position` counts the records of all items of `topics`. */
+function fieldOf({ topics }: TransactRequest, position: number): string {
+  let first = 0;
+  for (const [i, { records }] of topics.entries()) {
+    if (position < first + records.length) return `topics[${i}].records[${position - first}]`;
+    first += records.length;
+  }
+  return "topics";
 }
 
 /** Returns the number of records. @throws QuireError INVALID_FIELD, INVALID_NAME */
