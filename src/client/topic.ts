@@ -324,7 +324,8 @@ export class Topic<Value, Input = Value> {
    * Returns the offset of a position in each partition, by partition number.
    * - `earliest`: the offset of the first record that is kept.
    * - `latest`: the offset after the last record. Records that were acknowledged with `acks: "quorum"` or committed before the call have lower offsets.
-   * - a time: the first offset of the first batch with a record at or after this time, or the offset of `latest` if there is none.
+   * - a time: the first offset of the first batch with a record at or after this time, or the offset of `latest` if there is none. It is never after the
+   *   first record of an open transaction.
    *
    * @throws QuireError INVALID_SETTING, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND
    */
