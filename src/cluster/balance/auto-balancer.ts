@@ -40,7 +40,8 @@ export class AutoBalancer {
   #loggedObstacle: string | undefined;
   /** The brokers that needed a relief at the last measurement. A relief needs two in a row, because moved data is deleted a little after its move. */
   #filling: ReadonlySet<NodeId> = new Set();
-  #reliefDueMs = 0;
+  /** The last plan that found no move. It is repeated after a pause, or as soon as another disk needs a relief. */
+  #fruitless: { readonly brokers: readonly NodeId[]; readonly retryAtMs: number } | undefined;
   /** One plan at a time, because a plan does not know the moves of another. */
   #isBusy = false;
   #isStopped = false;
@@ -156,7 +157,8 @@ export class AutoBalancer {
     const before = this.#filling;
     this.#filling = new Set([...full.keys()].filter((nodeId) => isAllowed(nodeId) && !moving.some((partition) => movesOff(partition, nodeId))));
     const brokers = [...this.#filling].filter((nodeId) => before.has(nodeId));
-    if (brokers.length === 0 || clock.monotonicMs() < this.#reliefDueMs) return;
+    const paused = this.#fruitless !== undefined && clock.monotonicMs() < this.#fruitless.retryAtMs ? this.#fruitless.brokers : [];
+    if (brokers.every((nodeId) => paused.includes(nodeId))) return;
     // The brokers of a machine usually share a disk, and each of them reports its whole excess.
     const sharers = brokersPerMachine(this.#options.view.brokers());
     const excessBytes = new Map(brokers.map((nodeId) => [nodeId, -roomBytesOf(full.get(nodeId) ?? {}, diskLimits) / (sharers.get(nodeId) ?? 1)]));
@@ -166,7 +168,7 @@ export class AutoBalancer {
     const moves = await this.#plan({ kind: "relieve", excessBytes });
     const fields = { brokers, percentMax: diskLimits.percentMax };
     if (moves.length === 0) {
-      this.#reliefDueMs = clock.monotonicMs() + RELIEF_RETRY_MS;
+      this.#fruitless = { brokers, retryAtMs: clock.monotonicMs() + RELIEF_RETRY_MS };
       logger.warn(fields, "a disk is nearly full, but none of its replicas can move to a broker with room; add a broker, or shorten retention");
     } else if (await this.#start(moves, () => brokers.every(isAllowed))) {
       this.#filling = new Set();

@@ -25,6 +25,7 @@ class Scene {
   notes = new Balance();
   controller = ONE;
   started = 0;
+  findsMoves = true;
   topicId = "first";
   partition: PartitionInfo = { partition: 0, replicaSetId: replicaSetId(7), replicas: [{ nodeId: ONE, replicaId: replicaId(1) }] };
   whilePlanning = (): void => {};
@@ -61,7 +62,7 @@ class Scene {
       plan: async (goal) => {
         this.goals.push(goal);
         this.whilePlanning();
-        return [{ topic: "t", partition: 0, present: [ONE], target: [TWO], bytes: 1 }];
+        return this.findsMoves ? [{ topic: "t", partition: 0, present: [ONE], target: [TWO], bytes: 1 }] : [];
       },
       settings: { newBrokers: true, delayMs: DELAY_MS, fullDisks: true, ...settings },
       diskLimits: { percentMax: 85, reserveBytes: 0 },
@@ -214,4 +215,19 @@ test("a move that waits for a broker that is down does not hold up the relief of
   scene.down.add(TWO);
   await measure(scene.balancer(), 2, 90, 10, 10);
   assert.deepEqual(scene.goals, [{ kind: "relieve", excessBytes: new Map([[ONE, 100]]) }]);
+});
+
+test("a disk that cannot be relieved is planned again only after a pause, which does not hold up another disk", async () => {
+  const scene = new Scene();
+  for (const id of [TWO, THREE]) scene.join(id, 1);
+  const balancer = scene.balancer();
+  scene.findsMoves = false;
+  await measure(balancer, 5, 10, 10, 90);
+  assert.equal(scene.goals.length, 1);
+  await scene.pass(300_000);
+  await measure(balancer, 5, 10, 10, 90);
+  assert.equal(scene.goals.length, 2);
+  scene.findsMoves = true;
+  await measure(balancer, 2, 90, 10, 90);
+  assert.equal(scene.started, 1);
 });
