@@ -260,3 +260,22 @@ test("a removal names a topic that was created at the same moment and needs the 
   await controller.updateTopic("wide", { replicas: 5 });
   await cluster.clock.until(() => !brokerOf(cluster, 6).disk.replicas.has(id(2)));
 });
+
+test("moves that need a broker that is down for their quorum name it, and do not hold up the other moves", async () => {
+  const { cluster, one } = await sixBrokers();
+  const placements = Array(2 * JOINING_PER_BROKER_MAX).fill([1, 2, 3].map(node));
+  const { assignments } = await one.controller.createTopic({ name: "strict", partitions: placements.length, placements, writeQuorum: 1, readQuorum: 3 });
+  await cluster.clock.settle();
+  for (const { replicaSetId } of assignments) await cluster.elect(replicaSetId, node(1));
+  await one.controller.startMoves(assignments.map(({ partition }) => ({ topic: "strict", partition, target: [1, 3, 4].map(node) })));
+  await cluster.clock.until(() => one.view.partition({ topic: "strict", partition: 0 })?.move?.joining.length === 1);
+  const three = brokerOf(cluster, 3);
+  await cluster.stop(node(3));
+  await one.controller.startMoves(to(1, 2, 4));
+  await cluster.clock.advance(10_000);
+  const obstacles = new Set((await one.controller.listMoves()).moves.map(({ obstacle }) => obstacle));
+  assert.deepEqual({ voters: voters(cluster), obstacles: [...obstacles] }, { voters: [1, 2, 4], obstacles: ["broker 3 is not connected"] });
+
+  await cluster.boot(three.info, three.metadataReplicaId, three.disk);
+  await settle(cluster, one);
+});

@@ -3,6 +3,7 @@ import { emptyBrokers, finalBrokers, phaseOf } from "../metadata/partition-move.
 import type { MoveProgress } from "../move-info.js";
 import type { ClusterView, PartitionInfo, TopicInfo } from "../view.js";
 import type { MoveReport } from "./move-report.js";
+import { hasQuorums } from "./plan-steps.js";
 
 interface Surroundings {
   readonly view: Pick<ClusterView, "isAlive" | "leader">;
@@ -22,7 +23,7 @@ export function describeMove(
     present: partition.replicas.map(({ nodeId }) => nodeId),
     phase: phaseOf(partition),
     bytes: report && bytesOf(partition, report),
-    obstacle: obstacleOf(partition, surroundings),
+    obstacle: obstacleOf(topic, partition, surroundings),
   };
 }
 
@@ -34,11 +35,13 @@ function bytesOf(partition: PartitionInfo, { bytes, members }: MoveReport): Move
   return { total: (empty + joining.length) * bytes, missing };
 }
 
-function obstacleOf(partition: PartitionInfo, { view, hasRoom }: Surroundings): string | undefined {
+function obstacleOf(topic: TopicInfo, partition: PartitionInfo, { view, hasRoom }: Surroundings): string | undefined {
   if (view.leader(partition.replicaSetId) === undefined) return "the partition has no leader";
   const target = finalBrokers(partition);
   const added = phaseOf(partition) === "switching" ? target : target.filter((nodeId) => !partition.replicas.some((replica) => replica.nodeId === nodeId));
-  const down = (added.length > 0 ? added : target).find((nodeId) => !view.isAlive(nodeId));
+  const isAlive = (nodeId: NodeId): boolean => view.isAlive(nodeId);
+  const needed = added.length > 0 && hasQuorums(target, topic, isAlive) ? added : [...added, ...target];
+  const down = needed.find((nodeId) => !isAlive(nodeId));
   if (down !== undefined) return `broker ${down} is not connected`;
   const full = added.find((nodeId) => !hasRoom(nodeId));
   return full === undefined ? undefined : `the disk of broker ${full} is full`;

@@ -28,14 +28,18 @@ export interface MoveEvidence {
 /** Whether the next step of a move depends on the report of the partition's leader. */
 export const needsReport = ({ partition, move }: MovingPartition): boolean => move.switchedAt !== undefined || phaseOf(partition) !== "waiting";
 
+/** Whether enough brokers of a target are connected to commit and to elect. A move does not switch before that. */
+export const hasQuorums = (target: readonly NodeId[], { writeQuorum, readQuorum }: Quorums, isAlive: (broker: NodeId) => boolean): boolean =>
+  target.filter(isAlive).length >= Math.max(writeQuorum, readQuorum);
+
 export function planSteps(moving: readonly MovingPartition[], evidence: MoveEvidence): MoveStep[] {
   const joining = new Map<NodeId, number>();
   const count = (nodeId: NodeId): void => void joining.set(nodeId, (joining.get(nodeId) ?? 0) + 1);
   const canFill = (nodeId: NodeId): boolean => evidence.isAlive(nodeId) && evidence.hasRoom(nodeId);
   // A move that waits for a leader, or for a broker that is down or full, may wait forever. It must not hold up the other moves.
-  for (const { partition, move } of moving) {
-    if (evidence.hasLeader(partition.replicaSetId) && move.joining.every(({ nodeId }) => canFill(nodeId))) for (const { nodeId } of move.joining) count(nodeId);
-  }
+  const canProceed = ({ partition, move, quorums }: MovingPartition): boolean =>
+    evidence.hasLeader(partition.replicaSetId) && hasQuorums(move.target, quorums, evidence.isAlive) && move.joining.every(({ nodeId }) => canFill(nodeId));
+  for (const { move } of moving.filter(canProceed)) for (const { nodeId } of move.joining) count(nodeId);
   const takesReplica = (nodeId: NodeId): boolean => canFill(nodeId) && (joining.get(nodeId) ?? 0) < JOINING_PER_BROKER_MAX;
   const steps: MoveStep[] = [];
   for (const one of moving) {
@@ -48,7 +52,7 @@ export function planSteps(moving: readonly MovingPartition[], evidence: MoveEvid
       steps.push({ replicaSetId, step: "finish", changedAt: move.changedAt });
     } else if (phase === "copying" && report !== undefined && maySwitch(one, report, evidence)) {
       steps.push({ replicaSetId, step: "switch", changedAt: move.changedAt });
-    } else if (phase === "waiting" && evidence.hasLeader(replicaSetId) && empty.every(takesReplica)) {
+    } else if (phase === "waiting" && canProceed(one) && empty.every(takesReplica)) {
       for (const nodeId of empty) count(nodeId);
       steps.push({ replicaSetId, step: "copy", changedAt: move.changedAt });
     }
