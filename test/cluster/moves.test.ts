@@ -279,3 +279,17 @@ test("moves that need a broker that is down for their quorum name it, and do not
   await cluster.boot(three.info, three.metadataReplicaId, three.disk);
   await settle(cluster, one);
 });
+
+test("a resumed broker keeps its replica of a partition that another leaving broker has too", async () => {
+  const { cluster, one } = await sixBrokers();
+  for (const nodeId of [4, 5]) cluster.set(id(1)).stalled.add(node(nodeId));
+  await one.controller.setBrokerState(node(2), "leaving", { successor: node(4) });
+  await one.controller.setBrokerState(node(3), "leaving", { successor: node(5) });
+  await cluster.clock.until(() => holders(cluster).length === 5);
+  await cluster.stop(node(4));
+  const request = { kind: "set-broker-state", nodeId: node(2), state: "active", successor: undefined } as const;
+  await answerAsController({ view: one.view, operationsAdmin: one.controller }, request);
+  cluster.set(id(1)).stalled.clear();
+  await cluster.clock.advance(10_000);
+  assert.deepEqual(voters(cluster), [1, 2, 5]);
+});

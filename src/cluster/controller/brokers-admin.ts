@@ -5,7 +5,7 @@ import { limits } from "../../base/limits.js";
 import { operationsNotEnabled } from "../../base/refusals.js";
 import type { BrokerState, BrokersAdmin } from "../broker-info.js";
 import { unfitSuccessor } from "../metadata/check-leaving.js";
-import { planSuccession } from "../moves/plan-evacuation.js";
+import { planResumption, planSuccession } from "../moves/plan-evacuation.js";
 import type { BrokerInfo, BrokerRegistration, ClusterAdmin, ClusterView } from "../view.js";
 import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
@@ -39,9 +39,10 @@ async function setState(leader: MetadataLeader, options: Options, { nodeId, stat
     if (successor !== nodeId && view.broker(successor) !== undefined && !view.isAlive(successor))
       throw unfitSuccessor(nodeId, successor, "it is not connected; start it first, or choose another broker");
   }
+  const isResumed = state === "active" && view.broker(nodeId)?.state === "leaving";
   await leader.propose({ kind: "set-broker-state", nodeId, state, ...(state === "leaving" && successor !== undefined && { successor }) });
   logger.info({ nodeId, state, successor }, "state of a broker set");
-  const moves = successor === undefined ? [] : planSuccession(view, hasRoom, nodeId);
+  const moves = isResumed ? planResumption(view, hasRoom, nodeId) : successor === undefined ? [] : planSuccession(view, hasRoom, nodeId);
   if (moves.length > 0) await movesAdmin(leader, options).startMoves(moves);
 }
 

@@ -2,7 +2,7 @@ import type { NodeId } from "../../base/ids.js";
 import { allTopics } from "../all-topics.js";
 import { isLost } from "../lost-broker.js";
 import { lackOfBrokers } from "../metadata/check-leaving.js";
-import { finalBrokers } from "../metadata/partition-move.js";
+import { everyReplica, finalBrokers } from "../metadata/partition-move.js";
 import type { MoveRequest } from "../move-info.js";
 import type { BrokerInfo, TopicPartition } from "../view.js";
 import { BrokerChooser, type ChooserView, racksOf } from "./choose-brokers.js";
@@ -79,6 +79,21 @@ export function planSuccession(view: ChooserView, hasRoom: (broker: NodeId) => b
       if (!isStalled && move.target.includes(successor)) return [];
       const target = chooser.choose(topic, present, topic.replicas);
       return target !== undefined && (isStalled || target.includes(successor)) ? { topic: topic.name, partition, target } : [];
+    }),
+  );
+}
+
+/** Plans the moves off a resumed broker again that cannot be cancelled, because they also empty another leaving broker. */
+export function planResumption(view: ChooserView, hasRoom: (broker: NodeId) => boolean, resumed: NodeId): MoveRequest[] {
+  const chooser = new BrokerChooser(view, hasRoom);
+  return allTopics(view).flatMap((topic) =>
+    topic.assignments.flatMap((info) => {
+      const present = info.replicas.map(({ nodeId }) => nodeId);
+      if (!present.includes(resumed) || finalBrokers(info).includes(resumed)) return [];
+      if (!present.some((nodeId) => view.broker(nodeId)?.state === "leaving")) return [];
+      const withCopies = everyReplica(info).map(({ nodeId }) => nodeId);
+      const target = chooser.choose(topic, present, topic.replicas, withCopies);
+      return target === undefined ? [] : { topic: topic.name, partition: info.partition, target };
     }),
   );
 }
