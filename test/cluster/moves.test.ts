@@ -293,3 +293,30 @@ test("a resumed broker keeps its replica of a partition that another leaving bro
   await cluster.clock.advance(10_000);
   assert.deepEqual(voters(cluster), [1, 2, 5]);
 });
+
+test("moves that are filling one broker and then need another one too do not wait for each other", async () => {
+  const partitions = 2 * JOINING_PER_BROKER_MAX;
+  const { cluster, one } = await sixBrokers({ partitions });
+  await cluster.stop(node(6));
+  const sets = [...cluster.sets.values()].filter((set) => set.id !== METADATA_REPLICA_SET);
+  for (const set of sets) for (const nodeId of [4, 5]) set.stalled.add(node(nodeId));
+  for (const nodeId of [2, 3]) {
+    await one.controller.setBrokerState(node(nodeId), "leaving");
+    await cluster.clock.advance(2_000);
+  }
+  for (const set of sets) set.stalled.clear();
+  await cluster.clock.advance(10_000);
+  assert.deepEqual([(await one.controller.listMoves()).moves.length, voters(cluster)], [0, [1, 4, 5]]);
+});
+
+test("moves that are filling one broker and then need one that is down do not hold up the other moves", async () => {
+  const { cluster, one } = await sixBrokers({ partitions: JOINING_PER_BROKER_MAX + 1 });
+  const others = (...target: number[]) =>
+    Array.from({ length: JOINING_PER_BROKER_MAX }, (_, at) => ({ topic: "orders", partition: at + 1, target: target.map(node) }));
+  await cluster.stop(node(5));
+  await one.controller.startMoves(others(1, 2, 4));
+  await cluster.clock.until(() => one.view.partition({ topic: "orders", partition: 1 })?.move?.joining.length === 1);
+  await one.controller.startMoves([...others(1, 4, 5), ...to(1, 2, 4)]);
+  await cluster.clock.advance(10_000);
+  assert.deepEqual(voters(cluster), [1, 2, 4]);
+});

@@ -38,22 +38,25 @@ export function planSteps(moving: readonly MovingPartition[], evidence: MoveEvid
   const canFill = (nodeId: NodeId): boolean => evidence.isAlive(nodeId) && evidence.hasRoom(nodeId);
   // A move that waits for a leader, or for a broker that is down or full, may wait forever. It must not hold up the other moves.
   const canProceed = ({ partition, move, quorums }: MovingPartition): boolean =>
-    evidence.hasLeader(partition.replicaSetId) && hasQuorums(move.target, quorums, evidence.isAlive) && move.joining.every(({ nodeId }) => canFill(nodeId));
+    evidence.hasLeader(partition.replicaSetId) &&
+    hasQuorums(move.target, quorums, evidence.isAlive) &&
+    [...move.joining.map(({ nodeId }) => nodeId), ...emptyBrokers(partition)].every(canFill);
   for (const { move } of moving.filter(canProceed)) for (const { nodeId } of move.joining) count(nodeId);
-  const takesReplica = (nodeId: NodeId): boolean => canFill(nodeId) && (joining.get(nodeId) ?? 0) < JOINING_PER_BROKER_MAX;
+  // A move that got another target while it was copying exceeds the limit. Otherwise the moves to two brokers could wait for each other's places forever.
+  const hasTurn = ({ partition, move }: MovingPartition): boolean =>
+    move.joining.length > 0 || emptyBrokers(partition).every((nodeId) => (joining.get(nodeId) ?? 0) < JOINING_PER_BROKER_MAX);
   const steps: MoveStep[] = [];
   for (const one of moving) {
     const { partition, move } = one;
     const { replicaSetId } = partition;
     const report = evidence.reports.get(replicaSetId);
     const phase = phaseOf(partition);
-    const empty = emptyBrokers(partition);
     if (report !== undefined && isSwitched(one, report)) {
       steps.push({ replicaSetId, step: "finish", changedAt: move.changedAt });
     } else if (phase === "copying" && report !== undefined && maySwitch(one, report, evidence)) {
       steps.push({ replicaSetId, step: "switch", changedAt: move.changedAt });
-    } else if (phase === "waiting" && canProceed(one) && empty.every(takesReplica)) {
-      for (const nodeId of empty) count(nodeId);
+    } else if (phase === "waiting" && hasTurn(one) && canProceed(one)) {
+      for (const nodeId of emptyBrokers(partition)) count(nodeId);
       steps.push({ replicaSetId, step: "copy", changedAt: move.changedAt });
     }
   }
