@@ -118,7 +118,7 @@ export class CatchUp<Value> {
         options.logger.info({ topic, partition }, "the table may have missed a tombstone, and reads the partition again");
         this.#repetitions += 1;
         this.#feed.readAgain(partition, true);
-      } else if (progress.confirm(asked)) completed.set(partition, progress.pass);
+      } else if (progress.confirm(asked, tombstoneRetentionMs)) completed.set(partition, progress.pass);
     }
     if (completed.size > 0) this.#rows.removeUnseen(completed);
     return this.#repetitions === repetitions;

@@ -35,6 +35,8 @@ export class PartitionProgress {
   /** A record in a gap was replaced by a later one before this offset. Until the table is there, it can lack a key that was never deleted. */
   #completeAt = 0;
   #safeSince: Moment;
+  /** The topic's `tombstoneRetentionMs` at `#safeSince`, if known. A later increase does not bring back the tombstones that were removed before it. */
+  #safeForMs = Number.POSITIVE_INFINITY;
   /** The time of the latest gap since `confirm`. */
   #gap: Moment | undefined;
   #isPassConfirmed = false;
@@ -73,16 +75,20 @@ export class PartitionProgress {
 
   /** Half of the time is a margin for the difference between the clocks of the brokers and this one. */
   mayHaveMissedTombstone(tombstoneRetentionMs: number): boolean {
-    return this.#gap !== undefined && (this.#hasGapOfOtherLeader || elapsedMs(this.#safeSince, this.#gap) > tombstoneRetentionMs / 2);
+    const safeForMs = Math.min(this.#safeForMs, tombstoneRetentionMs);
+    return this.#gap !== undefined && (this.#hasGapOfOtherLeader || elapsedMs(this.#safeSince, this.#gap) > safeForMs / 2);
   }
 
   /**
    * Notes that the table has all records that were committed before `asked`, and has missed no tombstone. Returns whether this completes a repeated pass, so
    * that the rows it has not seen must be removed.
    */
-  confirm(asked: Moment): boolean {
+  confirm(asked: Moment, tombstoneRetentionMs: number): boolean {
     const completesRepetition = this.pass > 0 && !this.#isPassConfirmed;
-    if (!this.#isPassConfirmed || asked.monotonicMs > this.#safeSince.monotonicMs) this.#safeSince = asked;
+    if (!this.#isPassConfirmed || asked.monotonicMs > this.#safeSince.monotonicMs) {
+      this.#safeSince = asked;
+      this.#safeForMs = tombstoneRetentionMs;
+    }
     this.#isPassConfirmed = true;
     this.#gap = undefined;
     return completesRepetition;
@@ -95,6 +101,7 @@ export class PartitionProgress {
     this.#position = 0;
     this.#completeAt = 0;
     this.#safeSince = now;
+    this.#safeForMs = Number.POSITIVE_INFINITY;
     this.#gap = undefined;
     this.#isPassConfirmed = false;
     this.#leaderTerm = undefined;

@@ -19,7 +19,7 @@ test("a gap from another leader may hide a tombstone during a pass, but not afte
   for (const wasCurrent of [false, true]) {
     const progress = new PartitionProgress(at(0));
     progress.advance({ from: 0, to: 5, highWatermark: 5, leaderTerm: 1 }, at(1));
-    if (wasCurrent) progress.confirm(at(1));
+    if (wasCurrent) progress.confirm(at(1), RETENTION_MS);
     progress.advance({ from: 6, to: 10, highWatermark: 10, leaderTerm: 2 }, at(2));
     assert.equal(progress.mayHaveMissedTombstone(RETENTION_MS), !wasCurrent);
   }
@@ -27,7 +27,7 @@ test("a gap from another leader may hide a tombstone during a pass, but not afte
 
 test("the time for which gaps are harmless counts from the last confirmation", () => {
   const progress = new PartitionProgress(at(0));
-  progress.confirm(at(400));
+  progress.confirm(at(400), RETENTION_MS);
   progress.advance({ from: 1, to: 2, highWatermark: 2, leaderTerm: 1 }, at(900));
   assert.equal(progress.mayHaveMissedTombstone(RETENTION_MS), false);
   progress.advance({ from: 3, to: 4, highWatermark: 4, leaderTerm: 1 }, at(901));

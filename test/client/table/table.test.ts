@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { Admin } from "../../../src/client/admin/admin.js";
 import { connectWith, systemClientPorts } from "../../../src/client/connect.js";
 import { bytes, type QuireError, type Table, type TableChange, text } from "../../../src/client/index.js";
 import { PartitionProgress } from "../../../src/client/table/partition-progress.js";
@@ -85,6 +86,26 @@ test("a table that was away for longer than tombstones stay loses the deleted ke
   await table.sync();
   assert.deepEqual(changes, ["set c: 1 to 2", "delete b: 1 to undefined"]);
   assert.deepEqual(Object.fromEntries(table), { a: "2", c: "2" });
+});
+
+test("a table loses a key whose tombstone was removed before the time for tombstones was raised", async (context) => {
+  const { cluster, writer, topic, time, whileAway } = await setUp(context);
+  const settings = { tombstoneRetentionMs: 60_000 };
+  const { getTopic } = Admin.prototype;
+  context.mock.method(Admin.prototype, "getTopic", async function (this: Admin, name: string) {
+    return { ...(await getTopic.call(this, name, {})), settings };
+  });
+  await writer.send("1", { key: "a" });
+  const table = await topic.table();
+  await whileAway(async () => {
+    await writer.sendTombstone("a");
+    await writer.send("1", { key: "b" });
+    cluster.removeBatches("t", 0, [0, 1]);
+    time.aheadMs = 120_000;
+    settings.tombstoneRetentionMs = DAY_MS;
+  });
+  await table.sync();
+  assert.deepEqual(Object.fromEntries(table), { b: "1" });
 });
 
 test("a gap that cannot have had a tombstone does not make the table read again", async (context) => {
