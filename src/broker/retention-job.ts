@@ -87,9 +87,11 @@ export class RetentionJob {
 }
 
 function expiredSegments(replica: Replica, retention: Retention, { earliestMs }: Moment): readonly SegmentInfo[] {
-  const { parts: segments, bytes: logBytes } = retainedParts(replica);
+  const { parts, bytes: logBytes } = retainedParts(replica);
+  const readable = readableOffset(replica);
+  const segments = parts.filter(({ endOffset }) => endOffset <= readable);
   const last = expiredThrough(segments, retention, { logBytes, earliestMs });
-  if (last === undefined || last.endOffset > readableOffset(replica)) return [];
+  if (last === undefined) return [];
   const expired = segments.slice(0, segments.indexOf(last) + 1);
   return last.endOffset > replica.logStartOffset || isHeldByCarriedRecords(replica, expired) ? expired : [];
 }

@@ -207,6 +207,18 @@ test("retention completes the newest segment of an idle partition, once, and lat
   assert.deepEqual(await expireAfter(100), { entries: 2, records: [] });
 });
 
+test("retention by size deletes up to an open transaction, although one is always open", async () => {
+  const cluster = await CompactedCluster.start({ cleanup: "delete", retentionBytes: 8 * KIB });
+  for (let round = 1; round <= 5; round++) {
+    await cluster.propose(inTransaction(round, "a=1"));
+    if (round > 1) await cluster.propose(marker(round - 1, true));
+    for (let at = 0; at < 9; at++) await cluster.write(`b=${"v".repeat(3 * KIB)}`);
+    await cluster.expire();
+  }
+  const { logStartOffset } = cluster.leader;
+  assert.ok(logStartOffset > 35 && logStartOffset <= 40, `the log starts at offset ${logStartOffset}`);
+});
+
 test("retention by size counts a record once, although the log has old copies of it", async () => {
   const cluster = await CompactedCluster.start({ cleanup: "compact-delete", retentionBytes: 20 * KIB, compactionLagMs: HOUR_MS });
   await cluster.write(`a=${"v".repeat(15 * KIB)}`);
