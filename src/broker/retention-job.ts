@@ -13,7 +13,7 @@ import { expiredThrough, type Retention } from "./retention.js";
 
 export interface RetentionJobOptions {
   readonly replicas: () => Iterable<Replica>;
-  readonly view: Pick<ClusterView, "partitionOf">;
+  readonly view: Pick<ClusterView, "partitionOf" | "ready">;
   /** Deletes the records of these segments, and returns the new log start offset. */
   readonly expire: (at: TopicPartition, segments: readonly SegmentInfo[]) => Promise<Offset>;
   /** Appends an entry, which completes the newest segment if it has reached its age. */
@@ -56,7 +56,8 @@ export class RetentionJob {
       for (const replica of [...replicas()]) {
         // Followers correct the dates of their segments too, because each of them may become the leader.
         replica.log.date(now);
-        const found = replica.serving ? view.partitionOf(replica.replicaSetId) : undefined;
+        // After a restart, the view has the settings of an old snapshot until it is ready.
+        const found = replica.serving && view.ready ? view.partitionOf(replica.replicaSetId) : undefined;
         if (found === undefined || !hasRetention(found.topic.settings)) continue;
         const at = { topic: found.topic.name, partition: found.partition.partition };
         if (hasRecordsInHead(replica)) segmentAgeMs = Math.min(segmentAgeMs, found.topic.settings.segmentAgeMs || Number.POSITIVE_INFINITY);

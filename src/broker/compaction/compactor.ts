@@ -23,7 +23,7 @@ const SPAN_OF_RETENTION = 1 / 8;
 
 export interface CompactorOptions {
   readonly replicas: () => Iterable<Replica>;
-  readonly view: Pick<ClusterView, "partitionOf" | "self">;
+  readonly view: Pick<ClusterView, "partitionOf" | "ready" | "self">;
   readonly queues: Pick<LocalQueues, "beforeCompaction">;
   readonly pace: Pick<ReadPace, "turn" | "done">;
   readonly records: RecordCodec;
@@ -85,7 +85,8 @@ export class Compactor {
   #dueOf(replica: Replica): Due | undefined {
     const { view, clock, time, checkMs } = this.#options;
     const { machine: partition, term } = replica;
-    const found = replica.serving && !this.#isStopped ? view.partitionOf(replica.replicaSetId) : undefined;
+    // After a restart, the view has the settings of an old snapshot until it is ready.
+    const found = replica.serving && view.ready && !this.#isStopped ? view.partitionOf(replica.replicaSetId) : undefined;
     const compaction = found && compactionOf(found.topic.settings);
     if (found === undefined || compaction === undefined || !(partition instanceof PartitionState)) return undefined;
     const now = time.now();

@@ -94,6 +94,11 @@ export class CompactedCluster {
     Object.assign(this.#topic, { settings: { ...this.#topic.settings, ...settings } });
   }
 
+  /** Sets whether the leader's broker has caught up with the cluster metadata. */
+  setReady(isReady: boolean): void {
+    this.#view.ready = isReady;
+  }
+
   /** Cuts the leader off until another replica leads. */
   async replaceLeader(): Promise<void> {
     const former = this.leader;

@@ -188,6 +188,23 @@ test("retention deletes compacted records by their own age, but only if the topi
   assert.deepEqual(await cluster.read(), ["2:b=2"]);
 });
 
+test("a broker removes no records until it has caught up with the cluster metadata, because the settings may have changed", async () => {
+  const cluster = await CompactedCluster.start({ cleanup: "compact-delete", retentionMs: HOUR_MS });
+  await cluster.write("a=1", "a=2");
+  cluster.setReady(false);
+  await cluster.compact();
+  assert.deepEqual(await cluster.read(), ["0:a=1", "1:a=2"]);
+  cluster.setReady(true);
+  await cluster.compact();
+  cluster.setReady(false);
+  await cluster.wait(2 * HOUR_MS);
+  await cluster.expire();
+  assert.deepEqual(await cluster.read(), ["1:a=2"]);
+  cluster.setReady(true);
+  await cluster.expire();
+  assert.deepEqual(await cluster.read(), []);
+});
+
 test("retention completes the newest segment of an idle partition, once, and later deletes its records", async () => {
   const cluster = await CompactedCluster.start({ cleanup: "delete", retentionMs: 10 * HOUR_MS });
   for (const manager of cluster.replicas.managers.values()) {
