@@ -1,4 +1,4 @@
-import { coordinatorOf } from "../../base/coordinator-topic.js";
+import { COORDINATOR_PARTITIONS, coordinatorOf } from "../../base/coordinator-topic.js";
 import { QuireError } from "../../base/errors.js";
 import { transactionLimits } from "../../base/limits.js";
 import { ErrorCode } from "../protocol/error-codes.js";
@@ -17,12 +17,19 @@ export async function initProducerId(edge: TransactionEdge, request: InitProduce
   if (transactionalId === null) return await initIdempotent(edge);
   return await edge.withId<InitProducerIdResponse>(call, { transactionalId, fencedFrom: 4 }, refused, async (coordinator, at) => {
     checkTimeout(timeoutMs);
-    // Participants find the coordinator by the producer id.
-    let spareId: number;
-    do spareId = (await edge.producerIds.take()).producerId;
-    while (coordinatorOf(spareId).partition !== at.partition);
+    const spareId = await takeIdOf(edge, at.partition);
     return await coordinator.init({ transactionalId, timeoutMs, spareId, replaces, owner: call.caller.principal });
   });
+}
+
+/** Returns an unused producer id that belongs to a coordinator. Participants find the coordinator by the producer id. */
+async function takeIdOf({ producerIds }: TransactionEdge, partition: number): Promise<number> {
+  for (;;) {
+    // The ids are consecutive. Two requests that took single ids in turn could each get only those that the other one needs.
+    const taken = await Promise.all(Array.from({ length: COORDINATOR_PARTITIONS }, () => producerIds.take()));
+    const found = taken.find(({ producerId }) => coordinatorOf(producerId).partition === partition);
+    if (found !== undefined) return found.producerId;
+  }
 }
 
 async function initIdempotent({ producerIds }: TransactionEdge): Promise<InitProducerIdResponse> {
