@@ -1,6 +1,6 @@
 /** What the coordinator of Kafka's groups tells operators, in the shapes of Quire's own groups. */
 import { QuireError } from "../../base/errors.js";
-import { KIB } from "../../base/limits.js";
+import { KIB, MIB } from "../../base/limits.js";
 import { type InspectedGroup, inspectGroup, type OffsetProgress, ownersOf, partitionKey } from "../../broker/kafka-groups/inspect-group.js";
 import type { KafkaGroupCoordinator } from "../../broker/kafka-groups/kafka-group-coordinator.js";
 import type { KafkaMemberDescription } from "../../broker/kafka-groups/kafka-groups-port.js";
@@ -25,6 +25,7 @@ export interface CoordinatedPart {
 
 /** The lists of all coordinators fit into one message, and so does a part of a description, even if its texts are as long as possible. */
 const LIST_LENGTH_MAX = 64 * KIB;
+const MEMBERS_LENGTH_MAX = MIB;
 const PARTITIONS_MAX = 1_000;
 const TOPICS_LISTED_MAX = 100;
 
@@ -50,7 +51,10 @@ export function listLocally(routing: Routing, request: TopicPartition & { readon
 export function describeLocally(routing: Routing, { group: groupId, after }: { readonly group: string; readonly after: GroupPlace }): CoordinatedPart {
   const group = inspect(routing, routing.dataPlane.kafkaGroups.of(groupId), groupId);
   const summary = summarize(routing, group);
-  const members = group.members.toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1)).map(describeMember);
+  const sorted = group.members.toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1)).map(describeMember);
+  const remaining = sorted.filter(({ place = "" }) => place > after.memberId);
+  const members = firstMembers(remaining);
+  const lastMember = members.length < remaining.length ? members.at(-1) : undefined;
   const all = summary.topics
     .filter((topic) => topic >= after.topic)
     .flatMap((topic) => routing.view.topic(topic)?.assignments.map(({ partition }) => ({ topic, partition })) ?? [])
@@ -63,11 +67,23 @@ export function describeLocally(routing: Routing, { group: groupId, after }: { r
   const last = all.length > PARTITIONS_MAX ? all[PARTITIONS_MAX - 1] : undefined;
   return {
     summary,
-    members: members.filter(({ place = "" }) => place > after.memberId),
+    members,
     partitions,
     generation: group.generation,
-    next: { ...lastPlace, ...last },
+    next: { ...lastPlace, ...last, memberId: lastMember?.place ?? lastPlace.memberId },
   };
+}
+
+/** Each member lists all topics that its pattern matches, so the members can be much larger than the stored group. */
+function firstMembers(members: readonly DescribedMember[]): DescribedMember[] {
+  const first: DescribedMember[] = [];
+  let length = 0;
+  for (const member of members) {
+    if (length > MEMBERS_LENGTH_MAX) break;
+    first.push(member);
+    length += JSON.stringify(member).length;
+  }
+  return first;
 }
 
 function inspect({ view, clock }: Routing, coordinator: KafkaGroupCoordinator, groupId: string): InspectedGroup {

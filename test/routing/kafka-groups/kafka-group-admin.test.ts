@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type CallContext, ownCall } from "../../../src/base/call-context.js";
+import { limits } from "../../../src/base/limits.js";
 import type { TopicPartition } from "../../../src/cluster/view.js";
+import { firstPlace, lastPlace } from "../../../src/routing/describe-group.js";
 import { listKafkaGroups } from "../../../src/routing/kafka-groups/kafka-group-admin.js";
+import { describeLocally } from "../../../src/routing/kafka-groups/local-descriptions.js";
 import type { Routing } from "../../../src/routing/routing.js";
 import { FakeClock } from "../../support/fake-clock.js";
 
@@ -38,4 +41,23 @@ test("the pages of Kafka's groups contain each group once, in order", async () =
 test("the pages of Kafka's groups skip those that the caller may not see", async () => {
   const permissions = { allows: ({ name }: { name: string }) => name.startsWith("39") };
   assert.deepEqual(await listAll({ ...ownCall(() => 1_000), permissions } as unknown as CallContext), NAMES.slice(390));
+});
+
+test("the members of a group whose pattern matches many topics are described in parts that fit into a message", () => {
+  const topics = Array.from({ length: 200 }, (_, at) => String(at).padEnd(200, "."));
+  const members = Array.from({ length: 250 }, (_, at) => ({ memberId: String(at).padStart(3, "0"), topics, partitions: [] }));
+  const kafkaGroups = { of: () => ({ describe: () => ({ groupId: "g", state: "Stable", members }), stored: { groups: new Map() } }) };
+  const large = { ...routing, dataPlane: { kafkaGroups } } as unknown as Routing;
+  const described: string[] = [];
+  for (let after = firstPlace; after.memberId !== lastPlace.memberId; ) {
+    const part = describeLocally(large, { group: "g", after });
+    const { length } = JSON.stringify(part);
+    assert.ok(length < limits.peerMessageBytes, `a part has ${length} bytes`);
+    described.push(...part.members.map(({ memberId }) => memberId));
+    after = part.next;
+  }
+  assert.deepEqual(
+    described,
+    members.map(({ memberId }) => memberId),
+  );
 });
