@@ -10,6 +10,7 @@ import {
   fromRow,
   type GroupRow,
   groupBytes,
+  isHeld,
   memberBytes,
   membershipBytes,
   type Offsets,
@@ -130,12 +131,12 @@ export class StoredGroups implements ModuleState {
   /**
    * Counts the growth of a group, and creates the group if necessary. Returns undefined without room. A step that needs no more room is never refused.
    *
-   * @param isRemoval true if members only leave. The others may need more room for those partitions, which nobody would read after a refusal
+   * @param mayExceed called only if there is no room; returns whether the step succeeds nevertheless
    */
-  #grow(id: string, bytes: number, isRemoval = false): StoredGroup | undefined {
+  #grow(id: string, bytes: number, mayExceed: () => boolean): StoredGroup | undefined {
     const known = this.#groups.get(id);
     const growth = known === undefined ? bytes + textBytes(id) : bytes;
-    if (growth > 0 && !isRemoval && this.#bytes + growth > kafkaGroupLimits.storedBytesPerCoordinator) return undefined;
+    if (growth > 0 && this.#bytes + growth > kafkaGroupLimits.storedBytesPerCoordinator && !mayExceed()) return undefined;
     this.#bytes += growth;
     if (known !== undefined) return known;
     const group = { membership: undefined, offsets: new Map(), held: new Map() };
@@ -155,8 +156,9 @@ export class StoredGroups implements ModuleState {
         ? membershipBytes(before)
         : memberBytes(kept.protocolType, kept.head) + sumOf(gone, (memberId) => memberBytes(memberId, members.get(memberId) as string));
     const staying = members.size - gone.size + put.size;
+    // If members only leave, the others may need more room for those partitions, which nobody would read after a refusal.
     const isRemoval = before !== undefined && staying < before.members.size && [...put.keys()].every((memberId) => before.members.has(memberId));
-    const group = this.#grow(id, membershipBytes({ type, protocolType, head, members: put, changedMs: nowMs }) - freed, isRemoval);
+    const group = this.#grow(id, membershipBytes({ type, protocolType, head, members: put, changedMs: nowMs }) - freed, () => isRemoval);
     if (group === undefined) return "full";
     for (const memberId of gone) if (!put.has(memberId)) members.delete(memberId);
     for (const [memberId, json] of put) members.set(memberId, json);
@@ -176,6 +178,7 @@ export class StoredGroups implements ModuleState {
     const group = this.#grow(
       step.group,
       sumOf(put, ([partition, offset]) => offsetBytes(offset) - bytesIfAny(offsets.get(partition))),
+      () => known !== undefined && replacesOnly(known, put, offsets),
     );
     if (group === undefined) return "full";
     this.#notePartitions(put);
@@ -234,3 +237,11 @@ export class StoredGroups implements ModuleState {
 }
 
 const bytesIfAny = (offset: StoredOffset | undefined): number => (offset === undefined ? 0 : offsetBytes(offset));
+
+/**
+ * Whether a hold needs room only until its transaction ends. Only one transaction at a time can hold an offset in this way, which bounds the excess.
+ *
+ * @param own the offsets that the transaction holds already
+ */
+const replacesOnly = (group: StoredGroup, put: Offsets, own: Offsets): boolean =>
+  [...put].every(([partition, offset]) => offsetBytes(offset) <= bytesIfAny(group.offsets.get(partition)) && (own.has(partition) || !isHeld(group, partition)));

@@ -51,6 +51,15 @@ test("a full coordinator refuses new offsets, but still replaces those that it h
   assert.deepEqual(after([commit(3, "y".repeat(room - 2))], state).results, ["done"]);
 });
 
+test("a full coordinator lets one transaction at a time replace an offset that it has", () => {
+  const state = after([commit(1)]);
+  after([commit(2, "x".repeat(kafkaGroupLimits.storedBytesPerCoordinator - state.bytes - 2))], state);
+  const resultOf = (step: GroupStep) => after([step], state, 10).results[0];
+  assert.deepEqual([hold(1, 9), hold(2, 9), { ...hold(2, 9), group: "new" } as GroupStep].map(resultOf), ["done", "full", "full"]);
+  assert.deepEqual([end(1, false), hold(2, 7), end(2, true)].map(resultOf), ["done", "done", "done"]);
+  assert.equal(state.groups.get("g")?.offsets.get(replicaSetId(1))?.offset, 7);
+});
+
 test("a full coordinator removes a member even if the others then need more room, but takes no new one", () => {
   const members = (put: [string, string][], remove: string[] | "others"): GroupStep => {
     return { kind: "members", group: "g", type: "consumer", protocolType: "consumer", head: null, put, remove, nowMs: 0 };
