@@ -2,7 +2,8 @@
 import { hostOf } from "../../base/address.js";
 import { checkJoinRequest } from "../../broker/kafka-groups/classic/check-join.js";
 import { ClassicMembership } from "../../broker/kafka-groups/classic/classic-membership.js";
-import type { JoinAnswer, JoinRequest } from "../../broker/kafka-groups/classic/classic-port.js";
+import type { JoinAnswer, JoinRequest, MemberName } from "../../broker/kafka-groups/classic/classic-port.js";
+import { ConsumerMembership } from "../../broker/kafka-groups/consumer/consumer-membership.js";
 import { checkGroupId } from "../../broker/kafka-groups/group-refusals.js";
 import type { KafkaGroupCoordinator } from "../../broker/kafka-groups/kafka-group-coordinator.js";
 import type { Refusal } from "../../broker/kafka-groups/kafka-groups-port.js";
@@ -59,10 +60,11 @@ export function leaveGroup(edge: GroupEdge, request: LeaveGroupRequest, call: Ka
   const hasSeveral = call.version >= FROM.severalLeave;
   const leaving = hasSeveral ? request.members : [{ memberId: request.memberId, groupInstanceId: null }];
   const refuse = (errorCode: number): LeaveGroupResponse => ({ errorCode });
-  return edge.withGroup(call, { operation: "read", groupId }, refuse, (coordinator) => {
-    const group = classicGroupOf(coordinator, groupId);
+  return edge.withGroup(call, { operation: "read", groupId }, refuse, async (coordinator) => {
     const names = leaving.map(({ memberId, groupInstanceId }) => ({ memberId, instanceId: groupInstanceId }));
-    const codes = ("refusal" in group ? names.map(() => group) : group.leave(names)).map((outcome) => edge.codeOf(groupId, outcome));
+    const outcomes = await leave(coordinator, groupId, names);
+    if ("refusal" in outcomes) return refuse(edge.codeOf(groupId, outcomes));
+    const codes = outcomes.map((outcome) => edge.codeOf(groupId, outcome));
     if (!hasSeveral) return { errorCode: codes[0] };
     return { members: leaving.map(({ memberId, groupInstanceId }, at) => ({ memberId, groupInstanceId, errorCode: codes[at] })) };
   });
@@ -89,6 +91,13 @@ async function join(coordinator: KafkaGroupCoordinator, groupId: string, request
   const isNew = request.memberId === "";
   const group = checkJoinRequest(request) ?? (isNew ? coordinator.open(groupId, "classic", ClassicMembership) : classicGroupOf(coordinator, groupId));
   return "refusal" in group ? group : await group.join(request);
+}
+
+/** Administrators use this request for the members of both protocols. */
+async function leave(coordinator: KafkaGroupCoordinator, groupId: string, names: readonly MemberName[]): Promise<(Refusal | undefined)[] | Refusal> {
+  const membership = coordinator.membership(groupId);
+  const group = membership instanceof ConsumerMembership ? membership : classicGroupOf(coordinator, groupId);
+  return "refusal" in group ? names.map(() => group) : await group.leave(names);
 }
 
 function classicGroupOf(coordinator: KafkaGroupCoordinator, groupId: string): ClassicMembership | Refusal {

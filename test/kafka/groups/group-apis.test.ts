@@ -6,6 +6,7 @@ import { ownCall } from "../../../src/base/call-context.js";
 import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../src/base/coordinator-topic.js";
 import { QuireError } from "../../../src/base/errors.js";
 import { silentLogger } from "../../../src/base/ports.js";
+import { ConsumerMembership } from "../../../src/broker/kafka-groups/consumer/consumer-membership.js";
 import { DeleteGroupsClient } from "../../../src/kafka/client/generated/delete-groups.js";
 import { DescribeGroupsClient } from "../../../src/kafka/client/generated/describe-groups.js";
 import { FindCoordinatorClient } from "../../../src/kafka/client/generated/find-coordinator.js";
@@ -112,6 +113,22 @@ test("a member joins, is described and leaves in every version", async () => {
     };
     assert.deepEqual([await leave(), await leave()], ["NONE", "UNKNOWN_MEMBER_ID"]);
   }
+});
+
+test("an administrator removes members from a group of the consumer protocol", async () => {
+  const { send, dataPlane } = broker();
+  const coordinator = dataPlane.kafkaGroups.of(GROUP);
+  const group = coordinator.open(GROUP, "consumer", ConsumerMembership) as ConsumerMembership;
+  const beat = (memberId: string, epoch: number, instanceId = "") =>
+    group.heartbeat({ memberId, epoch, owned: {}, profile: { instanceId, topics: ["orders"] }, match: () => assert.fail() });
+  await Promise.all([beat("a", 0, "A"), beat("b", 0), beat("c", 0, "C")]);
+  const members = [{ groupInstanceId: "A" }, { memberId: "b" }, { memberId: "former", groupInstanceId: "C" }, { groupInstanceId: "D" }, { memberId: "d" }];
+  const response = await send(LeaveGroupClient, 5, { groupId: GROUP, members });
+  assert.deepEqual(response.members.map(errorOf), ["NONE", "NONE", "FENCED_INSTANCE_ID", "UNKNOWN_MEMBER_ID", "UNKNOWN_MEMBER_ID"]);
+  assert.deepEqual([...(coordinator.stored.groups.get(GROUP)?.membership?.members.keys() ?? [])], ["c"]);
+  await beat("c", 1);
+  assert.equal(group.state, "Stable");
+  assert.notDeepEqual(coordinator.describe(GROUP)?.members[0]?.partitions, []);
 });
 
 test("a commit stores the offsets that are valid, with their text and leader epoch", async () => {

@@ -7,7 +7,7 @@ import type { Committer, KafkaGroupDescription, KafkaGroupState, Refusal } from 
 import type { Membership, MembershipHost } from "../membership.js";
 import type { StoredMembership } from "../stored-group.js";
 import { AWAY, type ConsumerGroup, EMPTY_GROUP, subscriptionOf } from "./consumer-group.js";
-import { type Accepted, type Decided, type Heartbeat, heartbeats, mayCommit, removeMembers, senderNames } from "./heartbeat.js";
+import { type Accepted, type Decided, type Heartbeat, heartbeats, identify, mayCommit, removeMembers, senderNames } from "./heartbeat.js";
 import { MemberDeadlines } from "./member-deadlines.js";
 import { isSameSet, type PartitionSet, union } from "./partition-set.js";
 import { bytesOf, changeOf, groupFrom, PROTOCOL_TYPE } from "./stored-form.js";
@@ -93,6 +93,15 @@ export class ConsumerMembership implements Membership {
     if ("refusal" in outcome) return outcome;
     const usualMs = Math.min(INTERVAL_MS_MAX, Math.ceil(settings.sessionTimeoutMs / HEARTBEATS_PER_SESSION));
     return { epoch: outcome.epoch, assigned: outcome.assigned, intervalMs: outcome.isWaiting ? Math.min(usualMs, WAITING_INTERVAL_MS) : usualMs };
+  }
+
+  /** Removes members for an administrator. Returns one outcome for each name, or a refusal of the whole request. @throws QuireError as `heartbeat` */
+  leave(names: readonly Pick<Committer, "memberId" | "instanceId">[]): Promise<(Refusal | undefined)[] | Refusal> {
+    return this.#inTurn(async () => {
+      const found = names.map((name) => identify(this.#group, name));
+      const refusal = await this.#remove(found.filter((each) => typeof each === "string"));
+      return refusal ?? found.map((each) => (typeof each === "string" ? undefined : each));
+    });
   }
 
   subscribedTopics(): ReadonlySet<string> {
@@ -210,13 +219,17 @@ export class ConsumerMembership implements Membership {
   }
 
   async #removeOverdue(): Promise<void> {
-    const { clock, view, logger, settings } = this.#host;
+    const { clock, logger, settings } = this.#host;
     this.#check = undefined;
     const overdue = this.#deadlines.overdue(this.#group, { nowMs: clock.monotonicMs(), sessionTimeoutMs: settings.sessionTimeoutMs });
-    const memberIds = overdue.map(({ memberId }) => memberId);
-    const next = overdue.length === 0 ? this.#group : await runSliced(clock, removeMembers(this.#group, memberIds, view));
-    if ((await this.#change(next, { mayGrow: true })) !== undefined) return;
+    if ((await this.#remove(overdue.map(({ memberId }) => memberId))) !== undefined) return;
     for (const { memberId, timeout } of overdue) logger.info({ memberId }, `removed a member after its ${timeout} timeout`);
+  }
+
+  async #remove(memberIds: readonly string[]): Promise<Refusal | undefined> {
+    const { clock, view } = this.#host;
+    const next = memberIds.length === 0 ? this.#group : await runSliced(clock, removeMembers(this.#group, memberIds, view));
+    return await this.#change(next, { mayGrow: true });
   }
 }
 

@@ -1,7 +1,7 @@
 /** Decides what heartbeats do to a group. The functions here change nothing: they return the next state. */
 import { kafkaGroupLimits } from "../../../base/limits.js";
 import type { Sliced } from "../../groups/sliced.js";
-import type { Refusal } from "../kafka-groups-port.js";
+import type { Committer, Refusal } from "../kafka-groups-port.js";
 import {
   AWAY,
   type ConsumerGroup,
@@ -117,6 +117,13 @@ function advance(group: ConsumerGroup, request: Heartbeat): { readonly group: Co
 /** Removes members, for example because their sessions have expired. */
 export const removeMembers = (group: ConsumerGroup, memberIds: readonly string[], view: Topics): Sliced<ConsumerGroup> =>
   retarget(withoutMembers(group, memberIds), view);
+
+/** Returns the id of the member that a LeaveGroup request names. An administrator names a static member by its instance id alone. */
+export function identify(group: ConsumerGroup, { memberId, instanceId }: Pick<Committer, "memberId" | "instanceId">): string | Refusal {
+  const foundId = instanceId === null ? memberId : instanceOf(group, instanceId)?.[0];
+  if (foundId === undefined || !group.members.has(foundId)) return { refusal: "UNKNOWN_MEMBER_ID" };
+  return memberId === "" || memberId === foundId ? foundId : { refusal: "FENCED_INSTANCE_ID" };
+}
 
 /**
  * Whether a member may commit offsets with `epoch`. An epoch that has just been replaced is accepted unless the member has lost partitions since. Otherwise, every
