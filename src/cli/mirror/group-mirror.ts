@@ -3,9 +3,19 @@ import { at, attempt, hasReason, type MirrorContext } from "./mirror-context.js"
 import type { MirroredPosition } from "./mirror-source.js";
 import type { TopicMirror } from "./topic-mirror.js";
 
+/** A group has no members in the target, so it expires there (`groups.expireMs`) unless its positions are set again. */
+const RENEW_MS = 600_000;
+
 interface Wanted extends MirroredPosition {
   /** Names the partition of the copy, and differs for a copy that was created again. */
   readonly key: string;
+}
+
+interface CopiedGroup {
+  /** The positions that the source had at the last success, as far as the records were copied. By `Wanted.key`. */
+  readonly offsets: ReadonlyMap<string, number>;
+  /** The time at which all positions were last set, including the unchanged ones. */
+  readonly renewedMs: number;
 }
 
 /**
@@ -18,8 +28,7 @@ export const shouldMove = ({ wanted, present, copied }: { wanted: number; presen
 /** Copies the committed offsets of consumer groups. */
 export class GroupMirror {
   readonly #context: MirrorContext;
-  /** For each group, the positions that the source had at the last success, as far as the records were copied. */
-  #copied = new Map<string, ReadonlyMap<string, number>>();
+  #copied = new Map<string, CopiedGroup>();
 
   constructor(context: MirrorContext) {
     this.#context = context;
@@ -46,9 +55,12 @@ export class GroupMirror {
   async #copy(group: string, topics: ReadonlyMap<string, TopicMirror>): Promise<void> {
     const { wanted, failure } = await this.#wanted(group, topics);
     const copied = this.#copied.get(group);
-    const changed = wanted.filter(({ key, offset }) => copied?.get(key) !== offset);
-    if (changed.length > 0 && !(await this.#set(group, changed))) return;
-    if (wanted.length > 0) this.#copied.set(group, new Map(wanted.map(({ key, offset }) => [key, offset])));
+    const nowMs = this.#context.clock.monotonicMs();
+    const renews = copied === undefined || nowMs - copied.renewedMs >= RENEW_MS;
+    const due = renews ? wanted : wanted.filter(({ key, offset }) => copied.offsets.get(key) !== offset);
+    if (due.length > 0 && !(await this.#set(group, due, renews))) return;
+    const offsets = new Map(wanted.map(({ key, offset }) => [key, offset]));
+    if (wanted.length > 0) this.#copied.set(group, { offsets, renewedMs: renews ? nowMs : copied.renewedMs });
     if (failure !== undefined) throw new QuireError(failure.reason, `source: ${failure.message}`, { cause: failure });
   }
 
@@ -73,18 +85,19 @@ export class GroupMirror {
   }
 
   /** Returns false if the group has members in the target. */
-  async #set(group: string, changed: readonly Wanted[]): Promise<boolean> {
+  async #set(group: string, due: readonly Wanted[], renews: boolean): Promise<boolean> {
     const { source, findings } = this.#context;
-    const found = await at("target", source.groups.inTarget(group, changed)).catch((thrown: unknown) => {
+    const found = await at("target", source.groups.inTarget(group, due)).catch((thrown: unknown) => {
       if (hasReason(thrown, "GROUP_NOT_FOUND")) return [];
       throw thrown;
     });
-    const present = new Map(found.map(({ topic, partition, offset }) => [`${topic}/${partition}`, offset]));
-    const moved = changed.filter(({ topic, partition, offset, key }) =>
-      shouldMove({ wanted: offset, present: present.get(`${topic}/${partition}`), copied: this.#copied.get(group)?.get(key) }),
-    );
+    const inTarget = new Map(found.map(({ topic, partition, offset }) => [`${topic}/${partition}`, offset]));
+    const positions = due.filter(({ topic, partition, offset: wanted, key }) => {
+      const present = inTarget.get(`${topic}/${partition}`);
+      return (renews && present === wanted) || shouldMove({ wanted, present, copied: this.#copied.get(group)?.offsets.get(key) });
+    });
     try {
-      await at("target", source.groups.setInTarget(group, moved));
+      await at("target", source.groups.setInTarget(group, positions));
       return true;
     } catch (thrown) {
       if (!hasReason(thrown, "GROUP_NOT_EMPTY")) throw thrown;
