@@ -1,10 +1,10 @@
 import { QuireError } from "../../base/errors.js";
 import { backupLimits, limits } from "../../base/limits.js";
 import type { QueueSettings } from "../../base/queue-settings.js";
-import type { BackupPartition, CapturedPartition, CaptureJobsResponse } from "../../wire/backup-messages.js";
+import type { BackupPartition, CapturedPartition, CaptureJobsResponse, CapturePartitionsResponse } from "../../wire/backup-messages.js";
 import type { ScheduleMessage } from "../../wire/queue-messages.js";
 import { adminService, backupService, groupService, queueService } from "../../wire/services.js";
-import { fromStatus } from "../../wire/status.js";
+import { fromStatus, isGrpcLimit } from "../../wire/status.js";
 import { Groups } from "../admin/groups.js";
 import { type TopicDescription, topicDescription } from "../admin/topic-description.js";
 import { type StoredBatch, storedBatches } from "./chunk-codec.js";
@@ -44,6 +44,8 @@ export interface ExportedPage {
 export class BackupCalls {
   readonly #client: BackupClient;
   readonly #leaders: LeaderCalls;
+  /** Falls if the offsets of all groups in this many partitions do not fit into a response. */
+  #partitionsAtOnce: number = backupLimits.partitionsAtOnce;
 
   constructor(client: BackupClient) {
     this.#client = client;
@@ -81,10 +83,8 @@ export class BackupCalls {
     let timeMs = 0;
     const askLeader = async (positions: number[]): Promise<void> => {
       while (positions.length > 0) {
-        const some = positions.splice(0, backupLimits.partitionsAtOnce);
-        const wanted = some.map((at) => places[at] as BackupPartition);
-        const answer = await this.#leaders.once(wanted[0] as BackupPartition, backupService.CapturePartitions, { partitions: wanted });
-        for (const [n, at] of some.entries()) partitions[at] = answer.partitions[n] as CapturedPartition;
+        const answer = await this.#captureFirst(positions.slice(0, this.#partitionsAtOnce).map((at) => places[at] as BackupPartition));
+        for (const partition of answer.partitions) partitions[positions.shift() as number] = partition;
         timeMs = Math.max(timeMs, answer.timeMs);
       }
     };
@@ -192,6 +192,17 @@ export class BackupCalls {
 
   async setSchedule(schedule: RawSchedule): Promise<void> {
     await this.#client.metadata.calls.call(queueService.SetSchedule, { schedule }, this.#adminLimits());
+  }
+
+  /** Captures as many of the first partitions as fit into a response. They must have the same leader. */
+  async #captureFirst(partitions: readonly BackupPartition[]): Promise<CapturePartitionsResponse> {
+    try {
+      return await this.#leaders.once(partitions[0] as BackupPartition, backupService.CapturePartitions, { partitions });
+    } catch (thrown) {
+      if (partitions.length === 1 || !(thrown instanceof QuireError && isGrpcLimit(thrown))) throw thrown;
+      this.#partitionsAtOnce = Math.ceil(partitions.length / 2);
+      return await this.#captureFirst(partitions.slice(0, this.#partitionsAtOnce));
+    }
   }
 
   #adminLimits(): { readonly timeoutMs: number } {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
-import { BackupCalls } from "../../../src/client/backup/backup-calls.js";
-import type { BackupClient } from "../../../src/client/backup/leader-calls.js";
+import { BackupCalls, type BackupPartition } from "../../../src/client/backup/backup-calls.js";
+import { type BackupClient, LeaderCalls } from "../../../src/client/backup/leader-calls.js";
 import { toStatus } from "../../../src/wire/status.js";
 
 const answering = (response: object): BackupCalls =>
@@ -28,4 +28,17 @@ test("a partition that does not answer is not taken for one without an offset, a
     calls.kafkaOffsets("billing", () => true),
     { reason: "LEADER_UNKNOWN" },
   );
+});
+
+test("a capture asks for fewer partitions at once if their groups do not fit into a response", async (context) => {
+  const sizes: number[] = [];
+  context.mock.method(LeaderCalls.prototype, "leaderOf", async () => "broker-1");
+  context.mock.method(LeaderCalls.prototype, "once", async (_at: unknown, _method: unknown, { partitions }: { partitions: BackupPartition[] }) => {
+    sizes.push(partitions.length);
+    if (partitions.length > 2) throw new QuireError("THROTTLED", "Sent message larger than max", { details: { grpcStatus: 8 } });
+    return { partitions: partitions.map(({ partition }) => ({ endOffset: partition })), timeMs: 1 };
+  });
+  const numbers = [0, 1, 2, 3, 4];
+  const { partitions } = await answering({}).capture(numbers.map((partition) => ({ topic: "orders", topicId: "", partition })));
+  assert.deepEqual([partitions.map(({ endOffset }) => endOffset), sizes], [numbers, [5, 3, 2, 2, 1]]);
 });
