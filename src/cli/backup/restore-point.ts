@@ -1,7 +1,18 @@
 /** Chooses the state that a restore brings back: that of one backup, or that at a time between two. */
 import type { StoredBatch } from "../../client/backup/chunk-codec.js";
 import type { Destination } from "./destination.js";
-import { type AccessBackup, type Chunk, chainName, chunkKey, type Manifest, type PartitionBackup, type Range, type TopicBackup, timeOf } from "./manifest.js";
+import {
+  type AccessBackup,
+  type Chunk,
+  chainName,
+  chunkKey,
+  type GroupOffset,
+  type Manifest,
+  type PartitionBackup,
+  type Range,
+  type TopicBackup,
+  timeOf,
+} from "./manifest.js";
 
 export interface PartitionPoint extends Pick<PartitionBackup, "startOffset" | "endOffset" | "carried" | "groups" | "kafkaGroups"> {
   /** They may overlap, and reach beyond `endOffset`. */
@@ -80,19 +91,23 @@ function topicAt(before: TopicBackup | undefined, later: TopicBackup, partitions
 /** The chunks of the earlier backup come first, because retention and compaction have had less time to remove records from them. */
 function joined(earlier: PartitionBackup | undefined, later: PartitionBackup, endOffset: number): PartitionPoint {
   const { chunks, omitted, carried } = wholePartition(later);
-  // Without an offset, Kafka's consumers begin at the end by default. A group that only the later backup has would skip the added records.
-  const offsets = new Map(earlier?.kafkaGroups?.map(({ group, offset }) => [group, offset]));
-  for (const { group } of later.kafkaGroups ?? []) if (!offsets.has(group)) offsets.set(group, 0);
-  const kafkaGroups = [...offsets].map(([group, offset]) => ({ group, offset }));
+  const groups = joinedGroups(earlier?.groups, later.groups);
+  const kafkaGroups = joinedGroups(earlier?.kafkaGroups, later.kafkaGroups);
   if (earlier === undefined) {
     const startOffset = Math.min(later.startOffset, endOffset);
-    return { startOffset, endOffset, carried, chunks, omitted, groups: later.groups.map(({ group }) => ({ group, offset: 0 })), kafkaGroups };
+    return { startOffset, endOffset, carried, chunks, omitted, groups, kafkaGroups };
   }
   const hasExpired = later.startOffset > earlier.chain.to;
   const first = hasExpired ? wholePartition(earlier) : { ...wholePartition(earlier), chunks: earlier.chain.chunks, omitted: [] };
   const known = hasExpired ? earlier.endOffset : earlier.chain.to;
   const rest = [...carried, ...chunks].filter(({ to }) => to > known);
-  return { ...first, endOffset, kafkaGroups, chunks: [...first.chunks, ...rest], omitted: [...first.omitted, ...omitted] };
+  return { ...first, endOffset, groups, kafkaGroups, chunks: [...first.chunks, ...rest], omitted: [...first.omitted, ...omitted] };
+}
+
+/** A group that only the later backup has begins at the first record. Without an offset, its consumers could begin at the end and skip the added records. */
+function joinedGroups(earlier: readonly GroupOffset[] = [], later: readonly GroupOffset[] = []): GroupOffset[] {
+  const known = new Set(earlier.map(({ group }) => group));
+  return [...earlier, ...later.filter(({ group }) => !known.has(group)).map(({ group }) => ({ group, offset: 0 }))];
 }
 
 /** Finds the first batch after a time in each partition, and the transactions that have a batch from there on. */
