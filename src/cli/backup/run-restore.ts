@@ -1,5 +1,6 @@
 /** Carries out the plan of a restore. Every step can be repeated, so the same command continues after an interruption. README.md explains the order. */
 import { QuireError } from "../../base/errors.js";
+import { QUEUE_NUMBERS } from "../../base/queue-settings.js";
 import type { BackupCalls, RawQueue, RawSchedule } from "../../client/backup/backup-calls.js";
 import type { CopyWriter } from "../../client/copy/copy-writer.js";
 import type { Quire } from "../../client/index.js";
@@ -179,6 +180,8 @@ class TopicRestore {
     const { deadLetterTopic: saved, ...others } = settings;
     const restored = this.#plan.topics.find((each) => each.source.name === saved)?.name;
     const deadLetterTopic = restored ?? (saved === `${source.name}.${group}.dead` ? undefined : saved);
-    return { topic, group, settings: { ...others, paused: true, ...(deadLetterTopic !== undefined && { deadLetterTopic }) } };
+    // A group from an older release may have a lower number than a request may set.
+    const lostLeasesMax = Math.max(settings.lostLeasesMax ?? QUEUE_NUMBERS.lostLeasesMax.value, QUEUE_NUMBERS.lostLeasesMax.min);
+    return { topic, group, settings: { ...others, lostLeasesMax, paused: true, ...(deadLetterTopic !== undefined && { deadLetterTopic }) } };
   }
 }

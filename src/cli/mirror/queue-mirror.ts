@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { QuireError } from "../../base/errors.js";
+import { QUEUE_NUMBERS } from "../../base/queue-settings.js";
 import type { QueueDescription, QueueOptions, QueueSummary } from "../../client/index.js";
 import { at, attempt, type MirrorContext } from "./mirror-context.js";
 import type { PartitionMirror } from "./partition-mirror.js";
@@ -11,7 +12,8 @@ const SKIPPED_JOBS =
 const optionsOf = ({ order, afterDeadLetter, retries, deadLetterTopic, onExpiry, limits, strict }: QueueSummary, prefix = ""): QueueOptions => ({
   order,
   afterDeadLetter,
-  retries,
+  // A group from an older release may have a lower number than a request may set.
+  retries: { ...retries, lostLeases: Math.max(retries.lostLeases, QUEUE_NUMBERS.lostLeasesMax.min) },
   deadLetterTopic: prefix + deadLetterTopic,
   onExpiry,
   limits,

@@ -134,3 +134,11 @@ test("a trimmed delayed job of a topic without groups does not come back", async
   await work(restored);
   assert.equal((await restored.queue("run").describe()).delayed, 1);
 });
+
+test("a queue group with a stored limit of one lost lease is restored with the lowest limit that a request may set", async (context) => {
+  const { calls, backUp, restore } = await setUp(context);
+  const stored = (await calls.queues()).map((queue) => ({ ...queue, settings: { ...queue.settings, lostLeasesMax: 1 } }));
+  context.mock.method(calls, "queues", async () => stored);
+  await backUp();
+  assert.equal((await (await restore()).queue("run").describe()).retries.lostLeases, 2);
+});

@@ -99,3 +99,12 @@ test("a round does not search all queue groups for each topic", async (context) 
   assert.equal(mirror.groupCount, 20);
   assert.ok(reads <= 8 * groups.length, `${reads} reads`);
 });
+
+test("a queue group with a stored limit of one lost lease is copied with the lowest limit that a request may set", async (context) => {
+  const { quire, topic, copy, round } = await setUp(context);
+  await topic.queue("a").create();
+  const stored = (await quire.queues()).map((group) => ({ ...group, retries: { ...group.retries, lostLeases: 1 } }));
+  context.mock.method(quire, "queues", async () => stored);
+  assert.equal(await round(), "");
+  assert.equal((await copy.queue("a").describe()).retries.lostLeases, 2);
+});
