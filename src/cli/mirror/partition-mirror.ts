@@ -32,6 +32,8 @@ export class PartitionMirror {
   readonly #options: PartitionMirrorOptions;
   readonly #subject: string;
   #sourceEnd = 0;
+  /** Whether the source had never had a record when the copying began. */
+  #wasSourceNew = false;
   /** An end of the source that is not copied yet, and when it was first seen. */
   #oldest: { readonly end: number; readonly seenMs: number } | undefined;
 
@@ -63,6 +65,7 @@ export class PartitionMirror {
   async open(): Promise<void> {
     const { ranges } = this.#context;
     const { endOffset } = await this.look();
+    this.#wasSourceNew = endOffset === 0;
     if (this.lag > 0 || endOffset === 0) return;
     await ranges.acquire();
     await checkSameHistory(this.#context, this.#options, endOffset).finally(() => ranges.release());
@@ -153,8 +156,8 @@ export class PartitionMirror {
       copied.records += recordCount;
       copied.bytes += records.length;
     }
-    // A new copy begins where its source begins, and lacks nothing.
-    if (from > 0 && range.logStartOffset > from) this.#reportMissed(from, range.logStartOffset);
+    // A new copy of an older source begins where that source begins, and lacks nothing.
+    if ((from > 0 || this.#wasSourceNew) && range.logStartOffset > from) this.#reportMissed(from, range.logStartOffset);
   }
 
   #reportMissed(from: number, to: number): void {

@@ -95,3 +95,30 @@ test("a mirror waits for further records if the source has lost only some that w
   await cluster.clock.advance(0);
   assert.deepEqual([lines, await copyEnd()], [[], 3]);
 });
+
+test("a mirror tells of records that the source has deleted from a partition that was empty at first", async (context) => {
+  const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1 });
+  const real = quireSource({ source: quire, target: quire });
+  const source: MirrorSource = {
+    ...real,
+    async read(at, offset, options) {
+      if (options.bytesMax === undefined) await topic.trim(0, 1);
+      return await real.read(at, offset, options);
+    },
+  };
+  const lines: string[] = [];
+  const choice = topicChoice({ topics: [topic.name], exclude: [], groups: [], prefix: "copy." });
+  const mirror = new Mirror({
+    source,
+    target: quire,
+    choice,
+    followsSettings: true,
+    clock: new FakeClock(),
+    findings: new Findings((line) => lines.push(line)),
+  });
+  context.after(() => mirror.stop());
+  await mirror.followTopics(true);
+  await topic.sendAll([1, 2]);
+  await cluster.clock.advance(0);
+  assert.match(lines.join("\n"), /^numbers\/0: the source deleted offsets 0 to 0 before they were copied/);
+});
