@@ -148,19 +148,19 @@ export class AutoBalancer {
   }
 
   async #relieve(disks: ReadonlyMap<NodeId, DiskUse>): Promise<void> {
-    const { admin, diskLimits, clock, logger } = this.#options;
+    const { view, admin, diskLimits, clock, logger } = this.#options;
     const full = new Map([...disks].filter(([, disk]) => needsRelief(disk, diskLimits)));
     const allowReliefs = [...admin.balanceNotes().declinedReliefs].filter((nodeId) => disks.has(nodeId) && !full.has(nodeId));
     if (allowReliefs.length > 0) await admin.changeBalanceNotes({ allowReliefs });
     const isAllowed = (nodeId: NodeId): boolean => !admin.balanceNotes().declinedReliefs.has(nodeId);
-    const moving = full.size === 0 ? [] : this.#moving().filter((partition) => !hasStalledMove(partition, this.#options.view));
+    const moving = full.size === 0 ? [] : this.#moving().filter((partition) => !hasStalledMove(partition, view) && !waitsForRoom(partition, disks));
     const before = this.#filling;
     this.#filling = new Set([...full.keys()].filter((nodeId) => isAllowed(nodeId) && !moving.some((partition) => movesOff(partition, nodeId))));
     const brokers = [...this.#filling].filter((nodeId) => before.has(nodeId));
     const paused = this.#fruitless !== undefined && clock.monotonicMs() < this.#fruitless.retryAtMs ? this.#fruitless.brokers : [];
     if (brokers.every((nodeId) => paused.includes(nodeId))) return;
     // The brokers of a machine usually share a disk, and each of them reports its whole excess.
-    const sharers = brokersPerMachine(this.#options.view.brokers());
+    const sharers = brokersPerMachine(view.brokers());
     const excessBytes = new Map(brokers.map((nodeId) => [nodeId, -roomBytesOf(full.get(nodeId) ?? {}, diskLimits) / (sharers.get(nodeId) ?? 1)]));
     const isRoomElsewhere = [...disks.values()].some((disk) => roomBytesOf(disk, diskLimits) > 0);
     // Brokers that share one disk, as in development, have nowhere to move to. The problems of the statistics warn about such a disk.
@@ -203,6 +203,10 @@ export class AutoBalancer {
 
 const movesOff = ({ replicas, move }: PartitionInfo, nodeId: NodeId): boolean =>
   move !== undefined && !move.target.includes(nodeId) && [...replicas, ...move.leaving].some((replica) => replica.nodeId === nodeId);
+
+/** Whether a partition moves to a broker whose disk refuses records. Such a move may wait for ever. */
+const waitsForRoom = ({ replicas, move }: PartitionInfo, disks: ReadonlyMap<NodeId, DiskUse>): boolean =>
+  move?.target.some((nodeId) => disks.get(nodeId)?.refusesRecords === true && !replicas.some((replica) => replica.nodeId === nodeId)) === true;
 
 const summaryOf = (moves: readonly PlannedMove[]): { readonly moves: number; readonly size: string } => ({
   moves: moves.length,

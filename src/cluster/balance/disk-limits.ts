@@ -11,6 +11,7 @@ export interface DiskLimits {
 export interface DiskUse {
   readonly diskBytes?: number | undefined;
   readonly diskFreeBytes?: number | undefined;
+  readonly refusesRecords?: boolean;
 }
 
 /** Moves fill a disk only up to this many points below the maximum, and a relief empties it as far, so that one relief does not cause the next. */

@@ -217,6 +217,19 @@ test("a move that waits for a broker that is down does not hold up the relief of
   assert.deepEqual(scene.goals, [{ kind: "relieve", excessBytes: new Map([[ONE, 100]]) }]);
 });
 
+test("a move that waits for a broker whose disk is full does not hold up the relief of a disk", async () => {
+  const scene = new Scene();
+  for (const id of [TWO, THREE]) scene.join(id, 1);
+  scene.setMoving(true);
+  const balancer = scene.balancer();
+  const reliefsAfter = async (refusing: NodeId): Promise<boolean[]> => {
+    const reports = new Map([...disks(90, 100, 10)].map(([id, disk]) => [id, { ...disk, refusesRecords: id === refusing }]));
+    for (let count = 0; count < 2; count++) await balancer.disksMeasured(reports);
+    return scene.goals.splice(0).map((goal) => goal.kind === "relieve" && goal.excessBytes.has(ONE));
+  };
+  assert.deepEqual([await reliefsAfter(ONE), await reliefsAfter(TWO)], [[false], [true]]);
+});
+
 test("a disk that cannot be relieved is planned again only after a pause, which does not hold up another disk", async () => {
   const scene = new Scene();
   for (const id of [TWO, THREE]) scene.join(id, 1);
