@@ -29,8 +29,8 @@ interface Entry {
   readonly size: number;
 }
 
-/** The folder of a machine's first broker contains those of the further ones, which are checked by themselves. */
-const isOwn = (name: string): boolean => name !== "lost+found" && !isBrokerFolder(name);
+/** The folder of a machine's first broker contains those of the further ones, which are checked by themselves, and their data after `moveAwayCommand`. */
+const isOwn = (name: string): boolean => name !== "lost+found" && !isBrokerFolder(name.replace(/\..*/, ""));
 
 /** Returns the shell command that moves a broker's data to a folder beside its own. The data of further brokers stays, because they may be running. */
 export function moveAwayCommand(folder: string, suffix: string): string {

@@ -82,6 +82,15 @@ test("the command that moves a lost folder away leaves the folders of further br
   assert.ok(fs.existsSync(segmentOf(`${folder}.broken`, LOGS.orders)));
 });
 
+test("the data that was moved away from a further broker is no problem of the first one", { skip: process.platform === "win32" }, async () => {
+  const folder = copyOfFolder();
+  const further = join(folder, "broker-1001");
+  fs.mkdirSync(join(further, "logs", LOGS.orders), { recursive: true });
+  fs.writeFileSync(join(further, "logs", LOGS.orders, "unsure"), "");
+  execSync(moveAwayCommand(further, "broken"));
+  assert.equal(textOf(await troubleOf(folder)), "");
+});
+
 test("a further broker is asked with the profile of its machine's first broker, and with no other", async () => {
   const folder = copyOfFolder();
   const further = configOf(folder);
