@@ -13,6 +13,7 @@ x-broker: &broker
   # SIGTERM hands leadership over, syncs and closes; only a broker that hangs is killed.
   stop_grace_period: 30s
   read_only: true
+  tmpfs: [/tmp] # for `quire doctor`
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   ulimits:

@@ -75,7 +75,9 @@ export async function isInUse(dataFolder: string): Promise<boolean> {
 
 /** Only this user can read the folder. The databases contain the hashes of passwords. */
 async function withTemporaryFolder<T>(use: (folder: string) => Promise<T>): Promise<T> {
-  const folder = await mkdtemp(join(tmpdir(), "quire-doctor-"));
+  const folder = await mkdtemp(join(tmpdir(), "quire-doctor-")).catch(({ message }: Error) => {
+    throw new QuireError("INVALID_SETTING", `cannot create a temporary folder: ${message}; set TMPDIR to a folder that has room, and that this user may write`);
+  });
   try {
     return await use(folder);
   } finally {

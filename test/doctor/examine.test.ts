@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
 import fs from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { createServer } from "node:net";
+import os from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { askCluster } from "../../src/cli/doctor/ask-cluster.js";
@@ -89,6 +91,17 @@ test("the data that was moved away from a further broker is no problem of the fi
   fs.writeFileSync(join(further, "logs", LOGS.orders, "unsure"), "");
   execSync(moveAwayCommand(further, "broken"));
   assert.equal(textOf(await troubleOf(folder)), "");
+});
+
+test("without a temporary folder, the doctor names the remedy", async (context) => {
+  const folder = copyOfFolder();
+  context.mock.method(os, "tmpdir", () => join(parent, "missing"));
+  syncBuiltinESMExports();
+  context.after(() => {
+    context.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
+  await assert.rejects(troubleOf(folder), { reason: "INVALID_SETTING", message: /missing.*; set TMPDIR/ });
 });
 
 test("a further broker is asked with the profile of its machine's first broker, and with no other", async () => {

@@ -65,6 +65,13 @@ test("further settings add to those of the chart, and cannot turn logins off", {
   assert.deepEqual([auth, security, http.hosts.at(-1)], [{ mode: "required", administrators: ["admin", "ada"] }, { required: true }, "quire.example"]);
 });
 
+test("the brokers of the chart and of the Compose file have the temporary folder that quire doctor needs", { skip }, async () => {
+  const { containers, volumes } = (await rendered("StatefulSet")).spec.template.spec;
+  const mount = containers[0].volumeMounts.find(({ mountPath }: { mountPath: string }) => mountPath === "/tmp");
+  assert.deepEqual(volumes.find(({ name }: { name: string }) => name === mount?.name)?.emptyDir, {});
+  assert.deepEqual(parse(readFileSync("deploy/compose/compose.yaml", "utf8"))["x-broker"].tmpfs, ["/tmp"]);
+});
+
 test("scaling leaves the template of the pods as it is, also with cert-manager", { skip }, async () => {
   const [three, six] = await Promise.all([3, 6].map((count) => rendered("StatefulSet", `--set=tls.source=cert-manager,replicas=${count}`)));
   assert.deepEqual(three.spec.template, six.spec.template);

@@ -115,6 +115,7 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/quire }
             - { name: settings, mountPath: /etc/quire, readOnly: true }
+            - { name: tmp, mountPath: /tmp } # for `quire doctor`
             {{- if $isSecure }}
             - { name: tls, mountPath: /run/quire/tls, readOnly: true }
             - { name: admin, mountPath: /run/quire/admin, readOnly: true }
@@ -124,6 +125,7 @@ spec:
             {{- end }}
       volumes:
         - { name: settings, configMap: { name: {{ $name }} } }
+        - { name: tmp, emptyDir: {} }
         {{- if $isSecure }}
         - { name: admin, secret: { secretName: {{ include "quire.adminSecret" . | quote }}, defaultMode: 288 } }
         - name: tls
