@@ -1,8 +1,6 @@
 /** Runs all checks of `quire doctor`. */
 import { readFile } from "node:fs/promises";
 import { toQuireError } from "../base/errors.js";
-import { plural } from "../base/format.js";
-import { METADATA_REPLICA_SET } from "../base/ids.js";
 import { systemClock } from "../base/system-ports.js";
 import { isLost } from "../cluster/lost-broker.js";
 import type { Config } from "../config/settings.js";
@@ -14,13 +12,12 @@ import { type ContentsOptions, checkContents } from "./check-contents.js";
 import { checkDisk } from "./check-disk.js";
 import { checkFolder } from "./check-folder.js";
 import { checkOwnAddresses, judgePeer, type PeerAddress, type ProbedPeer, peerName } from "./check-network.js";
+import { checkQuorums } from "./check-quorums.js";
 import { checkExpiries, checkSettings } from "./check-settings.js";
 import { isInUse } from "./disk-copy.js";
-import { brokersText, type Finding, problem, refusal, skipped, warning } from "./finding.js";
-import type { FolderContents } from "./folder-contents.js";
+import { type Finding, refusal, skipped, warning } from "./finding.js";
 import { openTransport } from "./open-transport.js";
 import { probeBroker } from "./probe-broker.js";
-import { hasQuorum } from "./recovery/quorum.js";
 
 /** The cluster as a running broker reports it to a client. */
 export interface ClusterReport {
@@ -70,6 +67,8 @@ export async function examine(options: ExamineOptions): Promise<Examination> {
   const clocks = peers.flatMap(({ probe, ...peer }) =>
     probe.kind === "answer" && probe.clockAheadMs !== undefined ? [{ name: peerName(peer), aheadMs: probe.clockAheadMs }] : [],
   );
+  const lost = (known ?? []).filter(isLost);
+  const missing = missingBrokers(peers, folder.identity);
   const findings = [
     checkSettings(config),
     ...certificates,
@@ -79,9 +78,9 @@ export async function examine(options: ExamineOptions): Promise<Examination> {
     ...checkClock({ savedMs: await new TimeFile(nodeFiles, config.dataFolder).load(), nowMs: systemClock.wallMs(), peers: clocks }),
     ...(await checkOwnAddresses(config, isRunning)),
     ...network,
-    ...(isRunning ? [] : (known ?? []).filter(isLost).map(stillLost)),
+    ...(isRunning ? [] : lost.map(stillLost)),
     ...(cluster?.findings ?? []),
-    ...checkQuorums(missingBrokers(peers, folder.identity), { contents: stored?.contents, cluster }, options),
+    ...checkQuorums({ missing, lost: lost.map(({ nodeId }) => nodeId), copies: stored?.contents?.copies ?? [], cluster }, options.doctorCommand),
   ];
   return { nodeId: config.nodeId, isRunning, findings };
 }
@@ -129,25 +128,6 @@ function missingBrokers(peers: readonly ProbedPeer[], identity: Identity | undef
   if (identity?.clusterId === undefined) return [];
   const missing = peers.filter(({ probe }) => probe.kind !== "answer" || probe.answer.clusterId === undefined);
   return [...new Set(missing.flatMap(({ nodeId }) => nodeId ?? []))].sort((a, b) => a - b);
-}
-
-function checkQuorums(
-  missing: readonly number[],
-  { contents, cluster }: { readonly contents: FolderContents | undefined; readonly cluster: ClusterReport | undefined },
-  { doctorCommand }: ExamineOptions,
-): Finding[] {
-  if (missing.length === 0) return [];
-  const halted = (contents?.copies ?? []).filter(({ log }) => log !== undefined && !hasQuorum(log.configuration, ({ nodeId }) => !missing.includes(nodeId)));
-  if (halted.length === 0 && cluster?.isHalted !== true) return [];
-  const partitions = halted.filter(({ replicaSetId }) => replicaSetId !== METADATA_REPLICA_SET).length;
-  const parts = [...(partitions < halted.length ? ["the cluster metadata"] : []), ...(partitions > 0 ? [plural(partitions, "partition")] : [])];
-  return [
-    problem("cluster", `without ${brokersText(missing)}, there is no quorum${parts.length > 0 ? ` for ${parts.join(" and ")}` : ""}`, {
-      meaning: "The cluster continues by itself, and loses nothing, when enough of them return with their data folders.",
-      remedy: `Bring them back if at all possible. Only if their disks are lost for good, ${cluster === undefined ? "" : "stop all brokers and "}see what a recovery would lose. This command changes nothing.`,
-      command: doctorCommand(`recover --lost ${missing.join(",")}`),
-    }),
-  ];
 }
 
 /** Returns undefined if the process id in the folder is not that of a broker here, for example because the broker runs in another container. */

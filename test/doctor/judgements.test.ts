@@ -1,8 +1,10 @@
 /** The checks whose faults a test cannot cause on this machine. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { nodeId, replicaId, replicaSetId } from "../../src/base/ids.js";
 import { checkClock } from "../../src/doctor/check-clock.js";
 import { judgeMount, judgeOpenFiles, judgeSpace, judgeSync } from "../../src/doctor/check-disk.js";
+import { checkQuorums } from "../../src/doctor/check-quorums.js";
 import { checkExpiries } from "../../src/doctor/check-settings.js";
 
 test("free space is a warning below a tenth of the disk, and a problem below the reserve", () => {
@@ -45,4 +47,11 @@ test("a certificate is a warning in its last 30 days", () => {
     checkExpiries(expiries, 0).map(({ command }) => command),
     [undefined, "quire certs renew"],
   );
+});
+
+test("a broker that an earlier recovery has declared lost counts in no quorum", () => {
+  const voters = [1, 2, 3].map((id) => ({ nodeId: nodeId(id), replicaId: replicaId(id) }));
+  const copies = [{ replicaSetId: replicaSetId(1), log: { configuration: { voters, w: 2, r: 2, learners: [] } } }];
+  const commandWith = (lost: number[]) => checkQuorums({ missing: [2], lost, copies, cluster: undefined }, (words) => words)[0]?.command;
+  assert.deepEqual([commandWith([]), commandWith([3])], [undefined, "recover --lost 2"]);
 });

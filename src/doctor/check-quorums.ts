@@ -1,0 +1,33 @@
+import { plural } from "../base/format.js";
+import { METADATA_REPLICA_SET } from "../base/ids.js";
+import { brokersText, type Finding, problem } from "./finding.js";
+import { hasQuorum } from "./recovery/quorum.js";
+import type { LogExtent, ReplicaCopy } from "./replica-copy.js";
+
+export interface Quorums {
+  /** The brokers that do not answer, or have lost their data. */
+  readonly missing: readonly number[];
+  /** The brokers that an earlier recovery has declared lost. They can be voters, but a further recovery need not name them. */
+  readonly lost: readonly number[];
+  /** The replicas of a stopped broker. */
+  readonly copies: readonly (Pick<ReplicaCopy, "replicaSetId"> & { readonly log?: Pick<LogExtent, "configuration"> })[];
+  /** The report of a running broker. */
+  readonly cluster: { readonly isHalted: boolean } | undefined;
+}
+
+/** Proposes a recovery if the missing brokers take a quorum with them. */
+export function checkQuorums({ missing, lost, copies, cluster }: Quorums, doctorCommand: (words: string) => string): Finding[] {
+  if (missing.length === 0) return [];
+  const gone = new Set([...missing, ...lost]);
+  const halted = copies.filter(({ log }) => log !== undefined && !hasQuorum(log.configuration, ({ nodeId }) => !gone.has(nodeId)));
+  if (halted.length === 0 && cluster?.isHalted !== true) return [];
+  const partitions = halted.filter(({ replicaSetId }) => replicaSetId !== METADATA_REPLICA_SET).length;
+  const parts = [...(partitions < halted.length ? ["the cluster metadata"] : []), ...(partitions > 0 ? [plural(partitions, "partition")] : [])];
+  return [
+    problem("cluster", `without ${brokersText(missing)}, there is no quorum${parts.length > 0 ? ` for ${parts.join(" and ")}` : ""}`, {
+      meaning: "The cluster continues by itself, and loses nothing, when enough of them return with their data folders.",
+      remedy: `Bring them back if at all possible. Only if their disks are lost for good, ${cluster === undefined ? "" : "stop all brokers and "}see what a recovery would lose. This command changes nothing.`,
+      command: doctorCommand(`recover --lost ${missing.join(",")}`),
+    }),
+  ];
+}
