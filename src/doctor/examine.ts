@@ -1,11 +1,12 @@
 /** Runs all checks of `quire doctor`. */
 import { readFile } from "node:fs/promises";
 import { toQuireError } from "../base/errors.js";
+import { nodeId as asNodeId } from "../base/ids.js";
 import { systemClock } from "../base/system-ports.js";
 import { isLost } from "../cluster/lost-broker.js";
 import type { Config } from "../config/settings.js";
 import { nodeFiles } from "../storage/disk/node-files.js";
-import type { Identity } from "../storage/identity.js";
+import { type Identity, readIdentity } from "../storage/identity.js";
 import { TimeFile } from "../storage/time-file.js";
 import { checkClock } from "./check-clock.js";
 import { type ContentsOptions, checkContents } from "./check-contents.js";
@@ -35,6 +36,8 @@ export interface KnownBroker {
 }
 
 export interface ExamineOptions extends ContentsOptions {
+  /** The settings of all brokers of this machine. */
+  readonly machine: readonly Config[];
   readonly askCluster: () => Promise<ClusterReport>;
 }
 
@@ -68,7 +71,7 @@ export async function examine(options: ExamineOptions): Promise<Examination> {
     probe.kind === "answer" && probe.clockAheadMs !== undefined ? [{ name: peerName(peer), aheadMs: probe.clockAheadMs }] : [],
   );
   const lost = (known ?? []).filter(isLost);
-  const missing = missingBrokers(peers, folder.identity);
+  const missing = await missingBrokers(peers, folder.identity, options.machine);
   const findings = [
     checkSettings(config),
     ...certificates,
@@ -123,11 +126,19 @@ async function checkPeers(config: Config, identity: Identity | undefined, addres
   }
 }
 
-/** Returns the brokers that do not answer, or have lost their data. */
-function missingBrokers(peers: readonly ProbedPeer[], identity: Identity | undefined): number[] {
+/**
+ * Returns the brokers that do not answer, or have lost their data. The brokers of a machine stop together, so one of this machine is not missing while its
+ * data folder is here. A recovery that named it as lost would discard its records.
+ */
+async function missingBrokers(peers: readonly ProbedPeer[], identity: Identity | undefined, machine: readonly Config[]): Promise<number[]> {
   if (identity?.clusterId === undefined) return [];
-  const missing = peers.filter(({ probe }) => probe.kind !== "answer" || probe.answer.clusterId === undefined);
-  return [...new Set(missing.flatMap(({ nodeId }) => nodeId ?? []))].sort((a, b) => a - b);
+  const failing = peers.filter(({ probe }) => probe.kind !== "answer" || probe.answer.clusterId === undefined);
+  const missing = new Set(failing.flatMap(({ nodeId }) => nodeId ?? []));
+  for (const { nodeId, dataFolder } of machine) {
+    const found = await readIdentity(nodeFiles, dataFolder, asNodeId(nodeId)).catch(() => undefined);
+    if (typeof found === "object" && found.clusterId === identity.clusterId) missing.delete(nodeId);
+  }
+  return [...missing].sort((a, b) => a - b);
 }
 
 /** Returns undefined if the process id in the folder is not that of a broker here, for example because the broker runs in another container. */

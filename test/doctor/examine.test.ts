@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { askCluster } from "../../src/cli/doctor/ask-cluster.js";
 import { freePorts } from "../../src/cli/local/free-ports.js";
+import { machineBrokers } from "../../src/config/machine-brokers.js";
 import { checkFolder, moveAwayCommand } from "../../src/doctor/check-folder.js";
 import { examine } from "../../src/doctor/examine.js";
 import type { Finding } from "../../src/doctor/finding.js";
@@ -15,6 +16,7 @@ import { startBroker } from "../../src/node/broker.js";
 import { encodeCheckedJson } from "../../src/storage/checked-json.js";
 import { makeCertificates } from "../support/certificates.js";
 import { pretendPlatform } from "../support/pretend-platform.js";
+import { until } from "../support/until.js";
 import { folderDigest } from "./folder-digest.js";
 import { configOf, copyOfFolder, damage, LOGS, parent, segmentOf, withBroker } from "./stopped-broker.js";
 
@@ -22,7 +24,8 @@ import { configOf, copyOfFolder, damage, LOGS, parent, segmentOf, withBroker } f
 async function troubleOf(folder: string, flags: Readonly<Record<string, unknown>> = {}, isDeep = false): Promise<Finding[]> {
   const digest = fs.existsSync(folder) ? folderDigest(folder) : undefined;
   const askCluster = () => assert.fail("the broker is stopped");
-  const { findings } = await examine({ config: configOf(folder, flags), isDeep, doctorCommand: (words) => `quire doctor ${words}`, askCluster });
+  const config = configOf(folder, flags);
+  const { findings } = await examine({ config, machine: machineBrokers(config), isDeep, doctorCommand: (words) => `quire doctor ${words}`, askCluster });
   assert.deepEqual(fs.existsSync(folder) ? folderDigest(folder) : undefined, digest);
   return findings.filter(({ check, remedy }) => remedy !== undefined && check !== "disk");
 }
@@ -173,4 +176,24 @@ test("the command that moves data away keeps a data folder that is a link to a d
 
   assert.deepEqual([fs.readlinkSync(folder), fs.readdirSync(disk)], [disk, []]);
   assert.ok(fs.existsSync(`${folder}.broken/identity`));
+});
+
+test("the doctor does not propose a stopped broker of its own machine as lost, unless its data is gone", async () => {
+  const folder = copyOfFolder();
+  const anyPorts = { listen: "127.0.0.1:0", "peer-listen": "127.0.0.1:0" };
+  const startJoining = (own: string, nodeId: number) => startBroker(configOf(own, { ...anyPorts, "node-id": nodeId, join: configOf(folder).peerListen }));
+  await withBroker(folder, async (quire) => {
+    const others = await Promise.all([startJoining(join(folder, "broker-1001"), 1001), startJoining(`${folder}-2`, 2)]);
+    try {
+      await until(async () => (await quire.cluster()).brokers.length === 3);
+      await quire.topic("wide").create({ partitions: 1, replicas: 3, writeQuorum: 3 });
+      await quire.topic("wide").send("first");
+    } finally {
+      await Promise.all(others.map((broker) => broker.stop()));
+    }
+  });
+  const proposal = async (): Promise<string> => textOf(await troubleOf(folder, { processes: 2, listen: anyPorts.listen }));
+  assert.match(await proposal(), /recover --lost 2$/);
+  fs.rmSync(join(folder, "broker-1001"), { recursive: true });
+  assert.match(await proposal(), /recover --lost 2,1001$/);
 });

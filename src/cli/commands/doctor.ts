@@ -30,7 +30,13 @@ export const doctorCommand = command({
     const { config } = await resolveBrokerSettings(args, process.env);
     const { config: first } = await resolveBrokerSettings({ ...args, only: undefined }, process.env);
     const { examine } = await import("../../doctor/examine.js");
-    const examination = await examine({ config, isDeep: args.deep, doctorCommand: doctorCommandWith(args), askCluster: () => askCluster(config, args, first) });
+    const examination = await examine({
+      config,
+      machine: machineBrokers(first),
+      isDeep: args.deep,
+      doctorCommand: doctorCommandWith(args),
+      askCluster: () => askCluster(config, args, first),
+    });
     if (examination.findings.some(({ severity }) => severity === "problem")) process.exitCode = ExitCode.failed;
     if (args.json) return printJson(examination);
     print(findingsText(examination));
