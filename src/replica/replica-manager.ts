@@ -51,6 +51,8 @@ export class LocalReplicaManager implements ReplicaManager {
    * would otherwise often have to wait for its next attempt.
    */
   readonly #earlyPreVotes = new Map<ReplicaSetId, { readonly from: NodeId; readonly envelope: ReplicaEnvelope }>();
+  /** The newest log settings of each replica set. They may change while its log is being opened, and a damaged log is opened again later. */
+  readonly #logSettings = new Map<ReplicaSetId, LogSettings>();
   readonly #down = new Set<NodeId>();
   readonly #ticker: ReplicaTicker;
   readonly #known: KnownReplicas;
@@ -86,16 +88,19 @@ export class LocalReplicaManager implements ReplicaManager {
   }
 
   start(spec: ReplicaSpec): Promise<LocalReplica> {
+    this.update(spec.replicaSetId, spec.logSettings);
     const running = this.#replicas.get(spec.replicaSetId);
     if (running !== undefined && running.replicaId === spec.replicaId && !this.#tasks.has(spec.replicaSetId)) return Promise.resolve(running);
     return this.#enqueue(spec.replicaSetId, () => this.#open(spec));
   }
 
   update(id: ReplicaSetId, logSettings: LogSettings): void {
+    this.#logSettings.set(id, logSettings);
     this.#replicas.get(id)?.log.configure(logSettings);
   }
 
   remove(id: ReplicaSetId): Promise<void> {
+    this.#logSettings.delete(id);
     return this.#enqueue(id, () => this.#remove(id));
   }
 
@@ -235,6 +240,7 @@ export class LocalReplicaManager implements ReplicaManager {
       throw error;
     });
     this.#known.add(spec);
+    replica.log.configure(this.#logSettings.get(replicaSetId) ?? spec.logSettings);
     assert(!this.#replicas.has(replicaSetId), "a replica set has one replica per broker");
     this.#replicas.set(replicaSetId, replica);
     this.#setTicking(replica, replica.ticking);

@@ -3,6 +3,8 @@ import { test } from "node:test";
 import { QuireError } from "../../src/base/errors.js";
 import { indexPlus, nodeId, replicaId } from "../../src/base/ids.js";
 import type { LocalReplica } from "../../src/replica/replica.js";
+import type { LogSettings } from "../../src/storage/log.js";
+import { SegmentedLogs } from "../../src/storage/segmented-logs.js";
 import { SEGMENT_HEADER_BYTES } from "../../src/storage/segments/segment.js";
 import { SeededRandom } from "../consensus/seeded-random.js";
 import { type Broker, FaultyCluster, folderOf, SET, turn } from "./faulty-cluster.js";
@@ -114,6 +116,34 @@ test("a replica whose log cannot be opened begins again, and the damaged log is 
   );
   await victim.process?.manager.remove(SET);
   assert.deepEqual(asideOf(victim), []);
+  for (const broker of cluster.brokers) await cluster.stop(broker);
+});
+
+test("the log that replaces a damaged one has the newest settings, also those that arrive while it is opened", async (t) => {
+  const { cluster, victim } = await filledCluster(1);
+  const { manager } = victim.process ?? assert.fail("the broker runs");
+  const { open } = SegmentedLogs.prototype;
+  let whileOpening = (): void => undefined;
+  let used: LogSettings | undefined;
+  t.mock.method(SegmentedLogs.prototype, "open", async function (this: SegmentedLogs, ...given: Parameters<typeof open>) {
+    const log = await open.apply(this, given);
+    used = given[1];
+    t.mock.method(log, "configure", (settings: LogSettings) => (used = settings));
+    whileOpening();
+    return log;
+  });
+  const replace = async (): Promise<void> => {
+    const failed = manager.get(SET);
+    failed?.fail(new QuireError("LOG_CORRUPT", "an entry is damaged"), { isLogDamaged: true });
+    await until(cluster, "the replica has all records again", () => manager.get(SET) !== failed && holdsAll(manager.get(SET)));
+  };
+
+  manager.update(SET, { ...LOG, segmentBytes: 2_000 });
+  await replace();
+  assert.equal(used?.segmentBytes, 2_000);
+  whileOpening = () => manager.update(SET, { ...LOG, segmentBytes: 3_000 });
+  await replace();
+  assert.equal(used?.segmentBytes, 3_000);
   for (const broker of cluster.brokers) await cluster.stop(broker);
 });
 
