@@ -7,6 +7,7 @@ import { type NodeId, offset, type Term } from "../base/ids.js";
 import type { Duplicate } from "../base/job-options.js";
 import type { Clock, Histogram } from "../base/ports.js";
 import type { RecordBatchHeader } from "../base/record-batch.js";
+import { metadataNotRead } from "../base/refusals.js";
 import type { ClusterView, TopicPartition } from "../cluster/view.js";
 import { type Committed, EntryKind, type Placed, type Replica } from "../replica/replica-ports.js";
 import { checkBatch } from "./check-batch.js";
@@ -29,7 +30,7 @@ import type { LocalTransactions } from "./transactions/local-transactions.js";
 import type { AdmittedTransaction } from "./transactions/transactions-port.js";
 
 export interface ProduceOptions extends ConfirmOptions {
-  readonly view: Pick<ClusterView, "featureLevel">;
+  readonly view: Pick<ClusterView, "featureLevel" | "ready" | "self">;
   readonly mergers: BatchMergers;
   readonly inflight: InflightBytes;
   readonly clock: Clock;
@@ -174,6 +175,9 @@ function admit(options: ProduceOptions, request: ProduceRequest, transaction: Ad
     );
   }
   const batchBytesMax = Math.min(options.batchBytesMax, topic.settings.batchBytesMax);
+  const bytes = request.batch.body.length;
+  // Until the view is ready, it has the topic's settings of an old snapshot, which must refuse no batch for good.
+  if (bytes > batchBytesMax && bytes <= options.batchBytesMax && !options.view.ready) throw metadataNotRead(options.view.self);
   const batch = checkBatch(request.batch, { recordBytesMax: options.recordBytesMax, batchBytesMax });
   const merger = options.mergers.of(replica);
   const mayWait = merger.makeWay(request, batch, options.view.featureLevel >= MERGED_BATCHES_LEVEL ? batchBytesMax : 0);
@@ -185,11 +189,20 @@ function admit(options: ProduceOptions, request: ProduceRequest, transaction: Ad
   const admission = sequences === undefined ? ({ kind: "next" } as const) : admissionOf(options, request, { sequences, batch, firstEpoch });
   const intake = request.jobs && options.queues.intake(replica);
   if (admission.kind !== "next") return { replica, batch, sequences, admission, intake, indexed: undefined, merger, mayWait };
-  if (compactionOf(topic.settings) !== undefined) checkKeys(request, options.records);
+  if (compactionOf(topic.settings) !== undefined) checkCompacted(options, request);
   checkPriority(options, request);
   const indexed = request.jobs && intake?.index(request.batch, request.jobs);
-  checkRoom(options, request, request.batch.body.length, replica);
+  checkRoom(options, request, bytes, replica);
   return { replica, batch, sequences, admission, intake, indexed, merger, mayWait };
+}
+
+/** Like `checkKeys`, but refuses with NOT_READY until the view is ready, because the topic may no longer be compacted. */
+function checkCompacted({ view, records }: ProduceOptions, request: ProduceRequest): void {
+  try {
+    checkKeys(request, records);
+  } catch (thrown) {
+    throw thrown instanceof QuireError && thrown.reason === "INVALID_FIELD" && !view.ready ? metadataNotRead(view.self) : thrown;
+  }
 }
 
 /**

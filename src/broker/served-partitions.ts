@@ -45,7 +45,7 @@ export class ServedPartitions {
     if (this.#closed !== undefined) throw this.#closed;
     const topic = this.#topic(at);
     const partition = topic.assignments[at.partition];
-    if (partition === undefined) throw partitionNotFound(at.topic, at.partition, topic.partitions);
+    if (partition === undefined) throw this.#view.ready ? partitionNotFound(at.topic, at.partition, topic.partitions) : metadataNotRead(this.#view.self);
     const replica = this.#replicaOf(partition.replicaSetId);
     if (replica?.failure !== undefined) {
       throw new QuireError(

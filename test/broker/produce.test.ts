@@ -100,6 +100,20 @@ test("requests that cannot be served are refused, and nothing is appended", asyn
   assert.equal(dataPlane.inflightBytes, 0);
 });
 
+test("a topic's former partitions and settings refuse no batch for good while the broker catches up with the cluster metadata", async () => {
+  const { dataPlane, view, topic } = fixture();
+  const reasons = async (): Promise<string[]> => {
+    const changes = [{ partition: 1 }, { batch: batchOf(["a".repeat(200)]) }, { batch: batchOf(["no key"]) }];
+    return await Promise.all(changes.map((change) => produce(dataPlane, change).then(String, (error: QuireError) => error.reason)));
+  };
+  view.ready = false;
+  await produce(dataPlane);
+  Object.assign(topic.settings, { batchBytesMax: 100, cleanup: "compact" });
+  assert.deepEqual(await reasons(), ["NOT_READY", "NOT_READY", "NOT_READY"]);
+  view.ready = true;
+  assert.deepEqual(await reasons(), ["PARTITION_NOT_FOUND", "BATCH_TOO_LARGE", "INVALID_FIELD"]);
+});
+
 test("a leader accepts batches before the first entry of its term is committed", async () => {
   const { dataPlane, replica } = fixture();
   replica.serving = false;
