@@ -14,11 +14,13 @@ import { expiredThrough, type Retention } from "./retention.js";
 export interface RetentionJobOptions {
   readonly replicas: () => Iterable<Replica>;
   readonly view: Pick<ClusterView, "partitionOf" | "ready">;
+  /** Whether this broker is connected to the controller and has applied its changes. Otherwise, the settings of a topic may have changed. */
+  readonly isMetadataCurrent: () => boolean;
   /** Deletes the records of these segments, and returns the new log start offset. */
   readonly expire: (at: TopicPartition, segments: readonly SegmentInfo[]) => Promise<Offset>;
   /** Appends an entry, which completes the newest segment if it has reached its age. */
   readonly completeSegment: (at: TopicPartition) => Promise<void>;
-  /** Called in each period, so that compaction needs no timer of its own. */
+  /** Called in each period in which the metadata is current, so that compaction needs no timer of its own. */
   readonly compact?: () => Promise<void>;
   readonly clock: Clock;
   readonly time: ClusterTime;
@@ -43,12 +45,12 @@ export class RetentionJob {
     this.#options = options;
     this.#timer = options.clock.every(options.periodMs, () => {
       this.#runIfIdle();
-      void options.compact?.();
+      if (options.isMetadataCurrent()) void options.compact?.();
     });
   }
 
   async run(): Promise<void> {
-    const { replicas, view, completeSegment, clock, time, logger } = this.#options;
+    const { replicas, view, isMetadataCurrent, completeSegment, clock, time, logger } = this.#options;
     const now = time.now();
     let segmentAgeMs = Number.POSITIVE_INFINITY;
     this.#isRunning = true;
@@ -61,7 +63,7 @@ export class RetentionJob {
         if (found === undefined || !hasRetention(found.topic.settings)) continue;
         const at = { topic: found.topic.name, partition: found.partition.partition };
         if (hasRecordsInHead(replica)) segmentAgeMs = Math.min(segmentAgeMs, found.topic.settings.segmentAgeMs || Number.POSITIVE_INFINITY);
-        const segments = expiredSegments(replica, found.topic.settings, now);
+        const segments = isMetadataCurrent() ? expiredSegments(replica, found.topic.settings, now) : [];
         try {
           if (segments.length > 0) await this.#expire(replica, at, segments);
           if (isHeadOverdue(replica, found.topic.settings, now)) await completeSegment(at);

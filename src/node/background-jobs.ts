@@ -129,6 +129,7 @@ function createExpiryJobs(context: BrokerContext, parts: BackgroundJobsParts): r
     new RetentionJob({
       replicas: all,
       view,
+      isMetadataCurrent: () => view.controller !== undefined && replicas.get(METADATA_REPLICA_SET)?.current === true,
       expire: (at, segments) => dataPlane.expire(at, segments),
       completeSegment: (at) => dataPlane.completeSegment(at),
       compact: () => compactor.check(),

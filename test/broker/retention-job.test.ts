@@ -66,3 +66,36 @@ test("small segments do not pile up behind carried jobs that are too many to cop
   await cluster.clock.advance(101 * HOUR_MS);
   assert.ok(isDeepStrictEqual(done.sort(), large.sort()), "each delayed job runs once");
 });
+
+test("a broker that is cut off from the controller removes no records, because the settings may have changed", async (t) => {
+  const cluster = await startTestCluster({ seed: 1 });
+  t.after(() => cluster.stop());
+  const quire = await cluster.connect();
+  const create = async (name: string, settings: object) => {
+    const topic = quire.topic<string>(name);
+    await topic.create({ partitions: 3, replicas: 1, settings: { retentionMs: HOUR_MS, segmentAgeMs: HOUR_MS, ...settings } });
+    return topic;
+  };
+  const [raised, unchanged] = [await create("raised", {}), await create("unchanged", {})];
+  const compacted = await create("compacted", { cleanup: "compact", compactionLagMs: HOUR_MS });
+  const topics = [raised, compacted, unchanged];
+  for (const topic of topics) for (const partition of [0, 1, 2]) for (const value of ["a", "b"]) await topic.send(value, { key: "key", partition });
+  const counts = () =>
+    Promise.all(
+      topics.map(async (topic) => {
+        let count = 0;
+        for await (const _ of topic.read({ from: "earliest", to: "latest" })) count += 1;
+        return count;
+      }),
+    );
+
+  cluster.partition([3], [1, 2]);
+  await cluster.clock.advance("1 minute");
+  await raised.update({ settings: { retentionMs: 100 * HOUR_MS } });
+  await compacted.update({ settings: { cleanup: "delete", retentionMs: 100 * HOUR_MS } });
+  await cluster.clock.advance(3 * HOUR_MS);
+  cluster.heal();
+  await cluster.clock.advance(2 * HOUR_MS);
+
+  assert.deepEqual(await counts(), [6, 6, 0]);
+});

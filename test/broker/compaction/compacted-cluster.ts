@@ -150,6 +150,7 @@ export class CompactedCluster {
     const job = new RetentionJob({
       ...options,
       replicas: () => [this.leader],
+      isMetadataCurrent: () => true,
       expire: (at, parts) => this.dataPlane.expire(at, parts),
       completeSegment: (at) => this.dataPlane.completeSegment(at),
     });
