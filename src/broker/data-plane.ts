@@ -177,7 +177,10 @@ export class LocalDataPlane implements DataPlane {
 
   /** Deletes the records of expired segments, except those that queue groups still need. Resolves with the resulting log start offset. */
   async expire(at: TopicPartition, segments: readonly SegmentInfo[]): Promise<Offset> {
-    const before = await this.queues.beforeRetention(this.#partitions.serving(at).replica, segments);
+    const { replica } = this.#partitions.serving(at);
+    const before = await this.queues.beforeRetention(replica, segments);
+    // The topic may have been deleted and created again meanwhile, and the offset means nothing in the new one.
+    if (this.#partitions.serving(at).replica !== replica) return replica.logStartOffset;
     return await trim({ ...this.#confirm, timeoutMs: CONFIRM_MS_MAX }, at, before);
   }
 

@@ -99,3 +99,35 @@ test("a broker that is cut off from the controller removes no records, because t
 
   assert.deepEqual(await counts(), [6, 6, 0]);
 });
+
+test("retention that has waited for the disk deletes nothing in a new topic of the same name", async (t) => {
+  const cluster = await startTestCluster({ seed: 1, brokers: 1 });
+  t.after(() => cluster.stop());
+  const quire = await cluster.connect();
+  const topic = quire.topic<string>("jobs");
+  await topic.create({ partitions: 1, settings: { retentionMs: HOUR_MS, segmentAgeMs: HOUR_MS } });
+  await topic.send("delayed", { delayMs: 100 * HOUR_MS });
+  // The restart empties the cache of batches.
+  cluster.restart(1);
+  await cluster.clock.advance("1 minute");
+  const { read } = SegmentedLog.prototype;
+  let finishRead: (() => void) | undefined;
+  const slow = t.mock.method(SegmentedLog.prototype, "read", async function (this: SegmentedLog, ...range: Parameters<typeof read>) {
+    slow.mock.restore();
+    const frames = await read.apply(this, range);
+    await new Promise<void>((resolve) => (finishRead = resolve));
+    return frames;
+  });
+  for (let hours = 0; hours < 4; hours++) await cluster.clock.advance(HOUR_MS);
+  assert.ok(finishRead !== undefined, "retention reads the delayed record");
+
+  await topic.delete();
+  await topic.create({ partitions: 1 });
+  await topic.send("new");
+  finishRead();
+  await cluster.clock.advance("1 second");
+
+  const values: string[] = [];
+  for await (const { value } of topic.read({ from: "earliest", to: "latest" })) values.push(value);
+  assert.deepEqual(values, ["new"]);
+});
