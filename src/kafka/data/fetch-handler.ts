@@ -30,7 +30,8 @@ interface Load {
   /** The size of the same batches in the log. */
   storedBytes: number;
   records: number;
-  readonly bytesMax: number;
+  /** Lowered to `bytes` when a batch does not fit, so that no further batch is converted in vain. */
+  bytesMax: number;
   readonly recordsMax: number;
 }
 
@@ -118,7 +119,6 @@ export class FetchHandler {
     setRange(data, fetched);
     let end = 0;
     for (const frame of fetched.frames) {
-      // Conversions can make batches larger than the limits have foreseen.
       if (load.bytes > 0 && load.bytes >= load.bytesMax) return;
       if (load.records >= load.recordsMax) return;
       let bytes = frame.body;
@@ -129,6 +129,11 @@ export class FetchHandler {
         if (data.batches.length > 0) return;
         data.errorCode = ErrorCode.CORRUPT_MESSAGE;
         this.#logUnreadable(`${topic}/${partition}`, thrown.message);
+        return;
+      }
+      // A conversion can enlarge a batch. Only the first one may exceed the limit: librdkafka closes the connection after a response that is too large.
+      if (load.bytes > 0 && load.bytes + bytes.length > load.bytesMax) {
+        load.bytesMax = load.bytes;
         return;
       }
       data.batches.push({ baseOffset: frame.baseOffset, leaderEpoch: frame.term, bytes });

@@ -38,3 +38,9 @@ test("batches that grow in their conversion are read about once, and responses a
   next += (await fetch(next)).length;
   assert.equal((await fetch(next)).length, 10);
 });
+
+test("a response exceeds the client's limit only with its first batch, also if batches grow in their conversion", async () => {
+  const cluster = await CompactedCluster.start();
+  for (const kib of [300, 100, 100, 100]) await cluster.propose(keyedBatch([`a=${"x".repeat(kib * KIB)}`], { isCompressed: true }));
+  assert.deepEqual([await consumerOf(cluster)(0), await consumerOf(cluster)(1)], [[0], [1, 2]]);
+});
