@@ -6,6 +6,7 @@ import { ConnectionRefusal } from "./connection-refusal.js";
 import { type ListenerLimits, SMALL_REQUEST_BYTES } from "./listener-limits.js";
 import type { RequestBudget } from "./request-budget.js";
 import { RequestReader } from "./request-reader.js";
+import { ResponseWriter } from "./response-writer.js";
 
 /** The socket is read this far ahead, so that its end is noticed during a long request. */
 const UNREAD_BYTES_MAX = 64 * KIB;
@@ -64,6 +65,7 @@ export class Connection {
   readonly #options: ConnectionOptions;
   readonly #socket: Socket;
   readonly #reader: RequestReader;
+  readonly #writer: ResponseWriter;
   readonly #pending = new Fifo<Pending>();
   /** A complete request that waits for those before it. */
   #next: Buffer | undefined;
@@ -79,7 +81,6 @@ export class Connection {
   #isMute = false;
   #hasFailed = false;
   #hasEnded = false;
-  #isCorked = false;
   /** The time in each state, as `inspect` has observed it. Progress resets it. */
   #idleMs = 0;
   #incompleteMs = 0;
@@ -90,6 +91,7 @@ export class Connection {
     const { socket, handler, budget } = options;
     this.#options = options;
     this.#socket = socket;
+    this.#writer = new ResponseWriter(socket);
     this.#reader = new RequestReader({
       budget,
       checkLength: (length, apiKey) => handler.checkLength(length, apiKey),
@@ -104,6 +106,7 @@ export class Connection {
     });
     socket.on("drain", () => {
       this.#stalledMs = 0;
+      this.#writer.step();
       this.#advance();
     });
     // An error closes the socket.
@@ -113,7 +116,7 @@ export class Connection {
   }
 
   get unsentBytes(): number {
-    return this.#socket.writableLength;
+    return this.#socket.writableLength + this.#writer.waitingBytes;
   }
 
   /** Closes a connection that makes no progress. One periodic call replaces timers for each request. */
@@ -253,16 +256,7 @@ export class Connection {
   }
 
   #send({ parts, refusal }: Reply): void {
-    const socket = this.#socket;
-    if (parts.length > 0 && !this.#isMute && socket.writable) {
-      // The responses of one turn leave with one system call.
-      if (!this.#isCorked) {
-        this.#isCorked = true;
-        socket.cork();
-        process.nextTick(this.#uncork);
-      }
-      for (const part of parts) socket.write(part);
-    }
+    if (!this.#isMute && this.#socket.writable) this.#writer.write(parts);
     if (refusal === undefined) return;
     this.#isMute = true;
     // A wait that the client's close has cancelled must not discard the records that it has sent afterwards.
@@ -270,11 +264,6 @@ export class Connection {
     this.#report(refusal);
     this.#stopReading();
   }
-
-  readonly #uncork = (): void => {
-    this.#isCorked = false;
-    this.#socket.uncork();
-  };
 
   #report(error: unknown): void {
     if (!this.#hasFailed) this.#options.failed(error);
@@ -293,7 +282,7 @@ export class Connection {
     const socket = this.#socket;
     this.#stopReading();
     if (!socket.destroyed) {
-      if (!socket.writableEnded) socket.destroySoon();
+      if (!socket.writableEnded && this.#writer.waitingBytes === 0) socket.destroySoon();
     } else if (!this.#hasEnded) {
       this.#hasEnded = true;
       this.#options.ended();

@@ -1,5 +1,6 @@
 /** The listener on a real socket, with handlers and a clock that the test controls. */
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
@@ -149,6 +150,20 @@ test("a client that reads no responses gets no further ones, and loses its conne
   assert.equal(scene.started.length, 1);
 });
 
+test("a client that reads a large response slowly keeps its connection when memory is short", async (t) => {
+  const scene = await listen(t, { limits: { unsentBytes: MIB } });
+  const socket = await scene.raw();
+  socket.write(requestOf(FETCH));
+  (await scene.request(0)).answer({ bytes: Buffer.alloc(64 * MIB) });
+  let [received, seconds] = [0, 0];
+  socket.on("data", (chunk) => {
+    received += chunk.length;
+    for (; seconds < received / (4 * MIB); seconds++) scene.clock.advance(1_000);
+  });
+  await until(() => received > 64 * MIB || socket.destroyed);
+  assert.deepEqual(scene.warnings, []);
+});
+
 test("half a request keeps its memory only until others have waited for a while", async (t) => {
   const scene = await listen(t, { limits: { unfinishedBytes: 128 * KIB, requestMs: Number.POSITIVE_INFINITY, idleMs: Number.POSITIVE_INFINITY } });
   const large = requestOf(PRODUCE, Buffer.alloc(100 * KIB));
@@ -282,8 +297,9 @@ test("a listener that stops ends the waits, and sends the responses that are in 
   const { call, answer } = await scene.request(0);
   const stopped = scene.listener.stop(1_000);
   assert.equal(call.signal.aborted, true);
-  answer({ bytes: SOME });
-  assert.deepEqual((await response).bytes, SOME);
+  const bytes = randomBytes(MIB);
+  answer({ bytes });
+  assert.deepEqual((await response).bytes, bytes);
   await Promise.all([client.closed, stopped]);
 });
 
