@@ -7,6 +7,10 @@ export interface PartitionRoute {
   readonly term: number;
 }
 
+export interface KnownLeader extends PartitionRoute {
+  readonly address: string;
+}
+
 export interface TopicRoute {
   readonly name: string;
   readonly topicId: string;
@@ -88,7 +92,7 @@ export class MetadataCache {
   }
 
   /** Returns the leader of a partition, or undefined if the leader or its address is unknown. */
-  leader(topic: string, partition: number): { readonly nodeId: number; readonly term: number; readonly address: string } | undefined {
+  leader(topic: string, partition: number): KnownLeader | undefined {
     const route = this.#topics.get(topic)?.partitions[partition];
     const address = route === undefined ? undefined : this.#brokers.get(route.nodeId)?.address;
     return route === undefined || address === undefined ? undefined : { nodeId: route.nodeId, term: route.term, address };

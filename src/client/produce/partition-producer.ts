@@ -6,11 +6,11 @@ import { fromStatus } from "../../wire/status.js";
 import { isRefusal } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { BatchCompressor } from "../compression/batch-compressor.js";
-import { ConditionTimer } from "../condition-timer.js";
 import type { ClientOptions } from "../connect-options.js";
 import type { Metadata } from "../connection/metadata.js";
 import { retryDelayMs } from "../connection/retry.js";
 import type { EncoderPool } from "./encoder-pool.js";
+import { LeaderWatch } from "./leader-watch.js";
 import { type Completion, OutgoingBatch, type OutgoingRecord } from "./outgoing-batch.js";
 import { PartitionQueue } from "./partition-queue.js";
 import type { ProduceConnection } from "./produce-connection.js";
@@ -66,8 +66,6 @@ export interface AppendOptions {
   readonly window?: SendWindow | undefined;
 }
 
-/** The time that batches in flight wait for answers from a leader that has been replaced. After this time, their outcome counts as unknown. */
-const REPLACED_LEADER_MS = 200;
 /**
  * The first record of a batch sets the batch's deadline, so later records can get less than the full delivery timeout. A record joins an open batch only if it
  * gets at least this fraction of the timeout, counted from the time at which it was sent.
@@ -85,17 +83,9 @@ export class PartitionProducer {
   readonly #parts: PartitionProducerParts;
   readonly #queue: PartitionQueue<OutgoingBatch>;
   readonly #sequences: SequenceCounter;
+  readonly #leader: LeaderWatch;
   /** The connection on which the batches in flight were sent. */
   #connection: ProduceConnection<Attempt> | undefined;
-  /** The node id of the leader that `send` used last. */
-  #leaderNodeId = 0;
-  #leaderTerm = 0;
-  /** Measures how long batches in flight have waited for a leader that was replaced. */
-  readonly #leaderReplaced = new ConditionTimer();
-  /** Measures how long batches have waited without a responding leader. An acknowledgement or RESOURCE_EXHAUSTED shows that the leader responds. */
-  readonly #leaderless = new ConditionTimer();
-
-  readonly #onAccessRefused = (error: QuireError): void => this.rejectWaiting(error);
 
   constructor(topic: string, partition: number, parts: PartitionProducerParts) {
     this.topic = topic;
@@ -103,6 +93,8 @@ export class PartitionProducer {
     this.#parts = parts;
     this.#queue = new PartitionQueue<OutgoingBatch>({ inFlightMax: parts.options.inFlightBatchesMax, firstRun: parts.released.firstRun });
     this.#sequences = new SequenceCounter(parts.released);
+    const onAccessRefused = (error: QuireError): void => this.rejectWaiting(error);
+    this.#leader = new LeaderWatch({ topic, partition, metadata: parts.metadata, stallMs: parts.options.stallMs, onAccessRefused });
   }
 
   get isEmpty(): boolean {
@@ -161,8 +153,8 @@ export class PartitionProducer {
    * event, such as an answer.
    */
   send(nowMs: number, isFlushing: boolean): number {
-    const { metadata, identity, connectionTo } = this.#parts;
-    const leader = metadata.cache.leader(this.topic, this.partition);
+    const { identity, connectionTo } = this.#parts;
+    const leader = this.#leader.known;
     if (leader === undefined || this.#queue.isEmpty) return Number.POSITIVE_INFINITY;
     const epochs = identity?.epochs();
     if (identity !== undefined && epochs === undefined) return Number.POSITIVE_INFINITY;
@@ -171,9 +163,8 @@ export class PartitionProducer {
     if (this.#queue.inFlight.length > 0 && this.#connection !== connection) return Number.POSITIVE_INFINITY;
     if (!connection.isWritable) return connection.open(nowMs);
     this.#connection = connection;
-    if (leader.term > this.#leaderTerm) this.#queue.forgetFailures();
-    this.#leaderNodeId = leader.nodeId;
-    this.#leaderTerm = leader.term;
+    if (this.#leader.isLater(leader)) this.#queue.forgetFailures();
+    this.#leader.use(leader);
     while (connection.isWritable) {
       if (epochs !== undefined && this.#sequences.isExhausted(epochs)) {
         identity?.renew(epochs);
@@ -193,7 +184,7 @@ export class PartitionProducer {
     if (result.leader !== null) metadata.hint(this.topic, this.partition, result.leader);
     if (result.error !== null) this.#refused(batch, fromStatus(result.error), nodeId);
     else {
-      this.#leaderless.reset();
+      this.#leader.endSilence();
       const overtaken = this.#queue.acknowledged(batch, provesWritten);
       this.#parts.onAccepted?.(result.participant);
       batch.acknowledge(result.baseOffset, result.duplicates);
@@ -228,11 +219,9 @@ export class PartitionProducer {
 
   /** Ends the pause after a failure if the partition has a new leader or a new term. */
   onMetadataChange(): void {
-    const { metadata, onChange } = this.#parts;
-    const leader = metadata.cache.leader(this.topic, this.partition);
-    if (leader === undefined || (leader.nodeId === this.#leaderNodeId && leader.term === this.#leaderTerm)) return;
+    if (!this.#leader.hasChanged) return;
     this.#queue.resume();
-    onChange(this);
+    this.#parts.onChange(this);
   }
 
   /**
@@ -242,7 +231,9 @@ export class PartitionProducer {
   onTick(nowMs: number): void {
     this.#expire(nowMs);
     this.#giveUpReplacedLeader(nowMs);
-    this.#searchLeader(nowMs);
+    // Until a batch is in flight or has failed, the batches may be waiting for more records and not for a leader.
+    const isWaiting = this.#queue.inFlight.length > 0 || this.#queue.failuresInRow > 0;
+    this.#leader.searchIfSilent(isWaiting && this.#connection?.isThrottled(nowMs) !== true, nowMs);
   }
 
   /** Rejects all batches that are not in flight. */
@@ -312,7 +303,7 @@ export class PartitionProducer {
   #refused(batch: OutgoingBatch, error: QuireError, nodeId: number): void {
     const { options, metadata, identity, onFenced } = this.#parts;
     batch.lastError = error;
-    if (error.status === "RESOURCE_EXHAUSTED") this.#leaderless.reset();
+    if (error.status === "RESOURCE_EXHAUSTED") this.#leader.endSilence();
     if (error.retry === "idempotent") batch.outcomeUnknown = true;
     const { sequence, outcomeUnknown } = batch;
     // Another partition may have renewed the epochs, which fences the earlier ones of a named producer in all partitions.
@@ -338,10 +329,10 @@ export class PartitionProducer {
 
   /** Queues the batch for a retry after a pause. There is no pause if a later leader is known, or after the first failure if another broker leads. */
   #retry(batch: OutgoingBatch, error: QuireError, nodeId: number): void {
-    const { options, ports, metadata } = this.#parts;
+    const { options, ports } = this.#parts;
     this.#queue.failed(batch);
-    const leader = metadata.cache.leader(this.topic, this.partition);
-    if (leader !== undefined && (leader.term > this.#leaderTerm || (leader.nodeId !== nodeId && this.#queue.failuresInRow <= 1))) return;
+    const leader = this.#leader.known;
+    if (leader !== undefined && (this.#leader.isLater(leader) || (leader.nodeId !== nodeId && this.#queue.failuresInRow <= 1))) return;
     this.#queue.pauseUntil(ports.clock.monotonicMs() + retryDelayMs(this.#queue.failuresInRow, options, ports.random, error));
   }
 
@@ -355,7 +346,7 @@ export class PartitionProducer {
     const { buffer, onIdle } = this.#parts;
     if (this.#queue.isEmpty) {
       onIdle(this);
-      this.#leaderless.reset();
+      this.#leader.endSilence();
     }
     buffer.release(batch.bytes);
   }
@@ -373,32 +364,16 @@ export class PartitionProducer {
 
   /** Returns the security error that keeps the stream to the leader from being opened. */
   #securityError(): QuireError | undefined {
-    const leader = this.#parts.metadata.cache.leader(this.topic, this.partition);
+    const leader = this.#leader.known;
     const error = leader && this.#parts.connectionTo(leader.nodeId, leader.address).lastError;
     return error?.status === "UNAUTHENTICATED" ? error : undefined;
   }
 
-  /** Stops waiting for a leader that was replaced and does not answer. Its process may be suspended, disconnected or dead. */
   #giveUpReplacedLeader(nowMs: number): void {
-    const leader = this.#parts.metadata.cache.leader(this.topic, this.partition);
-    const connection = this.#connection;
-    const isReplaced = leader !== undefined && leader.address !== connection?.address && leader.term > this.#leaderTerm;
-    const waitedMs = this.#leaderReplaced.update(isReplaced && this.#queue.inFlight.length > 0, nowMs);
-    if (connection === undefined || waitedMs < REPLACED_LEADER_MS) return;
-    this.#leaderReplaced.reset();
+    const connection = this.#queue.inFlight.length > 0 ? this.#connection : undefined;
+    if (!this.#leader.isReplaced(connection?.address, nowMs) || connection === undefined) return;
     connection.forget((attempt) => attempt.partition === this);
     const message = `broker ${connection.nodeId} no longer leads ${this.topic}/${this.partition} and does not answer`;
     for (const batch of [...this.#queue.inFlight]) this.onOutcomeUnknown(batch, new QuireError("BROKER_UNREACHABLE", message));
-  }
-
-  #searchLeader(nowMs: number): void {
-    const { options, metadata } = this.#parts;
-    const hasLeader = metadata.cache.leader(this.topic, this.partition) !== undefined;
-    // Until a batch is in flight or has failed, the batches may be waiting for more records and not for a leader.
-    const isServed = hasLeader && this.#queue.inFlight.length === 0 && this.#queue.failuresInRow === 0;
-    const isThrottled = hasLeader && this.#connection?.isThrottled(nowMs) === true;
-    if (this.#leaderless.update(!isServed && !isThrottled, nowMs) < options.stallMs) return;
-    metadata.searchLeader();
-    metadata.checkAccess(this.topic, this.#onAccessRefused);
   }
 }
