@@ -66,7 +66,7 @@ export function writeRequest<Value>(
     value: checkValue(serializer.serialize(value)),
     headers: headers === undefined ? NO_HEADERS : headerList(headers),
     timestampMs: timestampMs === undefined ? nowMs : checkTimestamp(timestampMs),
-    partition,
+    partition: typeof partition === "string" ? refuse("partition", `partition is the text ${JSON.stringify(partition)}; use a number`) : partition,
     job: job === undefined ? undefined : jobOptionsOf(job, nowMs),
   };
   const schema = schemaOf(serializer);

@@ -180,6 +180,7 @@ test("wrong options and values are refused with a remedy", async (context) => {
   await assert.rejects(send({ kee: "a" }), (error: QuireError) => error.reason === "INVALID_SETTING" && error.message.includes("did you mean key"));
   await assert.rejects(send({ key: 7 }), { reason: "INVALID_FIELD" });
   await assert.rejects(send({ partition: 2 }), { reason: "PARTITION_NOT_FOUND" });
+  await assert.rejects(send({ partition: "0" }), { reason: "INVALID_SETTING", message: 'partition is the text "0"; use a number' });
   await assert.rejects(send({ timestampMs: 1.5 }), { reason: "INVALID_SETTING" });
   await assert.rejects(send({ timestampMs: 9e15 }), { reason: "INVALID_SETTING" });
   await assert.rejects(send({ headers: { a: 5 as unknown as string } }), { reason: "INVALID_FIELD" });
