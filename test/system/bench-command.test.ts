@@ -220,7 +220,17 @@ test("impossible options are refused before a broker starts, and an interrupted 
   }
 });
 
-const bytesIn = (folder: string): number => (existsSync(folder) ? readdirSync(folder).reduce((sum, name) => sum + statSync(join(folder, name)).size, 0) : 0);
+/** The records of a broker are in its journal or, if a busy machine has made their batches large, in its segments. */
+function recordBytesOf(broker: string): number {
+  const namesIn = (folder: string): string[] => (existsSync(folder) ? readdirSync(folder).map((name) => join(folder, name)) : []);
+  const files = [
+    ...namesIn(join(broker, "journal")),
+    ...namesIn(join(broker, "logs"))
+      .filter((each) => /\d-\d+$/.test(each))
+      .flatMap(namesIn),
+  ];
+  return files.reduce((sum, file) => sum + (statSync(file, { throwIfNoEntry: false })?.size ?? 0), 0);
+}
 
 test("a benchmark removes the files of a killed one, and reports a broker that ends during the run", async () => {
   const folder = mkdtempSync(join(tmpdir(), "quire-bench-test-"));
@@ -236,7 +246,7 @@ test("a benchmark removes the files of a killed one, and reports a broker that e
           const timer = setInterval(() => {
             const broker = readdirSync(folder)
               .map((name) => join(folder, name, "broker-3"))
-              .find((each) => existsSync(join(each, "broker.pid")) && bytesIn(join(each, "journal")) > 300_000);
+              .find((each) => existsSync(join(each, "broker.pid")) && recordBytesOf(each) > 300_000);
             // The broker has received records.
             if (broker === undefined) return;
             clearInterval(timer);
