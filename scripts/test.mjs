@@ -1,5 +1,6 @@
-// `npm test -- [part of a path …]`: runs the tests whose path contains one of the parts, or all tests. System tests
-// start real clusters, so they come last. The output is that of a single run.
+// `npm test -- [--all | part of a path …]`: runs all tests, or those whose path contains one of the parts. Without
+// arguments, it leaves out the system tests: their real clusters take longer than all other tests together, and the
+// command must end within ten minutes on two cores. The output is that of a single run.
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { compose } from "node:stream";
@@ -11,12 +12,15 @@ import { root } from "./lib/project.mjs";
 const MINUTE_MS = 60_000;
 const SUMMARY = /^(tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) ([\d.]+)$/;
 
-const parts = process.argv.slice(2);
+const args = process.argv.slice(2);
+const parts = args.filter((argument) => argument !== "--all");
+const isSystem = (file) => file.startsWith("system/");
 /** The path of the source file, which a user types. */
 const sourceOf = (file) => `test/${file.replaceAll("\\", "/").replace(/\.js$/, ".ts")}`;
 const compiled = join(root, "dist", "test");
 const files = readdirSync(compiled, { recursive: true, encoding: "utf8" })
   .filter((file) => file.endsWith(".test.js") && (parts.length === 0 || parts.some((part) => sourceOf(file).includes(part))))
+  .filter((file) => args.length > 0 || !isSystem(file))
   .sort();
 if (files.length === 0) {
   console.error(parts.length === 0 ? "there are no tests" : `no path of a test contains ${parts.join(" or ")}`);
@@ -29,7 +33,6 @@ delete process.env.QUIRE_PROFILE;
 // The tests trust only their own certificates, and Node would parse these in each of their processes, for about 100 ms.
 delete process.env.NODE_EXTRA_CA_CERTS;
 
-const isSystem = (file) => file.startsWith("system/");
 compose(events(), new spec()).pipe(process.stdout);
 
 /** The events of both phases. The summaries are added up to one. */
@@ -48,5 +51,11 @@ async function* events() {
       else sums.set(summary[1], (sums.get(summary[1]) ?? 0) + Number(summary[2]));
     }
   }
-  for (const [name, sum] of sums) yield { type: "test:diagnostic", data: { nesting: 0, message: `${name} ${sum}` } };
+  if (args.length === 0) yield diagnostic("test/system was left out; `npm test -- --all` includes it, as CI does");
+  for (const [name, sum] of sums) yield diagnostic(`${name} ${sum}`);
+}
+
+/** @param {string} message */
+function diagnostic(message) {
+  return { type: "test:diagnostic", data: { nesting: 0, message } };
 }
