@@ -14,10 +14,10 @@ import type { HandlerActivity } from "./handler-activity.js";
 export interface HandledPartition {
   /** Aborted when the handler should end. */
   readonly signal: AbortSignal;
-  /** Whether the partition is being released or was lost. If so, the handler is not called again for the same record. */
-  readonly isStopping: boolean;
   /** The start time of the current asynchronous attempt in monotonic milliseconds; 0 if there is none. */
   attemptSinceMs: number;
+  /** Whether the handler must not be called for this record any more, because the partition is being released or was lost. */
+  isGivenUp(record: ReceivedRecord<unknown>): boolean;
   context(record: ReceivedRecord<unknown>, attempt: number): HandlerContext;
   /** Discards what the handler has sent in its transaction, and returns a new one. Undefined unless the consumer is transactional. */
   beginTransaction(): Transaction | undefined;
@@ -90,11 +90,11 @@ export class HandlerRunner<Value> {
       if (partition.signal.aborted) return false;
       if (schema?.refusalOf(record) !== undefined) return await this.#leaveOut(schema, record, new HandlerFailure(record, attempt, failure), partition);
       if (attempt >= attempts) return await this.#giveUp(record, new HandlerFailure(record, attempt, failure), partition.beginTransaction());
-      if (partition.isStopping) return false;
+      if (partition.isGivenUp(record)) return false;
       const { topic, offset } = record;
       logger.info({ group: options.group, topic, partition: record.partition, offset, attempt, error: messageOf(failure) }, "the handler failed; trying again");
       await pause(calendarOf(ports.clock), retryDelayMs(attempt, delays, ports.random), partition.signal);
-      if (partition.signal.aborted || partition.isStopping) return false;
+      if (partition.signal.aborted || partition.isGivenUp(record)) return false;
       activity.started();
       try {
         await this.#awaitAttempt(partition, this.#call(record, partition, attempt + 1));

@@ -43,7 +43,7 @@ export class PartitionProcessor<Value> implements HandledPartition {
   readonly #parts: PartitionProcessorParts<Value>;
   readonly #decompressor: BodyDecompressor;
   readonly #abort = new AbortController();
-  /** Aborted only after `isStopping` is set. */
+  /** Aborted only after `#isStopping` is set. */
   readonly signal: AbortSignal = this.#abort.signal;
   readonly #transactions: PartitionTransactions | undefined;
   /** The transaction of the latest handler call. */
@@ -85,8 +85,9 @@ export class PartitionProcessor<Value> implements HandledPartition {
     return this.#highWatermark;
   }
 
-  get isStopping(): boolean {
-    return this.#isStopping;
+  /** A record that is committed ahead is given up only when the signal is aborted, because no other member receives it. */
+  isGivenUp(record: ReceivedRecord<unknown>): boolean {
+    return this.#isStopping && (this.signal.aborted || record.offset >= this.#committedAhead);
   }
 
   context(record: ReceivedRecord<unknown>, attempt: number): HandlerContext {
@@ -287,7 +288,7 @@ export class PartitionProcessor<Value> implements HandledPartition {
 
   /** Calls the handler, and then releases the slot. */
   #handleInSlot(record: ReceivedRecord<Value>): boolean | Promise<boolean> {
-    const isHandled = !this.#isGivenUp(record) && this.#callHandler(record);
+    const isHandled = !this.isGivenUp(record) && this.#callHandler(record);
     if (typeof isHandled === "boolean") this.#releaseSlot();
     else isHandled.then(this.#releaseSlot, this.#releaseSlot);
     return isHandled;
@@ -311,21 +312,17 @@ export class PartitionProcessor<Value> implements HandledPartition {
         hasSlot = true;
         this.#wake();
       });
-      while (!hasSlot && !this.#isGivenUp(record)) await this.#change();
-      if (hasSlot && !this.#isGivenUp(record) && !this.#isPausedAt(record)) return true;
+      while (!hasSlot && !this.isGivenUp(record)) await this.#change();
+      if (hasSlot && !this.isGivenUp(record) && !this.#isPausedAt(record)) return true;
       if (hasSlot) slots.release();
       else void taken?.then(() => slots.release());
       while (this.#isPausedAt(record)) await this.#change();
-      if (this.#isGivenUp(record)) return false;
+      if (this.isGivenUp(record)) return false;
     }
   }
 
   #isPausedAt(record: ReceivedRecord<Value>): boolean {
     return this.#isPaused && !this.#isStopping && record.offset >= this.#committedAhead;
-  }
-
-  #isGivenUp(record: ReceivedRecord<Value>): boolean {
-    return this.#isStopping && (this.signal.aborted || record.offset >= this.#committedAhead);
   }
 
   /** Moves past aborted or compacted records. With `commit: "manual"`, the program may not have finished the records before them. */
