@@ -3,7 +3,7 @@ import { calendarOf } from "../../base/calendar-of.js";
 import { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Timer } from "../../base/ports.js";
-import { abortable, pause } from "../abortable.js";
+import { abortable, aborted, pause } from "../abortable.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";
 import { type Connections, closedError } from "../connection/connections.js";
@@ -92,6 +92,8 @@ export class Consumer implements AsyncDisposable {
   readonly #member: MemberHandle;
   /** Aborted when the member has left the group or an error has ended it. */
   readonly #memberEnded = new AbortController();
+  /** Aborted when `close` no longer waits for handler calls and commits. */
+  readonly #drainEnded = new AbortController();
   readonly #joined: Promise<void>;
   #settleJoined: (error?: unknown) => void = () => {};
   #settleDone: () => void = () => {};
@@ -213,10 +215,14 @@ export class Consumer implements AsyncDisposable {
    * partitions. Can be called more than once. Never rejects.
    *
    * `timeoutMs` limits the wait for handler calls and commits, in milliseconds. Default: `drainTimeoutMs` plus 5 s. The signals of the handlers are aborted
-   * after `drainTimeoutMs` or `timeoutMs`, whichever is shorter. Other members continue at the committed offsets.
+   * after `drainTimeoutMs` or `timeoutMs`, whichever is shorter. Other members continue at the committed offsets. A later call can shorten the wait.
    */
   close({ timeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
-    this.#closing ??= this.#close(timeoutMs ?? this.#options.drainTimeoutMs + CLOSE_MARGIN_MS);
+    if (this.#closing === undefined || timeoutMs !== undefined) {
+      const waitMs = timeoutMs ?? this.#options.drainTimeoutMs + CLOSE_MARGIN_MS;
+      void pause(calendarOf(this.#parts.ports.clock), waitMs, this.#drainEnded.signal).then(() => this.#drainEnded.abort());
+    }
+    this.#closing ??= this.#close();
     return this.#closing;
   }
 
@@ -224,16 +230,13 @@ export class Consumer implements AsyncDisposable {
     return this.close();
   }
 
-  async #close(timeoutMs: number): Promise<void> {
+  async #close(): Promise<void> {
     const { clock } = this.#parts.ports;
     const memberEnded = this.#memberEnded.signal;
     this.#hangTimer.cancel();
     // After the member has left the group, brokers refuse its commits, so waiting for them is useless.
-    if (!memberEnded.aborted) {
-      const stopTimer = new AbortController();
-      await Promise.race([this.#partitions.drain(), pause(calendarOf(clock), timeoutMs, stopTimer.signal)]);
-      stopTimer.abort();
-    }
+    if (!memberEnded.aborted) await Promise.race([this.#partitions.drain(), aborted(this.#drainEnded.signal)]);
+    this.#drainEnded.abort();
     this.#partitions.close();
     this.#committer.close();
     this.#processors.close();
