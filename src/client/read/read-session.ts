@@ -153,6 +153,11 @@ export class ReadSession {
     return this.#subscriptions.get(partition)?.rewind(offset) ?? false;
   }
 
+  /** Receives no further batches. Those that have arrived can still be taken. */
+  stopReceiving(): void {
+    for (const subscription of this.#subscriptions.values()) subscription.close();
+  }
+
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

@@ -166,7 +166,7 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
     stop.throwIfAborted();
     const uncommitted = isUncommitted(this.#options.isolation);
     const plan: ReadPlan = { topic, startPositions, endOffsets, includesNewPartitions: partitions === undefined && to === undefined, outOfRange, uncommitted };
-    this.#session = new ReadSession(plan, { options, ports, metadata, connections }, () => this.#wake());
+    this.#session = new ReadSession(plan, { options, ports, metadata, connections }, () => this.#sessionChanged());
     this.#stopListening = onAbort(closing, this.#close);
     return this.#session;
   }
@@ -180,6 +180,12 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
     const { from = "earliest", to, partitions } = this.#options;
     if (partitions !== undefined) return metadata.topic(topic, limits, Math.max(...partitions));
     return from === "earliest" && to === undefined ? metadata.topic(topic, limits) : metadata.newest(topic, limits);
+  }
+
+  #sessionChanged(): void {
+    // A failure is thrown after the waiting batches. New batches of other partitions could otherwise delay it forever.
+    if (this.#session?.failure !== undefined) this.#session.stopReceiving();
+    this.#wake();
   }
 
   /** Resolves when the session has changed or the reader should end. */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bytes, connect, type QuireError, type ReadFrom, type ReceivedRecord, type Topic, text } from "../../../src/client/index.js";
 import { withLongerLimits } from "../../support/longer-limits.js";
-import { connected, impatient, until } from "../harness.js";
+import { connected, impatient, until, withRecords } from "../harness.js";
 
 /** Reads `count` values, and calls `each` after each one. */
 async function take(topic: Topic<string>, count: number, from: ReadFrom = "earliest", each: (taken: number) => void = () => {}): Promise<string[]> {
@@ -266,6 +266,22 @@ test("reading a deleted offset is an error, unless outOfRange says where to cont
     break;
   }
   assert.deepEqual(await take(topic, 1, "earliest"), ["value 4"]);
+});
+
+test("a reader that never catches up with one partition still throws the error of another", async (context) => {
+  const { cluster, topic } = await withRecords(context, 2, 1);
+  for (const value of numbered(5)) await topic.send(value, { partition: 0 });
+  cluster.partition("t", 1).logStart = 1;
+  cluster.elect("t", 1, cluster.partition("t", 0).leader);
+  await assert.rejects(
+    async () => {
+      for await (const { offset } of topic.read({ from: { offset: 0 } })) {
+        if (offset === 100) break;
+        await topic.send("more", { partition: 0 });
+      }
+    },
+    { reason: "OFFSET_OUT_OF_RANGE" },
+  );
 });
 
 test("a reading includes new partitions, and throws when the topic is deleted", async (context) => {
