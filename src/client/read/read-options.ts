@@ -89,14 +89,8 @@ function checkObject(option: string, position: object, fields: readonly string[]
   const entries = Object.entries(position);
   const [field, value] = entries[0] ?? ["", undefined];
   if (entries.length !== 1 || !fields.includes(field)) refuse(option, `${option} must have exactly one of ${fields.join(", ")}`);
-  const numbers =
-    field === "offsets"
-      ? Object.entries(value as object)
-          .flat()
-          .map(Number)
-      : [value];
-  const wrong = numbers.find((number) => !isWholeNumber(number));
-  if (wrong !== undefined) refuse(option, `${option}.${field} has ${String(wrong)}; use whole numbers of 0 or more`);
+  const numbers = field === "offsets" && isObject(value) ? Object.entries(value).flat().map(Number) : [value];
+  for (const number of numbers) if (!isWholeNumber(number)) refuse(option, `${option}.${field} has ${String(number)}; use whole numbers of 0 or more`);
 }
 
 /** Returns the numbers of the partitions to read in a topic with `count` partitions. @throws QuireError PARTITION_NOT_FOUND */

@@ -339,6 +339,8 @@ test("a reader refuses wrong options and a second iteration", async (context) =>
   assert.throws(() => topic.read({ form: "earliest" } as object), /did you mean from/);
   assert.throws(() => topic.read({ from: "first" as "earliest" }), /earliest/);
   assert.throws(() => topic.read({ from: { offset: -1 } }), /whole numbers/);
+  for (const from of [{ offset: undefined }, { timestampMs: undefined }, { offsets: undefined }])
+    assert.throws(() => topic.read({ from } as object), { reason: "INVALID_SETTING" });
   const reader = topic.read({ to: "latest" });
   for await (const _ of reader) assert.fail("the topic has no records");
   await assert.rejects(reader[Symbol.asyncIterator]().next(), { reason: "UNSUPPORTED" });
