@@ -114,7 +114,7 @@ export interface ConsumeOptions {
 export interface ConsumeEachOptions extends Omit<ConsumeOptions, "concurrency" | "retries" | "onFailure" | "commit" | "transactional"> {
   /**
    * Determines when the offset of a record is committed. `after` (default): after the loop has asked for the next record. `before`: before the loop gets the
-   * record.
+   * record. One record of each partition is then committed ahead, and is lost if the loop ends with `break` or an error.
    */
   readonly commit?: "after" | "before";
 }
