@@ -1,4 +1,5 @@
 import { QuireError } from "../../base/errors.js";
+import { transactionLimits } from "../../base/limits.js";
 import { partitionOfKey } from "../../base/murmur2.js";
 import type { Random } from "../../base/ports.js";
 import { partitionNotFound } from "../../base/refusals.js";
@@ -13,6 +14,8 @@ export class RecordPlacer {
   readonly #random: Random;
   /** By topic. */
   readonly #keyless = new Map<string, number>();
+  /** The routes of the partitions of all ready requests. */
+  readonly #participants = new Set<unknown>();
 
   constructor(metadata: Metadata, random: Random) {
     this.#metadata = metadata;
@@ -21,16 +24,19 @@ export class RecordPlacer {
 
   /**
    * Sets the partition of each record. Returns `ready` if all partitions of the request have leaders. A request that began without them would hold up the
-   * readers of its other partitions. Returns a record whose topic or partition must be looked up first.
+   * readers of its other partitions. Returns a record whose topic or partition must be looked up first, and `later` if the attempt has no room for the
+   * partitions of the request.
    *
-   * @throws QuireError RECORD_TOO_LARGE, PARTITION_NOT_FOUND, INVALID_TRANSACTION
+   * @throws QuireError RECORD_TOO_LARGE, PARTITION_NOT_FOUND, INVALID_TRANSACTION, TRANSACTION_TOO_LARGE
    */
-  place({ records, offset, job }: CommitRequest): "ready" | "leaderless" | StagedRecord {
+  place({ records, offset, job }: CommitRequest): "ready" | "leaderless" | "later" | StagedRecord {
     const { cache } = this.#metadata;
     const source = offset ?? job;
     // A deleted source gets no leader again. The attempt begins, and its refusal ends the request.
-    const hasSource = source !== undefined && cache.topic(source.topic)?.partitions[source.partition] !== undefined;
-    let isReady = !hasSource || cache.leader(source.topic, source.partition) !== undefined;
+    const sourceRoute = source && cache.topic(source.topic)?.partitions[source.partition];
+    let isReady = source === undefined || sourceRoute === undefined || cache.leader(source.topic, source.partition) !== undefined;
+    const participants = new Set<unknown>();
+    if (source !== undefined) participants.add(sourceRoute ?? source);
     let previous: StagedRecord | undefined;
     for (const record of records) {
       const { topic, key, bytes, chosenPartition: partition } = record;
@@ -42,10 +48,22 @@ export class RecordPlacer {
       if (partition !== undefined && partition >= partitions) return record;
       if (bytes > recordBytesMaxOf(cache, route)) throw recordTooLarge(topic, bytes, recordBytesMaxOf(cache, route));
       record.partition = partition ?? (key === undefined ? this.#anyPartition(topic, partitions) : partitionOfKey(key, partitions));
-      if (previous?.partition !== record.partition || previous.topic !== topic) isReady &&= cache.leader(topic, record.partition) !== undefined;
+      if (previous?.partition !== record.partition || previous.topic !== topic) {
+        isReady &&= cache.leader(topic, record.partition) !== undefined;
+        participants.add(route.partitions[record.partition]);
+      }
       previous = record;
     }
-    return isReady ? "ready" : "leaderless";
+    if (participants.size > transactionLimits.participants) throw tooManyPartitions(participants.size);
+    return isReady ? this.#admit(participants) : "leaderless";
+  }
+
+  #admit(participants: ReadonlySet<unknown>): "ready" | "later" {
+    let count = this.#participants.size;
+    for (const route of participants) if (!this.#participants.has(route)) count += 1;
+    if (count > transactionLimits.participants) return "later";
+    for (const route of participants) this.#participants.add(route);
+    return "ready";
   }
 
   #anyPartition(topic: string, partitions: number): number {
@@ -62,4 +80,10 @@ const otherCluster = ({ topic, clusterId }: StagedRecord, ownId: string): QuireE
   new QuireError(
     "INVALID_TRANSACTION",
     `topic ${topic} is from a client of cluster ${clusterId}, but the transaction runs in cluster ${ownId}; use topic.send for other clusters`,
+  );
+
+const tooManyPartitions = (count: number): QuireError =>
+  new QuireError(
+    "TRANSACTION_TOO_LARGE",
+    `the transaction would have ${count} partitions, and the limit is ${transactionLimits.participants}; divide it into smaller ones`,
   );

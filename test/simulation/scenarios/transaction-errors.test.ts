@@ -1,6 +1,14 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
+import { transactionLimits } from "../../../src/base/limits.js";
 import { GROUP, Scenario } from "./scenario.js";
+
+/** Lowers limits for one test, because reaching the real ones takes minutes. */
+function lower(context: TestContext, limits: Partial<Record<keyof typeof transactionLimits, number>>): void {
+  const real = { ...transactionLimits };
+  Object.assign(transactionLimits, limits);
+  context.after(() => void Object.assign(transactionLimits, real));
+}
 
 test("an aborted transaction leaves no doubt about its unanswered records", () =>
   Scenario.run(async (scenario) => {
@@ -23,3 +31,23 @@ test("output that cannot be written rejects done, even in the last commit of a c
 
     await Promise.all([consumer.close(), assert.rejects(consumer.done, { reason: "TOPIC_NOT_FOUND" })]);
   }));
+
+test("transactions that have too many partitions together are committed apart, and one that has too many alone writes nothing", (context) => {
+  lower(context, { participants: 2 });
+  return Scenario.run(
+    async (_scenario, { quire, topic }) => {
+      const commit = (partitions: number[], value: number) =>
+        quire.transaction((tx) => partitions.forEach((partition) => tx.send(topic, value, { partition })));
+      const outcomes = await Promise.allSettled([[0, 1, 0], [2], [0, 1, 2], [1]].map(commit));
+
+      assert.deepEqual(
+        outcomes.map((outcome) => (outcome.status === "rejected" ? outcome.reason.reason : "committed")),
+        ["committed", "committed", "TRANSACTION_TOO_LARGE", "committed"],
+      );
+      const values: number[] = [];
+      for await (const { value } of topic.read({ to: "latest", isolation: "uncommitted" })) values.push(value);
+      assert.deepEqual(values.sort(), [0, 0, 0, 1, 3]);
+    },
+    { partitions: 3 },
+  );
+});
