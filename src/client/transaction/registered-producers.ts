@@ -20,6 +20,7 @@ export interface RegisteredProducer {
   epoch: number;
   /** The address of its coordinator, or empty. */
   coordinator: string;
+  /** The wall time of its last use. The monotonic clock stands still while the machine sleeps. */
   usedMs: number;
 }
 
@@ -35,7 +36,8 @@ export interface RegisteredProducersParts {
 
 /** The time limit of the first request to a coordinator. It doubles with each further one. A broker that hangs is replaced within about this time. */
 const CALL_MS_MIN = 1_000;
-const IDLE_MS_MAX = transactionLimits.producerIdleMs / 4;
+/** A commit with a forgotten producer has an unknown outcome, and a full coordinator forgets producers long before `producerIdleMs`. */
+const IDLE_MS_MAX = 60_000;
 
 /** Registers the producers for the transactions of one client, reuses them, and ends their transactions. */
 export class RegisteredProducers {
@@ -49,9 +51,9 @@ export class RegisteredProducers {
   /** Returns a producer whose transactions have this timeout. @throws QuireError the error of the registration */
   async take(timeoutMs: number): Promise<RegisteredProducer> {
     const { ports, metadata, options } = this.#parts;
-    const usedMs = ports.clock.monotonicMs();
+    const usedMs = ports.clock.wallMs();
     const named = await this.#parts.named();
-    this.#idle = this.#idle.filter((idle) => usedMs - idle.usedMs < IDLE_MS_MAX && idle.named === named);
+    this.#idle = this.#idle.filter((idle) => Math.abs(usedMs - idle.usedMs) < IDLE_MS_MAX && idle.named === named);
     const at = this.#idle.findLastIndex((idle) => idle.timeoutMs === timeoutMs);
     if (at >= 0) return this.#idle.splice(at, 1)[0] as RegisteredProducer;
     const description = (options.producer === "" ? ports.processName() : `${options.producer} on ${ports.processName()}`).slice(0, limits.topicNameLength);
@@ -107,7 +109,7 @@ export class RegisteredProducers {
       return toQuireError(thrown);
     }
     producer.epoch += 1;
-    producer.usedMs = ports.clock.monotonicMs();
+    producer.usedMs = ports.clock.wallMs();
     if (producer.epoch < limits.sequenceMax) this.#idle.push(producer);
     return undefined;
   }

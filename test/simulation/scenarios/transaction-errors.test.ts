@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { transactionLimits } from "../../../src/base/limits.js";
-import { GROUP, Scenario } from "./scenario.js";
+import { GROUP, MINUTE_MS, Scenario } from "./scenario.js";
 
 /** Lowers limits for one test, because reaching the real ones takes minutes. */
 function lower(context: TestContext, limits: Partial<Record<keyof typeof transactionLimits, number>>): void {
@@ -50,4 +50,16 @@ test("transactions that have too many partitions together are committed apart, a
     },
     { partitions: 3 },
   );
+});
+
+test("a client commits after a sleep of its machine, during which a coordinator has forgotten its producer", (context) => {
+  lower(context, { producersPerCoordinator: 1 });
+  return Scenario.run(async (scenario, { quire, topic, process }) => {
+    for (const value of [0, 1]) await quire.transaction((tx) => tx.send(topic, value));
+    for (let other = 0; other < 12; other++) await (await scenario.connect()).quire.transaction((tx) => tx.send(topic, 2));
+    // The monotonic clock stands still during a sleep.
+    context.mock.method(process.machine, "wallMs", () => scenario.nowMs + 2 * MINUTE_MS);
+
+    await assert.doesNotReject(quire.transaction((tx) => tx.send(topic, 3)));
+  });
 });
