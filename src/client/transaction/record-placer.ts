@@ -39,14 +39,16 @@ export class RecordPlacer {
     if (source !== undefined) participants.add(sourceRoute ?? source);
     let previous: StagedRecord | undefined;
     for (const record of records) {
-      const { topic, key, bytes, chosenPartition: partition } = record;
+      const { topic, key, chosenPartition: partition } = record;
       if (record.clusterId && record.clusterId !== cache.clusterId) throw otherCluster(record, cache.clusterId);
       const route = cache.topic(topic);
       if (route === undefined) return record;
       const partitions = route.partitions.length;
       if (partition !== undefined && (!Number.isSafeInteger(partition) || partition < 0)) throw partitionNotFound(topic, partition, partitions);
       if (partition !== undefined && partition >= partitions) return record;
-      if (bytes > recordBytesMaxOf(cache, route)) throw recordTooLarge(topic, bytes, recordBytesMaxOf(cache, route));
+      const bytesMax = recordBytesMaxOf(cache, route);
+      if (record.bytes > bytesMax) record.dropTraceHeaders();
+      if (record.bytes > bytesMax) throw recordTooLarge(topic, record.bytes, bytesMax);
       record.partition = partition ?? (key === undefined ? this.#anyPartition(topic, partitions) : partitionOfKey(key, partitions));
       if (previous?.partition !== record.partition || previous.topic !== topic) {
         isReady &&= cache.leader(topic, record.partition) !== undefined;

@@ -2,6 +2,7 @@ import type { JobOptions } from "../../base/job-options.js";
 import { KIB } from "../../base/limits.js";
 import type { Content, HeaderContent } from "../../wire/records-codec.js";
 import type { OutgoingRecord } from "../produce/outgoing-batch.js";
+import { recordSize } from "../produce/record-size.js";
 import type { WriteRequest } from "../produce/topic-writer.js";
 
 /** Values share blocks of this size, because allocating a buffer costs more than copying some kilobytes. */
@@ -25,9 +26,9 @@ export class StagedRecord implements OutgoingRecord {
   readonly topic: string;
   /** The cluster of the `Topic` object that the program has passed, if any. */
   readonly clusterId: string | undefined;
-  readonly bytes: number;
+  bytes: number;
   readonly key: Uint8Array | undefined;
-  readonly headers: readonly HeaderContent[];
+  headers: readonly HeaderContent[];
   readonly timestampMs: number;
   readonly job: JobOptions | undefined;
   /** The partition that the program has chosen, if any. */
@@ -35,17 +36,20 @@ export class StagedRecord implements OutgoingRecord {
   /** Its position in the latest attempt to commit. */
   partition: number;
   offset: number;
+  /** The number of headers before those that tracing has added. */
+  readonly #ownHeaders: number;
   /** The value, or the block that has it from `#start` to `#end`. */
   readonly #content: Content;
   readonly #start: number = 0;
   readonly #end: number = 0;
 
-  constructor(topic: string, { key, value, headers, timestampMs, partition, job }: WriteRequest, bytes: number, clusterId?: string) {
+  constructor(topic: string, { key, value, headers, timestampMs, partition, job, untraced }: WriteRequest, bytes: number, clusterId?: string) {
     this.topic = topic;
     this.clusterId = clusterId;
     this.bytes = bytes;
     this.key = ownBytes(key);
     this.headers = headers.length === 0 ? NO_HEADERS : headers.map((header) => ({ ...header, value: ownBytes(header.value) }));
+    this.#ownHeaders = (untraced?.headers ?? headers).length;
     this.timestampMs = timestampMs;
     this.job = job;
     this.chosenPartition = partition;
@@ -63,6 +67,12 @@ export class StagedRecord implements OutgoingRecord {
       blockEnd += value.length;
       this.#end = blockEnd;
     }
+  }
+
+  /** Makes the record smaller, if tracing has added headers. */
+  dropTraceHeaders(): void {
+    this.headers = this.headers.slice(0, this.#ownHeaders);
+    this.bytes = recordSize(this);
   }
 
   get value(): Content {

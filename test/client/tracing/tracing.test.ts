@@ -16,6 +16,7 @@ import {
 import { NodeTracerProvider, type ReadableSpan, SamplingDecision } from "@opentelemetry/sdk-trace-node";
 import { limits } from "../../../src/base/limits.js";
 import { type Quire, type Topic, text } from "../../../src/client/index.js";
+import { clusterWithTopic } from "../../testing/support.js";
 import { connected, gate, until } from "../harness.js";
 import { recordSpans, removeOpenTelemetry } from "./harness.js";
 
@@ -210,6 +211,17 @@ test("a record that has no room for the context is sent without it", async (cont
   await assert.rejects(topic.send("x".repeat(limits.recordBytes)), { reason: "RECORD_TOO_LARGE" });
   assert.deepEqual(await headersIn(topic), [{}, headers]);
   assert.equal(spans.named("send t").length, 3);
+});
+
+test("a record of a transaction goes without its context if it would exceed a lower size limit", async (context) => {
+  recordSpans(context);
+  const { quire } = await clusterWithTopic(context, { brokers: 1, settings: { "produce.recordBytesMax": "4KiB" } });
+  const topic = quire.topic<string>("numbers", { serializer: text });
+  const send = (bytes: number) => quire.transaction((tx) => tx.send(topic, "x".repeat(bytes), { headers: { own: "1" } }));
+  await send(4_030);
+  await send(1);
+  await assert.rejects(send(4_096), { reason: "RECORD_TOO_LARGE" });
+  assert.deepEqual((await headersIn(topic)).map(Object.keys), [["own"], ["own", "traceparent"]]);
 });
 
 test("each record of a consumeEach loop has a span, and the end of the loop is no error", async (context) => {
