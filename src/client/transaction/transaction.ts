@@ -104,6 +104,7 @@ export function withValidations(returned: unknown, txOf: () => Transaction | und
 }
 
 function checkTopic<Value, Input>(topic: Topic<Value, Input>): void {
+  if (isThenable(topic)) refuse("topic", "the topic is a promise; await it, and pass its result");
   if (typeof topic?.prepare !== "function") refuse("topic", `the topic must be the result of quire.topic(name), not ${JSON.stringify(topic)}`);
 }
 

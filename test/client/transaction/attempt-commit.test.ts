@@ -29,3 +29,11 @@ test("a transaction accepts the topic of another client, but not that of another
   for await (const { value } of topic.read({ to: "latest" })) values.push(value);
   assert.deepEqual(values, [2]);
 });
+
+test("a promise in place of a topic is named as such", async (context) => {
+  const { quire, topic } = await clusterWithTopic(context, { brokers: 1 });
+  await assert.rejects(
+    quire.transaction((tx) => tx.send(Promise.resolve(topic) as unknown as typeof topic, 1)),
+    { reason: "INVALID_SETTING", message: /is a promise; await it/ },
+  );
+});
