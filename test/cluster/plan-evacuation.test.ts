@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ChooserView } from "../../src/cluster/moves/choose-brokers.js";
-import { countRackLosses, evacuationObstacle, planEvacuation } from "../../src/cluster/moves/plan-evacuation.js";
+import { countRackLosses, evacuationObstacle, planEvacuation, planSuccession } from "../../src/cluster/moves/plan-evacuation.js";
 import type { BrokerInfo, TopicInfo } from "../../src/cluster/view.js";
 import { broker, id, node, rid, spec } from "./examples.js";
 
@@ -97,4 +97,11 @@ test("a disk receives only the replicas that fit together, unless no other disk 
   };
   assert.deepEqual(receivers(15, 100), [4, 5, 5, 5]);
   assert.deepEqual(receivers(0, 0), [4, 5, 4, 5]);
+});
+
+test("another successor frees a move from a full broker, even if that successor has a replica of the partition", () => {
+  const view = viewOf([leaving(broker(1), 3), ...[2, 3, 4, 5].map((nodeId) => broker(nodeId))], [[2, 3, 1]]);
+  Object.assign(view.topics()[0]?.assignments[0] ?? {}, { move: { target: [2, 3, 4], joining: [], leaving: [] } });
+  const replanned = (full: number) => planSuccession(view, (nodeId) => nodeId !== full, node(1)).map(({ target }) => target);
+  assert.deepEqual([replanned(5), replanned(4)], [[], [[2, 3, 5]]]);
 });

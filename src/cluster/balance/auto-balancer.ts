@@ -153,7 +153,8 @@ export class AutoBalancer {
     const allowReliefs = [...admin.balanceNotes().declinedReliefs].filter((nodeId) => disks.has(nodeId) && !full.has(nodeId));
     if (allowReliefs.length > 0) await admin.changeBalanceNotes({ allowReliefs });
     const isAllowed = (nodeId: NodeId): boolean => !admin.balanceNotes().declinedReliefs.has(nodeId);
-    const moving = full.size === 0 ? [] : this.#moving().filter((partition) => !hasStalledMove(partition, view) && !waitsForRoom(partition, disks));
+    const canReceive = (nodeId: NodeId): boolean => view.isAlive(nodeId) && disks.get(nodeId)?.refusesRecords !== true;
+    const moving = full.size === 0 ? [] : this.#moving().filter((partition) => !hasStalledMove(partition, canReceive));
     const before = this.#filling;
     this.#filling = new Set([...full.keys()].filter((nodeId) => isAllowed(nodeId) && !moving.some((partition) => movesOff(partition, nodeId))));
     const brokers = [...this.#filling].filter((nodeId) => before.has(nodeId));
@@ -203,10 +204,6 @@ export class AutoBalancer {
 
 const movesOff = ({ replicas, move }: PartitionInfo, nodeId: NodeId): boolean =>
   move !== undefined && !move.target.includes(nodeId) && [...replicas, ...move.leaving].some((replica) => replica.nodeId === nodeId);
-
-/** Whether a partition moves to a broker whose disk refuses records. Such a move may wait for ever. */
-const waitsForRoom = ({ replicas, move }: PartitionInfo, disks: ReadonlyMap<NodeId, DiskUse>): boolean =>
-  move?.target.some((nodeId) => disks.get(nodeId)?.refusesRecords === true && !replicas.some((replica) => replica.nodeId === nodeId)) === true;
 
 const summaryOf = (moves: readonly PlannedMove[]): { readonly moves: number; readonly size: string } => ({
   moves: moves.length,

@@ -65,7 +65,7 @@ export function evacuationObstacle(view: ChooserView, hasRoom: (broker: NodeId) 
   return undefined;
 }
 
-/** Plans the moves off a leaving broker again that were chosen before it got its successor: those that leave the successor out, or wait for a broker that is down. */
+/** Plans the moves off a leaving broker again that were chosen before it got its successor: those that leave the successor out, or wait for a broker that is down or full. */
 export function planSuccession(view: ChooserView, hasRoom: (broker: NodeId) => boolean, leaving: NodeId): MoveRequest[] {
   const successor = view.broker(leaving)?.successor;
   if (successor === undefined) return [];
@@ -75,7 +75,7 @@ export function planSuccession(view: ChooserView, hasRoom: (broker: NodeId) => b
       const { partition, replicas, move } = info;
       const present = replicas.map(({ nodeId }) => nodeId);
       if (move === undefined || !present.includes(leaving)) return [];
-      const isStalled = hasStalledMove(info, view);
+      const isStalled = hasStalledMove(info, (nodeId) => view.isAlive(nodeId) && hasRoom(nodeId));
       if (!isStalled && move.target.includes(successor)) return [];
       const target = chooser.choose(topic, present, topic.replicas);
       return target !== undefined && (isStalled || target.includes(successor)) ? { topic: topic.name, partition, target } : [];

@@ -1,5 +1,6 @@
-import type { ClusterView, PartitionInfo } from "../view.js";
+import type { NodeId } from "../../base/ids.js";
+import type { PartitionInfo } from "../view.js";
 
-/** Whether a partition moves to a broker that is down. Such a move may wait for ever. */
-export const hasStalledMove = ({ replicas, move }: PartitionInfo, view: Pick<ClusterView, "isAlive">): boolean =>
-  move?.target.some((nodeId) => !view.isAlive(nodeId) && !replicas.some((replica) => replica.nodeId === nodeId)) === true;
+/** Whether a partition moves to a broker that cannot receive it, because the broker is down or its disk is full. Such a move may wait for ever. */
+export const hasStalledMove = ({ replicas, move }: PartitionInfo, canReceive: (broker: NodeId) => boolean): boolean =>
+  move?.target.some((nodeId) => !canReceive(nodeId) && !replicas.some((replica) => replica.nodeId === nodeId)) === true;
