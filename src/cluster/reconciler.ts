@@ -19,7 +19,7 @@ export interface ReconcilerOptions {
   readonly host: ReplicaManager;
   /** Returns all replicas on this broker's disk. */
   readonly stored: () => Promise<readonly ReplicaRecord[]>;
-  /** The log settings for replicas whose topic is not in the local metadata yet. */
+  /** The log settings for replicas whose topic is not in the local metadata yet. Such replicas sync every batch, whatever `flush` says. */
   readonly logSettings: LogSettings;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -103,7 +103,7 @@ export class Reconciler {
    * that replica has caught up. Must be called when the role, `serving` or `current` of a replica has changed.
    */
   leadershipChanged(replica: Pick<Replica, "replicaSetId" | "role" | "serving" | "current">): void {
-    if (replica.replicaSetId === METADATA_REPLICA_SET && replica.current) this.#freshMetadata = replica;
+    if (replica.replicaSetId === METADATA_REPLICA_SET) this.#noteFreshness(replica);
     if (replica.role === "leader" && replica.serving) this.#work.add(replica.replicaSetId);
   }
 
@@ -199,13 +199,21 @@ export class Reconciler {
 
   #isFresh(): boolean {
     const metadata = this.#options.host.get(METADATA_REPLICA_SET);
-    if (metadata?.current === true) this.#freshMetadata = metadata;
-    return metadata !== undefined && metadata === this.#freshMetadata;
+    if (metadata === undefined) return false;
+    this.#noteFreshness(metadata);
+    return metadata === this.#freshMetadata;
+  }
+
+  /** When the metadata has caught up, queues the stored replicas, whose logs may then use the `flush` of their topics. */
+  #noteFreshness(metadata: Pick<Replica, "current">): void {
+    if (!metadata.current || metadata === this.#freshMetadata) return;
+    this.#freshMetadata = metadata;
+    for (const id of this.#stored.keys()) this.#work.add(id);
   }
 
   async #start(id: ReplicaSetId, replicaId: ReplicaId): Promise<void> {
     const found = this.#options.machine.state.sections.topics.partitionOf(id);
-    const logSettings = this.#settingsOf(id) ?? this.#options.logSettings;
+    const logSettings = this.#settingsOf(id) ?? { ...this.#options.logSettings, flush: "batch" };
     const initial: Configuration = found === undefined ? NOBODY : withoutLearners(found.partition.initial);
     // `#stored` is updated before the start, because even a failed start may have written data that must be removed later.
     this.#stored.set(id, replicaId);
@@ -225,7 +233,8 @@ export class Reconciler {
     const settings = this.#options.machine.state.sections.topics.partitionOf(id)?.topic.settings;
     if (settings === undefined) return undefined;
     const { segmentBytes, segmentAgeMs, flush, flushIntervalMs } = settings;
-    return { segmentBytes, segmentAgeMs, flush, flushIntervalMs };
+    // Old metadata may still say `interval` for a topic that now promises a sync before each acknowledgement.
+    return { segmentBytes, segmentAgeMs, flush: this.#isFresh() ? flush : "batch", flushIntervalMs };
   }
 
   async #reconcileConfiguration(id: ReplicaSetId): Promise<"done" | "again"> {

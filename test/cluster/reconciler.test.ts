@@ -208,3 +208,15 @@ test("a stopped reconciler does no more work and leaves no timer", async () => {
   assert.equal(one.host.calls.length, calls);
   assert.equal(cluster.clock.timers, 0);
 });
+
+test("a restarted broker syncs every batch until it has caught up with the metadata, because a topic's flush may have changed", async () => {
+  const { cluster, one } = await withTopic();
+  await one.controller.updateTopic("orders", { settings: { flush: "interval" } });
+  const metadata = cluster.set(METADATA_REPLICA_SET);
+  const disk = await cluster.stop(node(3));
+  metadata.leader = null;
+  const three = await cluster.boot(broker(3), 3 as ReplicaId, disk);
+  assert.match(three.host.calls.at(-1) ?? "", /^open 1\/\d+ batch$/);
+  await cluster.elect(METADATA_REPLICA_SET, node(1));
+  assert.equal(three.host.calls.at(-1), "update 1 interval");
+});
