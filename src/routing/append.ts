@@ -38,7 +38,11 @@ export interface PartitionAppend extends TopicPartition {
 /** The offset of the first record, and the number of replicas that are known to have the records on disk. With `acks=none`, these are -1 and 0. */
 export type WrittenRecords = Pick<ProduceResult, "baseOffset" | "replicasOnDisk" | "duplicates" | "participant">;
 
-/** Distributes records over the partitions of a topic by their keys or, without one, by their job ids. All other records go to one random partition. */
+/**
+ * Distributes records over the partitions of a topic by their keys or, without one, by their job ids. All other records go to one random partition.
+ *
+ * @throws QuireError NOT_READY for a key or a job id until the view is ready, because the view may lack partitions that were added long ago
+ */
 export async function partitionRecords(
   routing: Routing,
   topic: string,
@@ -55,6 +59,7 @@ export async function partitionRecords(
   records.forEach((record, position) => {
     const key = record.key ?? (record.job?.jobId ? Buffer.from(record.job.jobId) : undefined);
     if (key === undefined) keyless ??= randomPartition(routing, topic, partitions);
+    else if (!view.ready) throw metadataNotRead(view.self);
     const partition = key === undefined ? (keyless ?? 0) : partitionOfKey(key, partitions);
     const part = parts.get(partition) ?? { partition, positions: [], records: [] };
     part.positions.push(position);

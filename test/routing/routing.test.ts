@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { ownCall } from "../../src/base/call-context.js";
 import { QuireError } from "../../src/base/errors.js";
 import { nodeId, offset } from "../../src/base/ids.js";
-import { append } from "../../src/routing/append.js";
+import { append, partitionRecords } from "../../src/routing/append.js";
 import { describeGroup, firstPlace } from "../../src/routing/describe-group.js";
 import { raiseClusterFeatureLevel } from "../../src/routing/feature-level.js";
 import { fetch } from "../../src/routing/fetch.js";
@@ -69,4 +69,11 @@ test("a controller without the newest feature level is named, and not asked", as
     message: /broker 2 .*supports only level 1/,
   });
   assert.deepEqual(leader.admin.calls, []);
+});
+
+test("a broker that has not caught up with the metadata assigns no key to a partition, because partitions may have been added", async (testContext) => {
+  const { routing, view } = linkBrokers(testContext).asked;
+  view.ready = false;
+  await assert.rejects(partitionRecords(routing, "orders", [{ key: Buffer.from("a"), headers: [] }], context()), { reason: "NOT_READY" });
+  assert.equal((await partitionRecords(routing, "orders", [{ headers: [] }], context())).length, 1);
 });
