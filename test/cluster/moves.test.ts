@@ -294,6 +294,25 @@ test("a resumed broker keeps its replica of a partition that another leaving bro
   assert.deepEqual(voters(cluster), [1, 2, 5]);
 });
 
+test("a resumed broker keeps its replicas even if the controller fails right after it has stored the state", async () => {
+  const { cluster, one } = await sixBrokers();
+  cluster.set(id(1)).stalled.add(node(4));
+  await one.controller.setBrokerState(node(2), "leaving", { successor: node(4) });
+  await cluster.clock.until(() => holders(cluster).length === 4);
+  const metadata = one.host.get(METADATA_REPLICA_SET) ?? assert.fail();
+  const propose = metadata.propose.bind(metadata);
+  metadata.propose = (proposal, done, options) =>
+    one.view.broker(node(2))?.state === "leaving" ? propose(proposal, done, options) : done(new Error("the controller has failed"));
+  const request = { kind: "set-broker-state", nodeId: node(2), state: "active", successor: undefined } as const;
+  const resume = () => answerAsController({ view: one.view, operationsAdmin: one.controller }, request);
+  await Promise.allSettled([resume()]);
+  metadata.propose = propose;
+  await resume();
+  cluster.set(id(1)).stalled.clear();
+  await settle(cluster, one);
+  assert.deepEqual(voters(cluster), [1, 2, 3]);
+});
+
 test("moves that are filling one broker and then need another one too do not wait for each other", async () => {
   const partitions = 2 * JOINING_PER_BROKER_MAX;
   const { cluster, one } = await sixBrokers({ partitions });

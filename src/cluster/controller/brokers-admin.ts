@@ -5,6 +5,7 @@ import { limits } from "../../base/limits.js";
 import { operationsNotEnabled } from "../../base/refusals.js";
 import type { BrokerState, BrokersAdmin } from "../broker-info.js";
 import { unfitSuccessor } from "../metadata/check-leaving.js";
+import type { MoveRequest } from "../move-info.js";
 import { planResumption, planSuccession } from "../moves/plan-evacuation.js";
 import type { BrokerInfo, BrokerRegistration, ClusterAdmin, ClusterView } from "../view.js";
 import type { ControllerOptions } from "./controller.js";
@@ -40,10 +41,16 @@ async function setState(leader: MetadataLeader, options: Options, { nodeId, stat
       throw unfitSuccessor(nodeId, successor, "it is not connected; start it first, or choose another broker");
   }
   const isResumed = state === "active" && view.broker(nodeId)?.state === "leaving";
+  const start = async (moves: readonly MoveRequest[]): Promise<void> => {
+    if (moves.length > 0) await movesAdmin(leader, options).startMoves(moves);
+  };
+  // The moves end first, because a retry after a failure of the controller cannot tell that an active broker was leaving.
+  if (isResumed) await start(planResumption(view, hasRoom, nodeId));
   await leader.propose({ kind: "set-broker-state", nodeId, state, ...(state === "leaving" && successor !== undefined && { successor }) });
   logger.info({ nodeId, state, successor }, "state of a broker set");
-  const moves = isResumed ? planResumption(view, hasRoom, nodeId) : successor === undefined ? [] : planSuccession(view, hasRoom, nodeId);
-  if (moves.length > 0) await movesAdmin(leader, options).startMoves(moves);
+  // `MoveJob` may have started moves again before the state was stored.
+  if (isResumed) await start(planResumption(view, hasRoom, nodeId));
+  else if (successor !== undefined) await start(planSuccession(view, hasRoom, nodeId));
 }
 
 async function register(leader: MetadataLeader, { view, logger }: Options, broker: BrokerInfo, featureLevel: number): Promise<BrokerRegistration> {

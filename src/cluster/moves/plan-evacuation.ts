@@ -83,14 +83,21 @@ export function planSuccession(view: ChooserView, hasRoom: (broker: NodeId) => b
   );
 }
 
-/** Plans the moves off a resumed broker again that cannot be cancelled, because they also empty another leaving broker. */
+/** Gives the moves off a broker targets that keep its replicas, as if it were active already. They still empty other leaving brokers. */
 export function planResumption(view: ChooserView, hasRoom: (broker: NodeId) => boolean, resumed: NodeId): MoveRequest[] {
-  const chooser = new BrokerChooser(view, hasRoom);
+  const brokers = view.brokers().map((broker): BrokerInfo => {
+    const { state: _state, successor: _successor, ...active } = broker;
+    return broker.nodeId === resumed ? active : broker;
+  });
+  const assumed = withBrokers(view, brokers);
+  const chooser = new BrokerChooser(assumed, hasRoom);
   return allTopics(view).flatMap((topic) =>
     topic.assignments.flatMap((info) => {
       const present = info.replicas.map(({ nodeId }) => nodeId);
       if (!present.includes(resumed) || finalBrokers(info).includes(resumed)) return [];
-      if (!present.some((nodeId) => view.broker(nodeId)?.state === "leaving")) return [];
+      const emptiesOther = present.some((nodeId) => assumed.broker(nodeId)?.state === "leaving");
+      // A change of the number of replicas continues as it was planned.
+      if (!emptiesOther && present.length !== topic.replicas) return [];
       const withCopies = everyReplica(info).map(({ nodeId }) => nodeId);
       const target = chooser.choose(topic, present, topic.replicas, withCopies);
       return target === undefined ? [] : { topic: topic.name, partition: info.partition, target };
@@ -104,16 +111,8 @@ export function countRackLosses(view: ChooserView, { nodeId, successor }: { read
   const brokers = view
     .brokers()
     .map((broker): BrokerInfo => (broker.nodeId === nodeId ? { ...broker, state: "leaving", ...(successor !== undefined && { successor }) } : broker));
-  const byId = new Map(brokers.map((broker) => [broker.nodeId, broker]));
   const lost = new Set(brokers.filter(isLost).map((broker) => broker.nodeId));
-  const assumed: ChooserView = {
-    brokers: () => brokers,
-    broker: (id) => byId.get(id),
-    topics: () => view.topics(),
-    topic: (name) => view.topic(name),
-    isAlive: (id) => !lost.has(id),
-  };
-  const chooser = new BrokerChooser(assumed, () => true);
+  const chooser = new BrokerChooser({ ...withBrokers(view, brokers), isAlive: (id) => !lost.has(id) }, () => true);
   let losses = 0;
   for (const topic of allTopics(view)) {
     for (const before of topic.assignments.map(finalBrokers)) {
@@ -121,4 +120,15 @@ export function countRackLosses(view: ChooserView, { nodeId, successor }: { read
     }
   }
   return losses;
+}
+
+function withBrokers(view: ChooserView, brokers: readonly BrokerInfo[]): ChooserView {
+  const byId = new Map(brokers.map((broker) => [broker.nodeId, broker]));
+  return {
+    brokers: () => brokers,
+    broker: (id) => byId.get(id),
+    topics: () => view.topics(),
+    topic: (name) => view.topic(name),
+    isAlive: (id) => view.isAlive(id),
+  };
 }
