@@ -16,8 +16,12 @@ const { stdout } = quire(["cluster", "status", "--json", "--timeout", "30s"], "p
 if (!stdout) fail("The cluster does not answer, so nothing was changed. If this change repairs it and does not lower replicas, repeat it with --no-hooks.");
 
 const leaving = JSON.parse(stdout).brokers.filter(({ nodeId, address }) => nodeId > Number(REPLICAS) && address.endsWith(`.${POD_DOMAIN}:9701`));
-for (const { nodeId } of leaving.sort((a, b) => b.nodeId - a.nodeId)) {
-  if (quire(["broker", "remove", String(nodeId), "--yes"]).status !== 0) fail(`Broker ${nodeId} was not removed, so all pods stay.`);
+leaving.sort((a, b) => b.nodeId - a.nodeId);
+// All removals begin before the first wait. Otherwise replicas would be copied to brokers that leave next.
+for (const flags of [["--no-wait"], []]) {
+  for (const { nodeId } of leaving) {
+    if (quire(["broker", "remove", String(nodeId), "--yes", ...flags]).status !== 0) fail(`Broker ${nodeId} was not removed, so all pods stay.`);
+  }
 }
 
 // Kubernetes restarts the pods from the highest number down, even while one with a lower number is down.
