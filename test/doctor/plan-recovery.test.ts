@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { logIndex, nodeId, offset, replicaId, replicaSetId, term } from "../../src/base/ids.js";
+import { lossText } from "../../src/cli/doctor/loss-text.js";
 import { makeFoundingRecord } from "../../src/cluster/formation/cluster-membership.js";
 import { MetadataState } from "../../src/cluster/metadata/metadata-state.js";
 import { planConfiguration } from "../../src/cluster/reconcile-plan.js";
@@ -195,4 +196,9 @@ test("a sole voter returns to its quorums under load, when a learner counts as c
     planConfiguration(alone, goal, (id) => endsRound.delete(id), isLost),
     { kind: "reconfigure", target: goal },
   );
+});
+
+test("the report names the founding feature level to which a cluster without surviving metadata returns", () => {
+  const survey = { ...surveyOf(1, { terms: [1] }), copies: [copyOf(ORDERS, 1, { terms: [1] })] };
+  assert.match(lossText(lossReport(planRecovery([survey], NODES.slice(1)))), /feature\s+level\s+6\b/);
 });

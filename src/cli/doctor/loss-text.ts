@@ -1,5 +1,6 @@
 /** The report of `quire doctor recover` for people. */
 import { isInternalTopic, KAFKA_GROUPS_TOPIC } from "../../base/coordinator-topic.js";
+import { NEWEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { brokersText, listed } from "../../doctor/finding.js";
 import type { LossReport, PartitionReport } from "../../doctor/recovery/loss-report.js";
 import { paragraph, plural, table } from "../output/print.js";
@@ -42,15 +43,17 @@ function recordsNote(partitions: readonly PartitionReport[], affected: readonly 
   );
 }
 
-function metadataNotes({ metadata: { loss, lastEntryMs }, partitions, forgottenGroups }: LossReport): string[] {
+function metadataNotes({ metadata: { loss, lastEntryMs }, featureLevel, partitions, forgottenGroups }: LossReport): string[] {
   if (loss === "none") return ["Metadata: nothing is lost."];
   const what = "topics, groups, schedules, users, tokens and rules";
   const changes =
     loss === "all" ? `all ${what} are lost.` : `changes to ${what}${lastEntryMs === undefined ? "" : ` after ${timeText(lastEntryMs)}`} may be lost.`;
   const adopted = partitions.filter(({ action }) => action === "adopted").map(({ topic }) => topic);
+  const level = `The cluster continues at feature level ${featureLevel}. If its level was higher, run quire cluster upgrade when all brokers run again.`;
   return [
     [
       `Metadata: ${changes} Repeat such changes, above all deletions of users, tokens and rules.`,
+      ...(featureLevel < NEWEST_FEATURE_LEVEL ? [level] : []),
       ...(adopted.length === 0 ? [] : [`Partitions whose topics are unknown keep their records, each as a topic of its own: ${listed(adopted)}.`]),
       ...(forgottenGroups.length === 0 ? [] : [`These groups are unknown, and lose their offsets: ${listed(forgottenGroups)}.`]),
     ].join(" "),

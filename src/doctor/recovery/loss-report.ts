@@ -39,6 +39,8 @@ export interface LossReport {
   /** False if the survivors have all quorums. */
   readonly isNeeded: boolean;
   readonly metadata: { readonly loss: Loss; readonly sourceNodeId: number | undefined; readonly lastEntryMs: number | undefined };
+  /** The feature level of the recovered cluster. It is lower than before if a raise was in the lost end of the metadata. */
+  readonly featureLevel: number;
   readonly partitions: readonly PartitionReport[];
   /** Consumer groups that were created in the lost end of the metadata. Their offsets are deleted. */
   readonly forgottenGroups: readonly string[];
@@ -78,6 +80,7 @@ export function lossReport(plan: RecoveryPlan): LossReport {
       sourceNodeId: verdict.source?.nodeId,
       lastEntryMs: verdict.source?.log.lastAcceptedMs || undefined,
     },
+    featureLevel: before.sections.featureLevel.level,
     partitions: partitions.map((partition) => partitionReport(partition, (name) => groups.all.has(name))),
     forgottenGroups: [...new Set(newGroups.map(({ name }) => name))].filter((name) => !groups.all.has(name)),
     kafkaOffsetsBeyondEnd: kafkaOffsetsBeyondEnd(partitions),
