@@ -1,7 +1,7 @@
 import { QuireError } from "../../../base/errors.js";
 import { kafkaGroupLimits } from "../../../base/limits.js";
-import type { Timer } from "../../../base/ports.js";
 import type { TopicPartition } from "../../../cluster/view.js";
+import { SessionTimer } from "../../groups/session-timer.js";
 import { runSliced } from "../../groups/sliced.js";
 import type { Committer, KafkaGroupDescription, KafkaGroupState, Refusal } from "../kafka-groups-port.js";
 import type { Membership, MembershipHost } from "../membership.js";
@@ -42,6 +42,7 @@ export class ConsumerMembership implements Membership {
   readonly protocolType = PROTOCOL_TYPE;
   readonly #host: MembershipHost;
   readonly #deadlines = new MemberDeadlines();
+  readonly #timer: SessionTimer;
   #group: ConsumerGroup;
   #bytes: number;
   /** Whether the log may differ from `#group`, because the outcome of a write is unknown. */
@@ -50,14 +51,20 @@ export class ConsumerMembership implements Membership {
   #turns = 0;
   /** The last turn, if it is one of heartbeats and has not begun. */
   #gathering: SharedTurn | undefined;
-  #check: Timer | undefined;
+  #isCheckWaiting = false;
   #isClosed = false;
 
   constructor(host: MembershipHost, stored: StoredMembership | undefined) {
     this.#host = host;
     this.#group = stored === undefined ? EMPTY_GROUP : groupFrom(stored);
     this.#bytes = bytesOf(this.#group);
-    this.#scheduleCheck();
+    this.#timer = new SessionTimer(host.clock, (nowMs, lateMs) => {
+      if (lateMs > 0) this.#deadlines.postpone(lateMs, nowMs);
+      this.#check();
+      // The timer also runs while a check waits for its turn, because only a late timer shows that the broker was blocked.
+      return this.#nextCheckMs();
+    });
+    this.#timer.arm(this.#nextCheckMs());
   }
 
   get group(): ConsumerGroup {
@@ -146,7 +153,7 @@ export class ConsumerMembership implements Membership {
 
   close(): void {
     this.#isClosed = true;
-    this.#check?.cancel();
+    this.#timer.stop();
   }
 
   #turnFor(senders: readonly string[]): SharedTurn {
@@ -185,7 +192,7 @@ export class ConsumerMembership implements Membership {
     const result = this.#lastTurn.then<Result | Refusal>(() => (this.#isClosed ? CLOSED : run()));
     const ended = (): void => {
       this.#turns -= 1;
-      this.#scheduleCheck();
+      this.#timer.arm(this.#nextCheckMs());
     };
     this.#lastTurn = result.then(ended, ended);
     return result;
@@ -207,20 +214,22 @@ export class ConsumerMembership implements Membership {
     return refusal;
   }
 
-  #scheduleCheck(): void {
-    if (this.#isClosed || this.#check !== undefined || (this.#group.members.size === 0 && !this.#isUncertain)) return;
-    const { clock, logger } = this.#host;
-    this.#check = clock.after(CHECK_MS, () => {
-      this.#inTurn(() => this.#removeOverdue()).catch((thrown: unknown) => {
-        if (!(thrown instanceof QuireError)) throw thrown;
-        logger.debug({ why: thrown.message }, "could not store the members of a group; trying again");
-      });
+  #nextCheckMs(): number {
+    return this.#group.members.size === 0 && !this.#isUncertain ? Number.POSITIVE_INFINITY : this.#host.clock.monotonicMs() + CHECK_MS;
+  }
+
+  #check(): void {
+    if (this.#isCheckWaiting) return;
+    this.#isCheckWaiting = true;
+    this.#inTurn(() => this.#removeOverdue()).catch((thrown: unknown) => {
+      if (!(thrown instanceof QuireError)) throw thrown;
+      this.#host.logger.debug({ why: thrown.message }, "could not store the members of a group; trying again");
     });
   }
 
   async #removeOverdue(): Promise<void> {
     const { clock, logger, settings } = this.#host;
-    this.#check = undefined;
+    this.#isCheckWaiting = false;
     const overdue = this.#deadlines.overdue(this.#group, { nowMs: clock.monotonicMs(), sessionTimeoutMs: settings.sessionTimeoutMs });
     if ((await this.#remove(overdue.map(({ memberId }) => memberId))) !== undefined) return;
     for (const { memberId, timeout } of overdue) logger.info({ memberId }, `removed a member after its ${timeout} timeout`);

@@ -21,6 +21,14 @@ export class MemberDeadlines {
     this.#timesOf(memberId, nowMs).heardMs = nowMs;
   }
 
+  /** Gives back the time for which this broker was blocked, and could not receive heartbeats. */
+  postpone(lateMs: number, nowMs: number): void {
+    for (const times of this.#times.values()) {
+      times.heardMs = Math.min(nowMs, times.heardMs + lateMs);
+      times.revokedMs = Math.min(nowMs, times.revokedMs + lateMs);
+    }
+  }
+
   /** Returns the time since the member's last heartbeat, or since this coordinator first saw the member. */
   silentMs(memberId: string, nowMs: number): number {
     return nowMs - (this.#times.get(memberId)?.heardMs ?? nowMs);

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import fc from "fast-check";
 import { QuireError } from "../../../../src/base/errors.js";
 import { kafkaGroupLimits } from "../../../../src/base/limits.js";
@@ -76,6 +77,24 @@ test("a silent member loses its partitions, and can no longer commit", async () 
   }
   assert.deepEqual(load().group.members.get("b")?.holding.assigned, { t: [0, 1] });
   assert.deepEqual(membership.checkCommit(commit), { refusal: "UNKNOWN_MEMBER_ID" });
+});
+
+test("the time for which the broker was blocked counts neither against a session nor against a revocation", async () => {
+  const { clock, membership, beat } = setUp();
+  const pass = async (seconds: number): Promise<number> => {
+    for (let second = 0; second < seconds; second++) {
+      clock.advance(1_000);
+      await setImmediate();
+    }
+    return membership.group.members.size;
+  };
+  await beat("a", 0, { rebalanceTimeoutMs: 10_000 });
+  await beat("b", 0);
+  await beat("a", 1, { rebalanceTimeoutMs: 10_000 });
+  await pass(1);
+  clock.stall(60_000);
+  assert.deepEqual([await pass(5), await pass(10), await pass(30)], [2, 1, 0]);
+  assert.equal(clock.timers, 0);
 });
 
 const codesOf = async (answers: readonly ReturnType<ConsumerMembership["heartbeat"]>[]): Promise<string[]> =>
