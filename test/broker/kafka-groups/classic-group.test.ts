@@ -203,6 +203,17 @@ test("a static member that misses a rebalance stays in the group, until an admin
   assert.deepEqual([driver.leave("", "A"), driver.leave("", "A"), driver.memberIds], [undefined, "UNKNOWN_MEMBER_ID", ["b", "c"]]);
 });
 
+test("a group that has become empty is stored again until a busy coordinator accepts the write", () => {
+  const driver = stable({ a: {} });
+  driver.leave("a");
+  for (const refusal of [{ refusal: "COORDINATOR_NOT_AVAILABLE" }, { refusal: "COORDINATOR_NOT_AVAILABLE" }, undefined] as const) {
+    assert.equal(driver.saves.length, 1);
+    driver.store(refusal);
+    driver.wait(SESSION_MS);
+  }
+  assert.deepEqual([driver.stored?.members, driver.saves], [[], []]);
+});
+
 test("only a member of the current generation commits, and not between joining and getting its assignment", () => {
   const driver = stable();
   const commit = (memberId: string, generation: number, isTransactional = false) =>

@@ -20,6 +20,7 @@ import { areSameProtocols, type Member, metadataFor, Roster, type Ticket } from 
 const NEVER = Number.POSITIVE_INFINITY;
 /** The time for which a new member may wait for its first generation. Its client has probably given up by then, and joined again with another id. */
 const NEW_MEMBER_MS = 300_000;
+const SAVE_RETRY_MS = 1_000;
 const REBALANCING = { refusal: "REBALANCE_IN_PROGRESS" } as const;
 const UNKNOWN = { refusal: "UNKNOWN_MEMBER_ID" } as const;
 const IDLE = { isNew: false, owesSync: false, joining: undefined, syncing: undefined } as const;
@@ -34,7 +35,10 @@ export class ClassicGroup {
   #leader = "";
   readonly #initialDelayMs: number;
   #effects: ClassicEffect[] = [];
-  /** While the group prepares a rebalance, the time until which members may join. Afterwards, the time until which they must ask for their assignments. */
+  /**
+   * While the group prepares a rebalance, the time until which members may join. Afterwards, the time until which they must ask for their assignments. In an
+   * empty group, the time at which a failed write is repeated.
+   */
   #deadlineMs = NEVER;
   /** In the first rebalance of an empty group, the time up to which new members may postpone the deadline. */
   #gatherUntilMs: number | undefined;
@@ -126,6 +130,8 @@ export class ClassicGroup {
   /** Reports the outcome of a `save` effect. The group may have moved on since. */
   saved(cause: SaveCause, refusal: Refusal | undefined, nowMs: number): void {
     if (cause.kind === "assigned" && this.state === "CompletingRebalance" && this.generation === cause.generation) this.#distribute(refusal, nowMs);
+    // No member causes another write, and offsets do not expire while the stored group has members.
+    if (cause.kind === "emptied" && this.state === "Empty" && refusal?.refusal === "COORDINATOR_NOT_AVAILABLE") this.#deadlineMs = nowMs + SAVE_RETRY_MS;
     if (cause.kind !== "replaced" || this.state !== "Stable") return;
     const member = this.roster.get(cause.memberId);
     if (member?.joining !== cause.ticket) return;
@@ -144,6 +150,7 @@ export class ClassicGroup {
     for (const member of roster.all()) if (expiryOf(member) <= nowMs) this.#remove(member, "has sent no heartbeat within its session timeout", nowMs);
     if (this.state !== "PreparingRebalance" && this.#deadlineMs <= nowMs) {
       this.#deadlineMs = NEVER;
+      if (this.state === "Empty") this.#save({ kind: "emptied" });
       for (const member of roster.all()) if (member.owesSync) this.#remove(member, "has not asked for its assignment within the rebalance timeout", nowMs);
     }
     this.#advance(nowMs);
