@@ -63,6 +63,13 @@ test("an ACL that asks for what the user already has needs no rule", () => {
   assert.ok(create([{ operation: DESCRIBE_CONFIGS, permissionType: DENY }], [{ ...read, deny: true }])[0] instanceof Error);
 });
 
+test("DESCRIBE_CONFIGS is refused if the ACL that would cover it is refused", () => {
+  for (const sibling of [{ operation: ALTER }, { ...CLUSTER, operation: 5 }]) {
+    for (const each of create([{ ...sibling, operation: DESCRIBE_CONFIGS }, sibling])) assert.ok(each instanceof Error);
+  }
+  assert.equal(create([{ operation: DESCRIBE_CONFIGS }, { operation: ALTER }, { operation: ALTER_CONFIGS }])[0], null);
+});
+
 test("the filter MATCH finds the ACLs that apply to a name, and the others compare names", () => {
   const acls = ["Orders", "Ord*", "*", "Other", "Orders2*"].flatMap((name) => aclsOf({ ...read, name }));
   const found = (fields: Partial<AclFilter>) => acls.filter((each) => matches(filter(fields), each)).map(({ resourceName }) => resourceName);

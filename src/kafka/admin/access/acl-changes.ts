@@ -21,19 +21,26 @@ type HasSibling = (operation: number) => boolean;
 export function creationsOf(acls: readonly Acl[], rulesOf: (principal: string) => readonly AccessRule[]): Creation[] {
   const keyOf = (acl: Acl, operation = acl.operation): string =>
     JSON.stringify([acl.resourceType, acl.resourceName, acl.patternType, acl.principal, acl.host, acl.permissionType, operation]);
-  const known = new Set(acls.map((acl) => keyOf(acl)));
   const principals = new Set(acls.map(({ principal }) => principal.charAt(0).toLowerCase() + principal.slice(1)));
-  for (const principal of principals) for (const acl of rulesOf(principal).flatMap(aclsOf)) known.add(keyOf(acl));
-  return acls.map((acl) => {
-    try {
-      const subject = subjectOf(acl);
-      const operation = operationOf(acl.operation, subject, (other) => known.has(keyOf(acl, other)));
-      return operation && { ...subject, operation };
-    } catch (thrown) {
-      if (thrown instanceof QuireError) return thrown;
-      throw thrown;
-    }
-  });
+  const present = [...principals].flatMap((principal) => rulesOf(principal).flatMap(aclsOf));
+  const decideBeside = (siblings: readonly Acl[]): Creation[] => {
+    const known = new Set([...present, ...siblings].map((acl) => keyOf(acl)));
+    return acls.map((acl) => creationOf(acl, (other) => known.has(keyOf(acl, other))));
+  };
+  // A refused ACL gets no rule, so it cannot stand for a sibling.
+  const first = decideBeside(acls);
+  return decideBeside(acls.filter((_, at) => !(first[at] instanceof QuireError)));
+}
+
+function creationOf(acl: Acl, hasSibling: HasSibling): Creation {
+  try {
+    const subject = subjectOf(acl);
+    const operation = operationOf(acl.operation, subject, hasSibling);
+    return operation && { ...subject, operation };
+  } catch (thrown) {
+    if (thrown instanceof QuireError) return thrown;
+    throw thrown;
+  }
 }
 
 const invalid = (message: string): never => refuse("INVALID_REQUEST", message);
