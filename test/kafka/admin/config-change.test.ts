@@ -93,6 +93,13 @@ test("a client that sends back what it has read changes nothing, and one that se
   assert.deepEqual(topicEntries(reset, defaults), topicEntries(defaults, defaults));
 });
 
+test("a client that sends back what it has read can raise segment.ms, and a smaller max.compaction.lag.ms wins each time it is sent", () => {
+  const sent = topicEntries(defaults, defaults).map((entry) => (entry.name === "segment.ms" ? { ...entry, value: "900000" } : entry));
+  assert.equal(changeOf(replacingEdits(sent), defaults, defaults).settings?.segmentAgeMs, 900_000);
+  const both = [edit("segment.ms", "900000"), edit("max.compaction.lag.ms", "600000")];
+  assert.deepEqual(changeOf(both, defaults, defaults), { settings: { segmentAgeMs: 600_000 } });
+});
+
 test("the audit log does not get the value of an unknown configuration", () => {
   assert.deepEqual(auditedConfigs([edit("ssl.key.password", "secret"), edit("retention.ms", "1")]), [{ name: "retention.ms", value: "1", operation: "set" }]);
 });

@@ -25,7 +25,7 @@ export function changeOf(edits: readonly ConfigEdit[], present: TopicState, defa
   let change: ConfigChange = {};
   for (const config of TOPIC_CONFIGS) {
     const edit = byName.get(config.name);
-    if (edit === undefined || (edit.configOperation === ConfigOperation.delete && config.isDerived)) continue;
+    if (edit === undefined) continue;
     const state = { ...present, ...change, settings: { ...present.settings, ...change.settings } };
     const step = config.set({ name: config.name, text: textAfter(edit, config, { state, defaults }) }, state);
     change = { ...change, ...step, ...(step.settings && { settings: { ...change.settings, ...step.settings } }) };

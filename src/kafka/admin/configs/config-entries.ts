@@ -25,9 +25,9 @@ export const defaultsOf = ({ routing, settings }: KafkaEdge): ClusterDefaults =>
 /** A topic stores all its settings, and not which of them were chosen. A value therefore counts as the topic's own if it differs from the default. */
 export function topicEntries(topic: TopicState, { settings }: ClusterDefaults): ConfigEntry[] {
   const defaults = defaultState({ replicas: topic.replicas, settings });
-  return TOPIC_CONFIGS.map(({ name, brokerName = name, type, doc, isDerived, show }) => {
+  return TOPIC_CONFIGS.map(({ name, brokerName = name, type, doc, show }) => {
     const value = show(topic);
-    const isOwn = value !== show(defaults) && !isDerived;
+    const isOwn = value !== show(defaults);
     const inherited = { name: brokerName, value: isOwn ? show(defaults) : value, source: Source.default };
     const synonyms = isOwn ? [{ name, value, source: Source.topic }, inherited] : [inherited];
     return { name, value, readOnly: false, configSource: isOwn ? Source.topic : Source.default, configType: ConfigType[type], synonyms, documentation: doc };

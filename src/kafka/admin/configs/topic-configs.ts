@@ -20,15 +20,13 @@ export interface TopicConfig {
   readonly brokerName?: string;
   readonly type: keyof typeof ConfigType;
   readonly doc: string;
-  /** Present if another row owns the setting. This row then never counts as changed, and has nothing to reset. */
-  readonly isDerived?: true;
   /** Returns the value that is in force. */
   show(state: TopicState): string;
   /** @throws QuireError INVALID_SETTING */
   set(given: Given, state: TopicState): ConfigChange;
 }
 
-type Meaning = Pick<TopicConfig, "doc" | "isDerived" | "show" | "set">;
+type Meaning = Pick<TopicConfig, "doc" | "show" | "set">;
 
 const row = (name: string, type: TopicConfig["type"], brokerName: string, meaning: Meaning): TopicConfig => ({
   name,
@@ -62,8 +60,6 @@ function writeQuorumOf(given: Given, { replicas, writeQuorum }: TopicState): num
   return asked === writeQuorum ? asked : Math.min(replicas, Math.max(majority(replicas), asked));
 }
 
-const ageText = ({ settings }: TopicState): string => String(settings.segmentAgeMs || LONG_MAX);
-
 const MAPPED: readonly TopicConfig[] = [
   row("cleanup.policy", "list", "log.cleanup.policy", {
     doc: "Quire's cleanup.",
@@ -87,14 +83,14 @@ const MAPPED: readonly TopicConfig[] = [
   }),
   row("segment.ms", "long", "log.roll.ms", {
     doc: "Quire's segmentAgeMs.",
-    show: ageText,
+    show: ({ settings }) => String(settings.segmentAgeMs || LONG_MAX),
     set: (given) => change({ segmentAgeMs: limitOrZero(wholeNumber(given, 1), topicBounds.segmentAgeMs) }),
   }),
   // After segment.ms, so that the smaller of both wins.
   row("max.compaction.lag.ms", "long", "log.cleaner.max.compaction.lag.ms", {
-    doc: "Lowers segment.ms, which is the longest time between two passes of compaction.",
-    isDerived: true,
-    show: ageText,
+    doc: "Lowers segment.ms, which is the longest time between two passes of compaction, and is not stored.",
+    // A client that sends back what it has read would cancel an increase of segment.ms if this row showed the same value.
+    show: () => LONG_MAX,
     set(given, { settings }) {
       const segmentAgeMs = limitOrZero(wholeNumber(given, 1), topicBounds.segmentAgeMs);
       return segmentAgeMs > 0 && segmentAgeMs < (settings.segmentAgeMs || Number.POSITIVE_INFINITY) ? change({ segmentAgeMs }) : {};
