@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import { BodyFormat, endOffsetOf } from "../../base/frame.js";
+import { BodyFormat, endOffsetOf, type Frame } from "../../base/frame.js";
 import { frameBytes } from "../../base/frame-codec.js";
 import { offset } from "../../base/ids.js";
 import { MIB } from "../../base/limits.js";
@@ -9,7 +9,7 @@ import { limitFailureLog, type ReportFailure } from "../../tls/failure-log.js";
 import { ErrorCode } from "../protocol/error-codes.js";
 import { FETCH_BY_ID_FROM, type FetchRequest, type FetchResponse, type PartitionData, READ_COMMITTED } from "../protocol/fetch.js";
 import { gapMarker } from "../records/gap-marker.js";
-import { KafkaBatches } from "../records/kafka-batches.js";
+import { KafkaBatches, SLICE_BYTES } from "../records/kafka-batches.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
 import { readErrorCode } from "./read-error-code.js";
 import { topicRefusal } from "./topic-refusal.js";
@@ -30,6 +30,8 @@ interface Load {
   /** The size of the same batches in the log. */
   storedBytes: number;
   records: number;
+  /** The stored size of the batches that were converted since the last pause. */
+  sliceBytes: number;
   /** Lowered to `bytes` when a batch does not fit, so that no further batch is converted in vain. */
   bytesMax: number;
   readonly recordsMax: number;
@@ -71,7 +73,7 @@ export class FetchHandler {
     const uncommitted = request.isolationLevel !== READ_COMMITTED;
     const read = { targets: wanted, uncommitted, bytesMax: Math.ceil(bytesMax / consumer.growth), bytesMin: request.minBytes, waitMsMax };
     const outcomes = await consumer.fetcher.fetch({ ...read, interrupt: call.interrupt }, call.signal);
-    const load: Load = { bytes: 0, storedBytes: 0, records: 0, bytesMax, recordsMax };
+    const load: Load = { bytes: 0, storedBytes: 0, records: 0, sliceBytes: 0, bytesMax, recordsMax };
     for (const [at, outcome] of outcomes.entries()) {
       const partition = wanted[at] as Wanted;
       if (outcome instanceof QuireError) partition.data.errorCode = readErrorCode(outcome);
@@ -123,7 +125,7 @@ export class FetchHandler {
       if (load.records >= load.recordsMax) return;
       let bytes = frame.body;
       try {
-        if (frame.bodyFormat !== BodyFormat.kafkaBatch) bytes = await this.#converted.toKafkaBatch(frame, `${topicId}/${partition}`);
+        if (frame.bodyFormat !== BodyFormat.kafkaBatch) bytes = await this.#convert(frame, `${topicId}/${partition}`, load);
       } catch (thrown) {
         if (!(thrown instanceof QuireError)) throw thrown;
         if (data.batches.length > 0) return;
@@ -143,6 +145,16 @@ export class FetchHandler {
       end = endOffsetOf(frame);
     }
     if (end < fetched.nextOffset) data.batches.push({ baseOffset: fetched.nextOffset - 1, leaderEpoch: -1, bytes: gapMarker() });
+  }
+
+  /** A small batch is converted without a pause, and a response may have thousands of them. */
+  async #convert(frame: Frame, partition: string, load: Load): Promise<Buffer> {
+    if (load.sliceBytes >= SLICE_BYTES) {
+      load.sliceBytes = 0;
+      await new Promise<void>((resolve) => this.#edge.routing.clock.soon(resolve));
+    }
+    load.sliceBytes += frameBytes(frame);
+    return await this.#converted.toKafkaBatch(frame, partition);
   }
 
   #consumerOf({ connection }: KafkaCall): Consumer {

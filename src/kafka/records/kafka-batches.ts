@@ -12,7 +12,7 @@ import { RecordsToKafka } from "./records-to-kafka.js";
 
 const CACHE_BYTES = 16 * MIB;
 /** A larger conversion pauses after each slice of this size, which takes some milliseconds. */
-const SLICE_BYTES = MIB / 2;
+export const SLICE_BYTES = MIB / 2;
 
 /** Converts batches of Quire's format for Kafka's consumers. One instance serves all connections of a broker. */
 export class KafkaBatches {
