@@ -95,14 +95,19 @@ export class PartitionReader {
     const batches: CopiedBatch[] = [];
     let nextOffset = from;
     let bytes = 0;
-    for (const batch of committedBatches(fetched.records ?? Buffer.alloc(0), fetched.abortedTransactions ?? [])) {
-      if (batch.nextOffset <= nextOffset) continue;
-      for (const copied of batch.bytes === undefined ? [] : await toCopiedBatches(batch.bytes, nextOffset)) {
-        batches.push(copied);
-        bytes += copied.records.length + BATCH_BYTES;
+    try {
+      for (const batch of committedBatches(fetched.records ?? Buffer.alloc(0), fetched.abortedTransactions ?? [])) {
+        if (batch.nextOffset <= nextOffset) continue;
+        for (const copied of batch.bytes === undefined ? [] : await toCopiedBatches(batch.bytes, nextOffset)) {
+          batches.push(copied);
+          bytes += copied.records.length + BATCH_BYTES;
+        }
+        nextOffset = batch.nextOffset;
+        if (bytes > RANGE_BYTES) break;
       }
-      nextOffset = batch.nextOffset;
-      if (bytes > RANGE_BYTES) break;
+    } catch (thrown) {
+      // The records before a bad batch are returned. The next read begins with that batch, and fails.
+      if (!(thrown instanceof QuireError) || nextOffset === from) throw thrown;
     }
     // The caller would ask again at once.
     if (nextOffset === from) await this.#poll();

@@ -5,6 +5,8 @@ import { KafkaBatchAt as At, KafkaAttribute } from "../../../src/base/kafka-batc
 import { limits } from "../../../src/base/limits.js";
 import { Compression } from "../../../src/base/record-batch.js";
 import { committedBatches } from "../../../src/kafka/client/committed-batches.js";
+import type { KafkaCluster } from "../../../src/kafka/client/kafka-cluster.js";
+import { PartitionReader } from "../../../src/kafka/client/partition-reader.js";
 import { toCopiedBatches } from "../../../src/kafka/client/to-copied-batches.js";
 import { uncompressBatch } from "../../../src/wire/compression/uncompress-batch.js";
 import { plainKafkaToRecords } from "../../../src/wire/kafka-to-records.js";
@@ -61,6 +63,19 @@ test("a batch that is cut off is left for the next read, and a damaged or an old
   for (let kept = 0; kept < second.length; kept++) assert.equal([...committedBatches(Buffer.concat([first, second.subarray(0, kept)]), [])].length, 1);
   assert.throws(() => [...committedBatches(Buffer.from(first).fill(9, At.records), [])], { reason: "CORRUPT_BATCH" });
   assert.throws(() => [...committedBatches(Buffer.from(first).fill(1, At.magic, At.magic + 1), [])], { reason: "UNSUPPORTED" });
+});
+
+test("the records before a batch that cannot be copied are read, and the next read fails", async () => {
+  const withWrongChecksum = transactional(1, 1).fill(9, At.records);
+  for (const damaged of [withWrongChecksum, resealed(Buffer.from(withWrongChecksum))]) {
+    const partition = { errorCode: 0, logStartOffset: 0, lastStableOffset: 2, records: Buffer.concat([transactional(0, 1), damaged]) };
+    const send = async () => ({ errorCode: 0, responses: [{ partitions: [partition] }] });
+    const reader = new PartitionReader({ brokers: { send }, leaderOf: () => "", retrying: (attempt: () => unknown) => attempt() } as unknown as KafkaCluster);
+    const at = { topic: "t", partition: 0, topicId: undefined };
+    const { batches, nextOffset } = await reader.read(at, 0);
+    assert.deepEqual([batches.length, nextOffset], [1, 1]);
+    await assert.rejects(reader.read(at, 1), { reason: "CORRUPT_BATCH" });
+  }
 });
 
 test("a batch of any compression is copied from the middle on, with nulls, headers and missing timestamps", async () => {
