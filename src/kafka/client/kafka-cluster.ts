@@ -22,7 +22,7 @@ export class KafkaCluster {
   #clusterId: string | undefined;
   #addresses = new Map<number, string>();
   #topics = new Map<string, MetadataResponseTopic>();
-  /** The broker that has answered last. */
+  /** The broker that is asked first: usually the one that has answered last. */
   #informant: string | undefined;
   #refreshing: Promise<void> | undefined;
   #refreshedMs = Number.NEGATIVE_INFINITY;
@@ -66,7 +66,7 @@ export class KafkaCluster {
   /** Sends a request to one broker after the other, until one is reached. */
   async askAny<Response>(ask: (address: string) => Promise<Response>): Promise<Response> {
     let failure: unknown;
-    for (const address of new Set([this.#informant ?? [], this.addresses, this.#access.brokers].flat())) {
+    for (const address of new Set([this.#informant ?? [], this.#knownAddresses()].flat())) {
       try {
         const response = await ask(address);
         this.#informant = address;
@@ -82,13 +82,18 @@ export class KafkaCluster {
   /** Repeats a request with new metadata while its errors may pass, until the time is up. */
   async retrying<Result>(attempt: () => Promise<Result>): Promise<Result> {
     const endMs = this.clock.monotonicMs() + this.#access.timeoutMs;
+    const informant = this.#informant;
     for (let isRetry = false; ; isRetry = true) {
       try {
         if (isRetry && this.clock.monotonicMs() - this.#refreshedMs >= METADATA_AGE_MS_MIN) await this.refresh();
         return await attempt();
       } catch (thrown) {
+        if (!isPassing(thrown)) throw thrown;
         // Without one retry, a caller whose request has timed out would ask the same dead leader for ever.
-        if (!isPassing(thrown) || (isRetry && this.clock.monotonicMs() >= endMs)) throw thrown;
+        if (isRetry && this.clock.monotonicMs() >= endMs) {
+          this.#replaceInformant(informant);
+          throw thrown;
+        }
       }
       await this.pause(RETRY_MS);
     }
@@ -101,6 +106,17 @@ export class KafkaCluster {
   /** Ends all requests with CANCELLED. */
   close(): void {
     this.brokers.close();
+  }
+
+  #knownAddresses(): string[] {
+    return [...new Set([...this.addresses, ...this.#access.brokers])];
+  }
+
+  /** A broker that is cut off from its controller keeps answering with outdated leaders. Requests that fail together move on by only one broker. */
+  #replaceInformant(suspect: string | undefined): void {
+    if (suspect === undefined || suspect !== this.#informant) return;
+    const known = this.#knownAddresses();
+    this.#informant = known[(known.indexOf(suspect) + 1) % known.length];
   }
 
   async #load(): Promise<void> {
