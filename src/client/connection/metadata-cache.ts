@@ -1,3 +1,4 @@
+import type { Clock } from "../../base/ports.js";
 import type { BrokerMetadata, ClientLimits, MetadataDelta, MetadataMessage, PartitionMetadata, TopicMetadata } from "../../wire/admin-messages.js";
 import type { PartitionLeaderMessage } from "../../wire/messages.js";
 
@@ -20,6 +21,9 @@ export interface TopicRoute {
   readonly batchBytesMax: number;
 }
 
+/** The time for which a snapshot may lack a topic that a response has described. After this time, the topic counts as deleted. */
+const UNCONFIRMED_MS_MAX = 60_000;
+
 /**
  * The brokers, topics and partition leaders that this client knows from the metadata stream and from responses to its requests. A broker can send outdated
  * metadata, so a leader with a lower term never replaces one with a higher term. Performs no IO.
@@ -32,12 +36,17 @@ export class MetadataCache {
   featureLevel = 0;
   readonly #brokers = new Map<number, BrokerMetadata>();
   readonly #topics = new Map<string, TopicRoute>();
-  /** The names of topics that are known from the response to a request, but that no snapshot or delta has contained yet. */
-  readonly #unconfirmed = new Set<string>();
+  /** The topics that are known from a response, but that no snapshot or delta has contained yet, with the monotonic time until which they are kept. */
+  readonly #unconfirmed = new Map<string, number>();
+  readonly #clock: Clock;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
 
   /**
-   * Applies a snapshot from one broker, and removes topics that are missing from it. Keeps unconfirmed topics, which this broker may not know yet, and topics
-   * that sort after the last one of an incomplete snapshot.
+   * Applies a snapshot from one broker, and removes topics that are missing from it. Keeps recent unconfirmed topics, which this broker may not know yet, and
+   * topics that sort after the last one of an incomplete snapshot.
    */
   applySnapshot(snapshot: MetadataMessage): void {
     this.clusterId = snapshot.clusterId;
@@ -47,7 +56,9 @@ export class MetadataCache {
     this.#replaceBrokers(snapshot.brokers);
     const names = new Set(snapshot.topics.map((topic) => topic.name));
     const isCovered = (name: string): boolean => !snapshot.moreTopics || name <= (snapshot.topics.at(-1)?.name ?? "");
-    for (const name of this.#topics.keys()) if (!names.has(name) && !this.#unconfirmed.has(name) && isCovered(name)) this.#topics.delete(name);
+    const nowMs = this.#clock.monotonicMs();
+    const isAwaited = (name: string): boolean => nowMs < (this.#unconfirmed.get(name) ?? nowMs);
+    for (const name of this.#topics.keys()) if (!names.has(name) && !isAwaited(name) && isCovered(name)) this.forgetTopic(name);
     for (const topic of snapshot.topics) this.#confirm(topic);
   }
 
@@ -65,8 +76,14 @@ export class MetadataCache {
 
   /** Adds or updates a topic that a broker described in a response. */
   learn(topic: TopicMetadata): void {
-    if (!this.#topics.has(topic.name)) this.#unconfirmed.add(topic.name);
+    if (!this.#topics.has(topic.name)) this.#unconfirmed.set(topic.name, 0);
+    this.awaitConfirmation(topic.name);
     this.#applyTopic(topic);
+  }
+
+  /** Gives an unconfirmed topic the full time again to appear in a snapshot. */
+  awaitConfirmation(name: string): void {
+    if (this.#unconfirmed.has(name)) this.#unconfirmed.set(name, this.#clock.monotonicMs() + UNCONFIRMED_MS_MAX);
   }
 
   forgetTopic(name: string): void {

@@ -102,6 +102,8 @@ export class MetadataWatcher {
   addTopic(topic: string): void {
     if (this.#topics.has(topic)) return;
     this.#topics.add(topic);
+    // A snapshot for an earlier request can still arrive, and lacks the topic.
+    this.#parts.cache.awaitConfirmation(topic);
     this.#requestTimer ??= this.#parts.ports.clock.after(REQUEST_DELAY_MS + this.#topics.size / TOPICS_PER_DELAY_MS, () => {
       this.#requestTimer = undefined;
       if (!this.#isForAllTopics) this.#stream?.changeRequest();

@@ -22,7 +22,7 @@ const LOOKUP_RETRY_MS = 100;
  * responses that name a leader.
  */
 export class Metadata {
-  readonly cache = new MetadataCache();
+  readonly cache: MetadataCache;
   readonly calls: Calls;
   readonly #options: ClientOptions;
   readonly #ports: ClientPorts;
@@ -38,6 +38,7 @@ export class Metadata {
     this.#ports = ports;
     this.#connections = connections;
     this.#closing = closing;
+    this.cache = new MetadataCache(ports.clock);
     const addresses = (): readonly string[] => this.addresses();
     this.calls = new Calls(options, ports, connections, addresses, closing);
     this.#watcher = new MetadataWatcher({ options, ports, connections, closing, cache: this.cache, addresses, onChange: () => this.#changed() });

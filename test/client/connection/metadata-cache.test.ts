@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MetadataCache } from "../../../src/client/connection/metadata-cache.js";
+import { FakeClock } from "../../support/fake-clock.js";
 
 test("a leader with a lower term never replaces one with a higher term", () => {
-  const cache = new MetadataCache();
+  const cache = new MetadataCache(new FakeClock());
   const report = (leaderNodeId: number, term: number, topicId = "id"): void =>
     cache.applyDelta({
       brokers: [1, 2, 3].map((nodeId) => ({ nodeId, address: `b${nodeId}`, rack: "", alive: true })),
@@ -30,7 +31,7 @@ test("a leader with a lower term never replaces one with a higher term", () => {
 });
 
 test("a delta changes only its own partitions, and none of another topic with the same name", () => {
-  const cache = new MetadataCache();
+  const cache = new MetadataCache(new FakeClock());
   const led = (partition: number, leaderNodeId: number, term: number) => ({ partition, leaderNodeId, term, replicaNodeIds: [1, 2] });
   const brokers = [1, 2].map((nodeId) => ({ nodeId, address: `b${nodeId}`, rack: "", alive: true }));
   const topic = { name: "t", topicId: "id", batchBytesMax: 0, partitions: [led(0, 1, 1), led(1, 1, 1)] };
@@ -43,7 +44,7 @@ test("a delta changes only its own partitions, and none of another topic with th
 });
 
 test("a snapshot without a topic removes it, unless it is only known from a lookup", () => {
-  const cache = new MetadataCache();
+  const cache = new MetadataCache(new FakeClock());
   const topic = { name: "t", topicId: "id", batchBytesMax: 0, partitions: [] };
   const snapshot = (topics: (typeof topic)[]): void =>
     cache.applySnapshot({ clusterId: "c", controllerNodeId: 1, featureLevel: 0, brokers: [], topics, limits: null, answeredByNodeId: 1, moreTopics: false });
@@ -56,10 +57,19 @@ test("a snapshot without a topic removes it, unless it is only known from a look
 });
 
 test("an incomplete snapshot removes no topics that sort after its last one", () => {
-  const cache = new MetadataCache();
+  const cache = new MetadataCache(new FakeClock());
   const topics = ["a", "b", "c"].map((name) => ({ name, topicId: name, batchBytesMax: 0, partitions: [] }));
   const snapshot = { clusterId: "c", controllerNodeId: 1, featureLevel: 0, brokers: [], limits: null, answeredByNodeId: 1 };
   cache.applySnapshot({ ...snapshot, topics, moreTopics: false });
   cache.applySnapshot({ ...snapshot, topics: topics.slice(1, 2), moreTopics: true });
   assert.deepEqual([cache.topic("a"), cache.topic("b")?.name, cache.topic("c")?.name], [undefined, "b", "c"]);
+});
+
+test("a snapshot removes a topic that was looked up long ago and has been in no snapshot since", () => {
+  const clock = new FakeClock();
+  const cache = new MetadataCache(clock);
+  cache.learn({ name: "t", topicId: "id", batchBytesMax: 0, partitions: [] });
+  clock.advance(120_000);
+  cache.applySnapshot({ clusterId: "c", controllerNodeId: 1, featureLevel: 0, brokers: [], topics: [], limits: null, answeredByNodeId: 1, moreTopics: false });
+  assert.equal(cache.topic("t"), undefined);
 });
