@@ -106,7 +106,8 @@ export class MetadataWatcher {
     this.#parts.cache.awaitConfirmation(topic);
     this.#requestTimer ??= this.#parts.ports.clock.after(REQUEST_DELAY_MS + this.#topics.size / TOPICS_PER_DELAY_MS, () => {
       this.#requestTimer = undefined;
-      if (!this.#isForAllTopics) this.#stream?.changeRequest();
+      this.#forgetMissingTopics();
+      if (!this.#isForAllTopics || this.#topics.size <= TOPICS_PER_REQUEST) this.#stream?.changeRequest();
     });
   }
 
@@ -180,13 +181,15 @@ export class MetadataWatcher {
     });
   }
 
-  /**
-   * Returns a request for the topics that this client uses. If there are too many names for one request, forgets the topics that are not in the cache. If there
-   * are still too many, requests all topics of the cluster.
-   */
-  #request(): WatchMetadataRequest {
+  /** If there are too many names for one request, forgets the topics that are not in the cache. */
+  #forgetMissingTopics(): void {
     const { cache } = this.#parts;
     if (this.#topics.size > TOPICS_PER_REQUEST) for (const name of this.#topics) if (cache.topic(name) === undefined) this.#topics.delete(name);
+  }
+
+  /** Returns a request for the topics that this client uses, or for all topics of the cluster if it uses too many. */
+  #request(): WatchMetadataRequest {
+    this.#forgetMissingTopics();
     this.#isForAllTopics = this.#topics.size > TOPICS_PER_REQUEST;
     return { topics: this.#isForAllTopics ? [] : [...this.#topics], namedOnly: !this.#isForAllTopics };
   }
