@@ -173,6 +173,8 @@ export class PartitionProducer {
       const batch = this.#queue.take(nowMs, isFlushing);
       if (batch === undefined) break;
       batch.attempts += 1;
+      // With its sequence, the batch would be refused as fenced, because the batch before it has begun a new epoch.
+      if (batch.sequence !== undefined && !batch.outcomeUnknown && this.#sequences.followsGap(batch.sequence)) batch.sequence = undefined;
       if (epochs !== undefined) batch.sequence ??= this.#sequences.next(epochs, batch.records);
       this.#sendBatch(connection, batch, nowMs);
     }
@@ -311,7 +313,7 @@ export class PartitionProducer {
     const verdict = verdictOnWrite(error, { hasSequence: sequence !== undefined, isCurrent, outcomeUnknown, retryUnknown: options.retryUnknown });
     if (!batch.isSettled && (verdict === "resend" || verdict === "renumber")) {
       if (verdict === "renumber") {
-        this.#sequences.giveUp(sequence);
+        this.#sequences.leaveGap(sequence);
         batch.sequence = undefined;
       }
       this.#retry(batch, error, nodeId);

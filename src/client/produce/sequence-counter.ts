@@ -27,6 +27,8 @@ export class SequenceCounter {
   #epoch = 0;
   #next = 0;
   #isBroken = false;
+  /** The latest sequence that was given up although no attempt had written its batch. */
+  #gap: BatchSequence | undefined;
 
   constructor(released: ReleasedNumbers) {
     this.#released = released;
@@ -50,6 +52,18 @@ export class SequenceCounter {
   /** Gives up a sequence that is not sent again. If it has the current epoch, the next batch begins a new epoch. */
   giveUp(sequence: BatchSequence | undefined): void {
     if (sequence !== undefined && this.isCurrent(sequence)) this.#isBroken = true;
+  }
+
+  /** Like `giveUp`, for a batch that was certainly not written. */
+  leaveGap(sequence: BatchSequence | undefined): void {
+    this.giveUp(sequence);
+    this.#gap = sequence;
+  }
+
+  /** Whether no broker can accept the sequence, because an earlier one of its epoch is never written. */
+  followsGap({ epochs, epoch, baseSequence }: BatchSequence): boolean {
+    const gap = this.#gap;
+    return gap?.epochs === epochs && gap.epoch === epoch && gap.baseSequence < baseSequence;
   }
 
   /** Whether the sequence has the newest epoch that this client has used in the partition. */

@@ -227,3 +227,18 @@ test("a batch with an unknown outcome gets its offset although a later batch is 
   assert.deepEqual(offsets, [1, 2, 3]);
   assert.deepEqual(cluster.values("t"), ["warm", ...values]);
 });
+
+test("batches that were never written get new sequences after the one before them has found a gap", async (context) => {
+  const { cluster, quire } = await connected(context, { batchBytes: 1_024 });
+  cluster.createTopic("t");
+  const topic = quire.topic<string>("t");
+  await topic.send("warm");
+  cluster.forgetProducers();
+  cluster.onBatch = () => {
+    cluster.onBatch = () => undefined;
+    return new QuireError("STALE_TERM", "the partition has had an election");
+  };
+  const values = [..."abcdefg"].map((letter) => letter.repeat(1_100));
+  await Promise.all(values.map((value) => topic.send(value)));
+  assert.deepEqual(cluster.values("t"), ["warm", ...values]);
+});
