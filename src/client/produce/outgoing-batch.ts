@@ -54,6 +54,8 @@ type BatchMessage = RecordBatchHeader & { readonly body: Buffer };
 export class OutgoingBatch implements QueuedBatch {
   order = -1;
   attempts = 0;
+  /** The id that the topic had at the latest attempt. */
+  topicId: string | undefined;
   readonly partition: number;
   readonly lingersUntilMs: number;
   readonly deadlineMs: number;

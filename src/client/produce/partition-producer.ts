@@ -183,7 +183,8 @@ export class PartitionProducer {
 
   onResult(batch: OutgoingBatch, result: ProduceResult, nodeId: number): void {
     const { metadata, onChange } = this.#parts;
-    if (result.leader !== null) metadata.hint(this.topic, this.partition, result.leader);
+    // The terms of a deleted topic can be higher than those of a new one with its name. Its leader would then hide the new leaders.
+    if (result.leader !== null && batch.topicId === metadata.cache.topic(this.topic)?.topicId) metadata.hint(this.topic, this.partition, result.leader);
     if (result.error !== null) this.#refused(batch, fromStatus(result.error), nodeId);
     else {
       this.#leader.endSilence();
@@ -284,7 +285,8 @@ export class PartitionProducer {
   }
 
   #sendBatch(connection: ProduceConnection<Attempt>, batch: OutgoingBatch, nowMs: number): void {
-    const { options, onAccepted } = this.#parts;
+    const { options, metadata, onAccepted } = this.#parts;
+    batch.topicId = metadata.cache.topic(this.topic)?.topicId;
     const transactional = onAccepted !== undefined;
     connection.send(
       { partition: this, batch },

@@ -3,6 +3,7 @@ import { type TestContext, test } from "node:test";
 import { connectWith, systemClientPorts } from "../../../src/client/connect.js";
 import { QuireError } from "../../../src/client/index.js";
 import { startFakeCluster } from "../../support/fake-broker.js";
+import { connected, gate } from "../harness.js";
 
 /** Connects a client to a topic that broker 1 leads. `pausesMs` has the upper limit of each pause after a failure, as its draw of the jitter shows it. */
 async function setUp(context: TestContext) {
@@ -38,4 +39,28 @@ test("after refusals during an election, a producer tries the new leader at once
   };
   await topic.send("second");
   assert.deepEqual(pausesMs, [10, 20, 40, 10]);
+});
+
+test("a late answer about a deleted topic does not name the leader of a new topic with its name", async (context) => {
+  const { cluster, quire } = await connected(context, { deliveryTimeoutMs: 3_000 });
+  cluster.createTopic("t");
+  cluster.elect("t", 0, 2);
+  const topic = quire.topic<string>("t");
+  await topic.send("first");
+  const formerLeader = cluster.hint("t", 0);
+  const [arrived, replaced] = [gate(), gate()];
+  cluster.onBatch = async () => {
+    cluster.onBatch = () => undefined;
+    arrived.open();
+    await replaced.opened;
+    context.mock.method(cluster, "hint", () => formerLeader, { times: 1 });
+    return new QuireError("NOT_READY", "this broker was paused");
+  };
+  const sent = topic.send("second");
+  await arrived.opened;
+  cluster.createTopic("t");
+  await topic.describe();
+  replaced.open();
+  await sent;
+  assert.deepEqual(cluster.values("t"), ["second"]);
 });
