@@ -32,6 +32,8 @@ export class Metadata {
   readonly #watcher: MetadataWatcher;
   /** The running and recent requests of `checkAccess`, by topic. */
   readonly #accessChecks = new Map<string, Set<(error: QuireError) => void>>();
+  /** The same for `checkExistence`. */
+  readonly #existenceChecks = new Map<string, Set<(error: QuireError) => void>>();
 
   constructor(options: ClientOptions, ports: ClientPorts, connections: Connections, closing: AbortSignal) {
     this.#options = options;
@@ -134,6 +136,24 @@ export class Metadata {
       })
       .then(() => pause(this.#ports.clock, this.#options.stallMs, this.#closing))
       .then(() => this.#accessChecks.delete(topic));
+  }
+
+  /**
+   * Looks up a topic that is no longer in the cache, and calls `onMissing` if it does not exist. Called repeatedly, with the same function, while no leader
+   * serves a partition.
+   */
+  checkExistence(topic: string, onMissing: (error: QuireError) => void): void {
+    if (this.cache.topic(topic) !== undefined || this.#watcher.isRefused) return;
+    if (this.#existenceChecks.get(topic)?.add(onMissing) !== undefined) return;
+    const listeners = new Set([onMissing]);
+    this.#existenceChecks.set(topic, listeners);
+    void this.topic(topic)
+      .catch((thrown: unknown) => {
+        const error = toQuireError(thrown);
+        if (error.reason === "TOPIC_NOT_FOUND" && this.cache.topic(topic) === undefined) for (const listener of listeners) listener(error);
+      })
+      .then(() => pause(this.#ports.clock, this.#options.stallMs, this.#closing))
+      .then(() => this.#existenceChecks.delete(topic));
   }
 
   /**

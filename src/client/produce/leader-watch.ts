@@ -12,8 +12,8 @@ export interface LeaderWatchParts {
   readonly metadata: Metadata;
   /** The time in milliseconds without a responding leader after which the client searches for one. */
   readonly stallMs: number;
-  /** Called if the client lacks the leader because it may no longer see the topic. */
-  readonly onAccessRefused: (error: QuireError) => void;
+  /** Called if the client lacks the leader because the topic was deleted, or because it may no longer see the topic. */
+  readonly onTopicLost: (error: QuireError) => void;
 }
 
 /** Compares the leader to which a partition sends with the one in the metadata, and notices a leader that is replaced or silent. */
@@ -71,9 +71,10 @@ export class LeaderWatch {
 
   /** Searches for the leader once batches have waited for `stallMs` without one. @param isWaiting whether they wait for an answer of the known leader */
   searchIfSilent(isWaiting: boolean, nowMs: number): void {
-    const { metadata, topic, stallMs, onAccessRefused } = this.#parts;
+    const { metadata, topic, stallMs, onTopicLost } = this.#parts;
     if (this.#silent.update(isWaiting || this.known === undefined, nowMs) < stallMs) return;
     metadata.searchLeader();
-    metadata.checkAccess(topic, onAccessRefused);
+    metadata.checkAccess(topic, onTopicLost);
+    metadata.checkExistence(topic, onTopicLost);
   }
 }

@@ -93,8 +93,8 @@ export class PartitionProducer {
     this.#parts = parts;
     this.#queue = new PartitionQueue<OutgoingBatch>({ inFlightMax: parts.options.inFlightBatchesMax, firstRun: parts.released.firstRun });
     this.#sequences = new SequenceCounter(parts.released);
-    const onAccessRefused = (error: QuireError): void => this.rejectWaiting(error);
-    this.#leader = new LeaderWatch({ topic, partition, metadata: parts.metadata, stallMs: parts.options.stallMs, onAccessRefused });
+    const onTopicLost = (error: QuireError): void => this.rejectWaiting(error);
+    this.#leader = new LeaderWatch({ topic, partition, metadata: parts.metadata, stallMs: parts.options.stallMs, onTopicLost });
   }
 
   get isEmpty(): boolean {
