@@ -25,6 +25,8 @@ export interface KafkaRange {
 
 /** A waiting Fetch would hold up its connection, so idle partitions are polled. */
 const POLL_MS = 200;
+/** Kafka 3.6 and 3.7 give up a read from tiered storage after the wait of its Fetch. With `minBytes` 0, no broker waits for new records. */
+const STORAGE_MS_MAX = 30_000;
 const THROTTLE_MS_MAX = 30_000;
 const FETCH_BY_ID_VERSION = 13;
 /** A range ends with the batch that exceeds this size after its conversion. */
@@ -84,7 +86,7 @@ export class PartitionReader {
     const { topic, topicId, partition } = at;
     const bytes = Math.min(bytesMax, copyLimits.readBytes);
     const topics = [{ topic, topicId: topicId ?? ZERO_UUID, partitions: [{ partition, fetchOffset, partitionMaxBytes: bytes }] }];
-    const request = { replicaId: -1, maxWaitMs: 0, minBytes: 1, maxBytes: bytes, isolationLevel: 1, topics };
+    const request = { replicaId: -1, maxWaitMs: STORAGE_MS_MAX, minBytes: 0, maxBytes: bytes, isolationLevel: 1, topics };
     const options = { isBulk: true, maxVersion: topicId === undefined ? FETCH_BY_ID_VERSION - 1 : FETCH_BY_ID_VERSION };
     const response = succeeded(readingOf(at), await this.#cluster.brokers.send(this.#cluster.leaderOf(at), FetchClient, request, options));
     if (response.throttleTimeMs > 0) await this.#cluster.pause(Math.min(response.throttleTimeMs, THROTTLE_MS_MAX));

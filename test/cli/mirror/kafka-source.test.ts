@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KIB } from "../../../src/base/limits.js";
 import { kafkaSource } from "../../../src/cli/mirror/kafka-source.js";
+import type { FetchRequest } from "../../../src/kafka/client/generated/fetch.js";
 import type { KafkaCluster } from "../../../src/kafka/client/kafka-cluster.js";
+import { FakeClock } from "../../support/fake-clock.js";
 import { kafkaBatch, kafkaRecord } from "../../support/kafka-records.js";
 
 /** Like Kafka, it cuts its answer off at the requested size, but not within the first batch. */
@@ -22,4 +24,33 @@ test("a read from Kafka fetches the requested size, at least one batch, and 1 Mi
   const at = { topic: "orders", partition: 0 };
   assert.equal((await source.read(at, 0, { bytesMax: 1 })).batches.length, 1);
   assert.equal((await source.read(at, 0, {})).batches.length, 63);
+});
+
+/** Reads offset 0 of a partition that ends at 5. `answer` returns the fields of each Fetch response, and may let time pass. */
+async function readFirst(policy: string, answer: (request: FetchRequest, clock: FakeClock) => object): Promise<number> {
+  const clock = new FakeClock();
+  const partition = { errorCode: 0, logStartOffset: 0, lastStableOffset: 5, preferredReadReplica: -1, records: Buffer.alloc(0) };
+  const send = async (_broker: unknown, _api: unknown, request: FetchRequest) => ({
+    errorCode: 0,
+    responses: [{ partitions: [{ ...partition, ...answer(request, clock) }] }],
+  });
+  const cluster = {
+    clock,
+    brokers: { send },
+    topics: new Map([["orders", { topicId: "id", partitions: [{ replicaNodes: [1] }] }]]),
+    refresh: async () => {},
+    askAny: async () => ({ results: [{ errorCode: 0, resourceName: "orders", configs: [{ name: "cleanup.policy", value: policy }] }] }),
+    leaderOf: () => 1,
+    retrying: (run: () => unknown) => run(),
+    pause: async (delayMs: number) => clock.advance(delayMs),
+  };
+  const source = kafkaSource({ source: cluster as unknown as KafkaCluster, target: undefined });
+  await source.topics(() => true);
+  return (await source.read({ topic: "orders", topicId: "id", partition: 0 }, 0, {})).nextOffset;
+}
+
+const ONE_RECORD = { records: kafkaBatch([kafkaRecord("k", "v")]) };
+
+test("a read from Kafka leaves time for tiered storage, and does not wait for new records", async () => {
+  assert.equal(await readFirst("delete", ({ maxWaitMs = 0, minBytes }) => (maxWaitMs >= 2_000 && minBytes === 0 ? ONE_RECORD : {})), 1);
 });
