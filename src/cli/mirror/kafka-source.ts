@@ -23,6 +23,7 @@ const NO_GROUPS: MirroredGroups = { list: async () => [], inSource: async () => 
  */
 export function kafkaSource({ source, target }: { source: KafkaCluster; target: KafkaCluster | undefined }): MirrorSource {
   const reader = new PartitionReader(source);
+  let compacted = new Set<string>();
   return {
     clusterId: source.clusterId,
     async topics(isChosen) {
@@ -33,10 +34,12 @@ export function kafkaSource({ source, target }: { source: KafkaCluster; target: 
         chosen.map(([name]) => name),
         COPIED_CONFIGS,
       );
-      return chosen.map(([name, topic]) => sourceTopic(source, name, topic, configs.get(name)));
+      const topics = chosen.map(([name, topic]) => sourceTopic(source, name, topic, configs.get(name)));
+      compacted = new Set(topics.filter(({ settings }) => (settings.cleanup ?? "delete") !== "delete").map(({ name }) => name));
+      return topics;
     },
     async read({ topic, topicId, partition }, offset, { bytesMax, waitMs = 0 }) {
-      const at = { topic, partition, topicId: topicId?.startsWith(MADE_ID) ? undefined : topicId };
+      const at = { topic, partition, topicId: topicId?.startsWith(MADE_ID) ? undefined : topicId, isCompacted: compacted.has(topic) };
       const range = await (bytesMax === 0 ? reader.look(at, offset, waitMs) : reader.read(at, offset, bytesMax));
       return { ...range, origins: [], queuePositions: [] };
     },

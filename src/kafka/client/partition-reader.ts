@@ -12,6 +12,7 @@ import { toCopiedBatches } from "./to-copied-batches.js";
 export interface ReadPartition extends KafkaPartition {
   /** With an id, a broker from Kafka 3.1 on does not return the records of a later topic with the same name. */
   readonly topicId: string | undefined;
+  readonly isCompacted?: boolean;
 }
 
 /** A stretch of a partition, like the answer to ReadCopy (copy.proto). */
@@ -72,6 +73,10 @@ export class PartitionReader {
   read(at: ReadPartition, offset: number, bytesMax: number = copyLimits.readBytes): Promise<KafkaRange> {
     return this.#cluster.retrying(async () => {
       const fetched = await this.#fetch(at, offset, bytesMax);
+      if (at.isCompacted === true && fetched !== undefined && isEmptyBeforeEnd(fetched, offset) && (await this.#staysEmpty(at, offset))) {
+        const { lastStableOffset: endOffset, logStartOffset } = fetched;
+        return { batches: [], nextOffset: endOffset, logStartOffset: Math.min(Math.max(0, logStartOffset), offset), endOffset };
+      }
       if (fetched?.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) return await this.#rangeOf(succeeded(readingOf(at), fetched), offset);
       const logStartOffset = await this.offsets.get("earliest", at);
       // The next read begins there.
@@ -91,6 +96,17 @@ export class PartitionReader {
     const response = succeeded(readingOf(at), await this.#cluster.brokers.send(this.#cluster.leaderOf(at), FetchClient, request, options));
     if (response.throttleTimeMs > 0) await this.#cluster.pause(Math.min(response.throttleTimeMs, THROTTLE_MS_MAX));
     return response.responses[0]?.partitions[0];
+  }
+
+  /**
+   * Compaction can remove all batches from an offset to the end (KAFKA-17076), and only an empty response shows that. Records would be lost if such a response
+   * had another cause, so it must come a second time, and before the broker's wait for its storage has ended.
+   */
+  async #staysEmpty(at: ReadPartition, offset: number): Promise<boolean> {
+    const { clock } = this.#cluster;
+    await this.#poll();
+    const endMs = clock.monotonicMs() + STORAGE_MS_MAX;
+    return isEmptyBeforeEnd(await this.#fetch(at, offset, 1), offset) && clock.monotonicMs() < endMs;
   }
 
   async #rangeOf(fetched: PartitionData, from: number): Promise<KafkaRange> {
@@ -132,5 +148,9 @@ export class PartitionReader {
     return this.#nextPoll;
   }
 }
+
+/** A broker that names another replica returns no records either. */
+const isEmptyBeforeEnd = (fetched: PartitionData | undefined, offset: number): boolean =>
+  fetched?.errorCode === ErrorCode.NONE && (fetched.records?.length ?? 0) === 0 && fetched.preferredReadReplica < 0 && fetched.lastStableOffset > offset;
 
 const readingOf = ({ topic, partition }: KafkaPartition): string => `reading ${topic}/${partition}`;

@@ -54,3 +54,20 @@ const ONE_RECORD = { records: kafkaBatch([kafkaRecord("k", "v")]) };
 test("a read from Kafka leaves time for tiered storage, and does not wait for new records", async () => {
   assert.equal(await readFirst("delete", ({ maxWaitMs = 0, minBytes }) => (maxWaitMs >= 2_000 && minBytes === 0 ? ONE_RECORD : {})), 1);
 });
+
+test("a read from Kafka passes the last offsets of a partition if compaction has removed their batches", async () => {
+  for (const policy of ["compact", "compact,delete"]) assert.equal(await readFirst(policy, () => ({})), 5);
+});
+
+test("a read from Kafka passes no offsets after an empty response that may have another cause", async () => {
+  assert.equal(await readFirst("delete", () => ({})), 0);
+  assert.equal(await readFirst("compact", () => ({ preferredReadReplica: 2 })), 0);
+  assert.equal(await readFirst("compact", () => ({ records: ONE_RECORD.records.subarray(0, 20) })), 0);
+  const timeOut = ({ maxWaitMs = 0 }: FetchRequest, clock: FakeClock): object => {
+    clock.advance(maxWaitMs);
+    return {};
+  };
+  assert.equal(await readFirst("compact", timeOut), 0);
+  let fetches = 0;
+  assert.notEqual(await readFirst("compact", () => (fetches++ === 0 ? {} : ONE_RECORD)), 5);
+});
