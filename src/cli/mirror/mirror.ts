@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { Slots } from "../../base/slots.js";
 import { pause } from "../../client/abortable.js";
-import type { TopicDescription } from "../../client/index.js";
+import type { QueueDescription, TopicDescription } from "../../client/index.js";
 import { GroupMirror } from "./group-mirror.js";
 import { at, attempt, type MirrorContext, sideError } from "./mirror-context.js";
 import type { SourceTopic } from "./mirror-source.js";
@@ -24,7 +24,7 @@ export class Mirror {
   /** By their names in the source. */
   readonly topics = new Map<string, TopicMirror>();
   readonly #groups: GroupMirror;
-  #queueCount = 0;
+  #queues: readonly QueueDescription[] = [];
   /** The ids of source topics that are copies of topics in the target, with the ids of these. */
   readonly #loops = new Map<string, string>();
   /** The ids of the empty topics that the previous round has postponed. */
@@ -36,7 +36,7 @@ export class Mirror {
   }
 
   get groupCount(): number {
-    return this.#groups.count + this.#queueCount;
+    return this.#groups.count + this.#queues.length;
   }
 
   /**
@@ -71,7 +71,8 @@ export class Mirror {
 
   /** Copies the positions of groups. */
   async followGroups(): Promise<void> {
-    [, this.#queueCount] = await Promise.all([this.#groups.round(this.topics), mirrorQueues(this.context, this.topics)]);
+    const [, queues] = await Promise.all([this.#groups.round(this.topics), mirrorQueues(this.context, this.topics, this.#queues)]);
+    this.#queues = queues ?? this.#queues;
   }
 
   /** Updates the lag of partitions that wait for the target or for a slot, and therefore do not read. Their own problems tell of a source that fails. */

@@ -8,6 +8,7 @@ import type { TopicMirror } from "./topic-mirror.js";
 
 const SKIPPED_JOBS =
   "has unfinished jobs that workers in the target would not get, such as retried dead letters or jobs older than the retention; finish them in the source before you switch";
+const DELETED = "was deleted in the source; delete it in the target too, where its unfinished jobs keep retention from deleting records";
 
 const optionsOf = ({ order, afterDeadLetter, retries, deadLetterTopic, onExpiry, limits, strict }: QueueSummary, prefix = ""): QueueOptions => ({
   order,
@@ -20,10 +21,19 @@ const optionsOf = ({ order, afterDeadLetter, retries, deadLetterTopic, onExpiry,
   strict,
 });
 
-/** Copies the queue groups of topics: their settings, and in each partition the offset before which all jobs are finished. Returns the number of groups. */
-export async function mirrorQueues(context: MirrorContext, topics: ReadonlyMap<string, TopicMirror>): Promise<number> {
+/**
+ * Copies the queue groups of topics: their settings, and in each partition the offset before which all jobs are finished. Returns the groups, or undefined if
+ * they cannot be listed.
+ *
+ * @param previous the last list that was returned
+ */
+export async function mirrorQueues(
+  context: MirrorContext,
+  topics: ReadonlyMap<string, TopicMirror>,
+  previous: readonly QueueDescription[],
+): Promise<readonly QueueDescription[] | undefined> {
   const { source, target, choice, findings } = context;
-  let groups: readonly QueueDescription[] = [];
+  let groups = undefined as readonly QueueDescription[] | undefined;
   let copies: readonly QueueDescription[] = [];
   await attempt(context, "queue groups", async () => {
     const chosen = (await at("source", source.queues())).filter(({ topic, group }) => topics.get(topic)?.isRunning === true && choice.hasGroup(group));
@@ -32,14 +42,18 @@ export async function mirrorQueues(context: MirrorContext, topics: ReadonlyMap<s
     const subjects = new Set(groups.map(({ topic }) => subjectOf(topic)));
     findings.forget((subject) => subject.startsWith(subjectOf("")) && !subjects.has(subject));
   });
+  if (groups === undefined) return undefined;
+  const existing = new Set<string>(groups.map(nameOf));
+  for (const gone of previous) if (topics.get(gone.topic)?.isRunning === true && !existing.has(nameOf(gone))) findings.notice(nameOf(gone), DELETED);
   const [groupsByTopic, copiesByTopic] = [byTopic(groups), byTopic(copies)];
   const follow = (mirror: TopicMirror): Promise<void> =>
     mirrorTopic(context, mirror, { groups: groupsByTopic.get(mirror.source.name) ?? [], copies: copiesByTopic.get(mirror.copy.name) ?? [] });
   const mirrors = [...topics.values()].filter((mirror) => groupsByTopic.has(mirror.source.name));
   await Promise.all(mirrors.map((mirror) => attempt(context, subjectOf(mirror.source.name), () => follow(mirror))));
-  return groups.length;
+  return groups;
 }
 
+const nameOf = ({ topic, group }: QueueDescription): string => `queue group ${group} of ${topic}`;
 const subjectOf = (topic: string): string => `queue groups of ${topic}`;
 
 function byTopic(groups: readonly QueueDescription[]): Map<string, QueueDescription[]> {
@@ -58,7 +72,7 @@ async function mirrorTopic(
   for (const original of groups) {
     const copy = copies.find(({ group }) => group === original.group);
     if (copy !== undefined && copy.workers.length > 0) {
-      context.findings.notice(`queue group ${original.group} of ${original.topic}`, "has workers in the target, so it is not copied");
+      context.findings.notice(nameOf(original), "has workers in the target, so it is not copied");
       continue;
     }
     try {

@@ -108,3 +108,15 @@ test("a queue group with a stored limit of one lost lease is copied with the low
   assert.equal(await round(), "");
   assert.equal((await copy.queue("a").describe()).retries.lostLeases, 2);
 });
+
+test("a mirror reports a queue group that was deleted in the source, and none of a deleted topic", async (context) => {
+  const { topic, copy, round } = await setUp(context);
+  for (const group of ["a", "b"]) await topic.queue(group).create();
+  await round();
+  await topic.queue("a").delete();
+  await topic.send(1);
+  assert.match(await round(), /^queue group a of numbers: was deleted in the source; [^\n]* retention[^\n]*$/);
+  assert.equal((await copy.queue("a").describe()).waiting, 1);
+  await topic.delete();
+  assert.doesNotMatch(await round(), /queue group b/);
+});
