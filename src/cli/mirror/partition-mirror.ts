@@ -103,6 +103,8 @@ export class PartitionMirror {
           await writing;
           next = this.writer.endOffset;
           await this.#untilRecords(next);
+          // A copy may have lost its leader during the wait. The write would then hold a slot until it fails, and many such writes would hold all slots.
+          if (next < this.#sourceEnd && clock.monotonicMs() - readMs >= OUTAGE_MS_MIN) await at("target", this.writer.findEnd());
           continue;
         }
         await ranges.acquire();
