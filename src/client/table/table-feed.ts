@@ -89,12 +89,13 @@ export class TableFeed<Value> {
   async run(): Promise<void> {
     const session = this.#session;
     while (!this.#stop.aborted) {
+      // Comes before the waiting batches, because a backlog of other partitions could delay it forever.
+      if (session.failure !== undefined) throw session.failure;
       const fetched = session.shift();
       if (fetched !== undefined) {
         await this.#apply(fetched);
         session.release(fetched);
-      } else if (session.failure !== undefined) throw session.failure;
-      else {
+      } else {
         await new Promise<void>((resolve) => {
           this.#wake = resolve;
         });

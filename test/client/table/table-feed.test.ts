@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { QuireError } from "../../../src/base/errors.js";
 import { TableFeed } from "../../../src/client/table/table-feed.js";
 import { connected } from "../harness.js";
 
@@ -21,4 +22,23 @@ test("a batch does not test the writes that wait for other partitions", async (c
   await table.sync();
   assert.equal(condition.mock.callCount(), 1);
   await Promise.all([shown, topic.send(3, { key: "a" })]);
+});
+
+test("a table that never catches up with one partition still ends with the error of another", async (context) => {
+  const { cluster, quire } = await connected(context);
+  cluster.createTopic("t", 2);
+  const write = () => quire.topic("t").send(1, { key: "a", partition: 0 });
+  let validated = 0;
+  const validate = async (value: unknown) => {
+    if (++validated < 100) await write();
+    return { value };
+  };
+  const table = await quire.topic("t", { schema: { "~standard": { version: 1, validate } } }).table();
+  const ended = assert.rejects(table.done, { reason: "CORRUPT_BATCH" });
+  await Promise.all([write(), write(), write(), write()].map((sent) => sent.then(write)));
+  Object.defineProperty(cluster.partition("t", 1), "logStart", { get: () => assert.fail(new QuireError("CORRUPT_BATCH", "the log is damaged")) });
+  cluster.elect("t", 1, 1);
+
+  await ended;
+  assert.ok(validated < 100, "the table ends during the backlog");
 });
