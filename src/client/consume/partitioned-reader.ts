@@ -1,4 +1,4 @@
-import type { QuireError } from "../../base/errors.js";
+import type { QuireError, Reason } from "../../base/errors.js";
 import type { PositionMessage } from "../../wire/messages.js";
 import type { FetchedBatch } from "../read/partition-subscription.js";
 import { ReadSession, type ReadSessionParts } from "../read/read-session.js";
@@ -24,9 +24,9 @@ export class PartitionedReader {
   readonly #onFailure: (error: QuireError) => void;
   /** Keyed by partition number. */
   readonly #partitions = new Map<number, ReadPartition>();
-  #hasFailed = false;
+  readonly #reportedReasons = new Set<Reason>();
 
-  /** @param onFailure called at most once, with the first error that no retry can resolve */
+  /** @param onFailure called with errors that no retry can resolve, once for each reason */
   constructor({ topic, outOfRange, uncommitted, options, ports, metadata, connections }: PartitionedReaderParts, onFailure: (error: QuireError) => void) {
     this.#onFailure = onFailure;
     const plan = {
@@ -38,6 +38,7 @@ export class PartitionedReader {
       uncommitted,
       bytesMaxOf: (partition: number) => this.#buffers.roomBeside(this.#partitions.get(partition)?.buffer.bytes ?? 0),
       onSkip: (partition: number, offset: number) => this.#skipped(partition, offset),
+      onFailure: (error: QuireError) => this.#failed(error),
     };
     this.#session = new ReadSession(plan, { options, ports, metadata, connections }, () => this.#distribute());
     this.#buffers = new PartitionBuffers(this.#session, options.readAheadBytes);
@@ -110,10 +111,13 @@ export class PartitionedReader {
       read?.onChange();
     }
     this.#makeRoom();
-    const { failure } = this.#session;
-    if (failure === undefined || this.#hasFailed) return;
-    this.#hasFailed = true;
-    this.#onFailure(failure);
+  }
+
+  /** The first error is not enough, because the reader can outlast a deleted topic and read a new one of the same name. */
+  #failed(error: QuireError): void {
+    if (this.#reportedReasons.has(error.reason)) return;
+    this.#reportedReasons.add(error.reason);
+    this.#onFailure(error);
   }
 
   /** A batch that is still in the session would follow a gap if its predecessors were dropped. */

@@ -29,6 +29,8 @@ export interface ReadPlan extends Pick<PartitionSubscriptionParts, "bytesMaxOf">
   readonly onSkip?: (partition: number, offset: number) => void;
   /** Called with the offset at which a partition begins, if its start position is not an offset. */
   readonly onStart?: (partition: number, offset: number) => void;
+  /** Called with every error that no retry can resolve. `ReadSession.failure` is only the first one. */
+  readonly onFailure?: (error: QuireError) => void;
 }
 
 export interface ReadSessionParts {
@@ -238,5 +240,6 @@ export class ReadSession {
   #fail(error: QuireError): void {
     this.#failure ??= error;
     this.#onChange();
+    this.#plan.onFailure?.(error);
   }
 }

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { QuireError } from "../../../src/base/errors.js";
 import { text } from "../../../src/client/index.js";
+import { recordingLogger } from "../../support/recording-logger.js";
 import { connected, gate, until } from "../harness.js";
 
 for (const isFollowed of [false, true])
@@ -37,3 +39,33 @@ for (const isFollowed of [false, true])
     await closed;
     assert.equal(cluster.groups.committed("g", "t/0"), 5);
   });
+
+test("a consumer whose handler outlasts the deletion of its topic ends with a later error in the new topic", async (context) => {
+  const warnings: string[] = [];
+  const { cluster, quire } = await connected(context, { logger: recordingLogger(warnings) });
+  cluster.createTopic("t", 2);
+  const topic = quire.topic<string>("t", { serializer: text });
+  await topic.send("slow", { partition: 0 });
+  const [busy, barrier] = [gate(), gate()];
+  const consumer = await topic.consume("g", () => {
+    busy.open();
+    return barrier.opened;
+  });
+  const ended = assert.rejects(consumer.done, { reason: "CORRUPT_BATCH" });
+  await busy.opened;
+  cluster.topics.delete("t");
+  cluster.changed();
+  cluster.groups.rebalance("g");
+  await until(() => warnings.length > 0 && !cluster.groups.group("g").owners.has("t/1"), "the idle partition is released");
+  cluster.createTopic("t", 2);
+  const { subscriptionsStarted } = cluster.broker(2);
+  cluster.groups.rebalance("g");
+  await until(() => cluster.broker(2).subscriptionsStarted > subscriptionsStarted, "the new topic is read");
+
+  Object.defineProperty(cluster.partition("t", 1), "logStart", { get: () => assert.fail(new QuireError("CORRUPT_BATCH", "the log is damaged")) });
+  cluster.elect("t", 1, 3);
+
+  await until(() => warnings.some((warning) => warning.startsWith("an error ends the consumer")), "the error is reported");
+  barrier.open();
+  await ended;
+});
