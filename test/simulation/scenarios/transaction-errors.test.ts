@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { transactionLimits } from "../../../src/base/limits.js";
+import { callUnary } from "../../../src/wire/call.js";
+import { transactionService } from "../../../src/wire/services.js";
 import { GROUP, MINUTE_MS, Scenario } from "./scenario.js";
 
 /** Lowers limits for one test, because reaching the real ones takes minutes. */
@@ -61,5 +63,22 @@ test("a client commits after a sleep of its machine, during which a coordinator 
     context.mock.method(process.machine, "wallMs", () => scenario.nowMs + 2 * MINUTE_MS);
 
     await assert.doesNotReject(quire.transaction((tx) => tx.send(topic, 3)));
+  });
+});
+
+test("Transact commits after a pause, during which a coordinator has forgotten the producer of the broker", (context) => {
+  lower(context, { producersPerCoordinator: 1 });
+  return Scenario.run(async (scenario, { topic, process }) => {
+    const channel = scenario.network.portsOf(process).dial(scenario.brokers[0]?.address ?? "", {});
+    const transact = async (): Promise<unknown> => {
+      const deadline = process.clock.wallMs() + MINUTE_MS;
+      await channel.ready(deadline);
+      return callUnary(channel, transactionService.Transact, { topics: [{ topic: topic.name, records: [{ value: Buffer.from("0") }] }] }, { deadline });
+    };
+    await transact();
+    for (let other = 0; other < 12; other++) await (await scenario.connect()).quire.transaction((tx) => tx.send(topic, 1));
+    await scenario.sleep(MINUTE_MS);
+
+    await assert.doesNotReject(transact());
   });
 });
