@@ -53,6 +53,8 @@ export class GroupMember {
   #owned: readonly OwnedPartitionMessage[];
   /** Partitions from assignments that the consumer has not confirmed yet. The consumer may already process them. */
   #unconfirmed: readonly OwnedPartitionMessage[] = [];
+  /** The partitions of the newest assignment, even if the consumer has lost them since. */
+  #assigned: readonly OwnedPartitionMessage[] = [];
   #newestVersion = 0;
   /** The number of the newest stream to a coordinator. */
   #stream = 0;
@@ -169,9 +171,7 @@ export class GroupMember {
         };
         timers.push(clock.every(Math.max(20, Math.min(500, silenceMs / 5)), checkSilence));
         const { progressTimeoutMs: _, ...enter } = this.#plan;
-        // A busy consumer may receive an assignment late, and only then begin to process the partitions in it. The coordinator must not treat these partitions
-        // as released, so they are included.
-        call.write({ step: "enter", enter: { ...enter, holding: union(this.#owned, this.#unconfirmed) } });
+        call.write({ step: "enter", enter: { ...enter, holding: this.#holding() } });
       });
     } finally {
       for (const timer of timers) timer.cancel();
@@ -180,6 +180,15 @@ export class GroupMember {
       this.#endStream = () => {};
       call.cancel();
     }
+  }
+
+  /** Returns the partitions with which the member enters the group. */
+  #holding(): readonly OwnedPartitionMessage[] {
+    // A busy consumer may receive an assignment late, and only then begin to process the partitions in it. The coordinator must not treat these partitions as
+    // released, so they are included.
+    const holding = union(this.#owned, this.#unconfirmed);
+    // The coordinator treats an instance without partitions as new, and would let it fence its replacement.
+    return holding.length === 0 && this.#plan.instanceId !== "" ? this.#assigned : holding;
   }
 
   #receive(response: JoinResponse): void {
@@ -198,6 +207,7 @@ export class GroupMember {
         const { version, partitions } = response.assignment;
         if (this.#isLeaving) break;
         this.#unconfirmed = union(this.#unconfirmed, partitions);
+        this.#assigned = partitions;
         this.#newestVersion = version;
         this.#onEvent({ type: "assignment", stream: this.#stream, version, partitions });
         break;
