@@ -55,6 +55,7 @@ export interface ConsumeOptions {
   /**
    * The position at which a group begins in a topic that it has not consumed before. `earliest` (default) is the first record that is kept. `latest` is the end
    * of the topic at the time when the first consumer joins. With both settings, partitions and topics that are created later are read from their first record.
+   * A reset of some partitions counts for the whole topic: its other partitions without a committed offset are also read from their first record.
    *
    * If the next records were deleted before the group processed them, the consumer continues at the first record that is kept (`earliest`) or at the current
    * end of the partition (`latest`).
