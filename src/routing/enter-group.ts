@@ -39,7 +39,8 @@ export async function prepareEntry(routing: Routing, startOffsets: StartOffsets,
   const request = await topicLookup.withNewest(member.topics, context, (): MemberRequest => {
     checkReady(view);
     checkGenerations(view, groups, entry.holding);
-    checkTopics(view, member.topics, groups.group(group)?.members.get(member.memberId)?.topics ?? []);
+    // A member whose session has expired is no longer in the group, but it still has partitions, unlike a new one.
+    if (entry.holding.length === 0) checkTopics(view, member.topics, groups.group(group)?.members.get(member.memberId)?.topics ?? []);
     return { group, member, strategy, holding: [...replicaSetsOf(view, entry.holding)] };
   });
   if (begin === undefined) return { request, hasStartOffsets: () => false };

@@ -23,3 +23,19 @@ test("an instance that has lost its partitions while it could not reach the coor
     assert.equal(fenced, former.memberId);
     assert.equal(next.assignment().length, 1);
   }));
+
+test("a consumer joins again after an expired session, although one of its topics was deleted", () =>
+  Scenario.run(async (scenario, { quire, topic }) => {
+    await quire.topic("other").create({ partitions: 1 });
+    const paused = await scenario.connect();
+    const handled: unknown[] = [];
+    const consumer = await paused.quire.consume(GROUP, { topics: ["jobs", "other"] }, ({ value }) => void handled.push(value), { sessionTimeoutMs: SECOND_MS });
+    await scenario.until(() => consumer.assignment().length === 2);
+    await quire.topic("other").delete();
+    await scenario.until(() => consumer.assignment().length === 1);
+    paused.process.pause();
+    await scenario.sleep(4 * SECOND_MS);
+    paused.process.resume();
+    await topic.send(1);
+    await Promise.race([consumer.done, scenario.until(() => handled.length === 1)]);
+  }));
