@@ -27,3 +27,20 @@ export function abortable<T>(work: Promise<T>, signal: AbortSignal): Promise<T> 
     work.then(resolve, reject).finally(stopListening);
   });
 }
+
+/**
+ * Calls `run` with a signal that is aborted together with the first of `signals`, until its promise has settled. With `AbortSignal.any`, Node 20 keeps about
+ * 70 bytes for each call as long as one of the signals lives, and that of a client lives as long as the client.
+ */
+export async function withAnySignal<T>(signals: readonly (AbortSignal | undefined)[], run: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const any = new AbortController();
+  const given = signals.filter((signal) => signal !== undefined);
+  const first = given.find((signal) => signal.aborted);
+  if (first !== undefined) any.abort(first.reason);
+  const stops = given.map((signal) => onAbort(signal, () => any.abort(signal.reason)));
+  try {
+    return await run(any.signal);
+  } finally {
+    for (const stopListening of stops) stopListening();
+  }
+}

@@ -3,7 +3,7 @@ import { callUnary } from "../../wire/call.js";
 import type { Init } from "../../wire/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import { isGrpcLimit } from "../../wire/status.js";
-import { abortable, pause } from "../abortable.js";
+import { abortable, pause, withAnySignal } from "../abortable.js";
 import { isUnreachable } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";
@@ -85,14 +85,18 @@ export class Calls {
     return this.#call(method, request, limits, { first: address, purpose });
   }
 
-  async #call<Request, Response>(
+  #call<Request, Response>(method: UnaryMethod<Request, Response>, request: Init<Request>, limits: CallLimits, attempts: Attempts): Promise<Response> {
+    const attempt = (signal: AbortSignal): Promise<Response> => this.#attempt(method, request, limits, { ...attempts, signal });
+    return limits.signal === undefined ? attempt(this.#closing) : withAnySignal([limits.signal, this.#closing], attempt);
+  }
+
+  async #attempt<Request, Response>(
     method: UnaryMethod<Request, Response>,
     request: Init<Request>,
     limits: CallLimits,
-    { onOutcomeUnknown, older, first, purpose = "control" }: Attempts,
+    { onOutcomeUnknown, older, first, purpose = "control", signal }: Attempts & { readonly signal: AbortSignal },
   ): Promise<Response> {
     const { clock, random } = this.#ports;
-    const signal = limits.signal === undefined ? this.#closing : AbortSignal.any([limits.signal, this.#closing]);
     const deadlineMs = clock.monotonicMs() + (limits.timeoutMs ?? this.#options.requestTimeoutMs);
     let previousError: QuireError | undefined;
     for (let attempt = 1; ; attempt++) {

@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
-import { abortable } from "../abortable.js";
+import { abortable, withAnySignal } from "../abortable.js";
 import type { ClientPorts } from "../client-ports.js";
 import { BodyDecompressor } from "../compression/body-decompressor.js";
 import type { ClientOptions } from "../connect-options.js";
@@ -121,10 +121,10 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
     return this.#closed.signal.aborted || this.#parts.closing.aborted;
   }
 
-  /** Aborted when the reader or the client is closed, or the signal of the program is aborted. */
+  /** Aborted when the reader is closed, or the signal of the program is aborted. A client closes its open readers. */
   get #stopSignal(): AbortSignal {
     const { signal } = this.#options;
-    this.#stop ??= AbortSignal.any([this.#parts.closing, this.#closed.signal, ...(signal === undefined ? [] : [signal])]);
+    this.#stop ??= signal === undefined ? this.#closed.signal : AbortSignal.any([this.#closed.signal, signal]);
     return this.#stop;
   }
 
@@ -148,14 +148,13 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
   }
 
   #start(): Promise<ReadSession> {
-    this.#starting ??= this.#open();
+    this.#starting ??= withAnySignal([this.#parts.closing, this.#closed.signal, this.#options.signal], (stop) => this.#open(stop));
     return this.#starting;
   }
 
-  async #open(): Promise<ReadSession> {
+  async #open(stop: AbortSignal): Promise<ReadSession> {
     const { topic, options, ports, metadata, connections, closing } = this.#parts;
     const { from, to, partitions, outOfRange = "error" } = this.#options;
-    const stop = this.#stopSignal;
     const limits: CallLimits = { timeoutMs: options.deliveryTimeoutMs, signal: stop };
     const route = await abortable(this.#route(limits), stop);
     const chosen = partitionsToRead(topic, route.partitions.length, partitions);

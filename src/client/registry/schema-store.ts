@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { QuireError } from "../../base/errors.js";
 import { checkSubjectName } from "../../base/names.js";
-import { pause } from "../abortable.js";
+import { pause, withAnySignal } from "../abortable.js";
 import type { CallLimits } from "../connection/calls.js";
 import { checkNames, checkNumber } from "../option-checks.js";
 import type { Topic } from "../topic.js";
@@ -30,7 +30,7 @@ export async function withStore<Result>(
     timeout.abort(new QuireError("DEADLINE", `topic ${TOPIC} did not answer within ${timeoutMs} ms (timeoutMs); repeating the call is safe`)),
   );
   try {
-    return await run(new SchemaStore(parts, AbortSignal.any([timeout.signal, parts.closing, ...(limits.signal === undefined ? [] : [limits.signal])])));
+    return await withAnySignal([timeout.signal, parts.closing, limits.signal], (signal) => run(new SchemaStore(parts, signal)));
   } finally {
     timer.cancel();
   }
