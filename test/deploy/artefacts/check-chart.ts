@@ -162,6 +162,21 @@ test("a cluster whose pods all return at once, at new addresses, becomes ready a
   assert.equal(read?.stdout.trim().split("\n").length, 6, read?.output);
 });
 
+test("the manual recovers a cluster that has lost the volumes of two brokers", async () => {
+  await quire?.close();
+  const former = nodes.pod("quire-1");
+  await followManual("delete pvc data-quire-2 data-quire-3");
+  // `kubectl exec` needs a kubelet.
+  const inPod = async (command: string): Promise<string> => (await nodes.pod("quire-1").container?.exec(["sh", "-c", command]))?.output ?? "";
+  await eventually("the survivor's pod runs", async () => nodes.pod("quire-1") !== former && (await inPod("ls /var/lib/quire")).includes("identity"));
+  const report = await inPod("quire doctor recover --lost 2,3");
+  const recovered = await inPod(/quire doctor recover .*--confirm.*/.exec(report)?.[0] ?? assert.fail(report));
+  await followManual("rollout undo");
+  await rolledOut();
+  const read = await inPod("quire cluster status --wait && quire consume ledger --from earliest --count 6 | wc -l");
+  assert.match(read, /^6$/m, recovered + read);
+});
+
 test("with cert-manager, a broker waits for the certificate that the chart orders, and then serves the administrator", async () => {
   const issue = await fakeCertManager(api);
   const values = "--set=image.repository=registry.example/quire,tls.source=cert-manager,replicas=1,founders=1";
