@@ -53,6 +53,10 @@ decode each batch several times.`,
 which three replicas reach at 52,000 records/s. Kafka without fsync leaves the 300 MB of a run in the page cache. The loop is little faster without transactions. The brokers
 take two thirds of the processor time, with the profile of end-to-end-1k. The client copies each byte four times, once because a transaction keeps its records until the commit. More or larger
 concurrent commits, twice the memory for them, and unpaced reads brought less than a tenth, also together. Commits come in bursts, so processor and disk take turns, and a
-quarter of the processor time stays idle. Sending records before their commit would at best reach the rate of the loop without transactions.`,
+quarter of the processor time stays idle. Sending records before their commit would at best reach the rate of the loop without transactions.
+
+On the EPYC, the disk is busy for half of a run, and the cores are the limit. Receiving through HTTP/2 in frames of 16 KiB takes about a seventh of all processor time, V8's compiler a twentieth, and
+the client's garbage collection another. Longer runs, in which Kafka must write to the disk too, do not close the gap: with 2.4 GB, Quire reached 0.70 to 1.07 times Kafka without fsync (four pairs,
+the highest beside a Kafka that was still warming up). These changes brought nothing: five batches of a transaction in flight from its beginning, and other settings of malloc.`,
   "transactions-held": `Readers wait for two rounds of replication and the delivery of the decision. Five processes share two cores, so the speed of the machine decides.`,
 };
