@@ -33,9 +33,10 @@ async function commit(transactionalId: string, values: readonly string[]): Promi
   }
 }
 
-/** Ends every log before its first entry with this text. */
+/** Ends every log before its first entry with this text. A partition that was created just before the stop may have no entry, and thus no segment. */
 function cutBefore(folder: string, text: string): void {
   for (const path of logsOf(folder).map((log) => segmentOf(folder, log))) {
+    if (!fs.existsSync(path)) continue;
     const at = fs.readFileSync(path).indexOf(text);
     if (at >= 0) fs.truncateSync(path, at);
   }
