@@ -66,6 +66,8 @@ test("a send and a reader that wait for a leader learn that their topic has beco
   await topic.send(1);
   const records = topic.read()[Symbol.asyncIterator]();
   await records.next();
+  // A topic that no snapshot has contained yet stays in the client's cache, even if the next snapshot lacks it.
+  await until(() => cluster.broker(1).watchedTopics?.includes("t") === true);
   cluster.elect("t", 0, 0);
   const waiting = [topic.send(2), records.next()].map((each) => assert.rejects(each, { reason: "PERMISSION_DENIED" }));
   cluster.metadataRefusal = denied;
