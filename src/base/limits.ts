@@ -134,6 +134,8 @@ export const transactionLimits = {
   progressPerRequest: 1_000,
   /** Time after which a coordinator may forget a producer that has ended no transaction. */
   producerIdleMs: 3_600_000,
+  /** Time for which an idle producer is reused. A commit with a forgotten one has an unknown outcome, and a full coordinator forgets long before `producerIdleMs`. */
+  producerReuseMs: 60_000,
   /** Above this number, a coordinator forgets the producer that has been idle longest. */
   producersPerCoordinator: 10_000,
   /** Maximum number of committed transactions of one coordinator whose markers are not in all participants yet. */

@@ -17,6 +17,15 @@ import { MetadataWatcher } from "./metadata-watcher.js";
 const LOOKUP_MS = 1_000;
 const LOOKUP_RETRY_MS = 100;
 
+/** The listeners of running and recent checks, by topic. */
+type Checks = Map<string, Set<(error: QuireError) => void>>;
+
+interface Question {
+  readonly ask: () => Promise<unknown>;
+  /** Whether an error of `ask` is passed to the listeners. */
+  readonly isVerdict: (error: QuireError) => boolean;
+}
+
 /**
  * Keeps the client's knowledge of brokers, topics and partition leaders up to date. Changes arrive through a stream from one broker, through lookups, and in
  * responses that name a leader.
@@ -30,10 +39,8 @@ export class Metadata {
   readonly #closing: AbortSignal;
   readonly #listeners = new Set<() => void>();
   readonly #watcher: MetadataWatcher;
-  /** The running and recent requests of `checkAccess`, by topic. */
-  readonly #accessChecks = new Map<string, Set<(error: QuireError) => void>>();
-  /** The same for `checkExistence`. */
-  readonly #existenceChecks = new Map<string, Set<(error: QuireError) => void>>();
+  readonly #accessChecks: Checks = new Map();
+  readonly #existenceChecks: Checks = new Map();
 
   constructor(options: ClientOptions, ports: ClientPorts, connections: Connections, closing: AbortSignal) {
     this.#options = options;
@@ -126,16 +133,7 @@ export class Metadata {
   checkAccess(topic: string, onRefused: (error: QuireError) => void): void {
     const hasIdentity = this.#options.login !== undefined || this.#options.tls !== undefined;
     if (!this.#watcher.isRefused && !(hasIdentity && this.cache.topic(topic) === undefined)) return;
-    if (this.#accessChecks.get(topic)?.add(onRefused) !== undefined) return;
-    const listeners = new Set([onRefused]);
-    this.#accessChecks.set(topic, listeners);
-    void this.#fetch(topic, {})
-      .catch((thrown: unknown) => {
-        const error = toQuireError(thrown);
-        if (isRefusal(error)) for (const listener of listeners) listener(error);
-      })
-      .then(() => pause(this.#ports.clock, this.#options.stallMs, this.#closing))
-      .then(() => this.#accessChecks.delete(topic));
+    this.#check(this.#accessChecks, topic, onRefused, { ask: () => this.#fetch(topic, {}), isVerdict: isRefusal });
   }
 
   /**
@@ -144,16 +142,8 @@ export class Metadata {
    */
   checkExistence(topic: string, onMissing: (error: QuireError) => void): void {
     if (this.cache.topic(topic) !== undefined || this.#watcher.isRefused) return;
-    if (this.#existenceChecks.get(topic)?.add(onMissing) !== undefined) return;
-    const listeners = new Set([onMissing]);
-    this.#existenceChecks.set(topic, listeners);
-    void this.topic(topic)
-      .catch((thrown: unknown) => {
-        const error = toQuireError(thrown);
-        if (error.reason === "TOPIC_NOT_FOUND" && this.cache.topic(topic) === undefined) for (const listener of listeners) listener(error);
-      })
-      .then(() => pause(this.#ports.clock, this.#options.stallMs, this.#closing))
-      .then(() => this.#existenceChecks.delete(topic));
+    const isVerdict = ({ reason }: QuireError): boolean => reason === "TOPIC_NOT_FOUND" && this.cache.topic(topic) === undefined;
+    this.#check(this.#existenceChecks, topic, onMissing, { ask: () => this.topic(topic), isVerdict });
   }
 
   /**
@@ -202,6 +192,20 @@ export class Metadata {
   /** Returns the addresses of the known brokers, connected ones first, and then the addresses from the option `brokers`. */
   addresses(): readonly string[] {
     return [...new Set([...this.cache.brokers().map((broker) => broker.address), ...this.#options.brokers])];
+  }
+
+  /** Asks about a topic for all its listeners together, and pauses for `stallMs` before it asks again. */
+  #check(checks: Checks, topic: string, listener: (error: QuireError) => void, { ask, isVerdict }: Question): void {
+    if (checks.get(topic)?.add(listener) !== undefined) return;
+    const listeners = new Set([listener]);
+    checks.set(topic, listeners);
+    void ask()
+      .catch((thrown: unknown) => {
+        const error = toQuireError(thrown);
+        if (isVerdict(error)) for (const each of listeners) each(error);
+      })
+      .then(() => pause(this.#ports.clock, this.#options.stallMs, this.#closing))
+      .then(() => checks.delete(topic));
   }
 
   /** Asks a broker for a topic. Returns undefined if that broker does not know the topic. */

@@ -36,8 +36,6 @@ export interface RegisteredProducersParts {
 
 /** The time limit of the first request to a coordinator. It doubles with each further one. A broker that hangs is replaced within about this time. */
 const CALL_MS_MIN = 1_000;
-/** A commit with a forgotten producer has an unknown outcome, and a full coordinator forgets producers long before `producerIdleMs`. */
-const IDLE_MS_MAX = 60_000;
 
 /** Registers the producers for the transactions of one client, reuses them, and ends their transactions. */
 export class RegisteredProducers {
@@ -53,7 +51,7 @@ export class RegisteredProducers {
     const { ports, metadata, options } = this.#parts;
     const usedMs = ports.clock.wallMs();
     const named = await this.#parts.named();
-    this.#idle = this.#idle.filter((idle) => Math.abs(usedMs - idle.usedMs) < IDLE_MS_MAX && idle.named === named);
+    this.#idle = this.#idle.filter((idle) => Math.abs(usedMs - idle.usedMs) < transactionLimits.producerReuseMs && idle.named === named);
     const at = this.#idle.findLastIndex((idle) => idle.timeoutMs === timeoutMs);
     if (at >= 0) return this.#idle.splice(at, 1)[0] as RegisteredProducer;
     const description = (options.producer === "" ? ports.processName() : `${options.producer} on ${ports.processName()}`).slice(0, limits.topicNameLength);

@@ -1,6 +1,6 @@
 import { type CallContext, countdown, ownCall } from "../../base/call-context.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
+import { limits, transactionLimits } from "../../base/limits.js";
 import type { TransactionId } from "../../base/transaction-id.js";
 import { append, type PartitionAppend, type WrittenRecords } from "../append.js";
 import type { Routing } from "../routing.js";
@@ -15,8 +15,6 @@ interface IdleProducer extends TransactionId {
 const TIMEOUT_MS = 5_000;
 const ABORT_MS_MAX = 1_000;
 const IDLE_PRODUCERS_MAX = 1_000;
-/** A commit with a forgotten producer has an unknown outcome, and a full coordinator forgets producers long before `producerIdleMs`. */
-const IDLE_MS_MAX = 60_000;
 /** No user can have this name, and therefore none can end these transactions. */
 const BROKER_OWNER = ":broker";
 
@@ -85,7 +83,7 @@ export class WholeTransactions {
   async #takeProducer(context: CallContext): Promise<TransactionId> {
     const { clock, view } = this.#routing;
     const idle = this.#idle.pop();
-    if (idle !== undefined && clock.monotonicMs() - idle.sinceMs < IDLE_MS_MAX) return { producerId: idle.producerId, epoch: idle.epoch };
+    if (idle !== undefined && clock.monotonicMs() - idle.sinceMs < transactionLimits.producerReuseMs) return { producerId: idle.producerId, epoch: idle.epoch };
     const wanted = { timeoutMs: TIMEOUT_MS, description: `Transact at broker ${view.self}`, owner: BROKER_OWNER };
     return { producerId: await registerProducer(this.#routing, this.#ids, wanted, context), epoch: 0 };
   }
