@@ -30,31 +30,35 @@ export interface Edge extends Routing {
   readonly limits: EdgeLimits;
 }
 
-/** Converts a leader to a message that also contains the leader's address for clients. */
-export const leaderMessage = (view: ClusterView, { nodeId, term }: PartitionLeader): PartitionLeaderMessage => ({
+const topicIdOf = (view: ClusterView, at: TopicPartition | undefined): string => (at && view.topic(at.topic)?.topicId) ?? "";
+
+/** Converts the leader of the partition `at` to a message that also contains the leader's address for clients. */
+export const leaderMessage = (view: ClusterView, { nodeId, term }: PartitionLeader, at: TopicPartition | undefined): PartitionLeaderMessage => ({
   nodeId,
   address: view.broker(nodeId)?.address ?? "",
   term,
+  topicId: topicIdOf(view, at),
 });
 
 /** Returns the leader of a partition in this broker's cluster view. While the leader is unknown, the node id and the term are 0. */
 export function leaderOf(view: ClusterView, at: TopicPartition): PartitionLeaderMessage {
   const partition = view.partition(at);
   const leader = partition === undefined ? undefined : view.leader(partition.replicaSetId);
-  return leader === undefined ? { nodeId: 0, address: "", term: 0 } : leaderMessage(view, leader);
+  return leader === undefined ? { nodeId: 0, address: "", term: 0, topicId: "" } : leaderMessage(view, leader, at);
 }
 
-export const selfAsLeader = (view: ClusterView, term: number): PartitionLeaderMessage => ({
+export const selfAsLeader = (view: ClusterView, term: number, at: TopicPartition): PartitionLeaderMessage => ({
   nodeId: view.self,
   address: view.broker(view.self)?.address ?? "",
   term,
+  topicId: topicIdOf(view, at),
 });
 
 /** Returns the leader that a NOT_LEADER error names in its details, or else the leader in this broker's cluster view. */
 export function leaderAfter(error: QuireError, view: ClusterView, at: TopicPartition): PartitionLeaderMessage {
   const { leaderNodeId, leaderAddress, term } = error.details;
   if (error.reason !== "NOT_LEADER" || leaderNodeId === undefined) return leaderOf(view, at);
-  return { nodeId: Number(leaderNodeId), address: String(leaderAddress ?? ""), term: Number(term ?? 0) };
+  return { nodeId: Number(leaderNodeId), address: String(leaderAddress ?? ""), term: Number(term ?? 0), topicId: topicIdOf(view, at) };
 }
 
 /** Converts any thrown value to the error that the client receives. A broken invariant is also thrown outside of the call, which stops the process. */

@@ -18,7 +18,7 @@ export const FETCH_DEADLINE_MS = FETCH_WAIT_MS_MAX + 5_000;
 
 export async function fetch(edge: Edge, request: FetchRequest, context: CallContext): Promise<Init<FetchResponse>> {
   const { batches, readableOffset, logStartOffset, nextOffset, leader } = await routing.fetch(edge, parseFetch(request), context);
-  return { batches, highWatermark: readableOffset, logStartOffset, nextOffset, leader: leaderMessage(edge.view, leader) };
+  return { batches, highWatermark: readableOffset, logStartOffset, nextOffset, leader: leaderMessage(edge.view, leader, request) };
 }
 
 /** @throws QuireError INVALID_FIELD, INVALID_NAME */

@@ -36,7 +36,7 @@ export const leaderFrom = (message: PartitionLeaderMessage | null): PartitionLea
 export const listedOffsetMessage = (edge: Edge, outcome: ListedOffset | QuireError, at: TopicPartition | undefined): Init<OffsetAnswer> =>
   outcome instanceof QuireError
     ? { offset: 0, ...refused(edge, outcome, at) }
-    : { offset: outcome.offset, timestampMs: outcome.timestampMs, leader: leaderMessage(edge.view, outcome.leader), error: null };
+    : { offset: outcome.offset, timestampMs: outcome.timestampMs, leader: leaderMessage(edge.view, outcome.leader, at), error: null };
 
 export const listedOffsetFrom = (answer: OffsetAnswer): ListedOffset | QuireError =>
   answer.error === null ? { offset: offset(answer.offset), timestampMs: answer.timestampMs, leader: leaderFrom(answer.leader) } : fromStatus(answer.error);
@@ -53,7 +53,7 @@ export function commitOffsetsMessage(commits: readonly OffsetCommit[]): CommitOf
 export const commitResultMessage = (edge: Edge, outcome: CommitResult | QuireError, at: TopicPartition | undefined): Init<CommitAnswer> =>
   outcome instanceof QuireError
     ? { offset: 0, ...refused(edge, outcome, at) }
-    : { offset: outcome.offset, leader: leaderMessage(edge.view, outcome.leader), error: null };
+    : { offset: outcome.offset, leader: leaderMessage(edge.view, outcome.leader, at), error: null };
 
 export const commitResultFrom = (answer: CommitAnswer): CommitResult | QuireError =>
   answer.error === null ? { offset: offset(answer.offset), leader: leaderFrom(answer.leader) } : fromStatus(answer.error);
@@ -69,7 +69,7 @@ export function fetchOffsetsMessage(queries: readonly CommittedOffsetQuery[]): F
 export function groupOffsetMessage(edge: Edge, outcome: GroupOffset | QuireError, at: TopicPartition | undefined): Init<OffsetFetchAnswer> {
   if (outcome instanceof QuireError) return refused(edge, outcome, at);
   const { readableOffset, leader, ...rest } = outcome;
-  return { ...rest, highWatermark: readableOffset, leader: leaderMessage(edge.view, leader), error: null };
+  return { ...rest, highWatermark: readableOffset, leader: leaderMessage(edge.view, leader, at), error: null };
 }
 
 export function groupOffsetFrom(answer: OffsetFetchAnswer): GroupOffset | QuireError {

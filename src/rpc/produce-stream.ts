@@ -150,9 +150,10 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
     }
   }
 
-  #success({ correlationId }: PendingBatch<Init<ProduceResult>>, result: LocalProduceResult): Init<ProduceResult> {
+  #success(pending: PendingBatch<Init<ProduceResult>>, result: LocalProduceResult): Init<ProduceResult> {
     const { baseOffset, replicasOnDisk, term, duplicates, participant } = result;
-    return { correlationId, baseOffset, replicasOnDisk, leader: selfAsLeader(this.#edge.view, term), error: null, duplicates, participant };
+    const leader = selfAsLeader(this.#edge.view, term, pending);
+    return { correlationId: pending.correlationId, baseOffset, replicasOnDisk, leader, error: null, duplicates, participant };
   }
 
   #refusal(pending: PendingBatch<Init<ProduceResult>>, error: QuireError): Init<ProduceResult> {

@@ -98,9 +98,8 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
   }
 
   started(subscription: Subscription, offset: Offset, term: number): void {
-    const { view } = this.#edge;
-    const topicId = view.topic(subscription.at.topic)?.topicId;
-    this.#control({ step: "started", started: { subscriptionId: subscription.id, offset, leader: selfAsLeader(view, term), topicId } });
+    const leader = selfAsLeader(this.#edge.view, term, subscription.at);
+    this.#control({ step: "started", started: { subscriptionId: subscription.id, offset, leader, topicId: leader.topicId } });
   }
 
   runnable(subscription: Subscription): void {

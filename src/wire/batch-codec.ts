@@ -111,7 +111,7 @@ function readBatchField(reader: ProtoReader, tag: number, batch: Mutable<RecordB
   }
 }
 
-const Leader = { nodeId: varintField(1), address: bytesField(2), term: varintField(3) } as const;
+const Leader = { nodeId: varintField(1), address: bytesField(2), term: varintField(3), topicId: bytesField(4) } as const;
 
 export function writeLeader(sink: Sink, tag: number, leader: Init<PartitionLeaderMessage> | null | undefined): void {
   if (leader == null) return;
@@ -119,15 +119,17 @@ export function writeLeader(sink: Sink, tag: number, leader: Init<PartitionLeade
   sink.integer(Leader.nodeId, leader.nodeId);
   sink.string(Leader.address, leader.address);
   sink.integer(Leader.term, leader.term);
+  sink.string(Leader.topicId, leader.topicId);
   sink.end();
 }
 
 export function readLeader(reader: ProtoReader): PartitionLeaderMessage {
-  const leader = { nodeId: 0, address: "", term: 0 };
+  const leader = { nodeId: 0, address: "", term: 0, topicId: "" };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Leader.nodeId) leader.nodeId = reader.int32();
     else if (tag === Leader.address) leader.address = reader.string();
     else if (tag === Leader.term) leader.term = reader.integer();
+    else if (tag === Leader.topicId) leader.topicId = reader.string();
     else reader.skip(tag);
   }
   return leader;

@@ -69,6 +69,8 @@ export interface PartitionLeaderMessage {
   readonly nodeId: number;
   readonly address: string;
   readonly term: number;
+  /** The topic to which the term belongs. Empty if the broker does not name it. */
+  readonly topicId: string;
 }
 
 export const NamedPosition = { unspecified: 0, earliest: 1, latest: 2 } as const;

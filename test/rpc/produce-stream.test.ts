@@ -64,7 +64,7 @@ test("a batch for another leader is refused with the address of this leader, and
   const [refused] = await results(stream, 1);
   const error = fromStatus(refused.error);
   assert.equal(error.reason, "NOT_LEADER");
-  assert.deepEqual(refused.leader, { nodeId: 2, address: "127.0.0.1:2", term: 5 });
+  assert.deepEqual(refused.leader, { nodeId: 2, address: "127.0.0.1:2", term: 5, topicId: "id-of-orders" });
   assert.equal(error.details["leaderAddress"], "127.0.0.1:2");
   stream.send({ batches: [message(2, ["a"], { partition: 1 })] });
   assert.equal((await results(stream, 2))[1].error, null);

@@ -193,7 +193,7 @@ test("a new leader elsewhere ends the subscription with its address, and the str
   const { end } = stream.received[seen];
   assert.equal(end.subscriptionId, 1);
   assert.equal(fromStatus(end.error).reason, "NOT_LEADER");
-  assert.deepEqual(end.leader, { nodeId: 2, address: "127.0.0.1:2", term: 8 });
+  assert.deepEqual(end.leader, { nodeId: 2, address: "127.0.0.1:2", term: 8, topicId: "id-of-orders" });
   replicas[1]?.add(["a"]);
   await stream.until(() => stream.received.length > seen + 1);
   assert.equal(stream.received[seen + 1].batches.subscriptionId, 2);

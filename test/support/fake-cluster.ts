@@ -223,7 +223,7 @@ export class FakeCluster {
 
   hint(topic: string, partition: number): PartitionLeaderMessage {
     const { leader, term } = this.partition(topic, partition);
-    return { nodeId: leader, term, address: leader === 0 ? "" : this.broker(leader).address };
+    return { nodeId: leader, term, address: leader === 0 ? "" : this.broker(leader).address, topicId: "" };
   }
 
   metadata(nodeId: number): MetadataMessage {

@@ -30,7 +30,7 @@ export const batch = record({
   body: bytes,
   isKafkaBatch: fc.boolean(),
 });
-const leader = record({ nodeId: int32, address: text, term: int64 });
+const leader = record({ nodeId: int32, address: text, term: int64, topicId: text });
 const position = fc.oneof(
   record({ position: fc.constant("offset" as const), offset: int64 }),
   record({ position: fc.constant("timestampMs" as const), timestampMs: int64 }),

@@ -55,7 +55,7 @@ export class LeaderCalls {
     } catch (thrown) {
       const { reason, details } = toQuireError(thrown);
       if (reason === "NOT_LEADER") {
-        const leader = { nodeId: Number(details["leaderNodeId"]), address: String(details["leaderAddress"]), term: Number(details["term"]) };
+        const leader = { nodeId: Number(details["leaderNodeId"]), address: String(details["leaderAddress"]), term: Number(details["term"]), topicId: "" };
         metadata.hint(String(details["topic"]), Number(details["partition"]), leader);
       } else if (reason === "BROKER_UNREACHABLE" || reason === "DEADLINE") metadata.checkBroker(address);
       throw thrown;

@@ -93,14 +93,16 @@ export class MetadataCache {
 
   /** Applies the partition leader that a broker named in a response. Returns whether the known leader or its term has changed. */
   applyHint(topic: string, partition: number, leader: PartitionLeaderMessage): boolean {
-    const routes = this.#topics.get(topic)?.partitions;
-    const route = routes?.[partition];
-    if (routes === undefined || route === undefined) return false;
+    const known = this.#topics.get(topic);
+    const route = known?.partitions[partition];
+    if (known === undefined || route === undefined) return false;
+    // The terms of a deleted topic can be higher than those of a new one with its name. Its leader would then hide the new leaders.
+    if (leader.topicId !== "" && leader.topicId !== known.topicId) return false;
     if (leader.nodeId !== 0 && leader.address !== "" && !this.#brokers.has(leader.nodeId)) {
       this.#brokers.set(leader.nodeId, { nodeId: leader.nodeId, address: leader.address, rack: "", alive: true });
     }
     const next = newer(route, leader);
-    routes[partition] = next;
+    known.partitions[partition] = next;
     return next.nodeId !== route.nodeId || next.term !== route.term;
   }
 

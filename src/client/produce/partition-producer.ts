@@ -183,7 +183,7 @@ export class PartitionProducer {
 
   onResult(batch: OutgoingBatch, result: ProduceResult, nodeId: number): void {
     const { metadata, onChange } = this.#parts;
-    // The terms of a deleted topic can be higher than those of a new one with its name. Its leader would then hide the new leaders.
+    // A broker that has just deleted the topic does not name its id, so the cache could not tell that the answer is about a former topic.
     if (result.leader !== null && batch.topicId === metadata.cache.topic(this.topic)?.topicId) metadata.hint(this.topic, this.partition, result.leader);
     if (result.error !== null) this.#refused(batch, fromStatus(result.error), nodeId);
     else {

@@ -19,8 +19,8 @@ test("a leader with a lower term never replaces one with a higher term", () => {
   assert.equal(cache.leader("t", 0)?.address, "b1");
   report(0, 5);
   assert.equal(cache.leader("t", 0)?.address, "b1");
-  assert.equal(cache.applyHint("t", 0, { nodeId: 3, term: 6, address: "b3" }), true);
-  assert.equal(cache.applyHint("t", 0, { nodeId: 3, term: 6, address: "b3" }), false);
+  assert.equal(cache.applyHint("t", 0, { nodeId: 3, term: 6, address: "b3", topicId: "id" }), true);
+  assert.equal(cache.applyHint("t", 0, { nodeId: 3, term: 6, address: "b3", topicId: "id" }), false);
   report(1, 5);
   assert.equal(cache.leader("t", 0)?.address, "b3");
   report(0, 7);
@@ -28,6 +28,11 @@ test("a leader with a lower term never replaces one with a higher term", () => {
   // The terms of a new topic with the same name begin again.
   report(2, 1, "other");
   assert.equal(cache.leader("t", 0)?.address, "b2");
+  // A broker that still has the former topic cannot hide the leaders of the new one.
+  assert.equal(cache.applyHint("t", 0, { nodeId: 3, term: 6, address: "b3", topicId: "id" }), false);
+  assert.equal(cache.leader("t", 0)?.address, "b2");
+  // Brokers of 0.1.0 name no id.
+  assert.equal(cache.applyHint("t", 0, { nodeId: 1, term: 2, address: "b1", topicId: "" }), true);
 });
 
 test("a delta changes only its own partitions, and none of another topic with the same name", () => {
