@@ -16,6 +16,8 @@ const PAUSE_MS = 200;
 /** No pause follows a step that removes this part. */
 const URGENT_PART_MIN = 0.5;
 const URGENT_PART_MIN_NEAR_LIMIT = 0.02;
+/** Replaces `REMOVABLE_PART_MIN` for job ids within this part of their limit, because removable ids count toward the limit and would hold up senders. */
+const IDS_PART_MIN_NEAR_LIMIT = 0.02;
 
 /** Removes the marks, job ids and carried pieces of finished records. It looks first, so an idle partition writes nothing. */
 export class Sweeper {
@@ -92,7 +94,9 @@ export class Sweeper {
   #forIds(): QueueStep | undefined {
     const { state, replica, services } = this.#partition;
     const nowMs = services.nowMs();
-    return state.jobIds.removablePart(state.keepsJobId(nowMs, replica.logStartOffset)) >= REMOVABLE_PART_MIN ? { kind: "sweep-ids", nowMs } : undefined;
+    const isNearLimit = state.jobIds.size >= (1 - IDS_PART_MIN_NEAR_LIMIT) * queueLimits.jobIdsPerPartition;
+    const partMin = isNearLimit ? IDS_PART_MIN_NEAR_LIMIT : REMOVABLE_PART_MIN;
+    return state.jobIds.removablePart(state.keepsJobId(nowMs, replica.logStartOffset)) >= partMin ? { kind: "sweep-ids", nowMs } : undefined;
   }
 
   #forPieces(): QueueStep | undefined {

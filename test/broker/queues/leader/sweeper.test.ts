@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { queueLimits } from "../../../../src/base/limits.js";
 import { Sweeper } from "../../../../src/broker/queues/leader/sweeper.js";
 import type { FakeClock } from "../../../support/fake-clock.js";
 import { Partition } from "../state/partition.js";
-import { leaderOf } from "./led-partition.js";
+import { leaderOf, NOW_MS } from "./led-partition.js";
 
 test("job ids are swept although marked jobs are finished in every second", () => {
   const partition = new Partition();
@@ -15,6 +16,25 @@ test("job ids are swept although marked jobs are finished in every second", () =
     sweeper.tick();
   }
   assert.deepEqual([partition.state.marks.offsets.size, partition.state.jobIds.size], [0, 0]);
+});
+
+test("a partition at its limit of job ids sweeps them although most are still needed", (t) => {
+  const partition = new Partition();
+  partition.step({ kind: "begin", group: 1, isOrdered: false, from: "earliest" });
+  const jobs = Array.from({ length: 100 }, (_, position) => ({ position, jobId: `job ${position}`, uniqueUntilMs: position < 10 ? NOW_MS : NOW_MS + 1 }));
+  partition.append(jobs.length, jobs);
+  partition.step({ kind: "drain", group: 1 });
+  const { jobIds } = partition.state;
+  const sweeper = new Sweeper(leaderOf(partition).led);
+  sweeper.tick();
+  assert.equal(jobIds.size, 100);
+
+  // Hashing a million ids takes seconds.
+  const size = t.mock.getter(jobIds, "size", () => queueLimits.jobIdsPerPartition);
+  sweeper.tick();
+  size.mock.restore();
+
+  assert.equal(jobIds.size, 90);
 });
 
 test("the work of sweeping follows the finished jobs, even if these are scattered among many marks", () => {
