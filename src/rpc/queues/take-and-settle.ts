@@ -6,7 +6,7 @@ import type { LeaseDelivery, PartitionRequest, Verdict } from "../../broker/queu
 import { askPartitions } from "../../routing/queues/peer-requests.js";
 import { take as takeLeases } from "../../routing/queues/take.js";
 import type { Init } from "../../wire/messages.js";
-import type { JobMessage, SettleRequest, SettleResponse, TakeRequest, TakeResponse } from "../../wire/queue-messages.js";
+import type { JobMessage, JobResult, SettleRequest, SettleResponse, TakeRequest, TakeResponse } from "../../wire/queue-messages.js";
 import { RecordsCursor } from "../../wire/records-codec.js";
 import { toStatus } from "../../wire/status.js";
 import { type Edge, partRefused } from "../edge.js";
@@ -51,12 +51,11 @@ function jobsOf(group: number, lease: LeaseDelivery): Init<JobMessage>[] {
 
 export async function settle(edge: Edge, { results }: SettleRequest, context: CallContext): Promise<Init<SettleResponse>> {
   count(results, "results", 1, Math.min(queueLimits.jobsAtOnce, limits.offsetsPerRequest));
-  const requests = results.map((result, at): PartitionRequest<"settle"> => {
-    const { group, partition, leaseId, offset } = parseJobToken(result.token, `results[${at}].token`);
-    const fields = resultFields(result, `results[${at}]`);
-    return { kind: "settle", topic: edge.queues.queue(group).info.topic, group, partition, leaseId, offsets: [offset], ...fields };
-  });
-  const outcomes = await askPartitions(edge, requests, context);
+  const requests = results.map((result, at) => settleRequest(edge, result, `results[${at}]`));
+  const asked = requests.flatMap((request) => (request instanceof QuireError ? [] : request));
+  const answers = await askPartitions(edge, asked, context);
+  let next = 0;
+  const outcomes = requests.map((request) => (request instanceof QuireError ? request : (answers[next++] as Verdict | QuireError)));
   const errors = outcomes.map((outcome, at) => (outcome instanceof QuireError ? outcome : refusalIn(outcome, requests[at] as PartitionRequest<"settle">)));
   const [first] = errors;
   if (first !== undefined && errors.every((error) => error?.reason === first.reason)) throw first;
@@ -66,6 +65,18 @@ export async function settle(edge: Edge, { results }: SettleRequest, context: Ca
       return error === undefined ? { late: (outcome as Verdict).late.length > 0 } : { error: toStatus(partRefused(error, edge)) };
     }),
   };
+}
+
+/** Returns GROUP_NOT_FOUND instead of throwing it, because the other results may belong to other groups. */
+function settleRequest({ queues }: Edge, result: JobResult, field: string): PartitionRequest<"settle"> | QuireError {
+  const { group, partition, leaseId, offset } = parseJobToken(result.token, `${field}.token`);
+  const fields = resultFields(result, field);
+  try {
+    return { kind: "settle", topic: queues.queue(group).info.topic, group, partition, leaseId, offsets: [offset], ...fields };
+  } catch (thrown) {
+    if (thrown instanceof QuireError && thrown.reason === "GROUP_NOT_FOUND") return thrown;
+    throw thrown;
+  }
 }
 
 function refusalIn({ lost, settled, cancelled }: Verdict, { topic, partition, offsets: [offset = 0] }: PartitionRequest<"settle">): QuireError | undefined {

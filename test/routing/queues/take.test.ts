@@ -39,3 +39,18 @@ test("a result for a job that another worker has got names the lease as a cause"
 
   await assert.rejects(settled, { reason: "LEASE_LOST", message: /another worker.*longer lease_ms/ });
 });
+
+test("a result for a deleted group does not refuse the other results of its request", async (t) => {
+  const { topic, calls } = await clusterWithCalls(t);
+  await topic.send(1);
+  const takeOne = async (group: string) => ({ token: (await calls.call(queueService.Take, { topic: "jobs", group, maxWaitMs: 5_000 }, {})).jobs[0]?.token });
+  const [deleted, kept] = [await takeOne("deleted"), await takeOne("kept")];
+  await topic.queue("deleted").delete();
+
+  const { verdicts } = await calls.call(queueService.Settle, { results: [deleted, kept] }, {});
+
+  assert.match(verdicts[0]?.error?.message ?? "", /was deleted/);
+  assert.equal(verdicts[1]?.error, null);
+  assert.equal((await topic.queue("kept").describe()).totals.done, 1);
+  await assert.rejects(calls.call(queueService.Settle, { results: [deleted] }, {}), { reason: "GROUP_NOT_FOUND" });
+});
