@@ -1,11 +1,11 @@
-import type { JWK, JWTVerifyResult } from "jose";
+import type { JWK } from "jose";
 import { QuireError } from "../../base/errors.js";
 import type { Clock, Logger } from "../../base/ports.js";
 import { hashOfToken } from "./api-token.js";
 import { FairQueue } from "./fair-queue.js";
 import type { KeySource } from "./fetch-provider-keys.js";
 import { type ClaimNames, identityOf } from "./jwt-claims.js";
-import { JwtVerifier, jwtExpired } from "./jwt-verifier.js";
+import { JwtVerifier, jwtExpired, type VerifiedJwt } from "./jwt-verifier.js";
 import { credentialsRefused, type Login } from "./login.js";
 import { ProviderKeys } from "./provider-keys.js";
 import { RecentMap } from "./recent-map.js";
@@ -73,12 +73,14 @@ export class JwtLogins {
     const verifier = this.#verifier;
     const verified = await this.#verifications.run(source, () => verifier.verify(jwt, { ...this.#settings, nowMs: this.#nowMs() }));
     if (verified === undefined) return undefined;
-    const login = this.#loginOf(verified, hash);
+    const login = this.#loginOf(verified, hash, keys);
     this.#verified.set(hash, { login, keys });
     return login;
   }
 
-  #loginOf({ payload, protectedHeader: { kid } }: JWTVerifyResult, hash: string): Login {
+  #loginOf({ payload, isSignedBy }: VerifiedJwt, hash: string, verifiedWith: readonly JWK[]): Login {
+    // Every call asks for the refusal, so the keys are compared only after they have changed.
+    let compared = { keys: verifiedWith, isWithdrawn: false };
     const expiresMs = (payload.exp ?? 0) * 1_000;
     return {
       ...identityOf(payload, this.#settings),
@@ -88,8 +90,9 @@ export class JwtLogins {
       refusal: () => {
         if (this.#nowMs() >= expiresMs) return jwtExpired(expiresMs);
         void this.#provider.refreshIfOld();
-        const isWithdrawn = kid !== undefined && !this.#provider.keys.some((key) => key.kid === kid);
-        return isWithdrawn ? credentialsRefused("the provider has withdrawn the key of the JWT; get a new JWT") : undefined;
+        const { keys } = this.#provider;
+        if (keys !== compared.keys) compared = { keys, isWithdrawn: !keys.some(isSignedBy) };
+        return compared.isWithdrawn ? credentialsRefused("the provider has withdrawn the key of the JWT; get a new JWT") : undefined;
       },
     };
   }

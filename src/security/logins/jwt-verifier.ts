@@ -1,4 +1,4 @@
-import type { CryptoKey, JWK, JWTVerifyGetKey, JWTVerifyOptions, JWTVerifyResult } from "jose";
+import type { CryptoKey, JWK, JWTPayload, JWTVerifyGetKey, JWTVerifyOptions, JWTVerifyResult, ResolvedKey } from "jose";
 import { credentialsExpired, credentialsRefused } from "./login.js";
 
 /** With a symmetric algorithm, anybody could sign a JWT with the provider's public key as the secret. */
@@ -10,6 +10,12 @@ export interface JwtExpectation {
   readonly issuer: string;
   readonly audience: string;
   readonly nowMs: number;
+}
+
+export interface VerifiedJwt {
+  readonly payload: JWTPayload;
+  /** Whether a key is the one that has signed the JWT. The id alone does not show this, because keys may have no id, or the id of an earlier key. */
+  isSignedBy(key: JWK): boolean;
 }
 
 type Jose = typeof import("jose");
@@ -24,15 +30,18 @@ export class JwtVerifier {
   }
 
   /** Returns undefined if the JWT may be signed with a key that is not in the set. @throws QuireError CREDENTIALS_REFUSED, CREDENTIALS_EXPIRED */
-  async verify(jwt: string, { issuer, audience, nowMs }: JwtExpectation): Promise<JWTVerifyResult | undefined> {
+  async verify(jwt: string, { issuer, audience, nowMs }: JwtExpectation): Promise<VerifiedJwt | undefined> {
     const jose = await import("jose");
     this.#findKey ??= jose.createLocalJWKSet({ keys: [...this.keys] });
     const rules = { issuer, audience, algorithms: ALGORITHMS, requiredClaims: ["exp"], clockTolerance: CLOCK_TOLERANCE_SECONDS, currentDate: new Date(nowMs) };
     try {
-      return await jose.jwtVerify(jwt, this.#findKey, rules).catch((thrown: unknown) => {
+      const { payload, protectedHeader, key } = await jose.jwtVerify(jwt, this.#findKey, rules).catch((thrown: unknown) => {
         if (thrown instanceof jose.errors.JWKSMultipleMatchingKeys) return verifyWithEach(jose, jwt, thrown, rules);
         throw thrown;
       });
+      const { kid } = protectedHeader;
+      const publicNumber = publicNumberOf(await jose.exportJWK(key));
+      return { payload, isSignedBy: (other) => (kid === undefined || other.kid === kid) && publicNumberOf(other) === publicNumber };
     } catch (thrown) {
       if (thrown instanceof jose.errors.JWKSNoMatchingKey) return undefined;
       // Without the id of its key, a JWT with a new key looks like one with a wrong signature.
@@ -42,10 +51,13 @@ export class JwtVerifier {
   }
 }
 
-async function verifyWithEach(jose: Jose, jwt: string, keys: AsyncIterable<CryptoKey>, rules: JWTVerifyOptions): Promise<JWTVerifyResult> {
+/** The modulus of an RSA key, or the x of a curve's point. Some providers write it with a leading zero, so the texts cannot be compared. */
+const publicNumberOf = ({ n, x }: JWK): bigint => BigInt(`0x0${Buffer.from(String(n ?? x), "base64url").toString("hex")}`);
+
+async function verifyWithEach(jose: Jose, jwt: string, keys: AsyncIterable<CryptoKey>, rules: JWTVerifyOptions): Promise<JWTVerifyResult & ResolvedKey> {
   for await (const key of keys) {
     try {
-      return await jose.jwtVerify(jwt, key, rules);
+      return { ...(await jose.jwtVerify(jwt, key, rules)), key };
     } catch (thrown) {
       if (!(thrown instanceof jose.errors.JWSSignatureVerificationFailed)) throw thrown;
     }

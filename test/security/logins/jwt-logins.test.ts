@@ -85,6 +85,20 @@ test("keys without ids rotate too", async (context) => {
   assert.equal((await logIn(other.sign(claims()))).user, "oidc:Ann");
 });
 
+for (const kid of [undefined, "reused"]) {
+  test(`a withdrawn key ends its logins if its successor has ${kid === undefined ? "no id either" : "the same id"}`, async (context) => {
+    const { provider, clock, claims, logIn } = await start(context);
+    const [one, other] = await Promise.all([signingKey(kid), signingKey(kid)]);
+    provider.keys = [one, other];
+    const [old, rotated] = [await logIn(one.sign(claims())), await logIn(other.sign(claims()))];
+    provider.keys = [{ ...other, jwk: { ...other.jwk, use: "sig" } }];
+    clock.advance(5 * MINUTE_MS);
+    // This login waits for the download.
+    await logIn(other.sign(claims()));
+    assert.deepEqual([old.refusal()?.reason, rotated.refusal()], ["CREDENTIALS_REFUSED", undefined]);
+  });
+}
+
 test("while the provider is down, known keys work, and an unknown key gets an error that can be retried", async (context) => {
   const { provider, fixture, clock, claims, logIn } = await start(context);
   await logIn(first.sign(claims()));
