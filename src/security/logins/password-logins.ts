@@ -61,7 +61,7 @@ export class PasswordLogins {
     const pair = `${source} ${user}`;
     const isKnownPair = this.#pairs.get(pair) !== undefined;
     if (login !== undefined) return isKnownPair && this.#pairMisses.delayMs(pair) === 0 ? login : undefined;
-    if (this.#identities.access.user(user) === undefined || this.#attempts.has(`${source} ${digest}`)) return undefined;
+    if (this.#identities.access.user(user) === undefined || this.#attempts.has(this.#attemptKey(credentials, source))) return undefined;
     this.#connectionMisses.add(`${address} ${user}`);
     if (isKnownPair) this.#pairMisses.add(pair);
     return undefined;
@@ -70,7 +70,7 @@ export class PasswordLogins {
   /** Returns undefined for a wrong password or an unknown user, and counts the failure. @throws QuireError THROTTLED, CANCELLED */
   async attempt(credentials: PasswordCredentials, source: string, signal: AbortSignal): Promise<Login | undefined> {
     signal.throwIfAborted();
-    const key = `${source} ${this.#digestOf(credentials)}`;
+    const key = this.#attemptKey(credentials, source);
     const attempt: Attempt = this.#attempts.get(key) ?? {
       callers: 0,
       verifier: this.#turns.run(source, () => this.#verify(credentials, source, attempt)).finally(() => this.#attempts.delete(key)),
@@ -110,6 +110,11 @@ export class PasswordLogins {
       else this.#pairs.set(`${source} ${credentials.user}`, true);
       return login;
     });
+  }
+
+  /** A call does not share an attempt that began before the user's password changed, because that attempt may have used the old salt. */
+  #attemptKey(credentials: PasswordCredentials, source: string): string {
+    return `${source} ${this.#digestOf(credentials)} ${this.#identities.access.user(credentials.user)?.password?.id}`;
   }
 
   async #verify(credentials: PasswordCredentials, source: string, attempt: Attempt): Promise<string | undefined> {

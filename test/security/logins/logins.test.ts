@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { createHook } from "node:async_hooks";
 import { test } from "node:test";
 import type { Credentials } from "../../../src/security/logins/login.js";
+import { verifiersFor } from "../../../src/security/logins/password-verifiers.js";
 import { refusal } from "../../support/refusals.js";
 import { connection, LoginFixture, password } from "./login-fixture.js";
 
@@ -159,6 +160,17 @@ test("credentials that another broker has just created work at the first attempt
   access.apply({ kind: "delete-token", user: "alice", id: token.id });
   fixture.catchUp = () => access.changeAccess({ kind: "create-token", user: "alice", id: token.id, hash, description: "", lifetimeMs: 0 }).then(() => true);
   assert.equal((await fixture.logIn(token)).user, "alice");
+});
+
+test("a new password that arrives while it is being checked works for the earlier call and for a later one", async () => {
+  const fixture = await withAlice();
+  const verifiers = await verifiersFor({ password: "second secret", present: undefined, isRotation: false, address: "" });
+  const earlier = fixture.start(password("alice", "second secret"));
+  // The derivation begins with the old salt, and cannot end before the next turn of the event loop.
+  for (let tick = 0; tick < 100; tick++) await Promise.resolve();
+  fixture.view.access.apply({ kind: "set-user", user: "alice", password: verifiers });
+  const later = fixture.start(password("alice", "second secret"));
+  for (const { user } of await Promise.all([earlier, later])) assert.equal(user, "alice");
 });
 
 test("a broker without a controller accepts the credentials that it knows, and answers NOT_READY for others", async () => {
