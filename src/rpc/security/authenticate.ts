@@ -2,11 +2,11 @@ import { QuireError, toQuireError } from "../../base/errors.js";
 import { KIB, MIB } from "../../base/limits.js";
 import type { Credentials, Login, LoginConnection } from "../../security/logins/login.js";
 import type { Logins } from "../../security/logins/logins.js";
-import { fetchService, queueService } from "../../wire/services.js";
 import type { ActiveCall } from "../active-call.js";
 import type { CallStep } from "../call-pipeline.js";
 import { credentialsOf } from "./call-credentials.js";
 import { clientIdOf } from "./client-id.js";
+import { methodTable } from "./method-table.js";
 import { retainedBytes } from "./retained-bytes.js";
 
 export interface AuthenticateOptions {
@@ -17,7 +17,7 @@ export interface AuthenticateOptions {
 }
 
 /** These calls can wait a long time for records, so a revocation ends them like streams. */
-const LONG_POLLS: ReadonlySet<string> = new Set([fetchService.Fetch.path, queueService.Take.path]);
+const LONG_POLLS: ReadonlySet<string> = new Set([...methodTable].flatMap(([path, row]) => ("waits" in row && row.waits ? [path] : [])));
 /** The maximum size of the requests that wait for their login. A failed login is slow on purpose, and a stranger must not fill the memory with it. */
 const WAITING_BYTES_MAX = 64 * MIB;
 /** Requests up to this size always wait, because the limit on calls bounds their memory. */

@@ -10,7 +10,7 @@ export type Needs<Request> = (request: Request, lookup: Lookup, caller: Caller) 
 /** The row of a unary method or a server stream. */
 export interface CallRow<Request> {
   readonly needs: Needs<Request>;
-  /** Whether the call can last long. It then ends when one of its permissions is withdrawn. */
+  /** Whether the call can last long. It then ends when one of its permissions is withdrawn, or its credential is revoked. */
   readonly waits?: boolean;
   /** Returns the fields for the audit log if the request is an administrative change. They never include a secret or a record. */
   readonly change?: (request: Request) => object | undefined;

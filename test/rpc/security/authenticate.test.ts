@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Reason } from "../../../src/base/errors.js";
 import { MIB } from "../../../src/base/limits.js";
+import type { ActiveCall } from "../../../src/rpc/active-call.js";
 import { type AuthenticateOptions, authenticate } from "../../../src/rpc/security/authenticate.js";
 import { refusePlaintextSecrets } from "../../../src/rpc/security/refuse-plaintext-secrets.js";
 import type { ConnectionSecurity } from "../../../src/tls/connection-security.js";
@@ -132,6 +133,26 @@ test("a stream or a waiting fetch ends within seconds when its credentials are r
   }
   await fetchEnds;
   assert.equal(clock.timers, 0);
+});
+
+test("every unary call that waits for records ends when its token is revoked", async (context) => {
+  const fixture = new LoginFixture();
+  await fixture.setPassword("alice", "a secret");
+  const { id, secret } = fixture.createToken("alice");
+  const login = authenticate(fixture.logins, { isRequired: true, allowPlaintext: true, whenDisconnected: () => {} });
+  const calls: ActiveCall[] = [];
+  const hold = (call: ActiveCall): Promise<void> => new Promise(() => calls.push(call));
+  const { stubs } = await startEdge(context, { login, steps: [hold] });
+  const methods = ["FetchService.Fetch", "QueueService.Take", "CopyService.ReadCopy"];
+  const ended = methods.map((method) => refusal("CREDENTIALS_REFUSED", () => stubs.ask(method, {}, { metadata: bearer(secret) })));
+  await until(() => calls.length === methods.length);
+  fixture.view.access.apply({ kind: "delete-token", user: "alice", id });
+  fixture.clock.advance(1_000);
+  assert.deepEqual(
+    calls.filter(({ hasEnded }) => !hasEnded).map(({ method }) => method),
+    [],
+  );
+  await Promise.all(ended);
 });
 
 test("reflection needs a login, and a health check does not", async (context) => {
