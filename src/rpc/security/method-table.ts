@@ -162,7 +162,7 @@ const OperationsService = {
 
 const BackupService = {
   PauseCommits: { ...altersCluster, change: whole },
-  ResumeCommits: altersCluster,
+  ResumeCommits: { ...altersCluster, change: () => ({}) },
   // The handler leaves out the groups that the user may not see.
   CapturePartitions: { needs: ({ partitions }) => partitions.map(({ topic }) => onTopic("describe", topic)) },
   CaptureJobs: { needs: ({ queueId }, lookup) => toListJobs(queueOf(lookup, queueId)) },

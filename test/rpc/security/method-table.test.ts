@@ -24,3 +24,13 @@ test("the row of a stream has an entry for each field of its request message", (
     assert.deepEqual(row !== undefined && "steps" in row ? Object.keys(row.steps).sort() : "no steps", requestStream ? fields.sort() : "no steps", path);
   }
 });
+
+test("every method that always needs alter on the cluster is a change in the audit log", () => {
+  const needsOf = (path: string): unknown => Reflect.get(methodTable.get(path) ?? {}, "needs");
+  const rows = [...methodTable].filter(([path]) => needsOf(path) === needsOf("/quire.v1.SecurityService/ChangeRules"));
+  assert.ok(rows.length > 1);
+  assert.deepEqual(
+    rows.filter(([, row]) => !("change" in row)).map(([path]) => path),
+    [],
+  );
+});
