@@ -11,6 +11,7 @@ import { QuireClientProxy, type QuireClientProxyOptions, QuireRecord, QuireServe
 import { startTestCluster } from "../../src/testing/index.js";
 import { until } from "../support/until.js";
 import { TestCluster } from "../system/test-cluster.js";
+import { clusterWithTopic } from "../testing/support.js";
 
 interface NestApp {
   readonly probe: EventEmitter;
@@ -149,6 +150,24 @@ test("closing the application waits for a running handler, delivers what it emit
   assert.deepEqual([app.unwrap<Quire>().state, proxy.unwrap().state], ["closed", "closed"]);
   const { waiting, running, totals } = await quire.topic("order.placed").queue("shop").describe();
   assert.deepEqual([waiting, running, totals.done], [0, 0, 2]);
+});
+
+test("an asynchronous handler keeps its slot until it ends, also after its signal is aborted", async (t) => {
+  const { cluster: memory, quire: client, topic } = await clusterWithTopic(t);
+  const server = new QuireServer({ client, group: "slow" });
+  const ends: (() => void)[] = [];
+  server.addHandler(topic.name, () => new Promise<void>((end) => ends.push(end)), true);
+  await server.listen(assert.ifError);
+  const first = await topic.send(1);
+  await topic.send(2);
+  await until(() => ends.length === 1);
+
+  await topic.queue("slow").cancel(first);
+  await memory.clock.advance("1 second");
+  assert.equal(ends.length, 1);
+
+  ends[0]?.();
+  await until(() => ends.length === 2);
 });
 
 test("an application on a test cluster gets a delayed event and answers a request after a broker has died", async () => {

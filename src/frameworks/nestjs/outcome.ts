@@ -12,13 +12,17 @@ export const OUTCOME = "quire-nestjs-outcome";
 
 const VALUES_MAX = 10_000;
 
-/** Calls a handler, and collects the values of its observable. The signal unsubscribes, because an endless observable would keep its slot for ever. */
-export async function collect(call: () => Observable<unknown>, signal: AbortSignal): Promise<Outcome> {
+/**
+ * Calls a handler, and collects the values of its observable. The signal unsubscribes, because an endless observable would keep its slot for ever. The
+ * handler's promise is awaited in any case: nothing can stop it, and it would run beside the next job of its slot.
+ */
+export async function collect(call: () => Promise<Observable<unknown>>, signal: AbortSignal): Promise<Outcome> {
   const values: unknown[] = [];
   try {
     signal.throwIfAborted();
-    const source = call().pipe(takeUntil(fromEvent(signal, "abort")));
-    await source.forEach((value) => {
+    const source = await call();
+    signal.throwIfAborted();
+    await source.pipe(takeUntil(fromEvent(signal, "abort"))).forEach((value) => {
       if (values.length === VALUES_MAX) throw new QuireError("RECORD_TOO_LARGE", `the handler has emitted more than ${VALUES_MAX} values; reply in pages`);
       values.push(value);
     });

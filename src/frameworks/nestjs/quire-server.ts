@@ -91,7 +91,7 @@ export class QuireServer extends Server<ServerEvents, "connected" | "disconnecte
     const own: object | undefined = handler.extras?.["quire"];
     // `Server.handleEvent` does not wait for an observable, which is also how Nest returns errors. A failed job would count as done.
     const call = (payload: unknown, delivery: Job<unknown> | RequestContext): Promise<Outcome> =>
-      collect(() => this.transformToObservable(handler(payload, new QuireContext([route, delivery]))), delivery.signal);
+      collect(async () => this.transformToObservable(await handler(payload, new QuireContext([route, delivery]))), delivery.signal);
     if (handler.isEventHandler === true) return topic.work(group, async (payload, job) => lastValueOf(await call(payload, job)), { ...events, ...own });
     const answer = async (payload: unknown, request: RequestContext): Promise<unknown> => {
       const outcome = await call(payload, request);
