@@ -5,7 +5,7 @@ import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { after, before, test } from "node:test";
 import type { INestMicroservice } from "@nestjs/common";
-import { firstValueFrom, lastValueFrom, type Observable } from "rxjs";
+import { firstValueFrom, lastValueFrom, type Observable, range } from "rxjs";
 import type { Quire } from "../../src/client/index.js";
 import { QuireClientProxy, type QuireClientProxyOptions, QuireRecord, QuireServer } from "../../src/frameworks/nestjs/index.js";
 import { startTestCluster } from "../../src/testing/index.js";
@@ -150,6 +150,19 @@ test("closing the application waits for a running handler, delivers what it emit
   assert.deepEqual([app.unwrap<Quire>().state, proxy.unwrap().state], ["closed", "closed"]);
   const { waiting, running, totals } = await quire.topic("order.placed").queue("shop").describe();
   assert.deepEqual([waiting, running, totals.done], [0, 0, 2]);
+});
+
+test("an event is done when its observable completes, however many values it has emitted", async (t) => {
+  const { cluster: memory, quire: client, topic } = await clusterWithTopic(t);
+  const server = new QuireServer({ client, group: "import" });
+  server.addHandler(topic.name, async () => range(0, 20_000), true);
+  await server.listen(assert.ifError);
+
+  await topic.send(1);
+  await memory.clock.advance("1 second");
+
+  const { done, failedAttempts } = (await topic.queue("import").describe()).totals;
+  assert.deepEqual({ done, failedAttempts }, { done: 1, failedAttempts: 0 });
 });
 
 test("an asynchronous handler keeps its slot until it ends, also after its signal is aborted", async (t) => {

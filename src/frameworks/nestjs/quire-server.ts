@@ -1,5 +1,6 @@
 import { EventEmitter } from "node:events";
 import { type CustomTransportStrategy, type MessageHandler, Server } from "@nestjs/microservices";
+import { ignoreElements } from "rxjs";
 import type { Job, Quire, RequestContext, RespondOptions, Topic, Worker, WorkOptions } from "../../client/index.js";
 import { refuse } from "../../client/option-checks.js";
 import { type ClientSource, limitOf, type OpenedClient, openClient } from "../client-source.js";
@@ -91,7 +92,11 @@ export class QuireServer extends Server<ServerEvents, "connected" | "disconnecte
     const own: object | undefined = handler.extras?.["quire"];
     // `Server.handleEvent` does not wait for an observable, which is also how Nest returns errors. A failed job would count as done.
     const call = (payload: unknown, delivery: Job<unknown> | RequestContext): Promise<Outcome> =>
-      collect(async () => this.transformToObservable(await handler(payload, new QuireContext([route, delivery]))), delivery.signal);
+      collect(async () => {
+        const source = this.transformToObservable(await handler(payload, new QuireContext([route, delivery])));
+        // An event has no reply, so the limit on its values does not apply.
+        return handler.isEventHandler === true ? source.pipe(ignoreElements()) : source;
+      }, delivery.signal);
     if (handler.isEventHandler === true) return topic.work(group, async (payload, job) => lastValueOf(await call(payload, job)), { ...events, ...own });
     const answer = async (payload: unknown, request: RequestContext): Promise<unknown> => {
       const outcome = await call(payload, request);
