@@ -36,7 +36,7 @@ import { toPositionMessage } from "./read/topic-position.js";
 import { ensureReplyTopic, type ReplyTopic } from "./request/reply-topic.js";
 import type { RequestHandler, RequestOptions, RespondOptions } from "./request/request-options.js";
 import type { Requester } from "./request/requester.js";
-import { refuseRequest, respond, workOptionsOf } from "./request/responder.js";
+import { isOverdue, refuseRequest, respond, workOptionsOf } from "./request/responder.js";
 import type { Serializer } from "./serializers.js";
 import { Table } from "./table/table.js";
 import type { TableOptions } from "./table/table-options.js";
@@ -260,7 +260,12 @@ export class Topic<Value, Input = Value> {
     };
     await ensureReplyTopic(this, parts.replies);
     return await workers.start(
-      { ...resolved, defersValue: true, reportInvalid: (job, error) => refuseRequest(parts.replies, job, error) },
+      {
+        ...resolved,
+        defersValue: true,
+        isObsolete: (job) => isOverdue(job, ports.clock),
+        reportInvalid: (job, error) => refuseRequest(parts.replies, job, error),
+      },
       serializer,
       (_, job) => respond(parts, job),
     );

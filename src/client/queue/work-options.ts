@@ -82,6 +82,8 @@ export interface ResolvedWorkOptions {
   readonly isTransactional: boolean;
   /** Whether the handler gets no value and reads `job.value` itself, so that it can catch the error of the serializer. */
   readonly defersValue?: true;
+  /** Whether nobody waits for a job any more. It is then done without a check of its schema, which would return a newer version again and again. */
+  readonly isObsolete?: (job: Job<unknown>) => boolean;
   /** Called for a job that does not fit the schema, before `onInvalid` applies. */
   readonly reportInvalid?: (job: Job<unknown>, error: QuireError) => Promise<void>;
   /** Undefined for the default, which is `ClientPorts.processName`. */

@@ -65,7 +65,8 @@ export class Workers {
     }
     const guarded = options.isTransactional ? this.#parts.transactions.guard(handler, (job) => job.usedTx) : handler;
     const unchecked = (job: Job<unknown>): unknown => guarded((options.defersValue ? undefined : job.value) as Value, job as Job<Value>);
-    const call = schema === undefined ? unchecked : checkedJobs(schema, options, this.#parts.options.logger, unchecked);
+    const checked = schema === undefined ? undefined : checkedJobs(schema, options, this.#parts.options.logger, unchecked);
+    const call = checked === undefined ? unchecked : (job: Job<unknown>): unknown => (options.isObsolete?.(job) === true ? undefined : checked(job));
     const worker: Worker = new Worker(options, {
       ...this.#parts,
       id,

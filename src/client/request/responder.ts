@@ -61,6 +61,12 @@ export async function refuseRequest(replies: ReplyTopic, job: Job<unknown>, erro
   if (address !== undefined && !(address instanceof QuireError)) await sendReply(replies, job, address, failure(error));
 }
 
+/** Whether a job is a request whose deadline has passed. The brokers expire only jobs that no worker has begun. */
+export function isOverdue(job: Job<unknown>, clock: Clock): boolean {
+  const address = addressOf(job);
+  return !(address instanceof QuireError) && address?.deadlineMs !== undefined && address.deadlineMs <= clock.wallMs();
+}
+
 function addressOf<Value>(job: Job<Value>): ReplyAddress | QuireError | undefined {
   try {
     return replyAddressOf(job.headers);

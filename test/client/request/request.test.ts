@@ -110,6 +110,22 @@ test("a responder upgrades an older request, and leaves a newer one to a newer r
   assert.equal(await reply, "new by 3");
 });
 
+test("a request of a newer version is discarded after its deadline, and frees its key", async () => {
+  const [requests] = await create<string>("outdated");
+  const served = service.topic("outdated", { schema: z.string(), version: 1 });
+  const queue = served.queue("ordered");
+  await using _ = await served.respond("ordered", (value) => value, { order: "key" });
+  const newer = caller.topic("outdated", { schema: z.string(), version: 2, upgrade: String });
+  const expiring = assert.rejects(newer.request("new", { key: "k", timeoutMs: 3_000 }), { reason: "DEADLINE" });
+  await until(async () => (await queue.describe()).retrying === 1);
+
+  await cluster.clock.advance("6 seconds");
+
+  await expiring;
+  assert.equal((await queue.describe()).retrying, 0);
+  assert.equal(await requests.request("old", { ...PATIENT, key: "k" }), "old");
+});
+
 test("an invalid request gets its error and goes where onInvalid says", async () => {
   const [[requests], [dead]] = await Promise.all([create<unknown>("sorted"), create<unknown>("sorted-out")]);
   const served = service.topic("sorted", { schema: z.number().refine(async (n) => n > 0, "not positive"), onInvalid: { deadLetter: dead.name } });
