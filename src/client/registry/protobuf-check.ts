@@ -88,5 +88,8 @@ function isReadable(written: protobuf.Field, read: protobuf.Field): boolean {
 }
 
 /** A field that is not in a record has the default of the reader's schema. */
-const defaultOf = ({ resolvedType, typeDefault, options }: protobuf.Field): string =>
-  String(resolvedType instanceof protobuf.Enum ? typeDefault : options?.["default"] || "");
+function defaultOf({ resolvedType, typeDefault, options }: protobuf.Field): string {
+  if (resolvedType instanceof protobuf.Enum) return String(typeDefault);
+  const given: unknown = options?.["default"];
+  return Number.isNaN(given) ? "nan" : String(given || "");
+}

@@ -31,6 +31,7 @@ const CHANGES: readonly (readonly [what: string, old: string, next: string, back
   ["a map changes its key", "map<string, int32> m = 1;", "map<int32, int32> m = 1;", /a map from string/, /a map from int32/],
   ["a required field is added", "", "required int32 a = 1;", /requires field 1/, FINE, "proto2"],
   ["a default changes", "optional int32 a = 1;", "optional int32 a = 1 [default = 5];", /defaults/, /defaults/, "proto2"],
+  ["a default becomes nan", "optional double a = 1;", "optional double a = 1 [default = nan];", /defaults/, /defaults/, "proto2"],
 ];
 
 for (const [what, old, next, backward, forward, syntax] of CHANGES) {
