@@ -25,13 +25,11 @@ const RETENTION_MS = 3_600_000;
 export class Tickets {
   readonly #quire: Quire;
   readonly #topic: Topic<string>;
-  readonly #topicId: string;
   readonly #signal: AbortSignal;
 
-  private constructor(quire: Quire, topic: Topic<string>, topicId: string, signal: AbortSignal) {
+  private constructor(quire: Quire, topic: Topic<string>, signal: AbortSignal) {
     this.#quire = quire;
     this.#topic = topic;
-    this.#topicId = topicId;
     this.#signal = signal;
   }
 
@@ -39,19 +37,21 @@ export class Tickets {
   static async open(quire: Quire, name: string, signal: AbortSignal): Promise<Tickets> {
     const topic = quire.topic(name, { serializer: text });
     const settings = { retentionMs: RETENTION_MS, segmentAgeMs: RETENTION_MS, cleanup: "delete", flush: "batch" } as const;
-    const { topicId } = await topic.describe({ signal }).catch((thrown: unknown) => {
+    await topic.describe({ signal }).catch((thrown: unknown) => {
       if (!(thrown instanceof QuireError && thrown.reason === "TOPIC_NOT_FOUND")) throw thrown;
       return topic.create({ partitions: 1, settings, ifNotExists: true, signal });
     });
-    return new Tickets(quire, topic, topicId, signal);
+    return new Tickets(quire, topic, signal);
   }
 
   /** Uses a transaction, which is durable whatever `acks` the client has. */
   async draw(): Promise<Ticket> {
+    // The id is read first, so that an offset of a deleted topic never gets the id of its successor.
+    const topicId = await this.#topicId();
     const append = (tx: Transaction): void => Object.values(STEP).forEach(() => tx.send(this.#topic, "", { partition: 0 }));
     const [first, second] = (await this.#quire.transaction(append, { signal: this.#signal })).records;
     if (first === undefined || second?.offset !== first.offset + 1) throw new QuireError("CONFLICT", "another relay has drawn a ticket at the same time");
-    return { topicId: this.#topicId, offset: first.offset };
+    return { topicId, offset: first.offset };
   }
 
   /** Commits the records that `stage` adds, unless the ticket was used. @throws QuireError the errors of `Quire.transaction` */
@@ -66,7 +66,7 @@ export class Tickets {
 
   async #use({ topicId, offset }: Ticket, wanted: keyof typeof STEP, stage: (tx: Transaction) => void): Promise<TicketOutcome> {
     const { name } = this.#topic;
-    if (topicId !== this.#topicId && topicId !== (await this.#topic.describe({ signal: this.#signal })).topicId) return "unknown";
+    if (topicId !== (await this.#topicId())) return "unknown";
     const run = (tx: Transaction): void => {
       stage(tx);
       tx.offset = { group: name, memberId: "", generation: 0, topic: name, partition: 0, firstOffset: offset, offset: offset + STEP[wanted] };
@@ -79,5 +79,10 @@ export class Tickets {
       const step = Number(thrown.details["committed"]) - offset;
       return step === STEP.delivered ? "delivered" : step === STEP.void ? "void" : "unknown";
     }
+  }
+
+  /** Asks the cluster each time. A relay does not notice that the topic was replaced, and the new topic uses the same offsets for other deliveries. */
+  async #topicId(): Promise<string> {
+    return (await this.#topic.describe({ signal: this.#signal })).topicId;
   }
 }

@@ -54,6 +54,13 @@ export class Scene {
     });
   }
 
+  async replaceTicketTopic(): Promise<void> {
+    for (const { name } of await this.#quire.topics({ prefix: `outbox.${this.name}.` })) {
+      await this.#quire.topic(name).delete();
+      await this.#quire.topic(name).create({ partitions: 1 });
+    }
+  }
+
   untilPending(count: number): Promise<void> {
     return until(async () => (await this.outbox.status(this.#pool)).pending === count, `${count} records are pending`);
   }
@@ -64,6 +71,10 @@ export class Scene {
     return values;
   }
 }
+
+export const OPEN = /SET delivery =/;
+export const LOAD = /timestamp_ms::text/;
+export const CLOSE = /SET record_ids = NULL/;
 
 export interface Step {
   readonly when: "before" | "after";

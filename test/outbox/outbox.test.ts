@@ -7,7 +7,7 @@ import { Outbox } from "../../src/outbox/index.js";
 import { startTestCluster, type TestCluster } from "../../src/testing/index.js";
 import { PostgresServer, withoutPostgres as skip } from "../support/postgres-server.js";
 import { until } from "../support/until.js";
-import { PausingPool, Scene, type Step } from "./harness.js";
+import { CLOSE, LOAD, OPEN, PausingPool, Scene, type Step } from "./harness.js";
 
 let cluster: TestCluster;
 let server: PostgresServer;
@@ -23,10 +23,6 @@ before(async () => {
 after(() => Promise.all([cluster?.stop(), server?.[Symbol.asyncDispose]()]));
 
 const create = (context: TestContext, partitions = 1): Promise<Scene> => Scene.create(context, quire, pool, partitions);
-
-const OPEN = /SET delivery =/;
-const LOAD = /timestamp_ms::text/;
-const CLOSE = /SET record_ids = NULL/;
 
 test("names that are not plain identifiers, and a pool in place of a client, are refused", async () => {
   for (const table of ['a"; DROP TABLE b; --', "a'b", "a$outbox$", "a.b.c", "", "a\n", "x".repeat(49), 7 as never])
@@ -275,6 +271,40 @@ test("an open delivery whose ticket topic was deleted is sent again, with a warn
 
   assert.deepEqual(await scene.values(), [1]);
   assert.match(String(scene.errors[0]), /may arrive twice/);
+});
+
+test("a relay that has started before the ticket topic was replaced draws tickets that its successor recognizes", { skip }, async (context) => {
+  const scene = await create(context);
+  const dead = new PausingPool(pool, { when: "before", statement: CLOSE });
+  await scene.relay({ pool: dead });
+  await scene.replaceTicketTopic();
+  await scene.write([1]);
+  await until(() => dead.isPaused);
+
+  await scene.relay();
+  await scene.untilPending(0);
+
+  assert.deepEqual(await scene.values(), [1]);
+  assert.deepEqual(scene.errors, []);
+});
+
+test("a stale relay with a ticket of a replaced topic does not use up the ticket of another delivery", { skip }, async (context) => {
+  const scene = await create(context);
+  const stale = new PausingPool(pool, { when: "after", statement: LOAD });
+  const successor = new PausingPool(pool, { when: "after", statement: OPEN });
+  await scene.write([1]);
+  await scene.relay({ pool: stale });
+  await until(() => stale.isPaused);
+  await scene.replaceTicketTopic();
+  await scene.write([2]);
+  await scene.relay({ pool: successor });
+  await until(() => successor.isPaused);
+
+  await stale.wake();
+  await successor.wake();
+  await scene.untilPending(0);
+
+  assert.deepEqual(await scene.values(), [1, 2]);
 });
 
 test("a notification wakes the relay, also after its connection has broken, and the relay ends with its client", { skip }, async (context) => {
