@@ -20,11 +20,14 @@ export class SessionTimer {
     this.#expire = expire;
   }
 
-  /** Schedules a check for a session that may end at `dueMs` on the monotonic clock. */
+  /**
+   * Schedules a check for a session that may end at `dueMs` on the monotonic clock. The first check is `LATE_MS` earlier. If the broker is blocked then, that
+   * check is late, and the extended session still has time for the heartbeats that wait to be read. A check at `dueMs` alone would end the session first.
+   */
   arm(dueMs: number): void {
-    if (dueMs >= this.#dueMs) return;
     const nowMs = this.#clock.monotonicMs();
-    const checkMs = Math.max(dueMs, nowMs + CHECK_MS_MIN);
+    const earlyMs = dueMs - LATE_MS;
+    const checkMs = Math.max(earlyMs > nowMs ? earlyMs : dueMs, nowMs + CHECK_MS_MIN);
     // Frequent calls for a session that is about to end must not postpone the check.
     if (checkMs >= this.#dueMs) return;
     this.#timer?.cancel();

@@ -325,3 +325,18 @@ test("a group without changes writes nothing", async () => {
   }
   assert.deepEqual([made.changes.length, heldBy(members)], [changes, [3, 3]]);
 });
+
+test("a broker that was held up reads the waiting heartbeats before it ends a session", async () => {
+  for (const heldMs of [9_700, 10_100, 30_000]) {
+    const made = cluster();
+    const a = join(made, "a");
+    await made.clock.advance(300);
+    made.clock.jump(heldMs);
+    await made.clock.advance(20);
+    a.heartbeat();
+    await made.clock.advance(5_000);
+    assert.deepEqual([a.ended, a.held.size], [undefined, 6], `held up for ${heldMs} ms`);
+    await made.clock.advance(5_100);
+    assert.equal(reasonOf(a), "MEMBER_FENCED");
+  }
+});
