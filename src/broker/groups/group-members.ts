@@ -66,6 +66,8 @@ export class GroupMembers {
     const session = this.#sessions.get(memberId);
     if (session === undefined || session.hasLeft || this.#removing.has(memberId)) return;
     session.lastHeartbeatMs = this.#options.clock.monotonicMs();
+    // A session that had ended has no check any more.
+    this.#options.due(session.dueMs);
     if (this.#leaving.delete(memberId)) this.#options.leavingChanged();
   }
 

@@ -80,6 +80,21 @@ test("a member that returns during its removal has a session again", async () =>
   assert.equal(made.group().members.size, 0);
 });
 
+test("a member that asks to enter after its session has ended, and vanishes before it is admitted, is removed", async () => {
+  const made = cluster();
+  const a = join(made, "a", { sessionTimeoutMs: 1_000 });
+  await made.clock.advance(300);
+  for (let i = 0; i < 6; i++) made.failures.push(new QuireError("LEADER_UNKNOWN", "no controller"));
+  made.kill(a.at, [a]);
+  a.enter(Number([...made.views.keys()][0]));
+  await made.clock.advance(1_200);
+  a.cut();
+  a.enter(a.at);
+  a.cut();
+  await made.clock.advance(10_000);
+  assert.equal(made.group().members.size, 0);
+});
+
 test("no member loses a partition while the coordinator rebuilds its metadata", async () => {
   const made = cluster();
   const [a, b] = [join(made, "a"), join(made, "b")];
