@@ -54,6 +54,8 @@ export class GroupRunner {
   #closed = false;
   /** Whether this broker is stopping and hands the group over. */
   #isEnding = false;
+  /** Whether a change was refused for lack of room, and none has succeeded since. */
+  #wasTooLarge = false;
   #retryMs = RETRY_MS_MIN;
   #wake: (() => void) | undefined;
 
@@ -196,7 +198,8 @@ export class GroupRunner {
   async #run(): Promise<void> {
     while (!this.#closed && !this.#isEnding) {
       if (this.#recompute.isDue) await this.#computeTarget();
-      const change = this.#plan();
+      // New partitions that do not fit into the metadata must not prevent a takeover or the removal of a member.
+      const change = (this.#wasTooLarge ? this.#plan({ isMetadataFull: true }) : undefined) ?? this.#plan({ isMetadataFull: false });
       if (change !== undefined) await this.#change(change);
       else if (!this.#recompute.isDue) break;
     }
@@ -233,7 +236,7 @@ export class GroupRunner {
     this.#sendAssignments();
   }
 
-  #plan(): GroupChange | undefined {
+  #plan({ isMetadataFull }: { readonly isMetadataFull: boolean }): GroupChange | undefined {
     const { view, time } = this.#parts;
     return planChange({
       name: this.name,
@@ -244,6 +247,7 @@ export class GroupRunner {
       leaving: this.#members.leaving,
       entering: this.#members.entering,
       target: this.#target,
+      isMetadataFull,
       mayHold: (memberId, id) => this.#members.session(memberId)?.mayHold(id) ?? true,
       topicOf: (id) => view.partitionOf(id)?.topic.name,
     });
@@ -259,6 +263,7 @@ export class GroupRunner {
     }
     if (this.#closed) return;
     this.#members.removed(left);
+    this.#wasTooLarge = false;
     this.#retryMs = RETRY_MS_MIN;
     this.#adopt(group);
   }
@@ -269,6 +274,7 @@ export class GroupRunner {
    */
   async #refused(error: QuireError, entered: readonly GroupMemberInfo[]): Promise<void> {
     if (this.#closed) return;
+    if (error.reason === "QUOTA_EXCEEDED") this.#wasTooLarge = true;
     if (error.retry === "never" || error.reason === "QUOTA_EXCEEDED") this.#members.refuse(entered, error);
     if (error.reason !== "CONFLICT") this.#parts.logger.warn({ group: this.name, why: error.message }, "a change to a consumer group was refused");
     const { groups, clock } = this.#parts;

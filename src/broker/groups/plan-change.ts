@@ -14,6 +14,8 @@ export interface PlanInput {
   readonly entering: Iterable<GroupMemberInfo>;
   /** The target assignment; undefined before its first computation. */
   readonly target: TargetAssignment | undefined;
+  /** If true, partitions without an owner are not assigned, because they need more room in the metadata. */
+  readonly isMetadataFull?: boolean;
   /** Whether a member may be reading a partition that it owns. */
   readonly mayHold: (memberId: string, id: ReplicaSetId) => boolean;
   readonly topicOf: (id: ReplicaSetId) => string | undefined;
@@ -88,13 +90,17 @@ interface AssignmentContext {
 }
 
 /** Returns the partitions to assign, by new owner: partitions that have no owner, and partitions that lose their owner in this change. */
-function assignedOf({ group }: PlanInput, { target, gone, released, replaced }: AssignmentContext): [memberId: string, replicaSets: ReplicaSetId[]][] {
+function assignedOf(
+  { group, isMetadataFull }: PlanInput,
+  { target, gone, released, replaced }: AssignmentContext,
+): [memberId: string, replicaSets: ReplicaSetId[]][] {
   if (group === undefined) return [];
   const assigned = new Map<string, ReplicaSetId[]>();
   const counts = new Map<string, number>();
   for (const { memberId } of group.owners.values()) counts.set(memberId, (counts.get(memberId) ?? 0) + 1);
   for (const [id, memberId] of target) {
     const owner = group.owners.get(id);
+    if (owner === undefined && isMetadataFull === true) continue;
     if (owner !== undefined && !released.has(id) && !gone.has(owner.memberId)) continue;
     const count = counts.get(memberId) ?? 0;
     if (!group.members.has(memberId) || gone.has(memberId) || replaced.has(memberId) || count >= PARTITIONS_PER_MEMBER_MAX) continue;

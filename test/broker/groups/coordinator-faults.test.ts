@@ -184,3 +184,26 @@ test("a static member that was replaced while it was away does not replace its s
   await made.clock.advance(20_000);
   assert.equal(next.ended?.error?.details["successor"], undefined, "a silent member has no successor");
 });
+
+test("new partitions that do not fit into the metadata prevent neither a takeover nor the removal of a member", async () => {
+  const made = cluster();
+  const [a, b] = [join(made, "a"), join(made, "b")];
+  await made.clock.advance(300);
+  const { owners } = made.group();
+  made.refusalOf = ({ assigned = [] }) =>
+    assigned.some(([, ids]) => ids.some((id) => !owners.has(id))) ? new QuireError("QUOTA_EXCEEDED", "the metadata is full") : undefined;
+  made.growTopic("orders", 2);
+  await made.clock.advance(300);
+  assert.equal(a.held.size + b.held.size, 6);
+  b.leave();
+  await live(made, [a], 3_000);
+  assert.deepEqual([[...made.group().members.keys()], a.held.size], [["a"], 6]);
+  const former = a.at;
+  made.kill(former, [a]);
+  a.enter(Number([...made.views.keys()][0]));
+  await live(made, [a], 3_000);
+  assert.deepEqual([made.group().coordinator === former, a.entries], [false, 2]);
+  made.refusalOf = () => undefined;
+  await live(made, [a], 3_000);
+  assert.equal(a.held.size, 8);
+});

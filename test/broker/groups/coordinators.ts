@@ -28,6 +28,8 @@ export class Coordinators {
   /** How long a change takes. Each of the failures is thrown once, instead of an answer. */
   changeMs = 5;
   readonly failures: Error[] = [];
+  /** Returns the error with which the metadata refuses a change, if any. */
+  refusalOf = (_change: GroupChange): Error | undefined => undefined;
   #index = 0;
   #term = 0;
 
@@ -126,7 +128,7 @@ export class Coordinators {
 
   async #change(change: GroupChange): Promise<GroupInfo> {
     await new Promise<void>((resolve) => this.clock.after(this.changeMs, resolve));
-    const failure = this.failures.shift();
+    const failure = this.failures.shift() ?? this.refusalOf(change);
     if (failure !== undefined) throw failure;
     this.#apply({ kind: "change-group", change });
     this.changes.push(change);
