@@ -12,13 +12,19 @@ import { markedUnicode, unmarkedUnicode } from "./unicode.js";
 export function readSettingsFile(name: string): { name: string; content: unknown } {
   try {
     const text = textOf(readFileSync(name));
-    const content: unknown = parse(text, { prettyErrors: true });
+    const content: unknown = parse(text, keepDigits, { prettyErrors: true, intAsBigInt: true });
     if ((content ?? undefined) === undefined && !text.includes("#")) throw new Error("it is empty; write {} to use the defaults, or do not specify a file");
     return { name, content };
   } catch (thrown) {
     const why = thrown instanceof Error ? (thrown.message.split("\n")[0] ?? "") : String(thrown);
     throw new QuireError("INVALID_SETTING", `cannot read settings from ${name}: ${why.replace(/:$/, "")}`, { cause: thrown });
   }
+}
+
+/** Turns an integer that a `number` would round into text. Some providers have such ids for `jwt.audience`. */
+function keepDigits(_key: unknown, value: unknown): unknown {
+  if (typeof value !== "bigint") return value;
+  return Number.isSafeInteger(Number(value)) ? Number(value) : String(value);
 }
 
 function textOf(bytes: Buffer): string {

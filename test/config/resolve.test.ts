@@ -220,6 +220,15 @@ test("a settings file may have any Unicode encoding and any line ends, and no ot
   assert.throws(() => readSettingsFile(path), /line 1 is not text in utf-8; save the file as UTF-8/);
 });
 
+test("a long number in a settings file keeps its digits", (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "quire-config-"));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const path = join(folder, "quire.yaml");
+  writeFileSync(path, "nodeId: 7\njwt:\n  issuer: https://login.example\n  audience: 243857395837493857\n");
+  const { config } = resolve({ file: readSettingsFile(path) });
+  assert.deepEqual([config.nodeId, config.jwt.audience], [7, "243857395837493857"]);
+});
+
 test("the example in deploy/ is valid on each of its three machines", () => {
   const example = readSettingsFile("deploy/quire.yaml");
   for (const nodeId of [1, 2, 3]) {
