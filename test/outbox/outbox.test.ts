@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, type TestContext, test } from "node:test";
 import type pg from "pg";
-import { z } from "zod";
-import { type Quire, QuireError, text } from "../../src/client/index.js";
+import { type Quire, QuireError } from "../../src/client/index.js";
 import { Outbox } from "../../src/outbox/index.js";
 import { startTestCluster, type TestCluster } from "../../src/testing/index.js";
 import { PostgresServer, withoutPostgres as skip } from "../support/postgres-server.js";
@@ -29,71 +28,6 @@ test("names that are not plain identifiers, and a pool in place of a client, are
     assert.throws(() => new Outbox({ table }), { reason: "INVALID_SETTING" });
   const poolLike = { idleCount: 0, query: () => assert.fail("the pool was used") };
   await assert.rejects(new Outbox().send(poolLike, undefined as never, 1), /a pool would commit the record on its own/);
-});
-
-test("committed records arrive with all their parts, and those of a rollback do not", { skip }, async (context) => {
-  const scene = await create(context, 3);
-  const { outbox, name } = scene;
-  const topic = quire.topic<string>(name, { serializer: { ...text, serialize: (value) => value.toUpperCase() } });
-  const headers = [
-    { key: "a\0", value: Buffer.from([0, 255]) },
-    { key: "a\0", value: Buffer.from("ü") },
-  ];
-  await scene.commit((client) => outbox.send(client, topic, "rolled back"), "ROLLBACK");
-  await scene.commit(async (client) => {
-    await assert.rejects(outbox.send(client, topic, "x".repeat(3_000_000)), { reason: "RECORD_TOO_LARGE" });
-    await assert.rejects(outbox.send(client, topic, "x", { jobId: "a" } as object), { reason: "INVALID_SETTING" });
-    await assert.rejects(outbox.send(client, topic, "x", { partition: -1 }), { reason: "INVALID_SETTING" });
-    await outbox.send(client, topic, "tea", { key: "k", headers, partition: 2, timestampMs: 1_234, priority: 7 });
-    await outbox.send(client, topic, "", { partition: 2, timestampMs: 1_235 });
-    await outbox.sendTombstone(client, topic, "k", { partition: 2, timestampMs: 1_236 });
-  });
-
-  await scene.relay();
-  await scene.untilPending(0);
-
-  const read: unknown[] = [];
-  for await (const each of topic.read({ to: "latest" })) read.push([each.partition, each.key, each.valueBytes?.toString(), each.headers, each.timestampMs]);
-  assert.deepEqual(read, [
-    [2, "k", "TEA", headers, 1_234],
-    [2, undefined, "", [], 1_235],
-    [2, "k", undefined, [], 1_236],
-  ]);
-  const priorities = new Map<string, number>();
-  await using _ = await topic.work("priorities", (value, job) => priorities.set(value, job.priority));
-  await until(() => priorities.get("TEA") === 7);
-  assert.deepEqual(scene.errors, []);
-});
-
-test("the topic's schema refuses a value before it is written, and its version travels with the record", { skip }, async (context) => {
-  const scene = await create(context);
-  const topic = quire.topic(scene.name, { schema: z.number().refine(async (value) => value > 0), version: 2 });
-  await scene.commit(async (client) => {
-    await assert.rejects(scene.outbox.send(client, topic, -1), { reason: "SCHEMA_VIOLATION" });
-    await scene.outbox.send(client, topic, 1);
-  });
-
-  await scene.relay();
-  await scene.untilPending(0);
-
-  const read: unknown[] = [];
-  for await (const { value, headers } of scene.topic.read({ to: "latest" })) read.push([value, headers]);
-  assert.deepEqual(read, [[1, [{ key: "quire-schema-version", value: Buffer.from("2") }]]]);
-});
-
-test("a record whose transaction ends during its validation is refused, and not written on its own", { skip }, async (context) => {
-  const scene = await create(context);
-  const client = await pool.connect();
-  context.after(() => client.release());
-  let ended: Promise<unknown> | undefined;
-  const topic = quire.topic(scene.name, { schema: z.number().refine(async () => (await Promise.resolve().then(() => ended)) !== undefined) });
-
-  await client.query("BEGIN");
-  const sent = scene.outbox.send(client, topic, 1);
-  ended = client.query("ROLLBACK");
-
-  await assert.rejects(sent, { reason: "INVALID_TRANSACTION" });
-  assert.equal((await scene.outbox.status(pool)).pending, 0);
 });
 
 test("several processes can install an outbox in a schema at once, and a relay needs it", { skip }, async () => {

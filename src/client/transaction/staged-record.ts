@@ -81,6 +81,7 @@ export class StagedRecord implements OutgoingRecord {
 
   get request(): WriteRequest {
     const { key, value, headers, timestampMs, chosenPartition, job } = this;
-    return { key, value, headers, timestampMs, partition: chosenPartition, job };
+    const request = { key, value, headers, timestampMs, partition: chosenPartition, job };
+    return headers.length === this.#ownHeaders ? request : { ...request, untraced: { ...request, headers: headers.slice(0, this.#ownHeaders) } };
   }
 }
