@@ -302,7 +302,8 @@ export class LogWriter {
       this.#writes.wrote(group);
       window.writtenIndex = group.last;
     }
-    if (settings().flush === "batch" || this.#file.isUnnamed) {
+    // If `flush` has changed during the write, no checkpoint says yet that reported entries may be lost.
+    if (settings().flush === "batch" || !this.#isDeferred || this.#file.isUnnamed) {
       this.#sync(isKept ? group : undefined);
       return;
     }

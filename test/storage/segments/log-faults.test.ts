@@ -298,6 +298,22 @@ test("with deferred syncs, no segment is dropped before the later entries are sy
   await log.close();
 });
 
+test("a change to deferred syncs during a write loses no reported entry without a doubt", async () => {
+  const files = new FaultyFiles();
+  const { log, settled } = await openTestLog({ files });
+  log.append(frames(1, 1));
+  await settled();
+  files.fault = (operation) => {
+    if (operation === "write") log.configure({ segmentBytes: 4_000, segmentAgeMs: 0, flush: "interval", flushIntervalMs: 60_000 });
+    return undefined;
+  };
+  log.append(frames(2, 2));
+  await settled();
+  const again = await openTestLog({ files: files.crash(() => 0), isNew: false, bootId: "next boot" });
+  await log.close();
+  assert.deepEqual([again.log.lastIndex, again.log.doubt], [2, undefined]);
+});
+
 test("a closed log with deferred syncs is whole after the next boot", async () => {
   const files = new FaultyFiles();
   const settings = { flush: "interval" as const };
