@@ -91,13 +91,15 @@ export class LogReads {
     const { state, window, reader } = this.#options;
     return this.#repeated(async () => {
       const isLate = ({ kind, batch }: Pick<Frame, "kind" | "batch">): boolean => kind === EntryKind.records && batch.maxTimestampMs >= timestampMs;
+      // Memory is searched first, because its entries may be written and released while the files are searched.
+      const { writtenIndex } = reader;
+      const frame = firstWhere(window, { after: writtenIndex, last: state.lastIndex }, isLate);
       for (const segment of state.segments) {
         if (segment.maxTimestampMs < timestampMs) continue;
-        if (segment.first > reader.writtenIndex) break;
+        if (segment.first > writtenIndex) break;
         const found = await reader.find(segment, (index) => index.beforeTimestamp(timestampMs), isLate);
         if (found !== undefined) return { index: found.index, baseOffset: found.baseOffset };
       }
-      const frame = firstWhere(window, this.#range, isLate);
       return frame && { index: frame.index, baseOffset: frame.baseOffset };
     });
   }

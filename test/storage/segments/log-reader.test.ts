@@ -50,3 +50,16 @@ test("a read continues where a search has ended, and a search where a read has e
   assert.equal(await log.indexOfOffset(offset(101)), index + 1);
   assert.ok(files.bytesRead <= 64 * KIB, `${files.bytesRead} bytes were read`);
 });
+
+test("a search by time finds an entry that is written and released from memory during the search", async (context) => {
+  for (let turns = 0; turns < 4; turns++) {
+    const { log, settled } = await openTestLog({ files: new FaultyFiles(), settings: { segmentBytes: MIB } });
+    context.after(() => log.close());
+    log.append(frames(1, 300, { bodyBytes: 100 }));
+    await settled();
+    log.append(frames(301, 301));
+    log.release(logIndex(301));
+    for (let turn = 0; turn < turns; turn++) await new Promise(setImmediate);
+    assert.deepEqual(await log.findTimestamp(1_301), { index: 301, baseOffset: 300 });
+  }
+});
