@@ -96,7 +96,7 @@ export class WriteState {
       this.#group.end = place;
     }
     if (this.#written.index > last) this.#written = { index: last, place };
-    if (this.#durable.index > last) this.#durable = { index: last, place, group: this.#durable.group };
+    if (this.#durable.index > last) this.#durable = { index: last, place, group: this.#lastUsedGroup };
     this.#submitted = logIndex(Math.min(this.#submitted, last));
     this.#reported = logIndex(Math.min(this.#reported, last));
   }
@@ -104,9 +104,17 @@ export class WriteState {
   /** Adapts the state to the removal of all entries. The next entry follows `start` and is written at `place`. */
   reset(start: LogIndex, place: EntryPlace): void {
     if (this.#group !== undefined) this.#group.last = logIndex(this.#group.first - 1);
-    this.#durable = { index: start, place, group: this.#durable.group };
+    this.#durable = { index: start, place, group: this.#lastUsedGroup };
     this.#written = this.#durable;
     this.#submitted = start;
     this.#reported = start;
+  }
+
+  /**
+   * The last write group with frames that may be on disk. A removal of synced entries also discards an unsynced group after them. If a checkpoint did not cover
+   * that group, recovery would take its frames for proof that synced entries are missing.
+   */
+  get #lastUsedGroup(): number {
+    return this.#groupPosition > 0 ? this.#groupNumber : this.#durable.group;
   }
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FRAME_MAGIC } from "../../../src/base/frame-codec.js";
-import { logIndex } from "../../../src/base/ids.js";
+import { logIndex, offset, term } from "../../../src/base/ids.js";
 import { FaultyFiles } from "../../support/faulty-files.js";
 import { frames } from "../../support/frames.js";
 import { openTestLog } from "../../support/storage-log.js";
@@ -64,3 +64,26 @@ test("an offset index that a read rebuilds before the file is shortened is not u
   assert.deepEqual([last?.body, damages], [newer.at(-1)?.body, []]);
   await log.close();
 });
+
+for (const removal of ["truncation", "reset"] as const) {
+  test(`a checkpoint between a ${removal} and the end of a write does not make the removed entries look like damage`, async () => {
+    const files = new FaultyFiles();
+    const { log, settled } = await openTestLog({ files, isNew: false, settings: { segmentBytes: 1_300 } });
+    log.append(frames(1, 10));
+    await settled();
+    const isWriting = new Promise<void>((resolve) => {
+      files.hangs = (operation, path) => {
+        const isHanging = operation === "sync" && path.endsWith(".log");
+        if (isHanging) resolve();
+        return isHanging;
+      };
+    });
+    log.append(frames(11, 11, { bodyBytes: removal === "reset" ? 500 : 10 }));
+    await isWriting;
+    if (removal === "truncation") log.truncate(logIndex(8));
+    else log.reset({ index: logIndex(7), term: term(2) }, offset(7)).catch(assert.fail);
+    await log.clearDoubt();
+    const again = await openTestLog({ files: files.restart(), isNew: false });
+    assert.deepEqual([again.log.lastIndex, again.log.doubt], [7, undefined]);
+  });
+}
