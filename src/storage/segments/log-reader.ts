@@ -1,4 +1,5 @@
 import { EntryKind } from "../../base/entry-kind.js";
+import { QuireError } from "../../base/errors.js";
 import { endOffsetOf, type Frame } from "../../base/frame.js";
 import {
   FRAME_HEADER_BYTES_MAX,
@@ -53,6 +54,7 @@ interface LogReaderOptions {
 export class LogReader {
   readonly #options: LogReaderOptions;
   #ends: ReadEnds | undefined;
+  #isClosed = false;
 
   constructor(options: LogReaderOptions) {
     this.#options = options;
@@ -65,6 +67,13 @@ export class LogReader {
   /** Must be called when entries are removed. Places that reads under way find afterwards are forgotten too. */
   forgetPlaces(): void {
     this.#ends = undefined;
+  }
+
+  /** Closes the segments, and refuses to open them again. An open file would keep its space on disk after the log is deleted. */
+  close(): void {
+    const { state, openSegments } = this.#options;
+    this.#isClosed = true;
+    for (const segment of state.segments) openSegments.forget(segment);
   }
 
   /** Returns the frames from `from` through `through` that fit into `bytesMax`, but at least one. */
@@ -98,10 +107,9 @@ export class LogReader {
     start: (index: OffsetIndex, ends: ReadEnds) => Place,
     isMatch: (header: FrameHeader) => boolean,
   ): Promise<FrameHeader | undefined> {
-    const { folder, openSegments } = this.#options;
     this.#ends ??= new ReadEnds();
     const ends = this.#ends;
-    return openSegments.use(folder, segment, async (file, index) => {
+    return this.#use(segment, async (file, index) => {
       let found: FrameHeader | undefined;
       const last = Math.min(segment.last, this.writtenIndex);
       const place = start(index, ends);
@@ -121,10 +129,16 @@ export class LogReader {
   }
 
   #readSegment(segment: Segment, request: FrameRequest, memory: Buffer, ends: ReadEnds): Promise<Frame[]> {
-    const { folder, openSegments, state } = this.#options;
+    const { state } = this.#options;
     // A complete segment is usually read once, by a consumer of old records or by a follower that catches up.
     const isReadOnce = segment !== state.head;
-    return openSegments.use(folder, segment, (file, index) => readFrames(file, { segment, index, ends, isReadOnce, memory }, request));
+    return this.#use(segment, (file, index) => readFrames(file, { segment, index, ends, isReadOnce, memory }, request));
+  }
+
+  #use<T>(segment: Segment, read: (file: OpenFile, index: OffsetIndex) => Promise<T>): Promise<T> {
+    const { folder, openSegments } = this.#options;
+    if (this.#isClosed) return Promise.reject(new QuireError("SHUTTING_DOWN", "the log is being closed"));
+    return openSegments.use(folder, segment, read);
   }
 }
 

@@ -61,6 +61,7 @@ export class SegmentedLog implements Log {
   readonly #state: LogState;
   readonly #window: TailWindow;
   readonly #writer: LogWriter;
+  readonly #reader: LogReader;
   readonly #reads: LogReads;
   readonly #checkpoint: CheckpointFile;
   #settings: LogSettings;
@@ -99,8 +100,8 @@ export class SegmentedLog implements Log {
       onSynced: (last) => this.#synced(last),
       onFailed: (error) => this.#failed(error),
     });
-    const reader = new LogReader({ ...shared, writtenIndex: () => this.#writer.writtenIndex });
-    this.#reads = new LogReads({ state, window, reader, onDamaged: (error) => callbacks.onDamaged?.(error) });
+    this.#reader = new LogReader({ ...shared, writtenIndex: () => this.#writer.writtenIndex });
+    this.#reads = new LogReads({ state, window, reader: this.#reader, onDamaged: (error) => callbacks.onDamaged?.(error) });
   }
 
   /**
@@ -264,7 +265,6 @@ export class SegmentedLog implements Log {
   }
 
   async #close(): Promise<void> {
-    const { openSegments } = this.#options;
     this.#reads.close();
     if (this.#writer.failure === undefined) await this.#writer.idle().catch(() => undefined);
     if (this.#writer.failure === undefined && this.#isChanged) {
@@ -276,7 +276,7 @@ export class SegmentedLog implements Log {
     await this.#failureMark;
     await this.#writer.close();
     this.#reads.repeat();
-    for (const segment of this.#state.segments) openSegments.forget(segment);
+    this.#reader.close();
     this.#window.clear();
   }
 

@@ -63,3 +63,23 @@ test("a search by time finds an entry that is written and released from memory d
     assert.deepEqual(await log.findTimestamp(1_301), { index: 301, baseOffset: 300 });
   }
 });
+
+test("a read during or after the closing of a log leaves no segment open, which would keep its space after a deletion", async () => {
+  const files = new FaultyFiles();
+  const { log, settled } = await openTestLog({ files, cacheBytes: 0, settings: { segmentBytes: 500 } });
+  log.append(frames(1, 200));
+  await settled();
+  // The segment that the log writes to is open.
+  let open = 1;
+  files.fault = (operation, path) => {
+    if (path.endsWith(".log")) open += Number(operation === "open") - Number(operation === "close");
+    return undefined;
+  };
+  const during = assert.rejects(log.read(logIndex(1), logIndex(200), MIB), { reason: "SHUTTING_DOWN" });
+  await log.close();
+  await during;
+  assert.equal(open, 0);
+  await assert.rejects(log.read(logIndex(1), logIndex(1), MIB), { reason: "SHUTTING_DOWN" });
+  await assert.rejects(log.indexOfOffset(offset(1)), { reason: "SHUTTING_DOWN" });
+  assert.equal(open, 0);
+});
