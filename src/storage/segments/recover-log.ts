@@ -86,7 +86,9 @@ async function recover(options: RecoverLogOptions): Promise<RecoveredLog> {
   const mayBeBehind = deferredIn !== undefined && (deferredIn === "" || deferredIn !== bootId);
   const behind: Doubt | undefined = mayBeBehind ? { kind: "torn", from: indexPlus(scan.state.lastIndex, 1) } : undefined;
   const doubt = mergeDoubts(mergeDoubts(checkpoint.doubt, base.doubt), mergeDoubts(scan.doubt, behind));
-  const isCheckpointed = await repairLog({ ...scanOptions, scan, doubt, isCheckpointDue: base.isRepaired || mayBeBehind });
+  const isUpToDate = await repairLog({ ...scanOptions, scan, doubt, isCheckpointDue: base.isRepaired || mayBeBehind });
+  // A checkpoint that names a boot has to be replaced when the log is closed, even if nothing is appended.
+  const isCheckpointed = isUpToDate && deferredIn === undefined;
   return { state: scan.state, durable: scan.durable, doubt, isCheckpointed, voidThrough, isBegun: base.isBegun };
 }
 

@@ -324,6 +324,18 @@ test("a closed log with deferred syncs is whole after the next boot", async () =
   assert.deepEqual([again.log.lastIndex, again.log.doubt], [3, undefined]);
 });
 
+test("a log with deferred syncs that the next process only opens and closes is whole after the next boot", async () => {
+  const files = new FaultyFiles();
+  const settings = { flush: "interval" as const };
+  const { log, settled } = await openTestLog({ files, settings });
+  log.append(frames(1, 3));
+  await settled();
+  const next = files.restart();
+  await (await openTestLog({ files: next, settings, isNew: false })).log.close();
+  const again = await openTestLog({ files: next.crash(() => 1), settings, isNew: false, bootId: "next boot" });
+  assert.deepEqual([again.log.lastIndex, again.log.doubt], [3, undefined]);
+});
+
 test("a reset survives a crash, and a crash during it leaves the log from before or after it", async () => {
   for (let diesAfter = 0; diesAfter < 40; diesAfter++) {
     const files = new FaultyFiles();
