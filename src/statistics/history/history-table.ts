@@ -14,6 +14,8 @@ interface Kept {
 
 /** The time for which a subject keeps its place at least, so that charts do not come and go with every burst. */
 const KEPT_STEPS_MIN = 3_600_000 / FINE.stepMs;
+/** The time after which a subject that may be unreported counts as deleted. */
+const UNREPORTED_STEPS_MAX = 3_600_000 / FINE.stepMs;
 /** A subject takes the place of another one only if its rank is this many times as high. */
 const RANK_RATIO = 2;
 
@@ -43,9 +45,9 @@ export class HistoryTable<State> {
     return history;
   }
 
-  /** Records the present values of the subjects. Forgets the subjects that are not present. */
+  /** Records the present values of the subjects. Forgets the subjects that were deleted. */
   *record(step: number, present: Iterable<State>): Sliced<void> {
-    const { keyOf, valuesOf, rankOf } = this.kind;
+    const { keyOf, valuesOf, rankOf, mayBeUnreported } = this.kind;
     const others = new Map<string, State>();
     for (const state of present) {
       const key = keyOf(state);
@@ -58,7 +60,10 @@ export class HistoryTable<State> {
       }
       yield;
     }
-    for (const [key, { recorded }] of this.#kept) if (recorded !== step && !others.has(key)) this.#kept.delete(key);
+    for (const [key, { recorded }] of this.#kept) {
+      if (recorded === step || others.has(key)) continue;
+      if (mayBeUnreported?.(key) !== true || Math.abs(step - recorded) > UNREPORTED_STEPS_MAX) this.#kept.delete(key);
+    }
     for (const state of this.#choose(step, [...others.values()])) {
       this.open(keyOf(state), step)?.record(step, valuesOf(state));
       yield;

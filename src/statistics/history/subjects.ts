@@ -4,6 +4,7 @@ import { limits } from "../../base/limits.js";
 import type { GroupInfo } from "../../cluster/group-info.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import type { TopicInfo } from "../../cluster/view.js";
+import { KAFKA_BEGUN_AFTER } from "../group-facts.js";
 import type { GroupProgress } from "../group-progress.js";
 import type { QueueProgress } from "../queue-progress.js";
 import type { BrokerState, Snapshot, TopicState } from "../snapshot.js";
@@ -24,6 +25,8 @@ export interface SubjectKind<State> {
   readonly valuesOf: (state: State) => readonly number[];
   /** If there are too many subjects, those with the highest ranks have a history. */
   readonly rankOf: (state: State) => number;
+  /** Whether a subject can be missing from a snapshot although it exists. Default: no. */
+  readonly mayBeUnreported?: (key: string) => boolean;
 }
 
 export type GroupName = Pick<GroupInfo, "name" | "begunAfter">;
@@ -68,6 +71,8 @@ const group: SubjectKind<GroupProgress> = {
   keyOf: (progress) => groupKey(progress.group.info),
   valuesOf: ({ lagRecords = Number.NaN, lagMs = Number.NaN }) => [lagRecords, lagMs],
   rankOf: ({ lagMs = 0 }) => lagMs,
+  // Only the report of its coordinator names a Kafka group.
+  mayBeUnreported: (key) => key.startsWith(groupKey({ name: "", begunAfter: KAFKA_BEGUN_AFTER })),
 };
 
 const queue: SubjectKind<QueueProgress> = {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { KAFKA_BEGUN_AFTER } from "../../../src/statistics/group-facts.js";
 import { History, type HistoryQuery } from "../../../src/statistics/history/history.js";
 import { clusterSubject, groupSubject, type Subject, topicSubject } from "../../../src/statistics/history/subjects.js";
 import type { Snapshot } from "../../../src/statistics/snapshot.js";
@@ -68,6 +69,19 @@ test("a topic that was deleted and created again has a new history", () => {
   finish(history.record(NOON + 1, after));
   assert.deepEqual(bytesIn(history, topicIn(before, "orders"), NOON + 1), []);
   assert.deepEqual(bytesIn(history, topicIn(after, "orders"), NOON + 1).slice(-2), [Number.NaN, 1]);
+});
+
+test("a Kafka group keeps its history while its coordinator does not report, for up to an hour", () => {
+  const history = new History();
+  const subject = groupSubject({ name: "App", begunAfter: KAFKA_BEGUN_AFTER });
+  const lagsAfter = (step: number, kafkaGroups: readonly string[]): readonly number[] | undefined => {
+    finish(history.record(step, snapshotOf({ kafkaGroups })));
+    return history.of(subject, { durationMs: 30_000, nowMs: nowMs(step) }).series[0]?.values;
+  };
+  lagsAfter(NOON, ["App"]);
+  lagsAfter(NOON + 1, []);
+  assert.deepEqual(lagsAfter(NOON + 2, ["App"]), [0, Number.NaN, 0]);
+  assert.equal(lagsAfter(NOON + 3 + HOUR_STEPS, []), undefined);
 });
 
 test("of more than 1,000 topics, the busiest have a history, and keep it for at least an hour", () => {

@@ -20,12 +20,14 @@ interface Contents {
   readonly topicId?: string;
   /** Unprocessed records by consumer group. */
   readonly groups?: Readonly<Record<string, number>>;
+  /** The names of the Kafka groups that the first broker reports. They have no lag. */
+  readonly kafkaGroups?: readonly string[];
   /** How long each broker has run. The brokers have the node ids 1, 2, …. Default: one broker. */
   readonly startedMs?: readonly number[];
 }
 
 /** Returns the state of a cluster whose first broker leads all partitions. */
-export function snapshotOf({ topics = { orders: 1 }, topicId, groups = {}, startedMs = [0] }: Contents): Snapshot {
+export function snapshotOf({ topics = { orders: 1 }, topicId, groups = {}, kafkaGroups = [], startedMs = [0] }: Contents): Snapshot {
   const view = new FakeView(
     1,
     startedMs.map((_, at) => brokerAt(at + 1, `127.0.0.1:${at + 1}`)),
@@ -61,6 +63,7 @@ export function snapshotOf({ topics = { orders: 1 }, topicId, groups = {}, start
             ...{ group, topic: "orders", lagRecords, lagMs: lagRecords * 10 },
             ...{ recordsPerSecond: 1, stalledOffset: 0, stalledSinceMs: 0 },
           })),
+    kafkaGroups: at > 0 ? [] : kafkaGroups.map((group) => ({ group, members: 1, topics: [], isComplete: true, stalledOwners: [] })),
     queues: [],
     followers: [],
   });
