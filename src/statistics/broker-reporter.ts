@@ -40,6 +40,8 @@ export interface BrokerReporterOptions {
 const FRESH_MS = 500;
 /** A report of a large broker takes long. It is made less often, so that it takes at most this share of the time. */
 const SHARE_MAX = 0.1;
+/** Without this limit, a report that has waited a minute for a disk would be used for ten minutes. */
+const FRESH_MS_MAX = 10_000;
 
 /** A report, and what only the metrics of this broker contain. */
 export interface MadeReport {
@@ -110,7 +112,7 @@ export class BrokerReporter {
     this.#freshUntilMs = Number.POSITIVE_INFINITY;
     const ended = (): void => {
       const nowMs = clock.monotonicMs();
-      this.#freshUntilMs = nowMs + Math.max(FRESH_MS, (nowMs - beganMs) / SHARE_MAX);
+      this.#freshUntilMs = nowMs + Math.min(FRESH_MS_MAX, Math.max(FRESH_MS, (nowMs - beganMs) / SHARE_MAX));
     };
     made.then(ended, () => {
       this.#made = undefined;

@@ -36,6 +36,8 @@ const REPORT_BYTES_MAX = 1.5 * MIB;
 const WAIT_MS_MAX = 250;
 /** A long measurement is repeated less often, so that measurements run for at most this share of the time. */
 const SHARE_MAX = 0.2;
+/** Without this limit, a pause of the process during a measurement would stop measurements for several times as long. */
+const INTERVAL_MS_MAX = 10_000;
 
 /** Measures the lag of the Kafka groups that this broker coordinates. Their offsets are here, but the ends of their partitions are at the leaders. */
 export class KafkaGroupLags {
@@ -71,7 +73,7 @@ export class KafkaGroupLags {
       const outcomes = await lagsAt(asked);
       this.#latest = await runSliced(clock, reportsOf(groups, new Map(asked.map((offset, at) => [offset, outcomes[at]])), clock.wallMs()));
     } finally {
-      this.#nextMs = beganMs + (clock.monotonicMs() - beganMs) / SHARE_MAX;
+      this.#nextMs = beganMs + Math.min(INTERVAL_MS_MAX, (clock.monotonicMs() - beganMs) / SHARE_MAX);
     }
   }
 

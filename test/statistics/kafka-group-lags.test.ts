@@ -5,7 +5,7 @@ import { offset } from "../../src/base/ids.js";
 import type { KafkaGroupCoordinator } from "../../src/broker/kafka-groups/kafka-group-coordinator.js";
 import { StoredGroups } from "../../src/broker/kafka-groups/stored-groups.js";
 import { KafkaGroupLags } from "../../src/statistics/kafka-group-lags.js";
-import { FakeClock } from "../support/fake-clock.js";
+import { FakeClock, settle } from "../support/fake-clock.js";
 import { FakeView } from "../support/fake-view.js";
 
 /** A group whose member owns `orders/0`. That partition ends at offset 10, and its records are an hour old. */
@@ -16,13 +16,16 @@ function setUp() {
   const replicaSetId = view.partition(at)?.replicaSetId ?? assert.fail();
   const group = { groupId: "App", members: [{ memberId: "m", clientId: "c", partitions: [at] }] };
   const coordinator = { stored, list: () => [group], describe: () => group } as unknown as KafkaGroupCoordinator;
-  const leader = { isDown: false };
+  const leader = { isDown: false, answerMs: 0 };
   const lag = { logStartOffset: offset(0), readableOffset: offset(10), abortedRecords: 1, lagMs: 3_600_000 };
-  const lagsAt = async () => [leader.isDown ? new QuireError("LEADER_UNKNOWN", "no leader") : lag];
+  const lagsAt = async () => {
+    clock.advance(leader.answerMs);
+    return [leader.isDown ? new QuireError("LEADER_UNKNOWN", "no leader") : lag];
+  };
   const lags = new KafkaGroupLags({ groups: { coordinators: () => [coordinator] }, view, clock, lagsAt });
   const commit = (committed: number): unknown =>
     stored.step({ kind: "commit", group: "App", nowMs: clock.wallMs(), offsets: [{ replicaSetId, offset: committed, leaderEpoch: -1, metadata: "" }] }, 1);
-  return { clock, leader, commit, report: async () => (await lags.measure()).groups[0] ?? assert.fail() };
+  return { clock, leader, commit, lags, report: async () => (await lags.measure()).groups[0] ?? assert.fail() };
 }
 
 test("a Kafka group that commits the same offset again and again is stalled until the offset moves", async () => {
@@ -45,4 +48,16 @@ test("the lag of a Kafka group is unknown while a leader does not answer", async
   assert.equal((await report()).isComplete, true);
   leader.isDown = true;
   assert.equal((await report()).isComplete, false);
+});
+
+test("a measurement during which the process was paused for a minute is repeated within seconds", async () => {
+  const { clock, leader, commit, lags, report } = setUp();
+  commit(3);
+  leader.answerMs = 60_000;
+  await lags.measure();
+  await settle();
+  leader.answerMs = 0;
+  commit(5);
+  clock.advance(10_000);
+  assert.equal((await report()).topics[0]?.lagRecords, 4);
 });
