@@ -1,9 +1,11 @@
 /** Commands that relieve a disk. They limit the size of a topic, because a fixed age does not help if all records are younger. */
+import { hasRetention } from "../../base/cleanup.js";
 import { MIB } from "../../base/limits.js";
 import type { Snapshot } from "../snapshot.js";
 
 /** Says how a topic keeps about its present size. A partition exceeds its retention size by up to one segment. */
 export function stopGrowth(topic: string, now: Snapshot): string {
+  if (isOnlyCompacted(topic, now)) return "Retention does not apply to this compacted topic, so delete the keys that nobody needs with tombstones";
   const { partitionBytes, segmentBytes } = sizesOf(topic, now);
   const half = Math.max(MIB, partitionBytes / 2);
   const flags =
@@ -16,10 +18,12 @@ export function stopGrowth(topic: string, now: Snapshot): string {
 /** Says how a topic frees space. Retention cannot do that for small partitions, because it deletes only whole segments. */
 export function freeSpace(topic: string, now: Snapshot): string {
   const { partitionBytes, segmentBytes } = sizesOf(topic, now);
-  return segmentBytes <= partitionBytes / 2
+  return segmentBytes <= partitionBytes / 2 && !isOnlyCompacted(topic, now)
     ? `If nobody needs the older half of its records, delete it with \`quire topic update ${topic} --retention-size ${sizeFlag(partitionBytes / 2)}\``
     : `If nobody needs its records, delete them all with \`quire topic trim ${topic} --before latest\``;
 }
+
+const isOnlyCompacted = (name: string, { topics }: Snapshot): boolean => !hasRetention(topics.get(name)?.topic.settings ?? {});
 
 /** Returns the average size of a topic's replicas, and the size of its segments. */
 function sizesOf(name: string, { topics }: Snapshot): { readonly partitionBytes: number; readonly segmentBytes: number } {

@@ -323,6 +323,18 @@ for (const [change, partitionMib, command] of [
   });
 }
 
+test("the remedy for a disk names no retention for a topic that is only compacted", () => {
+  for (const change of [{ diskFullInMs: 38 * 60_000 }, { refusesRecords: true }]) {
+    const cluster = new ObservedCluster();
+    Object.assign(cluster.view.topic("orders")?.settings ?? {}, { cleanup: "compact" });
+    const [problem] = cluster.after(25, (second) =>
+      cluster.report(1, { ...change, topics: [sized("orders", second * GB)], diskBytes: 500 * GB, diskFreeBytes: (500 - second) * GB }),
+    );
+    assert.equal(problem?.topic, "orders");
+    assert.doesNotMatch(problem.remedy, /--retention-size/);
+  }
+});
+
 test("a problem that is over ends in time although the clock was set back", () => {
   const cluster = new ObservedCluster();
   cluster.report(3, { eventLoopDelayMs: 300 });
