@@ -25,8 +25,8 @@ export class FakeStatistics {
         const selected = this.topics.filter(({ topic = "" }) => topic.includes(contains));
         return { topics: selected.slice(0, pageSize), total: selected.length };
       }),
-      ListGroupStatistics: answerUnary(({ contains, pageSize }: ListGroupStatisticsRequest) => {
-        const selected = this.groups.filter(({ group = "" }) => group.includes(contains));
+      ListGroupStatistics: answerUnary(({ contains, pageSize, withKafka }: ListGroupStatisticsRequest) => {
+        const selected = this.groups.filter(({ group = "", kafka }) => group.includes(contains) && (withKafka || kafka !== true));
         return { groups: selected.slice(0, pageSize), total: selected.length };
       }),
       ListQueueStatistics: answerUnary(() => ({ queues: this.queues, total: this.queues.length })),

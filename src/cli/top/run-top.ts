@@ -80,7 +80,7 @@ async function takeWholeSample(source: StatisticsSource, { filter, rows, state, 
   const [cluster, topics, groups, queues] = await Promise.all([
     source.cluster({ signal }),
     source.topics({ ...page, order: state.orders.topics }),
-    source.groups({ ...page, order: state.orders.groups }),
+    source.groups({ ...page, withKafka: true, order: state.orders.groups }),
     source.queues({ ...page, order: state.orders.queues }),
   ]);
   return { cluster, topics: topics.items, groups: groups.items, queues: queues.items };

@@ -11,6 +11,7 @@ before(async () => {
   const traffic = { recordsIn: 5, bytesIn: 1_024, recordsOut: 0, bytesOut: 0 };
   cluster.statistics.cluster = { traffic, topics: 2, brokers: [{ nodeId: 1, address: "127.0.0.1:9701", alive: true }] };
   cluster.statistics.topics = [{ topic: "orders", traffic }, { topic: "payments" }];
+  cluster.statistics.groups = [{ group: "payroll", kafka: true }];
 });
 after(() => stop());
 
@@ -23,8 +24,9 @@ test("top prints a table without control sequences if its output is not a termin
   assert.match(stdout, /^\d\d:\d\d:\d\d {2}In 1\.02 kB\/s .*\n● All is well/);
   assert.match(stdout, /\norders +1\.02 kB\/s +0 B\/s +5\/s .*\npayments +– +– +–/);
   const { stdout: json } = await quire(["top", "--once", "--json", "--filter", "pay"]);
-  const { cluster: found, topics } = JSON.parse(json) as { cluster: { topics: number }; topics: { topic: string }[] };
+  const { cluster: found, topics, groups } = JSON.parse(json) as { cluster: { topics: number }; topics: { topic: string }[]; groups: unknown[] };
   assert.deepEqual([found.topics, topics.map(({ topic }) => topic)], [2, ["payments"]]);
+  assert.equal(groups.length, 1, "Kafka's groups are listed too");
   assert.equal((await quire(["top", "--interval", "1ms"])).code, 2);
 });
 
