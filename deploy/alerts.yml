@@ -87,9 +87,12 @@ groups:
           effect: Another failure may stop these partitions.
           first_step: Run `quire cluster status`, which names the brokers and replicas. Restart no other broker before `quire cluster status --wait` returns.
 
-      # The second part finds replicas that failed before Prometheus first saw the broker.
+      # The second part finds replicas that failed before Prometheus first saw the broker. A time series that only a failed scrape has interrupted is not new.
       - alert: QuireReplicaFailed
-        expr: increase(quire_replicas_failed_total[15m]) > 0 or (quire_replicas_failed_total unless quire_replicas_failed_total offset 15m) > 0
+        expr: |
+          increase(quire_replicas_failed_total[15m]) > 0
+            or (quire_replicas_failed_total unless quire_replicas_failed_total offset 15m) > 0
+              unless on (cluster, instance) (up{job="quire"} offset 15m == 0 and process_start_time_seconds < time() - 900)
         labels:
           severity: critical
         annotations:
@@ -206,6 +209,7 @@ groups:
         expr: |
           increase(quire_requests_refused_total{reason=~"INTERNAL|LOG_CORRUPT"}[5m]) > 0
             or (quire_requests_refused_total{reason=~"INTERNAL|LOG_CORRUPT"} unless quire_requests_refused_total offset 5m) > 0
+              unless on (cluster, instance) (up{job="quire"} offset 5m == 0 and process_start_time_seconds < time() - 300)
         labels:
           severity: critical
         annotations:

@@ -77,3 +77,9 @@ for (const seconds of [10, 30]) {
     assertHaveFired(series, 5 * MINUTE, ["QuireBrokerDown"]);
   });
 }
+
+test("a failed scrape does not turn old errors into new ones", { skip }, () => {
+  const errors = { 'quire_replicas_failed_total{instance="b2"}': always(1), 'quire_requests_refused_total{instance="b2",reason="INTERNAL"}': always(1) };
+  const series = unreachable(unreachable({ ...healthy, ...errors }, 2, 100, 104), 2, 700, 704);
+  assertFiring(series, new Map([[100 + 15 * MINUTE, []]]));
+});
