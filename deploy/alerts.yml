@@ -229,8 +229,14 @@ groups:
           effect: Clients try again, so records arrive late.
           first_step: Look for slow brokers in the dashboard. The limits are settings of the broker, which `quire config` shows.
 
+      # The time series of a reason begins with its first refusals, which `increase` does not see.
       - alert: QuireRequestsInvalid
-        expr: sum by (cluster, reason) (increase(quire_requests_refused_total{reason=~"RECORD_TOO_LARGE|BATCH_TOO_LARGE|CORRUPT_BATCH|OFFSET_OUT_OF_RANGE"}[5m])) > 0
+        expr: |
+          sum by (cluster, reason) (
+            (quire_requests_refused_total{reason=~"RECORD_TOO_LARGE|BATCH_TOO_LARGE|CORRUPT_BATCH|OFFSET_OUT_OF_RANGE"} unless quire_requests_refused_total offset 5m)
+              and on (cluster, instance) up{job="quire"} offset 5m == 1
+            or increase(quire_requests_refused_total{reason=~"RECORD_TOO_LARGE|BATCH_TOO_LARGE|CORRUPT_BATCH|OFFSET_OUT_OF_RANGE"}[5m])
+          ) > 0
         for: 1m
         labels:
           severity: warning
@@ -319,11 +325,15 @@ groups:
           effect: Jobs run late.
           first_step: Run `quire queue describe {{ $labels.group }} --topic {{ $labels.topic }}`, which shows workers and limits. Start more workers, or raise the limits with `quire queue update`.
 
-      # Ends when the dead letters are retried or discarded, or when none has arrived for 15 minutes.
+      # Ends when the dead letters are retried or discarded, or when none has arrived for 15 minutes. The counter of a new group can begin above 0.
       - alert: QuireQueueDeadLetters
         expr: >-
           sum by (cluster, group, topic) (queue:quire_queue_jobs:sum{state="dead"}) > 0
-          and on (cluster, group, topic) increase(quire_queue_finished_jobs_total{outcome="dead_letter"}[15m]) > 0
+          and on (cluster, group, topic) (
+            increase(quire_queue_finished_jobs_total{outcome="dead_letter"}[15m]) > 0
+            or (quire_queue_finished_jobs_total{outcome="dead_letter"} unless quire_queue_finished_jobs_total offset 15m) > 0
+              and on (cluster, instance) up{job="quire"} offset 15m == 1
+          )
           unless on (cluster, group, topic) quire_queue_held_keys > 0
         labels:
           severity: warning

@@ -181,6 +181,12 @@ const brokerCases: readonly Case[] = [
     ],
   },
   {
+    claim: "the first records that are too large are an alert",
+    series: { 'quire_requests_refused_total{instance="b2",reason="RECORD_TOO_LARGE"}': from(310, undefined, 4) },
+    after: 380,
+    alerts: [{ alert: "QuireRequestsInvalid", labels: { reason: "RECORD_TOO_LARGE" }, summary: "Brokers refused 4 requests in 5 minutes (RECORD_TOO_LARGE)" }],
+  },
+  {
     claim: "records that are too large are an alert",
     series: { 'quire_requests_refused_total{instance="b2",reason="RECORD_TOO_LARGE"}': growing(0.1) },
     after: 400,
@@ -233,6 +239,12 @@ const queueCases: readonly Case[] = [
     series: DEAD_LETTER,
     notAfter: 18,
     after: 22,
+    alerts: ofMailer("QuireQueueDeadLetters", "has new dead letters (1 in all)"),
+  },
+  {
+    claim: "a dead letter before the first scrape of a new group is an alert",
+    series: Object.fromEntries(Object.keys(DEAD_LETTER).map((name) => [name, from(910, undefined, 1)])),
+    after: 920,
     alerts: ofMailer("QuireQueueDeadLetters", "has new dead letters (1 in all)"),
   },
   {
