@@ -165,11 +165,15 @@ groups:
           first_step: Find the topic that grows in the dashboard, and limit its size with `quire topic update --retention-size`, or enlarge the disk.
 
       # Compared with the median, so that a cluster that is slow as a whole, for example because its brokers are far apart, is no alert.
+      # A single leader with traffic has two followers. Their median is their mean, which neither can exceed five times, so the faster one counts.
       - alert: QuireBrokerSlow
         expr: |
           broker:quire_replication_delay_seconds:mean1m > 0.05
             and broker:quire_replication_delay_seconds:mean1m
-              > on (cluster) group_left () 5 * quantile by (cluster) (0.5, broker:quire_replication_delay_seconds:mean1m)
+              > on (cluster) group_left () 5 * (
+                min by (cluster) (broker:quire_replication_delay_seconds:mean1m) and count by (cluster) (broker:quire_replication_delay_seconds:mean1m) == 2
+                  or quantile by (cluster) (0.5, broker:quire_replication_delay_seconds:mean1m)
+              )
         for: 1m
         labels:
           severity: warning

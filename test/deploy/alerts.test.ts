@@ -142,6 +142,15 @@ const brokerCases: readonly Case[] = [
     alerts: [{ alert: "QuireBrokerSlow", labels: { broker: "2" }, summary: "Broker 2 needs 200ms to store a record, far longer than the others" }],
   },
   {
+    claim: "a slow broker is also named if only one leader has traffic",
+    series: {
+      ...Object.fromEntries(Object.keys(healthy).flatMap((name) => (/^quire_replication_delay.*"b[23]"/.test(name) ? [[name, always(0)]] : []))),
+      'quire_replication_delay_seconds_sum{instance="b1",broker="2"}': growing(20),
+    },
+    after: 70,
+    alerts: [{ alert: "QuireBrokerSlow", labels: { broker: "2" }, summary: "Broker 2 needs 200ms to store a record, far longer than the others" }],
+  },
+  {
     claim: "a disk that syncs far slower than the others is an alert",
     series: { 'quire_journal_sync_duration_seconds_sum{instance="b2"}': growing(10) },
     after: 70,
