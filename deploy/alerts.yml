@@ -270,7 +270,7 @@ groups:
           summary: Consumer group {{ $labels.group }} is {{ $value | humanizeDuration }} behind in topic {{ $labels.topic }} and falls further behind
           cause: The consumers are too slow or too few, or none is running.
           effect: Records are processed later and later. Those older than the retention time of the topic are lost for this group.
-          first_step: Run `quire group describe {{ $labels.group }}`. If the consumers use their whole processor, start more, at most one for each partition. If they wait, for example for a database, shorten the wait or add partitions.
+          first_step: Run `quire group describe {{ $labels.group }}{{ if $labels.kind }} --kafka{{ end }}`. If the consumers use their whole processor, start more, at most one for each partition. If they wait, for example for a database, shorten the wait or add partitions.
 
       - alert: QuireGroupStalled
         expr: group:quire_group_stalled_seconds:max > 60
@@ -280,7 +280,7 @@ groups:
           summary: Consumer group {{ $labels.group }} has made no progress in a partition of topic {{ $labels.topic }} for {{ $value | humanizeDuration }}
           cause: A consumer hangs or fails on one record, or nobody consumes the partition.
           effect: All later records of the partition wait.
-          first_step: Run `quire group describe {{ $labels.group }}`, which names the partition, the record and the consumer. If nobody needs the group any more, run `quire group delete {{ $labels.group }}`.
+          first_step: Run `quire group describe {{ $labels.group }}{{ if $labels.kind }} --kafka{{ end }}`, which names the partition, the record and the consumer. If nobody needs the group any more, run `quire group delete {{ $labels.group }}{{ if $labels.kind }} --kafka{{ end }}`.
 
   - name: quire-queues
     interval: 5s

@@ -81,7 +81,10 @@ function notation(values: Values, seconds: number): string {
 function rendered({ alert, labels = {}, summary }: ExpectedAlert): object {
   const rule = alertRules.find((each) => each.alert === alert);
   assert.ok(rule !== undefined, alert);
-  const fill = (text: string): string => text.replaceAll(/\{\{ \$labels\.(\w+) \}\}/g, (_, label: string) => labels[label] ?? "");
+  const fill = (text: string): string =>
+    text
+      .replaceAll(/\{\{ if \$labels\.(\w+) \}\}(.*?)\{\{ end \}\}/g, (_, label: string, part: string) => (labels[label] ? part : ""))
+      .replaceAll(/\{\{ \$labels\.(\w+) \}\}/g, (_, label: string) => labels[label] ?? "");
   const annotations = Object.entries({ ...rule.annotations, summary }).map(([name, text]) => [name, fill(text)]);
   const present = Object.entries({ cluster: "c", ...labels, ...rule.labels }).filter(([, value]) => value !== "");
   return { exp_labels: Object.fromEntries(present), exp_annotations: Object.fromEntries(annotations) };

@@ -221,6 +221,18 @@ const groupCases: readonly Case[] = [
     after: 62,
     alerts: [{ alert: "QuireGroupStalled", labels: billing, summary: "Consumer group billing has made no progress in a partition of topic orders for 1m 2s" }],
   },
+  {
+    claim: "a Kafka group that makes no progress is an alert of its own kind",
+    series: { [ofGroup("stalled_seconds").replace("quire_", "quire_kafka_")]: always(62) },
+    after: 10,
+    alerts: [
+      {
+        alert: "QuireGroupStalled",
+        labels: { ...billing, kind: "kafka" },
+        summary: "Consumer group billing has made no progress in a partition of topic orders for 1m 2s",
+      },
+    ],
+  },
 ];
 
 const ofMailer = (alert: string, summary: string): ExpectedAlert[] => [
@@ -335,4 +347,10 @@ test("the first steps name commands that exist", async () => {
       await assert.doesNotReject(loadCommands(words.split(" ")), `${alert}: quire ${words}`);
     }
   }
+});
+
+test("the commands for a Kafka group do not select the Quire group with the same name", () => {
+  const commands = alertRules.flatMap(({ annotations }) => annotations.first_step.match(/`quire group [^`]+`/g) ?? []);
+  assert.notEqual(commands.length, 0);
+  for (const command of commands) assert.ok(command.includes("{{ if $labels.kind }} --kafka{{ end }}"), command);
 });

@@ -15,7 +15,7 @@ test("the alerts and the dashboard use only metrics and labels that exist", () =
 
 test("docs/monitoring.md lists every alert as alerts.yml declares it", () => {
   const rows = alertRules.map(({ alert, labels, annotations: { cause, first_step: firstStep } }) => {
-    const step = firstStep.replaceAll(/\{\{ \$labels\.(\w+) \}\}/g, (_, label: string) => label.toUpperCase());
+    const step = firstStep.replaceAll(/\{\{ if .*?\{\{ end \}\}/g, "").replaceAll(/\{\{ \$labels\.(\w+) \}\}/g, (_, label: string) => label.toUpperCase());
     return `| ${alert} | ${labels["severity"]} | ${cause} | ${step} |`;
   });
   assert.deepEqual(
