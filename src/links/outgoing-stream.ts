@@ -50,9 +50,9 @@ export class OutgoingStream {
   readonly #handshake: Timer;
   #peer: Hello | undefined;
   #closed = false;
-  /** The number of ticks since the last message was written. */
-  #quietTicks = 0;
-  readonly #quietTicksMax: number;
+  /** The number of ticks since the last heartbeat. */
+  #heartbeatTicks = 0;
+  readonly #heartbeatTicksMax: number;
   /** For each unanswered heartbeat, the total size of the envelopes before it. The answer confirms that the peer has received them. */
   readonly #heartbeats: number[] = [];
   #confirmedBytes = 0;
@@ -68,7 +68,7 @@ export class OutgoingStream {
     this.#options = options;
     this.#events = events;
     const { heartbeatMs, bulkHeartbeatMs } = options.timing;
-    this.#quietTicksMax = options.kind === "control" ? 1 : Math.floor(bulkHeartbeatMs / heartbeatMs);
+    this.#heartbeatTicksMax = options.kind === "control" ? 1 : Math.floor(bulkHeartbeatMs / heartbeatMs);
     this.#channel = options.dial(options.address, { ...peerChannelOptions, [EXPECTED_NODE]: options.hello.toNodeId });
     this.#call = openBidi(this.#channel, options.kind === "bulk" ? peerService.Bulk : peerService.Control);
     this.#call.on("data", (bytes: Buffer) => this.#received(bytes));
@@ -102,7 +102,8 @@ export class OutgoingStream {
   }
 
   /**
-   * Sends a heartbeat if no message was sent for some time. Closes the stream if the peer does not answer heartbeats.
+   * Sends a heartbeat if one is due, and closes the stream if the peer does not answer heartbeats. A busy stream needs them too, because a broken connection
+   * accepts small messages for a long time.
    */
   tick(nowMs: number): void {
     if (this.#closed || this.#peer === undefined) return;
@@ -113,13 +114,14 @@ export class OutgoingStream {
       this.fail(new QuireError("BROKER_UNREACHABLE", `the peer did not answer a heartbeat within ${timeoutMs} ms`));
       return;
     }
-    if ((this.#isConfirmationWanted || this.#quietTicks >= this.#quietTicksMax) && this.#heartbeats.length < UNANSWERED_HEARTBEATS_MAX) {
+    if ((this.#isConfirmationWanted || this.#heartbeatTicks >= this.#heartbeatTicksMax) && this.#heartbeats.length < UNANSWERED_HEARTBEATS_MAX) {
       if (this.#heartbeats.length === 0) this.#answeredMs = nowMs;
       this.#heartbeats.push(this.outbox.dequeuedBytes);
       this.#isConfirmationWanted = false;
+      this.#heartbeatTicks = 0;
       this.#write(HEARTBEAT, () => {});
     }
-    this.#quietTicks += 1;
+    this.#heartbeatTicks += 1;
   }
 
   /**
@@ -148,7 +150,6 @@ export class OutgoingStream {
 
   #write(message: Serialized, taken: () => void): void {
     if (this.#closed) return;
-    this.#quietTicks = 0;
     // The serializer of this stream also takes parts.
     this.#call.write(message as Uint8Array, () => {
       if (!this.#closed) taken();

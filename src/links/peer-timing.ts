@@ -2,11 +2,11 @@ import { assert } from "../base/assert.js";
 
 export interface PeerTiming {
   /**
-   * An idle control stream sends heartbeats at this interval. Links check their timeouts at the same interval.
+   * A control stream sends heartbeats at this interval. Links check their timeouts at the same interval.
    */
   readonly heartbeatMs: number;
   /**
-   * A bulk stream sends a heartbeat after this time without a message. These heartbeats only have to detect a broken
+   * A bulk stream sends heartbeats at this interval. These heartbeats only have to detect a broken
    * bulk connection, because the control stream detects dead peers.
    */
   readonly bulkHeartbeatMs: number;

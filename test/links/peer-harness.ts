@@ -150,6 +150,8 @@ export interface Proxy {
   readonly connections: () => number;
   /** While it is held, connections stay open and no byte passes, like with a paused process. */
   hold(isHeld: boolean): void;
+  /** Stops the bytes of the connection that has carried the most, like a firewall that has forgotten it. */
+  holdBusiest(): void;
   close(): void;
 }
 
@@ -182,6 +184,9 @@ export async function startProxy(target: string): Promise<Proxy> {
     hold(held) {
       isHeld = held;
       for (const socket of sockets) held ? socket.pause() : socket.resume();
+    },
+    holdBusiest() {
+      [...sockets].sort((a, b) => b.bytesRead - a.bytesRead)[0]?.pause();
     },
     close() {
       server.close();

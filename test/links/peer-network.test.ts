@@ -133,6 +133,22 @@ test("connections that stay silent are closed and dialled again", async () => {
   toB.close();
 });
 
+test("a connection that breaks without an error is closed, although small messages keep its stream busy", async (t) => {
+  const timing = { ...quickTiming, cutMs: 300 };
+  const [a, b] = [await startBroker(1, { timing }), await startBroker(2, { timing })];
+  const toB = await startProxy(b.address);
+  t.after(() => toB.close());
+  a.network.setPeers([{ nodeId: b.node, addresses: [toB.address] }]);
+  b.network.setPeers([{ nodeId: a.node, addresses: [a.address] }]);
+  await until(() => a.network.isUp(b.node), "the link is up");
+  const sender = setInterval(() => a.network.send(b.node, appendEnvelope(100, 1)), 10);
+  t.after(() => clearInterval(sender));
+  await until(() => b.received.length > 15, "appends arrive");
+
+  toB.holdBusiest();
+  await until(() => a.links.includes("down 2 closed"), "the stream is closed");
+});
+
 test("a pause of this process does not count as silence of the peer", async () => {
   const [a, b] = [await startBroker(1, { timing: quickTiming }), await startBroker(2, { timing: quickTiming })];
   await connect(a, b);
