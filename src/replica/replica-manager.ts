@@ -214,7 +214,7 @@ export class LocalReplicaManager implements ReplicaManager {
     const known = await this.#known.get(replicaSetId);
     refuseOlder(spec, known);
     if (former !== undefined) await this.#remove(replicaSetId);
-    const { peers, store, logs, logger, machineFor, leadershipChanged } = this.#options;
+    const { peers, store, logs, logger, machineFor } = this.#options;
     const replica = await openReplica({
       spec,
       known: await this.#known.get(replicaSetId),
@@ -232,7 +232,7 @@ export class LocalReplicaManager implements ReplicaManager {
       frames: this.#options,
       events: {
         ticking: (self, isNeeded) => this.#setTicking(self, isNeeded),
-        leadershipChanged,
+        leadershipChanged: (self) => this.#onLeadershipChanged(self),
         failed: (self, why) => this.#onFailed(self, spec, why),
       },
     }).catch(async (error: unknown) => {
@@ -254,6 +254,14 @@ export class LocalReplicaManager implements ReplicaManager {
   #preferredLeaderOf({ initial }: ReplicaSpec): ReplicaId | undefined {
     const [first] = initial.voters;
     return first === undefined || this.#down.has(first.nodeId) ? undefined : first.replicaId;
+  }
+
+  /** A new leader assumes that all members are up. It would never sleep while the broker of one is down, and would accept a transfer to that member. */
+  #onLeadershipChanged(replica: Replica): void {
+    if (replica.role === "leader" && !replica.serving) {
+      for (const nodeId of this.#down) this.#replicas.get(replica.replicaSetId)?.step({ kind: "peer-down", nodeId });
+    }
+    this.#options.leadershipChanged(replica);
   }
 
   #onFailed(replica: Replica, spec: ReplicaSpec, { isLogDamaged }: { isLogDamaged: boolean }): void {

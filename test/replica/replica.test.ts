@@ -72,6 +72,16 @@ test("sleeping followers replace a leader whose broker is down", async () => {
   assert.notEqual(next.replicaId, leader.replicaId);
 });
 
+test("a leader that is elected while a broker is down lets the replica set sleep, and wakes it when the broker returns", async () => {
+  const cluster = await clusterOf(3, { w: 2, r: 2 });
+  const away = (await cluster.leader()).replicaId;
+  cluster.kill(away);
+  await proposeTo(await cluster.leader(), batchOf("a"));
+  await cluster.until("no replica needs ticks", () => [...cluster.managers.values()].every((manager) => manager.awake === 0));
+  const back = await cluster.start(away);
+  await cluster.until("the returned replica has the record", () => back.highWatermark === 1);
+});
+
 test("sleeping followers replace a leader that no longer claims its leadership, although its broker is alive", async () => {
   const cluster = await clusterOf(3, { w: 2, r: 2 });
   const leader = await cluster.leader();
