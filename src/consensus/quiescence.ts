@@ -5,6 +5,7 @@
  * heartbeat still gets ticks, and campaigns after its election timeout. The leader then wakes, and later puts the
  * replica set to sleep again.
  */
+import { hasQuorum } from "./quorum.js";
 import { type Leadership, type State, send, setTicking, termOf } from "./state.js";
 
 /** Puts the replica set to sleep if it has been idle for `quiesceTicks` and no work is left. */
@@ -16,6 +17,8 @@ export function sleepWhenIdle<P>(state: State<P>, leadership: Leadership): void 
   for (const member of progress.values()) {
     if (!member.isDown && (!member.isCaughtUp(log.lastIndex) || member.silentTicks >= options.electionTicks)) return;
   }
+  // A leader without a quorum needs ticks to step down (safety rule 5).
+  if (!hasQuorum(membership.current, "commit", (id) => id === state.self || progress.get(id)?.isDown === false)) return;
   for (const { member, isDown } of progress.values()) {
     if (!isDown) send(state, member, { kind: "heartbeat", term: termOf(state), commit, round: leadership.round, quiesce: true });
   }

@@ -146,6 +146,18 @@ test("a replica set sleeps only when every member has the whole log, except memb
     tick 25
     = n3 follower 3/1 commit 3 asleep`));
 
+test("a leader that has lost its quorum steps down, even if it could sleep before the election timeout", () =>
+  scenario(`
+    nodes 3 quiesce=4
+    elect 1
+    tick 6
+    > n1 sleeps
+    cut 1
+    down 1 2
+    down 1 3
+    tick 11 1
+    = n1 follower`));
+
 test("a sleeping follower starts an election when its leader's broker goes down", () =>
   scenario(`
     nodes 3

@@ -141,7 +141,7 @@ class Scenario {
   }
 
   readonly #commands: Record<string, (words: Words, raw: readonly string[]) => void> = {
-    /** `nodes 3 [w=2 r=2] [voters=1,2] [learners=3] [batch=N]`: at most N entries go into one message. */
+    /** `nodes 3 [w=2 r=2] [voters=1,2] [learners=3] [quiesce=TICKS] [batch=N]`: at most N entries go into one message. */
     nodes: (words) => {
       const count = words.nodes[0] ?? 0;
       const voters = words.list("voters") ?? Array.from({ length: count }, (_, at) => at + 1);
@@ -150,7 +150,7 @@ class Scenario {
       this.#cluster = new ModelCluster({
         nodes: count,
         configuration: configurationOf(voters, quorum("w"), quorum("r"), words.list("learners")),
-        core: CORE,
+        core: { ...CORE, quiesceTicks: Number(words.option("quiesce") ?? CORE.quiesceTicks) },
         entriesPerMessage: () => this.#entriesPerMessage,
         onEffect: (node, effect) => {
           for (const line of traceEffect(effect)) this.#trace.push(`n${node.id} ${line}`);

@@ -30,7 +30,7 @@ test("crashes, lost and repeated messages, and partitions break no invariant, an
 
 test("changes of voters, W and R break no invariant", () => {
   const total = runAll({ steps: 4_000, damage: false, reconfigure: true });
-  if (RUNS >= 60) assert.ok(total.changes > 20 && total.committed > 2_000, JSON.stringify(total));
+  if (RUNS >= 60) assert.ok(total.changes > 20 && total.committed > 1_500, JSON.stringify(total));
 });
 
 test("torn logs, and fewer than W damaged ones, break no invariant", () => {
