@@ -93,7 +93,7 @@ function onMemberContact<P>(state: State<P>, from: Member, round: number): Follo
 
 /**
  * If this replica leads, sends a heartbeat to all members and probes the log of `from` again. Called when that member
- * campaigns or is in doubt, because it may have missed messages or restarted.
+ * campaigns, is in doubt or asks for a heartbeat, because it may have missed messages or restarted.
  */
 export function remindOfLeader<P>(state: State<P>, from: Member): void {
   const { leadership } = state;

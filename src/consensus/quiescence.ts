@@ -7,6 +7,7 @@
  */
 import { hasQuorum } from "./quorum.js";
 import { type Leadership, type State, send, setTicking, termOf } from "./state.js";
+import type { Member } from "./types.js";
 
 /** Puts the replica set to sleep if it has been idle for `quiesceTicks` and no work is left. */
 export function sleepWhenIdle<P>(state: State<P>, leadership: Leadership): void {
@@ -37,4 +38,9 @@ export function wakeUp<P>(state: State<P>, leadership: Leadership): void {
   leadership.heartbeatTicks = state.options.heartbeatTicks;
   for (const member of leadership.progress.values()) member.silentTicks = 0;
   setTicking(state, true);
+}
+
+/** Makes `member` wake and send heartbeats, if it leads. Uses a tail query, which changes nothing at other replicas. The reply is ignored. */
+export function askForHeartbeat<P>(state: State<P>, member: Member): void {
+  send(state, member, { kind: "tail-query", term: termOf(state), nonce: 0 });
 }

@@ -181,7 +181,7 @@ export type Message<P = unknown> =
   | { readonly kind: "snapshot"; readonly term: Term; readonly snapshot: SnapshotMeta; readonly state: P }
   | { readonly kind: "timeout-now"; readonly term: Term }
   /**
-   * Asks for the end of the receiver's log. Sent by a replica in doubt (safety rule 10). Before the receiver replies,
+   * Asks for the end of the receiver's log. Sent by a replica in doubt (safety rule 10), and to wake a leader. Before the receiver replies,
    * it enters `term`, unless its own term is higher.
    */
   | { readonly kind: "tail-query"; readonly term: Term; readonly nonce: number }

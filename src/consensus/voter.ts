@@ -3,6 +3,7 @@ import { becomeFollower } from "./become-follower.js";
 import { acceptsLog } from "./doubt.js";
 import { restartElectionTimer, shieldsLeader } from "./election-timer.js";
 import { compareLogs } from "./log-view.js";
+import { askForHeartbeat } from "./quiescence.js";
 import { isSaved, type State, send, setTicking, termOf } from "./state.js";
 import type { Member, Message } from "./types.js";
 
@@ -15,8 +16,11 @@ export function onPreVote<P>(state: State<P>, from: Member, { term: proposed, la
   if (granted && state.role === "pre-candidate" && hasPrecedence(state, from, last)) {
     becomeFollower(state, { term: termOf(state), leader: null });
   }
-  // The leader of a sleeping replica set may have failed. This replica needs ticks to notice that.
-  if (state.membership.isVoter(from.replicaId)) setTicking(state, true);
+  if (state.ticking || !state.membership.isVoter(from.replicaId)) return;
+  // The leader of a sleeping replica set may have failed. This replica needs ticks to notice that. A working leader must wake too, because its silence would
+  // look like a failure, and the candidate may be unable to reach it.
+  setTicking(state, true);
+  if (state.role === "follower" && state.leader !== null) askForHeartbeat(state, state.leader);
 }
 
 /**

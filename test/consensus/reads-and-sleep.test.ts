@@ -188,6 +188,23 @@ test("a follower that missed the heartbeat to sleep stays awake until it has wok
     = n1 leader 1/1 term 1 asleep
     = n3 follower 1/1 asleep`));
 
+test("a follower that cannot reach the leader of a sleeping replica set does not depose it", () =>
+  scenario(`
+    nodes 3
+    elect 1
+    tick 25
+    > n3 sleeps
+    cut 1>2 2>1
+    down 1 2
+    tick 25
+    > n1 sleeps
+    down 2 1
+    tick 3 2
+    > n3 wakes
+    tick 10 1 3
+    tick 20 2                   # n2 has drawn a shorter timeout than n3
+    = n3 follower 1/1 term 1`));
+
 test("a leader that restarts while its replica set sleeps is replaced", () =>
   scenario(`
     nodes 3
