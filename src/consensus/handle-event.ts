@@ -8,6 +8,7 @@ import { acknowledge, onAppend, onHeartbeat, onSnapshot, onSnapshotInstalled, on
 import { onAppendReply, onHeartbeatReply, onMemberDown, onMemberUp, read, remindOfLeader, tickLeader, transfer } from "./leader.js";
 import { onLeaderDown, tickFollower } from "./leader-failure.js";
 import { advanceCommit, propose, reconfigure } from "./leader-log.js";
+import { askForHeartbeat } from "./quiescence.js";
 import { onReplicated, onSnapshotSent } from "./replication.js";
 import { type State, termOf } from "./state.js";
 import type { Event, HardState, LogPosition, Member, Message } from "./types.js";
@@ -172,6 +173,7 @@ function hasPreferredLeader<P>(state: State<P>, nodeId: NodeId): boolean {
 }
 
 function onPeerUp<P>(state: State<P>, nodeId: NodeId): void {
+  if (state.role === "learner") seekLeader(state, nodeId);
   if (state.leadership !== undefined) {
     for (const member of state.leadership.progress.values()) if (member.member.nodeId === nodeId) onMemberUp(state, state.leadership, member);
   } else if (state.leader === null && state.role !== "candidate") {
@@ -179,4 +181,14 @@ function onPeerUp<P>(state: State<P>, nodeId: NodeId): void {
     state.campaign.attempts = 0;
     restartElectionTimer(state);
   }
+}
+
+/**
+ * Lets a learner that has lost its leader ask the voter on the given broker for a heartbeat. A learner sends no pre-votes, and a leader that has not noticed
+ * the broken link would sleep until the next write.
+ */
+function seekLeader<P>(state: State<P>, nodeId: NodeId): void {
+  const { leader, following, membership } = state;
+  if (leader !== null && !following.isSuspect) return;
+  for (const member of membership.members) if (member.nodeId === nodeId && membership.isVoter(member.replicaId)) askForHeartbeat(state, member);
 }

@@ -221,6 +221,24 @@ test("a leader that restarts while its replica set sleeps is replaced", () =>
     = n2 leader 2/2
     = n1 follower 2/2`));
 
+test("a learner finds its sleeping leader again after a broken link that the leader has not noticed", () =>
+  scenario(`
+    nodes 4 voters=1,2,3 learners=4
+    elect 1
+    tick 25
+    > n1 sleeps
+    down 4 1
+    tick 5
+    = n4 learner 1/1 asleep
+    up 4 1
+    > n4 learns from n1 in term 1
+    tick 25
+    > n4 sleeps
+    down 4 1                    # this time the link returns before the learner has forgotten its leader
+    up 4 1
+    tick 5
+    ! n4 learns from nobody`));
+
 test("a follower that needs dropped entries gets the snapshot at the log start, then the later entries", () =>
   scenario(`
     nodes 3
