@@ -112,13 +112,14 @@ export class LocalReplicaManager implements ReplicaManager {
     const replica = this.#replicas.get(envelope.replicaSetId);
     if (replica === undefined) return this.#holdPreVote(from, envelope);
     if (replica.replicaId !== envelope.to) return;
-    // The message shows that the broker is up, even if its link was reported as down.
-    this.#down.delete(from);
     const bytes = newRecordBytes(replica, envelope);
     // If the disk has no room for the records, the message is dropped as if it were lost. This broker reports the full
     // disk to its peers separately, and the leader sends the entries again when there is room.
     if (bytes > 0 && !this.#options.takesRecords(bytes)) return;
     replica.step({ kind: "message", from: { replicaId: envelope.from, nodeId: from }, message: envelope.message });
+    // The last messages of a broker can arrive after its link has broken, and the core takes them as a sign of life. After a late heartbeat, a follower
+    // would sleep although its leader is gone.
+    if (this.#down.has(from)) replica.step({ kind: "peer-down", nodeId: from });
   }
 
   peerUp(nodeId: NodeId): void {

@@ -4,7 +4,7 @@ import { EntryKind } from "../../src/base/entry-kind.js";
 import { QuireError } from "../../src/base/errors.js";
 import { nodeId, offset, replicaId } from "../../src/base/ids.js";
 import { encodeTrimEntry } from "../../src/base/trim-entry.js";
-import type { Committed } from "../../src/replica/replica-ports.js";
+import type { Committed, ReplicaEnvelope } from "../../src/replica/replica-ports.js";
 import { batchOf, proposeTo, ReplicaCluster, SET, visible } from "./replica-cluster.js";
 
 async function clusterOf(nodes: number, quorum: { w: number; r: number }): Promise<ReplicaCluster> {
@@ -80,6 +80,27 @@ test("a leader that is elected while a broker is down lets the replica set sleep
   await cluster.until("no replica needs ticks", () => [...cluster.managers.values()].every((manager) => manager.awake === 0));
   const back = await cluster.start(away);
   await cluster.until("the returned replica has the record", () => back.highWatermark === 1);
+});
+
+test("followers replace a leader whose heartbeat to sleep arrives after its link has broken", async () => {
+  const cluster = await clusterOf(3, { w: 2, r: 2 });
+  const away = (await cluster.leader()).replicaId;
+  const late: ReplicaEnvelope[] = [];
+  cluster.isLost = (_from, _to, envelope) => envelope.message.kind === "heartbeat" && envelope.message.quiesce && late.push(envelope) > 0;
+  await cluster.until("the leader sleeps", () => late.length === 2);
+  cluster.kill(away);
+  for (const envelope of late) cluster.managers.get(nodeId(envelope.to))?.receive(nodeId(away), envelope);
+  assert.notEqual((await cluster.leader()).replicaId, away);
+});
+
+test("a replica set sleeps although a follower's reply arrives after its link has broken", async () => {
+  const cluster = await clusterOf(3, { w: 2, r: 2 });
+  const leader = await cluster.leader();
+  const away = replicaId((leader.replicaId % 3) + 1);
+  cluster.kill(away);
+  const message = { kind: "heartbeat-reply", term: leader.term, round: 0 } as const;
+  cluster.managers.get(nodeId(leader.replicaId))?.receive(nodeId(away), { replicaSetId: SET, from: away, to: leader.replicaId, message });
+  await cluster.until("no replica needs ticks", () => [...cluster.managers.values()].every((manager) => manager.awake === 0));
 });
 
 test("sleeping followers replace a leader that no longer claims its leadership, although its broker is alive", async () => {
