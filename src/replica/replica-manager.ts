@@ -2,6 +2,7 @@ import { assert } from "../base/assert.js";
 import { QuireError } from "../base/errors.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../base/ids.js";
 import type { Clock, Counter, Logger, Metrics, Random } from "../base/ports.js";
+import { membersOf } from "../consensus/configuration.js";
 import type { CoreOptions } from "../consensus/types.js";
 import type { LogSettings } from "../storage/log.js";
 import type { ReplicaRecord, ReplicaStore } from "../storage/replica-store.js";
@@ -257,10 +258,17 @@ export class LocalReplicaManager implements ReplicaManager {
     return first === undefined || this.#down.has(first.nodeId) ? undefined : first.replicaId;
   }
 
-  /** A new leader assumes that all members are up. It would never sleep while the broker of one is down, and would accept a transfer to that member. */
+  /**
+   * A new leader assumes that all members are up. It would never sleep while the broker of one is down, and would accept a transfer to that member.
+   * `#down` does not suffice here, because it lacks the brokers that have never connected to this process.
+   */
   #onLeadershipChanged(replica: Replica): void {
     if (replica.role === "leader" && !replica.serving) {
-      for (const nodeId of this.#down) this.#replicas.get(replica.replicaSetId)?.step({ kind: "peer-down", nodeId });
+      const { self, peers } = this.#options;
+      for (const { nodeId } of membersOf(replica.configuration)) {
+        const isDown = nodeId !== self && peers.queuedBytes(nodeId) === Number.POSITIVE_INFINITY;
+        if (isDown) this.#replicas.get(replica.replicaSetId)?.step({ kind: "peer-down", nodeId });
+      }
     }
     this.#options.leadershipChanged(replica);
   }

@@ -60,7 +60,11 @@ export class ReplicaCluster {
         setAside: async () => "",
         delete: async () => undefined,
       },
-      peers: { send: (to, envelope) => this.managers.get(self) === manager && this.#send(self, to, envelope), queuedBytes: () => 0, takesRecords: () => true },
+      peers: {
+        send: (to, envelope) => this.managers.get(self) === manager && this.#send(self, to, envelope),
+        queuedBytes: (to) => (this.managers.has(to) ? 0 : Number.POSITIVE_INFINITY),
+        takesRecords: () => true,
+      },
       clock: this.clock,
       random: { below, uuid: () => "" },
       logger: silentLogger,

@@ -103,6 +103,15 @@ test("a replica set sleeps although a follower's reply arrives after its link ha
   await cluster.until("no replica needs ticks", () => [...cluster.managers.values()].every((manager) => manager.awake === 0));
 });
 
+test("a replica set sleeps while a broker that has never connected is missing, and wakes when that broker starts", async () => {
+  const cluster = new ReplicaCluster(3, { w: 2, r: 2 });
+  for (const id of [1, 2]) await cluster.start(id);
+  await proposeTo(await cluster.leader(), batchOf("a"));
+  await cluster.until("no replica needs ticks", () => [...cluster.managers.values()].every((manager) => manager.awake === 0));
+  const late = await cluster.start(3);
+  await cluster.until("the late replica has the record", () => late.highWatermark === 1);
+});
+
 test("sleeping followers replace a leader that no longer claims its leadership, although its broker is alive", async () => {
   const cluster = await clusterOf(3, { w: 2, r: 2 });
   const leader = await cluster.leader();
