@@ -6,7 +6,7 @@ import { advanceCommit, appendOwn } from "./leader-log.js";
 import { beginTransfer, giveUpTransfer, promptTarget, tickTransfer } from "./leader-transfer.js";
 import { sleepWhenIdle, wakeUp } from "./quiescence.js";
 import { hasQuorum } from "./quorum.js";
-import { addRead, beginRound, endRound } from "./read-index.js";
+import { addRead, beginRound, endRound, tickRound } from "./read-index.js";
 import { onAcknowledgement, replicateTo, replicateToAll, sendHeartbeats, trackMembers } from "./replication.js";
 import { announceRole, type Leadership, nextIndex, type State, termOf } from "./state.js";
 import { EntryKind, type Event, type Member, type Message } from "./types.js";
@@ -115,6 +115,7 @@ export function tickLeader<P>(state: State<P>, leadership: Leadership): void {
     return;
   }
   tickTransfer(state, leadership);
+  if (tickRound(state, leadership)) sendHeartbeats(state, leadership);
   sleepWhenIdle(state, leadership);
   if (leadership.isAsleep || leadership.heartbeatTicks < state.options.heartbeatTicks) return;
   sendHeartbeats(state, leadership);

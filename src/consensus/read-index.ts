@@ -10,6 +10,8 @@ import type { RequestId } from "./types.js";
 
 /** The maximum number of reads that wait for the next round. Further reads fail immediately. */
 const READS_WAITING_MAX = 65_536;
+/** The number of election timeouts after which a round without R confirmations fails. */
+const ROUND_TIMEOUTS_MAX = 10;
 
 /** Adds a read. Returns whether a new round has begun that members must confirm. */
 export function addRead<P>(state: State<P>, leadership: Leadership, id: RequestId): boolean {
@@ -29,7 +31,7 @@ export function beginRound<P>(state: State<P>, leadership: Leadership): boolean 
   const { reads } = leadership;
   if (reads.confirming !== undefined || reads.waiting.length === 0 || !isServing(state)) return false;
   leadership.round++;
-  reads.confirming = { round: leadership.round, index: state.commit, ids: reads.waiting };
+  reads.confirming = { round: leadership.round, index: state.commit, ids: reads.waiting, ticks: 0 };
   reads.waiting = [];
   return !endRound(state, leadership);
 }
@@ -43,4 +45,18 @@ export function endRound<P>(state: State<P>, { reads, progress }: Leadership): b
   reads.confirming = undefined;
   for (const id of confirming.ids) state.effects.push({ kind: "read-ready", id, index: confirming.index });
   return true;
+}
+
+/**
+ * Counts one tick, and fails the reads of a round that has lasted too long. A leader that reaches W voters but not R keeps its leadership. Its reads would
+ * otherwise stay in memory, and keep the replica set awake. Returns whether a new round has begun that members must confirm.
+ */
+export function tickRound<P>(state: State<P>, leadership: Leadership): boolean {
+  const { confirming } = leadership.reads;
+  if (confirming === undefined) return false;
+  confirming.ticks++;
+  if (confirming.ticks < ROUND_TIMEOUTS_MAX * state.options.electionTicks) return false;
+  leadership.reads.confirming = undefined;
+  for (const id of confirming.ids) state.effects.push({ kind: "read-failed", id, isOverdue: true });
+  return beginRound(state, leadership);
 }

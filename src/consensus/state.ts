@@ -56,8 +56,8 @@ export interface Campaign {
 export interface Reads {
   /** The reads that wait for the next round of confirmations. */
   waiting: RequestId[];
-  /** The current round of confirmations, the reads that it confirms, and their read point (`index`). Undefined between rounds. */
-  confirming: { readonly round: number; readonly index: LogIndex; readonly ids: readonly RequestId[] } | undefined;
+  /** The current round of confirmations, the reads that it confirms, their read point (`index`), and its age. Undefined between rounds. */
+  confirming: { readonly round: number; readonly index: LogIndex; readonly ids: readonly RequestId[]; ticks: number } | undefined;
 }
 
 export interface Transfer {

@@ -266,7 +266,8 @@ export type Effect<P = unknown> =
   | { readonly kind: "refused"; readonly id: RequestId; readonly why: ProposalRefusal }
   /** The read may be answered from any state that includes the entries through `index`. */
   | { readonly kind: "read-ready"; readonly id: RequestId; readonly index: LogIndex }
-  | { readonly kind: "read-failed"; readonly id: RequestId }
+  /** With `isOverdue`, too few voters have confirmed the read in time. Otherwise this replica does not lead, or too many reads wait. */
+  | { readonly kind: "read-failed"; readonly id: RequestId; readonly isOverdue?: true }
   | { readonly kind: "transfer-ended"; readonly id: RequestId; readonly done: boolean }
   /** The role, term or leader may have changed. `leader` is null while unknown. */
   | { readonly kind: "role"; readonly role: Role; readonly term: Term; readonly leader: Member | null }

@@ -8,7 +8,7 @@ import type { Frame } from "../storage/log.js";
 import { AppliedState, type AppliedStateListener, type AppliedStateOptions } from "./applied-state.js";
 import { type FrameOptions, framesOf } from "./frames.js";
 import type { PendingRequests } from "./pending-requests.js";
-import { notLeader, proposalRefused, tooManyReads } from "./replica-errors.js";
+import { notLeader, proposalRefused, readOverdue, tooManyReads } from "./replica-errors.js";
 import type { LeaderHint, Payload, Peers, Placed, SnapshotPayload } from "./replica-ports.js";
 import type { ReplicationBudget } from "./replication-budget.js";
 import type { ReplicationDelays } from "./replication-delays.js";
@@ -179,7 +179,8 @@ export class CoreRunner implements AppliedStateListener {
         pending.readConfirmed(effect.id, effect.index, this.state.appliedIndex);
         return;
       case "read-failed":
-        pending.readFailed(effect.id, this.#options.core.role === "leader" ? tooManyReads() : notLeader(this.leader));
+        if (effect.isOverdue) pending.readFailed(effect.id, readOverdue());
+        else pending.readFailed(effect.id, this.#options.core.role === "leader" ? tooManyReads() : notLeader(this.leader));
         return;
       case "transfer-ended":
         pending.transferEnded(effect.id, effect.done);

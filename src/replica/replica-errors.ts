@@ -11,6 +11,9 @@ export function notLeader(leader: LeaderHint | null): QuireError {
 export const tooManyReads = (): QuireError =>
   new QuireError("THROTTLED", "too many linearizable reads wait for the leader's confirmation; try again in a moment", { retryAfterMs: 100 });
 
+export const readOverdue = (): QuireError =>
+  new QuireError("QUORUM_UNAVAILABLE", "too few replicas confirmed that this broker leads; try again when more are up", { retryAfterMs: 500 });
+
 /** Returns the error for a proposal that the core refused. Nothing was appended. */
 export function proposalRefused(why: ProposalRefusal, leader: LeaderHint | null): QuireError {
   switch (why) {

@@ -112,6 +112,25 @@ test("a replica set sleeps while a broker that has never connected is missing, a
   await cluster.until("the late replica has the record", () => late.highWatermark === 1);
 });
 
+test("reads fail if W but not R voters are up, and the replica set then sleeps", async () => {
+  const cluster = await clusterOf(3, { w: 1, r: 3 });
+  const leader = await cluster.leader();
+  const away = (leader.replicaId % 3) + 1;
+  cluster.kill(away);
+  const reasons: string[] = [];
+  for (let count = 0; count < 3; count++) leader.readIndex().catch((error: QuireError) => reasons.push(error.reason));
+  await cluster.until("the reads have failed", () => reasons.length === 3, 30_000);
+  assert.deepEqual(new Set(reasons), new Set(["QUORUM_UNAVAILABLE"]));
+  await cluster.until("no replica needs ticks", () => [...cluster.managers.values()].every((manager) => manager.awake === 0));
+  await cluster.start(away);
+  let isConfirmed = false;
+  const read = leader.readIndex().then(() => {
+    isConfirmed = true;
+  });
+  await cluster.until("a new read is confirmed", () => isConfirmed);
+  await read;
+});
+
 test("sleeping followers replace a leader that no longer claims its leadership, although its broker is alive", async () => {
   const cluster = await clusterOf(3, { w: 2, r: 2 });
   const leader = await cluster.leader();
