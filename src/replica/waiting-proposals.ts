@@ -63,7 +63,7 @@ export class WaitingProposals {
 
   /** Sets aside the proposals from log index `from` on. Their entries were truncated, but may still commit. */
   truncated(from: LogIndex): void {
-    this.#displaced.push(...this.#takeFrom(from));
+    this.#displaced = this.#displaced.concat(this.#takeFrom(from));
   }
 
   /**

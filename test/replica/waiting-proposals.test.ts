@@ -34,6 +34,13 @@ test("a proposal is not written if another entry is committed at its log index",
   assert.deepEqual(outcomes, ["4 NOT_LEADER", "5 NOT_LEADER"]);
 });
 
+test("a truncation sets aside more proposals than a call can have arguments", () => {
+  const waiting = new WaitingProposals();
+  for (let index = 1; index <= 200_000; index++) waiting.add({ at: at(index), done: () => undefined, onDisk: undefined });
+  waiting.truncated(logIndex(1));
+  assert.equal(waiting.size, 200_000);
+});
+
 test("a truncated proposal waits until a committed entry excludes it", () => {
   const { waiting, outcomes } = waitingFor(4, 5, 6, 7);
   waiting.truncated(logIndex(5));

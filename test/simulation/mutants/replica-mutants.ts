@@ -10,14 +10,14 @@ export const replicaMutants: readonly Mutant[] = [
   ]),
   mutant("a truncated proposal counts as committed", [
     "replica/waiting-proposals.js",
-    "this.#displaced.push(...this.#takeFrom(from));",
+    "this.#displaced = this.#displaced.concat(this.#takeFrom(from));",
     "for (const proposal of this.#takeFrom(from))\n            proposal.done({ ...proposal.at, replicasOnDisk: 1 });",
   ]),
   leftTo(
     "test/replica/replica-outcomes.test.ts",
     mutant("a truncated proposal counts as not written", [
       "replica/waiting-proposals.js",
-      "this.#displaced.push(...this.#takeFrom(from));",
+      "this.#displaced = this.#displaced.concat(this.#takeFrom(from));",
       "for (const proposal of this.#takeFrom(from))\n            proposal.done(notWritten(proposal.at));",
     ]),
   ),
