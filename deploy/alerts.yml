@@ -183,12 +183,16 @@ groups:
           effect: Records wait for this broker if their write quorum needs it.
           first_step: Compare this broker with the others in the dashboard (syncs, event loop, processor). `quire broker drain` relieves it meanwhile.
 
+      # Of two disks, the faster one counts, as in QuireBrokerSlow.
       - alert: QuireDiskSlow
         expr: |
           instance:quire_journal_sync_duration_seconds:mean1m > 0.2
             or instance:quire_journal_sync_duration_seconds:mean1m > 0.02
               and instance:quire_journal_sync_duration_seconds:mean1m
-                > on (cluster) group_left () 5 * quantile by (cluster) (0.5, instance:quire_journal_sync_duration_seconds:mean1m)
+                > on (cluster) group_left () 5 * (
+                  min by (cluster) (instance:quire_journal_sync_duration_seconds:mean1m) and count by (cluster) (instance:quire_journal_sync_duration_seconds:mean1m) == 2
+                    or quantile by (cluster) (0.5, instance:quire_journal_sync_duration_seconds:mean1m)
+                )
         for: 1m
         labels:
           severity: warning

@@ -157,6 +157,15 @@ const brokerCases: readonly Case[] = [
     alerts: [{ alert: "QuireDiskSlow", labels: { instance: "b2" }, summary: "The disk of broker b2 needs 100ms for a sync" }],
   },
   {
+    claim: "a slow disk is also an alert if only two brokers sync",
+    series: {
+      'quire_journal_sync_duration_seconds_sum{instance="b2"}': growing(10),
+      'quire_journal_sync_duration_seconds_count{instance="b3"}': always(0),
+    },
+    after: 70,
+    alerts: [{ alert: "QuireDiskSlow", labels: { instance: "b2" }, summary: "The disk of broker b2 needs 100ms for a sync" }],
+  },
+  {
     claim: "disks that are all slow are alerts",
     series: diskOfAll,
     after: 70,
