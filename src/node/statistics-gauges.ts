@@ -14,7 +14,10 @@ interface StatisticsGaugesParts {
   readonly clock: Clock;
 }
 
-type Lags = Pick<MadeReport["lags"], "groups" | "partitions">;
+type Lags = Pick<MadeReport["lags"], "groups" | "partitions"> & {
+  /** Stalled groups that `groups` lacks, because their sums are unknown. */
+  readonly incomplete?: MadeReport["lags"]["groups"];
+};
 type Lag = Pick<Lags["partitions"][number], "group" | "topic" | "lagRecords"> & {
   readonly lagMs?: number | undefined;
   readonly partition: string;
@@ -52,7 +55,8 @@ function addLagGauges(metrics: Metrics, prefix: "quire_group" | "quire_kafka_gro
   });
   metrics.gauge(`${prefix}_stalled_seconds`, (each) => {
     const nowMs = clock.wallMs();
-    const stalled = (measured()?.groups ?? []).map(({ group, topic, stalledPartition, stalledSinceMs }) => ({
+    const { groups = [], incomplete = [] } = measured() ?? {};
+    const stalled = [...groups, ...incomplete].map(({ group, topic, stalledPartition, stalledSinceMs }) => ({
       ...{ group, topic },
       seconds: stalledPartition === undefined ? 0 : Math.max(0, nowMs - stalledSinceMs) / 1_000,
     }));
@@ -60,11 +64,14 @@ function addLagGauges(metrics: Metrics, prefix: "quire_group" | "quire_kafka_gro
   });
 }
 
-/** Leaves out the sums of groups whose lag is unknown in a partition, because they would be too low. */
+/** Leaves out the sums of groups whose lag is unknown in a partition, because they would be too low. A stall in another partition is known nevertheless. */
 const kafkaLagsOf = (made: MadeReport | undefined): Lags | undefined =>
   made?.kafkaLags && {
     partitions: made.kafkaLags.partitions,
     groups: made.kafkaLags.groups.flatMap(({ group, topics, isComplete }) => (isComplete ? topics.map((topic) => ({ ...topic, group })) : [])),
+    incomplete: made.kafkaLags.groups.flatMap(({ group, topics, isComplete }) =>
+      isComplete ? [] : topics.filter(({ stalledPartition }) => stalledPartition !== undefined).map((topic) => ({ ...topic, group })),
+    ),
   };
 
 /** Returns the lag in single partitions, or in topics if there are too many partitions. */

@@ -5,14 +5,17 @@ import { TrafficCounters } from "../../src/broker/partition-traffic.js";
 import { addStatisticsGauges } from "../../src/node/statistics-gauges.js";
 import { BrokerMetrics } from "../../src/observe/broker-metrics.js";
 import type { GroupReport } from "../../src/statistics/broker-report.js";
+import type { MadeReport } from "../../src/statistics/broker-reporter.js";
 import type { PartitionLag } from "../../src/statistics/group-lags.js";
 import { FakeView } from "../support/fake-view.js";
 
+type Measured = Partial<Pick<MadeReport, "kafkaLags">> & { readonly groups: readonly GroupReport[]; readonly partitions: readonly PartitionLag[] };
+
 /** Returns the series of the lag that a broker exports, as `group topic partition: value`, and the number of omitted ones. */
-async function exported(lags: { readonly groups: readonly GroupReport[]; readonly partitions: readonly PartitionLag[] }, metric = "quire_group_lag_records") {
+async function exported({ kafkaLags, ...lags }: Measured, metric = "quire_group_lag_records") {
   const metrics = new BrokerMetrics({ clock: systemClock });
   const view = new FakeView(1);
-  const latest = () => ({ report: undefined, lags });
+  const latest = () => ({ report: undefined, lags, kafkaLags });
   // Only the last measurement is read.
   const statistics = { own: { latest }, cluster: { latest: () => undefined } } as unknown as Parameters<typeof addStatisticsGauges>[1]["statistics"];
   addStatisticsGauges(metrics, { view, traffic: new TrafficCounters(), statistics, clock: systemClock });
@@ -45,4 +48,13 @@ test("a group that waits at a single record for the longest time is exported, ho
   const many = Array.from({ length: 1_200 }, (_, at) => group(`group-${at}`, 1_000 + at));
   const { series } = await exported({ groups: [...many, { ...group("stuck", 1), lagMs: 90_000 }], partitions: [] }, "quire_group_lag_seconds");
   assert.deepEqual([series.length, series[0]], [1_000, "stuck orders : 90"]);
+});
+
+test("a Kafka group whose lag is unknown in one partition still exports its stall in another, but no sums", async () => {
+  const stuck = { ...group("", 5), stalledPartition: 0, stalledSinceMs: systemClock.wallMs() - 90_000 };
+  const topics = [stuck, { ...group("", 0), topic: "refunds" }];
+  const kafkaLags = { groups: [{ group: "billing", members: 1, topics, isComplete: false, stalledOwners: [] }], partitions: [] };
+  const measured = { groups: [], partitions: [], kafkaLags };
+  assert.match((await exported(measured, "quire_kafka_group_stalled_seconds")).series.join(), /^billing orders: 9\d[.\d]*$/);
+  assert.deepEqual((await exported(measured, "quire_kafka_group_lag_records")).series, []);
 });
