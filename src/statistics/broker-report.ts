@@ -75,7 +75,7 @@ export interface TopicReport extends Traffic {
   readonly ledBytes: number;
   /** The size of all replicas on the broker. */
   readonly logBytes: number;
-  /** The number of partitions that the broker leads and of which another replica lacks records, although its broker is connected. */
+  /** The number of partitions that the broker leads and of which another replica lacks records, although all their brokers are connected. */
   readonly incomplete: number;
 }
 

@@ -177,7 +177,8 @@ export class BrokerReporter {
         row.leaders += 1;
         row.ledBytes += bytes;
         const nodeIds = incomplete.of(replica, at.partition);
-        if (nodeIds.length > 0) row.incomplete += 1;
+        // The snapshot adds the partitions with a broker that is down.
+        if (nodeIds.length > 0 && at.partition.replicas.every(({ nodeId }) => view.isAlive(nodeId))) row.incomplete += 1;
         for (const { nodeId } of at.partition.replicas) {
           if (nodeIds.includes(nodeId) || !view.isAlive(nodeId)) lacking.set(nodeId, (lacking.get(nodeId) ?? 0) + 1);
         }

@@ -34,7 +34,7 @@ export interface TopicState extends Placement {
   readonly isSizeKnown: boolean;
   /** The number of partitions with a replica whose broker is down or that lacks records. */
   readonly underReplicated: number;
-  /** The number of partitions with a replica that lacks records although its broker is connected. */
+  /** The number of partitions with a replica that lacks records although all their brokers are connected. */
   readonly incomplete: number;
   /** Whether the leaders of all partitions have reported. */
   readonly isReported: boolean;
