@@ -12,6 +12,8 @@ const WAITING_MATCHES_MAX = 2_000;
 /** The maximum number of records that are read at once, and the factor by which this number grows during a search. */
 const BLOCK_RECORDS_MAX = 131_072;
 const BLOCK_GROWTH = 4;
+/** Offsets without records do not count towards `scanMax`, because a compacted partition has millions. A block counts at least this much, so that a search still ends. */
+const BLOCK_COST_MIN = 100;
 
 export interface RecordSearchOptions {
   readonly topic: Topic<unknown>;
@@ -32,6 +34,8 @@ export class RecordSearch {
   readonly #options: RecordSearchOptions;
   readonly #pace: SearchPace;
   #matches = 0;
+  /** The part of `scanMax` that is used up. */
+  #spent = 0;
 
   constructor(options: RecordSearchOptions) {
     this.#options = options;
@@ -47,7 +51,7 @@ export class RecordSearch {
     while (this.#matches < limit) {
       const first = firstOf(cursors);
       const before = first?.first?.place ?? Number.POSITIVE_INFINITY;
-      const budget = scanMax - this.#sum("scanned");
+      const budget = scanMax - this.#spent;
       const unread = cursors.filter((cursor) => cursor.first === undefined && !cursor.isDone && cursor.place < before);
       if (unread.length > 0 && budget > 0) {
         const { isCut } = await this.#read(unread, Math.min(budget, blockRecords));
@@ -74,6 +78,8 @@ export class RecordSearch {
     const { topic, matches, limit, signal, clock } = this.#options;
     const blockRecords = Math.ceil(records / cursors.length);
     const matchesMax = Math.max(1, Math.min(limit - this.#matches, Math.floor(WAITING_MATCHES_MAX / this.#options.cursors.length)));
+    const scannedBefore = this.#sum("scanned");
+    let received = 0;
     const blocks = cursors.map((cursor) => [cursor.partition, cursor.begin(blockRecords, matchesMax)] as const);
     const byPartition = new Map(cursors.map((cursor) => [cursor.partition, cursor]));
     const range = {
@@ -84,6 +90,7 @@ export class RecordSearch {
     for await (const batch of timelyBatches(topic, { ...range, outOfRange: "earliest", signal }, clock)) {
       const cursor = byPartition.get(batch.partition);
       for (const record of batch) {
+        received += 1;
         cursor?.search(record, matches);
         if (this.#pace.isDue()) await this.#pace.pause();
       }
@@ -92,6 +99,9 @@ export class RecordSearch {
     const partitions = cursors.filter((cursor) => cursor.lacksFirst).map((cursor) => cursor.partition);
     const earliest = partitions.length === 0 ? undefined : await topic.offsets("earliest", { partitions, signal, timeoutMs: OFFSETS_TIMEOUT_MS });
     for (const cursor of cursors) cursor.finish(earliest?.get(cursor.partition));
+    this.#spent += Math.min(this.#sum("scanned") - scannedBefore, Math.max(received, cursors.length * BLOCK_COST_MIN));
+    // A search in a long gap reports its progress too.
+    if (received === 0) await this.#pace.pause();
     return { isCut };
   }
 }

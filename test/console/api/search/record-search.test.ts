@@ -144,3 +144,17 @@ test("the newest records of one busy partition among many are found without read
   const readBytes = cluster.brokers.reduce((sum, { sentBytes }) => sum + sentBytes, 0);
   assert.ok(readBytes < partitionBytes(), `read ${readBytes} bytes of a partition with ${partitionBytes()}`);
 });
+
+test("offsets that compaction has emptied do not use up the limit of a search", async (context) => {
+  const { api, topic, cluster } = await served(context, 1, 1);
+  await topic.sendAll(numbers(1, 20_000));
+  await topic.send("last");
+  const emptied = cluster
+    .partition("t", 0)
+    .batches.slice(1, -1)
+    .map(({ baseOffset }) => baseOffset);
+  cluster.removeBatches("t", 0, emptied);
+  assert.deepEqual(values((await api.search("/topics/t/records?scanMax=10000")).records), ["last", "0"]);
+  assert.deepEqual(values((await api.search("/topics/t/records?scanMax=10000&from=earliest")).records), ["0", "last"]);
+  assert.notEqual(resumeOf((await api.search("/topics/t/records?scanMax=500")).end), "", "the limit also ends a search in a gap");
+});
