@@ -124,7 +124,15 @@ export interface RecordQuery {
 
 export type SearchLine =
   | { readonly kind: "record"; readonly record: FoundRecord }
-  | { readonly kind: "progress"; readonly scanned: number /** An estimate. */; readonly total: number; readonly matches: number }
+  | {
+      readonly kind: "progress";
+      readonly scanned: number;
+      /** An estimate. */
+      readonly total: number;
+      readonly matches: number;
+      /** Only in the first line of a live search: the partitions that it does not follow, because they have no leader. */
+      readonly unavailable?: readonly number[];
+    }
   | {
       readonly kind: "end";
       readonly scanned: number;

@@ -15,6 +15,8 @@ export interface LiveSearchOptions {
   readonly topic: Topic<unknown>;
   /** Undefined for all partitions, including those that are added later. */
   readonly partitions: readonly number[] | undefined;
+  /** The partitions that are left out, because they have no leader. */
+  readonly unavailable?: readonly number[];
   readonly matches: RecordMatcher;
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -22,12 +24,12 @@ export interface LiveSearchOptions {
 }
 
 /** Follows the newest records until the signal is aborted. If too many records match, only the newest are sent, and `progress` counts all. */
-export async function followNewest({ topic, partitions, matches, clock, signal, write }: LiveSearchOptions): Promise<void> {
+export async function followNewest({ topic, partitions, unavailable = [], matches, clock, signal, write }: LiveSearchOptions): Promise<void> {
   const counts = { scanned: 0, matches: 0 };
   let newest: FoundRecord[] = [];
   const reader = topic.read({ ...(partitions !== undefined && { partitions }), from: "latest", outOfRange: "latest", signal });
   await reader.started();
-  await write({ kind: "progress", ...counts, total: 0 });
+  await write({ kind: "progress", ...counts, total: 0, ...(unavailable.length > 0 && { unavailable }) });
   let sending: Promise<void> | undefined;
   const send = async (): Promise<void> => {
     const records = newest;

@@ -69,7 +69,7 @@ function startOf(start: SearchStart, count: number): ResumePoint & { readonly is
 }
 
 /** Returns the number of partitions, and those that still have no leader after the time of an election. */
-async function partitionsOfTopic(
+export async function partitionsOfTopic(
   topic: Topic<unknown>,
   clock: Clock,
   signal: AbortSignal,

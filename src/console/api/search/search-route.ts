@@ -10,7 +10,7 @@ import type { Route, StreamRequest } from "../routes.js";
 import { followNewest } from "./live-search.js";
 import { recordMatcher } from "./record-matcher.js";
 import { RecordSearch } from "./record-search.js";
-import { planSearch, type SearchParts } from "./search-plan.js";
+import { partitionsOfTopic, planSearch, type SearchParts } from "./search-plan.js";
 import { parseSearch, partitionsOf, type SearchRequest } from "./search-request.js";
 
 /** The memory for batches that were read ahead, and for matches that wait for those of other partitions. */
@@ -49,10 +49,14 @@ async function answerSearch(quire: Quire, request: StreamRequest, search: Search
 }
 
 async function liveSearch(topic: Topic<unknown>, search: SearchRequest, { clock, signal }: SearchParts): Promise<RunSearch> {
-  const partitions = partitionsOf(search, topic.name, (await topic.describe({ signal })).partitions);
-  const isAll = search.partition === undefined && (search.key === undefined || search.allPartitions);
+  const { count, leaderless } = await partitionsOfTopic(topic, clock, signal);
+  const chosen = partitionsOf(search, topic.name, count);
+  // A reader begins only when it knows the end of all its partitions. If none has a leader, there is nothing to do but wait.
+  const unavailable = chosen.every((partition) => leaderless.has(partition)) ? [] : chosen.filter((partition) => leaderless.has(partition));
+  const partitions = unavailable.length === 0 ? chosen : chosen.filter((partition) => !leaderless.has(partition));
+  const isAll = unavailable.length === 0 && search.partition === undefined && (search.key === undefined || search.allPartitions);
   const matches = recordMatcher(search.key, search.text);
-  return (write) => followNewest({ topic, partitions: isAll ? undefined : partitions, matches, clock, signal, write });
+  return (write) => followNewest({ topic, partitions: isAll ? undefined : partitions, unavailable, matches, clock, signal, write });
 }
 
 async function plannedSearch(topic: Topic<unknown>, search: SearchRequest, parts: SearchParts): Promise<RunSearch> {

@@ -102,7 +102,8 @@ export class RecordSearch {
       this.#change = { ...this.#change, error: line.error.message };
     } else {
       this.#change = { ...this.#change, scanned: this.#scannedBefore + line.scanned };
-      if (line.kind === "progress") this.#change = { ...this.#change, total: this.#scannedBefore + line.total };
+      if (line.kind === "progress")
+        this.#change = { ...this.#change, total: this.#scannedBefore + line.total, ...(line.unavailable && { unavailable: line.unavailable }) };
       else this.#change = { ...this.#change, resume: line.resume, unavailable: line.unavailable ?? [] };
     }
     this.#timer ??= browserClock.after(SHOW_MS, () => this.#show());

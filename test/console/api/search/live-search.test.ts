@@ -4,7 +4,9 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { systemClock } from "../../../../src/base/system-ports.js";
 import { text } from "../../../../src/client/index.js";
 import { followNewest } from "../../../../src/console/api/search/live-search.js";
+import { startTestCluster } from "../../../../src/testing/index.js";
 import { connected, gate, until } from "../../../client/harness.js";
+import { serveApi } from "../harness.js";
 
 test("a live search whose reader ends while the browser is slow writes nothing after its own end", async (context) => {
   const { cluster, quire } = await connected(context);
@@ -33,4 +35,23 @@ test("a live search whose reader ends while the browser is slow writes nothing a
   await ended;
   await nextTurn();
   assert.equal(events.at(-1), "end", events.join());
+});
+
+test("a live search names a partition without a leader, and follows the others", async (context) => {
+  const cluster = await startTestCluster();
+  context.after(() => cluster.stop());
+  const quire = await cluster.connect();
+  const topic = quire.topic("t", { serializer: text });
+  await topic.create({ partitions: 2, replicas: 1 });
+  await topic.send("old", { partition: 1 });
+  cluster.kill((await topic.partitions())[1]?.leader ?? 0);
+  const api = await serveApi(context, quire);
+  const response = await fetch(`${api.url}/topics/t/records?from=live`, { signal: AbortSignal.timeout(15_000) });
+  let lines = "";
+  for await (const received of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
+    if (lines === "") await topic.send("new", { partition: 0 });
+    lines += received;
+    if (lines.includes('"preview":"new"')) break;
+  }
+  assert.match(lines, /"unavailable":\[1\].*"preview":"new"/s);
 });
