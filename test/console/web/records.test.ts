@@ -95,3 +95,18 @@ test("a record that is sent again keeps its bytes, its key and its partition", o
   assert.deepEqual({ partition, key }, { partition: 7, key: { encoding: "text", data: "c-4" } });
   assert.equal(Buffer.from(value?.data ?? "", "base64").toString("hex"), "0a1f8b0800000000000003cb48cdc9c95728cf2fca49010085114a0d0b000000");
 });
+
+test("a continued search drops no matches when the list is nearly full", options, async (t) => {
+  const { page, open } = await openConsole(t, undefined);
+  const none = { kind: "none", preview: "", bytes: 0 };
+  await page.route(`**/api${RECORDS}*`, (route) => {
+    const [first, count] = route.request().url().includes("resume") ? [950, 100] : [0, 950];
+    const records = Array.from({ length: count }, (_, at) => ({ partition: 0, offset: first + at, timestampMs: 0, key: none, value: none, headers: [] }));
+    const lines = [...records.map((record) => ({ kind: "record", record })), { kind: "end", scanned: count, matches: count, resume: "next" }];
+    return route.fulfill({ body: lines.map((line) => `${JSON.stringify(line)}\n`).join("") });
+  });
+  await open(RECORDS);
+  await page.locator(".progress-line button", { hasText: "Continue" }).first().click();
+  await page.getByText("Scanned 1,050").first().waitFor();
+  assert.equal(await page.locator("td.offset").last().textContent(), "1049");
+});

@@ -6,6 +6,8 @@ import { getLines, messageOf, pathOf, withQuery } from "../shell/requests.js";
 
 /** The page keeps no more records in memory. */
 export const RECORDS_MAX = 1_000;
+/** The number of matches after which the server ends a search. */
+const MATCHES_PER_RUN = 100;
 /** Found records are shown together at this interval, because a fast topic has thousands in a second. */
 const SHOW_MS = 100;
 
@@ -59,10 +61,10 @@ export class RecordSearch {
     return this.#query.from === "live";
   }
 
-  /** Starts the search, or continues it after it has ended. A full list begins anew. */
+  /** Starts the search, or continues it after it has ended. A list without room for all further matches begins anew. */
   async run(): Promise<void> {
     const { resume, records, scanned } = this.state.value;
-    const isFull = !this.isLive && records.length >= RECORDS_MAX;
+    const isFull = !this.isLive && records.length + MATCHES_PER_RUN > RECORDS_MAX;
     this.#abort = new AbortController();
     this.#scannedBefore = scanned;
     this.state.value = { ...EMPTY, records: isFull ? [] : records, scanned, isRunning: true };
