@@ -110,3 +110,11 @@ test("a continued search drops no matches when the list is nearly full", options
   await page.getByText("Scanned 1,050").first().waitFor();
   assert.equal(await page.locator("td.offset").last().textContent(), "1049");
 });
+
+test("a topic is not called empty while parts of it are not searched", options, async (t) => {
+  const { page, open } = await openConsole(t, undefined);
+  const end = { kind: "end", scanned: 0, matches: 0, resume: "next", unavailable: [0] };
+  await page.route(`**/api${RECORDS}`, (route) => route.fulfill({ body: `${JSON.stringify(end)}\n` }));
+  await open(RECORDS);
+  assert.equal(await page.locator(".empty").textContent(), "No records were found so far. “Continue” searches further.");
+});

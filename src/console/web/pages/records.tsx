@@ -76,6 +76,7 @@ function Nothing({ topic, state: { scanned, resume }, query }: { readonly topic:
       </p>
     );
   }
+  if (resume !== undefined) return <p class="empty">No records were found so far. “Continue” searches further.</p>;
   if (query.from === "live") return <p class="empty">No new records yet.</p>;
   if (query.from !== undefined || query.partition !== undefined) return <p class="empty">There are no records here.</p>;
   return (
