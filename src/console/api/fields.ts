@@ -46,6 +46,10 @@ export class Fields {
     return this.#values[name] !== undefined;
   }
 
+  isNull(name: string): boolean {
+    return this.#values[name] === null;
+  }
+
   isText(name: string): boolean {
     return typeof this.#values[name] === "string";
   }

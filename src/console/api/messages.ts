@@ -155,7 +155,8 @@ export interface NewRecord {
   readonly key?: NewData;
   /** Absent for a record without a value. */
   readonly value?: NewData;
-  readonly headers?: readonly { readonly name: string; readonly value: NewData }[];
+  /** Kafka's clients tell a null header from an empty one. */
+  readonly headers?: readonly { readonly name: string; readonly value: NewData | null }[];
 }
 
 export interface ResetRequest {

@@ -14,6 +14,7 @@ const TIMEOUT_MS = 10_000;
 /** A record as bytes, as hexadecimal digits, as JSON, and as the text that the connection has not accepted yet. */
 const RECORD_MEMORY_BYTES = 7 * limits.recordBytes;
 const HEADERS_MAX = 100;
+const NULL_HEADER = { value: Buffer.alloc(0), isNull: true };
 const DATA_FIELDS: readonly (keyof NewData)[] = ["encoding", "data"];
 const EXTENSIONS: Readonly<Record<Data["kind"], string>> = { json: "json", text: "txt", binary: "bin", none: "bin" };
 const PATH = "/topics/:topic/records/:partition/:offset";
@@ -86,7 +87,7 @@ async function sendRecord(quire: Quire, { topic, body, signal }: ApiRequest): Pr
   const [partition, key, value] = [fields.wholeNumber("partition"), fields.object("key", DATA_FIELDS), fields.object("value", DATA_FIELDS)];
   const headers = fields.objects("headers", HEADERS_MAX, ["name", "value"])?.map((header) => ({
     key: header.required("name", header.text("name")),
-    value: contentOf(header.required("value", header.object("value", DATA_FIELDS))),
+    ...(header.isNull("value") ? NULL_HEADER : { value: contentOf(header.required("value", header.object("value", DATA_FIELDS))) }),
   }));
   const sent = await quire.topic(topic, { serializer: unchanged }).send(value && contentOf(value), {
     key: key && contentOf(key),

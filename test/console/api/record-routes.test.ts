@@ -62,3 +62,20 @@ test("data that would be written with changes is refused", async (context) => {
   assert.equal(await message([]), "the body is []; send a JSON object");
   assert.equal(cluster.partition("t", 0).nextOffset, 0);
 });
+
+test("a header without a value is sent as null", async (context) => {
+  const { cluster, quire } = await connected(context);
+  cluster.createTopic("t", 1);
+  const api = await serveApi(context, quire);
+  await api.post("/topics/t/records", {
+    headers: [
+      { name: "null", value: null },
+      { name: "empty", value: { encoding: "text", data: "" } },
+    ],
+  });
+  const { headers } = (await api.get("/topics/t/records/0/0")).json as WholeRecord;
+  assert.deepEqual(
+    headers.map(({ value }) => value.kind),
+    ["none", "text"],
+  );
+});

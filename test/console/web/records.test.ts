@@ -96,6 +96,19 @@ test("a record that is sent again keeps its bytes, its key and its partition", o
   assert.equal(Buffer.from(value?.data ?? "", "base64").toString("hex"), "0a1f8b0800000000000003cb48cdc9c95728cf2fca49010085114a0d0b000000");
 });
 
+test("a record that is sent again keeps a null header", options, async (t) => {
+  const { page, server, open } = await openConsole(t, undefined);
+  await page.route(`**/api${RECORDS}/7/4`, async (route) => {
+    const headers = [{ name: "h", value: { kind: "none", preview: "", bytes: 0 } }];
+    await route.fulfill({ json: { ...(await (await route.fetch()).json()), headers } });
+  });
+  await open(linkTo(4));
+  await page.getByRole("button", { name: "Send again" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Send again" }).click();
+  await until(() => server.changes.length === 1);
+  assert.deepEqual(newRecordOf(server).headers, [{ name: "h", value: null }]);
+});
+
 test("a continued search drops no matches when the list is nearly full", options, async (t) => {
   const { page, open } = await openConsole(t, undefined);
   const none = { kind: "none", preview: "", bytes: 0 };

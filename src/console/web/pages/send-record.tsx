@@ -132,7 +132,7 @@ export const sendAgain = (topic: string, record: WholeRecord): void =>
             partition: record.partition,
             ...(record.key.kind !== "none" && { key: newData(record.key) }),
             ...(record.value.kind !== "none" && { value: newData(record.value) }),
-            headers: record.headers.map(({ name, value }) => ({ name, value: newData(value) })),
+            headers: record.headers.map(({ name, value }) => ({ name, value: value.kind === "none" ? null : newData(value) })),
           })
         }
       />
