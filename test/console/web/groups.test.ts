@@ -52,3 +52,19 @@ test("a group that is stuck on one record can skip it", options, async (t) => {
   await dialog.getByRole("status").waitFor();
   assert.deepEqual(server.changes.at(-1)?.body, { topics: ["orders"], partition: 3, to: { offset: 48_018_114 }, preview: true });
 });
+
+test("a preview that arrives after the choice has changed does not permit the reset", options, async (t) => {
+  const { page } = await openConsole(t, "/groups/old-reports");
+  await page.getByRole("button", { name: "Reset offsets" }).click();
+  const dialog = page.getByRole("dialog");
+  await page.route("**/reset", async (route) => {
+    await dialog.getByRole("radio", { name: /The end/ }).check();
+    await route.continue();
+  });
+  await dialog.getByRole("radio", { name: /beginning/ }).check();
+  const answered = page.waitForEvent("requestfinished", (request) => request.url().endsWith("/reset"));
+  await dialog.getByRole("button", { name: "Preview" }).click();
+  await answered;
+  await page.evaluate("fetch('/api/session').then((response) => response.json())");
+  assert.ok(await dialog.getByRole("button", { name: "Reset the offsets" }).isDisabled());
+});

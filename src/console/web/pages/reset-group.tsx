@@ -1,4 +1,5 @@
 import { useSignal } from "@preact/signals";
+import { useRef } from "preact/hooks";
 import type { GroupDescription, StalledPartition } from "../../../client/index.js";
 import type { ResetAnswer, ResetRequest } from "../../api/messages.js";
 import { formatCount, plural, UNKNOWN } from "../model/format.js";
@@ -67,6 +68,7 @@ function ResetGroup({ group: { name, kafka, partitions }, stalled }: { readonly 
   const at = useSignal("");
   const preview = useSignal<ResetAnswer | undefined>(undefined);
   const error = useSignal<string | undefined>(undefined);
+  const changes = useRef(0);
   const path = groupPath({ group: name, kafka: kafka !== undefined }, "reset");
   const to = positionOf(target.value, at.value);
   const isSkip = target.value === "skip" && stalled !== undefined;
@@ -76,6 +78,7 @@ function ResetGroup({ group: { name, kafka, partitions }, stalled }: { readonly 
   /** A changed form needs a new preview. */
   const change = (apply: () => void): void => {
     apply();
+    changes.current += 1;
     preview.value = undefined;
     error.value = undefined;
   };
@@ -84,11 +87,13 @@ function ResetGroup({ group: { name, kafka, partitions }, stalled }: { readonly 
       at.value = text;
     });
   const show = async (): Promise<void> => {
+    const asked = changes.current;
     try {
       error.value = undefined;
-      preview.value = await request(true);
+      const answer = await request(true);
+      if (changes.current === asked) preview.value = answer;
     } catch (thrown) {
-      error.value = messageOf(thrown);
+      if (changes.current === asked) error.value = messageOf(thrown);
     }
   };
   return (
