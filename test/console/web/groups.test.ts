@@ -68,3 +68,10 @@ test("a preview that arrives after the choice has changed does not permit the re
   await page.evaluate("fetch('/api/session').then((response) => response.json())");
   assert.ok(await dialog.getByRole("button", { name: "Reset the offsets" }).isDisabled());
 });
+
+test("the charts of a Kafka group with an empty name ask for that name", options, async (t) => {
+  const { page, server } = await openConsole(t, undefined);
+  const asked = page.waitForRequest((request) => request.url().includes("/api/history"));
+  await page.goto(`${server.url}/groups?kafka=`);
+  assert.equal(new URL((await asked).url()).searchParams.get("kafkaGroup"), "");
+});

@@ -2,7 +2,6 @@ import { signal } from "@preact/signals";
 import { useEffect, useMemo } from "preact/hooks";
 import type { History } from "../../../client/index.js";
 import { usePolled } from "../shell/polled.js";
-import { withQuery } from "../shell/requests.js";
 import { Chart, type ChartProps } from "./chart.js";
 import { Choice } from "./choice.js";
 import { Failure } from "./state.js";
@@ -54,7 +53,8 @@ export const RangeChoice = () => (
 
 /** How statistics of the cluster, a topic, a group or a broker have changed in the last minutes or hours. */
 export function HistoryChart({ title, subject, lines, format, height = HEIGHT, least, hasRange = true, onHighest }: HistoryChartProps) {
-  const polled = usePolled<History>(withQuery("/history", { ...subject, durationMs: range.value }), POLL_MS);
+  // `withQuery` would leave out the empty name that a Kafka group can have.
+  const polled = usePolled<History>(`/history?${new URLSearchParams({ ...subject, durationMs: range.value })}`, POLL_MS);
   const history = polled.answer;
   const data = useMemo(() => {
     if (history === undefined) return { times: [], lines: lines.map(({ name }) => ({ name, values: [] })) };
