@@ -36,3 +36,18 @@ test("the retention of a topic is changed after its effect is shown", options, a
   await page.getByText("The retention of orders was changed").waitFor();
   assert.deepEqual(server.changes, [{ path: "topics/orders/update", body: { settings: { retentionMs: 43_200_000, retentionBytes: 2_000_000_000 } } }]);
 });
+
+test("a limit of the retention that is not edited keeps its exact value", options, async (t) => {
+  const { page, server, open } = await openConsole(t, undefined);
+  await page.route("**/api/topics/orders", async (route) => {
+    const answer = await (await route.fetch()).json();
+    answer.topic.settings.retentionMs = 120_000;
+    await route.fulfill({ json: answer });
+  });
+  await open("/topics/orders");
+  await page.getByRole("button", { name: "Change retention" }).click();
+  await page.getByLabel("GB in each partition").fill("2");
+  await page.getByRole("button", { name: "Change the retention" }).click();
+  await page.getByText("The retention of orders was changed").waitFor();
+  assert.deepEqual(server.changes[0]?.body, { settings: { retentionMs: 120_000, retentionBytes: 2_000_000_000 } });
+});

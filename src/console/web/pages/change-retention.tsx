@@ -14,8 +14,9 @@ export const changeRetention = (topic: TopicDescription): void => openDialog(<Ch
 
 const toField = (value = 0, unit: number): string => (value > 0 ? String(Number((value / unit).toFixed(3))) : "");
 
-/** Reads a limit, which is 0 if there is none. Undefined if the text is not a number above 0. */
-function fromField(text: string, unit: number): number | undefined {
+/** Reads a limit, which is 0 if there is none. Undefined if the text is not a number above 0. A field shows `present` rounded, so an unchanged text means `present`. */
+function fromField(text: string, unit: number, present = 0): number | undefined {
+  if (text === toField(present, unit)) return present;
   if (text === "") return 0;
   const value = Math.round(Number(text) * unit);
   return value > 0 && Number.isSafeInteger(value) ? value : undefined;
@@ -24,7 +25,7 @@ function fromField(text: string, unit: number): number | undefined {
 function ChangeRetention({ topic: { name, settings } }: { readonly topic: TopicDescription }) {
   const days = useSignal(toField(settings.retentionMs, DAY_MS));
   const size = useSignal(toField(settings.retentionBytes, GB));
-  const [retentionMs, retentionBytes] = [fromField(days.value, DAY_MS), fromField(size.value, GB)];
+  const [retentionMs, retentionBytes] = [fromField(days.value, DAY_MS, settings.retentionMs), fromField(size.value, GB, settings.retentionBytes)];
   const isReady = retentionMs !== undefined && retentionBytes !== undefined;
   return (
     <Dialog title={`How long does ${name} keep its records?`}>
