@@ -1,6 +1,8 @@
 import { assert } from "../base/assert.js";
-import type { Offset } from "../base/ids.js";
+import { QuireError } from "../base/errors.js";
+import type { Offset, ReplicaSetId } from "../base/ids.js";
 import type { TopicPartition } from "../cluster/view.js";
+import type { Replica } from "../replica/replica-ports.js";
 import { type ConfirmOptions, withConfirmedRange } from "./confirm-read.js";
 import { Cursor, type CursorOptions } from "./cursor.js";
 import type { FetchResult, PartitionReader, ReadTarget } from "./data-plane-port.js";
@@ -17,6 +19,7 @@ export class LocalReader implements PartitionReader {
   readonly #at: TopicPartition;
   readonly #watch: PartitionWatch;
   readonly #cursor: Cursor;
+  readonly #replicaSetId: ReplicaSetId;
   #ready: () => void = () => {};
   #unwatch: (() => void) | undefined;
   #isReading = false;
@@ -29,7 +32,7 @@ export class LocalReader implements PartitionReader {
     this.#at = at;
     this.#watch = options.watch;
     this.#cursor = new Cursor(options, at, start);
-    this.#cursor.check();
+    this.#replicaSetId = this.#cursor.check().replicaSetId;
   }
 
   get position(): Offset {
@@ -43,16 +46,14 @@ export class LocalReader implements PartitionReader {
     const seeks = this.#seeks;
     const before = this.#cursor.position;
     try {
+      this.#replica();
       const frames = await withConfirmedRange(this.#options, this.#at, () => this.#cursor.read(bytesMax, true, () => !this.#isClosed));
       if (this.#isClosed) return undefined;
-      const replica = this.#cursor.check();
+      const replica = this.#replica();
+      this.#cursor.check();
       if (frames.length > 0 || (this.#cursor.position > before && this.#seeks === seeks))
         return fetchResult(this.#options.partitions, replica, this.#cursor, frames);
-      this.#unwatch = this.#watch.watch(replica, () => {
-        if (this.#cursor.isCaughtUp(replica)) return;
-        this.#stopWatching();
-        this.#ready();
-      });
+      this.#startWatching(replica);
       return undefined;
     } finally {
       this.#isReading = false;
@@ -72,6 +73,22 @@ export class LocalReader implements PartitionReader {
   close(): void {
     this.#isClosed = true;
     this.#stopWatching();
+  }
+
+  /** A reader without credit does not notice the deletion of its topic, and its position means nothing in a later topic of the same name. */
+  #replica(): Replica {
+    const { replica } = this.#options.partitions.serving(this.#at);
+    if (replica.replicaSetId === this.#replicaSetId) return replica;
+    const { topic } = this.#at;
+    throw new QuireError("TOPIC_NOT_FOUND", `topic ${JSON.stringify(topic)} was deleted and created again; subscribe again`, { details: { topic } });
+  }
+
+  #startWatching(replica: Replica): void {
+    this.#unwatch = this.#watch.watch(replica, () => {
+      if (this.#cursor.isCaughtUp(replica)) return;
+      this.#stopWatching();
+      this.#ready();
+    });
   }
 
   #stopWatching(): void {

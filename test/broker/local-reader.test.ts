@@ -4,6 +4,7 @@ import { offset } from "../../src/base/ids.js";
 import type { PartitionReader } from "../../src/broker/data-plane-port.js";
 import { batchOf } from "../support/batches.js";
 import { settle } from "../support/fake-clock.js";
+import { FakeReplica } from "../support/fake-replica.js";
 import { refusal } from "../support/refusals.js";
 import { AT, fixture } from "./fixture.js";
 
@@ -172,4 +173,16 @@ test("a reader skips a long run of entries without records by looking up the nex
   assert.equal(reader.position, 2);
   assert.ok(replica.diskReads <= 2, `${replica.diskReads} reads`);
   reader.close();
+});
+
+test("a reader does not continue in a later topic of the same name", async () => {
+  const { dataPlane, replica, replicas, view } = fixture();
+  replica.add(["a"]);
+  const reader = dataPlane.reader(AT, offset(0));
+  assert.deepEqual(await next(reader), [0]);
+  replicas.clear();
+  view.removeTopic("orders");
+  for (const { replicaSetId } of view.addTopic("orders").assignments) replicas.set(replicaSetId, new FakeReplica(replicaSetId));
+  for (const created of replicas.values()) for (const value of ["x", "y"]) created.add([value]);
+  await refusal("TOPIC_NOT_FOUND", () => next(reader));
 });
