@@ -46,15 +46,19 @@ export class LocalReader implements PartitionReader {
     const seeks = this.#seeks;
     const before = this.#cursor.position;
     try {
-      this.#replica();
-      const frames = await withConfirmedRange(this.#options, this.#at, () => this.#cursor.read(bytesMax, true, () => !this.#isClosed));
-      if (this.#isClosed) return undefined;
-      const replica = this.#replica();
-      this.#cursor.check();
-      if (frames.length > 0 || (this.#cursor.position > before && this.#seeks === seeks))
-        return fetchResult(this.#options.partitions, replica, this.#cursor, frames);
-      this.#startWatching(replica);
-      return undefined;
+      for (;;) {
+        const end = this.#cursor.end(this.#replica());
+        const frames = await withConfirmedRange(this.#options, this.#at, () => this.#cursor.read(bytesMax, true, () => !this.#isClosed));
+        if (this.#isClosed) return undefined;
+        const replica = this.#replica();
+        this.#cursor.check();
+        if (frames.length > 0 || (this.#cursor.position > before && this.#seeks === seeks))
+          return fetchResult(this.#options.partitions, replica, this.#cursor, frames);
+        // The watch would not report records that have become readable since the read.
+        if (this.#cursor.end(replica) > end) continue;
+        this.#startWatching(replica);
+        return undefined;
+      }
     } finally {
       this.#isReading = false;
     }

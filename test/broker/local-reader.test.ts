@@ -186,3 +186,11 @@ test("a reader does not continue in a later topic of the same name", async () =>
   for (const created of replicas.values()) for (const value of ["x", "y"]) created.add([value]);
   await refusal("TOPIC_NOT_FOUND", () => next(reader));
 });
+
+test("a reader does not miss a record that is committed just after it has found none", async () => {
+  const { dataPlane, replica } = fixture();
+  const reader = dataPlane.reader(AT, offset(0));
+  const reading = next(reader);
+  replica.add(["a"]);
+  assert.deepEqual(await reading, [0]);
+});
