@@ -8,7 +8,7 @@ import type { FetchRequest } from "../broker/data-plane-port.js";
 import type { CommittedOffsetQuery, OffsetCommit } from "../broker/group-offsets/group-offsets-port.js";
 import type { AccessChange, AccessCommand } from "../cluster/access-info.js";
 import type { BrokerInfo, ProducerInfo, TopicChange, TopicInfo, TopicPartition, TopicRequest } from "../cluster/view.js";
-import type { PartitionAppend, WrittenRecords } from "../routing/append.js";
+import type { PartitionAppend, PlainRecord, WrittenRecords } from "../routing/append.js";
 import type { GroupDescription, GroupPlace, GroupState } from "../routing/describe-group.js";
 import type { FetchedRecords } from "../routing/fetch.js";
 import type { CommitResult, GroupOffset } from "../routing/group-offsets.js";
@@ -19,7 +19,7 @@ import type { PeerRequest } from "../routing/queues/peer-requests.js";
 import type { RemoteBroker } from "../routing/remote-broker.js";
 import type { TopicDescription } from "../routing/topics.js";
 import type { TransactionPeerRequest } from "../routing/transactions/peer-requests.js";
-import type { AppendResponse } from "../wire/data-messages.js";
+import type { AppendRecord, AppendResponse } from "../wire/data-messages.js";
 import type { Init } from "../wire/messages.js";
 import type { UnaryMethod } from "../wire/method.js";
 import {
@@ -92,7 +92,16 @@ export class GrpcRemoteBroker implements RemoteBroker {
 
   async append({ topic, partition, records, acks, batch, isTransactional }: PartitionAppend): Promise<WrittenRecords> {
     const { producerId, producerEpoch, baseSequence } = batch;
-    const request = { topic, partition, records, acks: Acks[acks], producerId, producerEpoch, baseSequence, byPartition: true };
+    const request = {
+      topic,
+      partition,
+      records: records.map(withoutDefaultOptions),
+      acks: Acks[acks],
+      producerId,
+      producerEpoch,
+      baseSequence,
+      byPartition: true,
+    };
     if (isTransactional !== true) return writtenFrom(await this.#call(produceService.Append, request), records.length);
     const response = await this.#call(produceService.Append, { ...request, transactional: true });
     return { ...writtenFrom(response, records.length), participant: response.participant };
@@ -191,6 +200,12 @@ export class GrpcRemoteBroker implements RemoteBroker {
   #call<Request, Response>(method: UnaryMethod<Request, Response>, request: Init<Request>): Promise<Response> {
     return this.#calls.call(this.#broker, this.#context, method, request);
   }
+}
+
+/** The generated encoder also writes zeros and empty texts. They could make the forwarded request exceed the size limit that the client's request has met. */
+function withoutDefaultOptions(record: PlainRecord): Init<AppendRecord> {
+  if (record.job == null) return record;
+  return { ...record, job: Object.fromEntries(Object.entries(record.job).filter(([, value]) => value !== 0 && value !== "")) };
 }
 
 /**

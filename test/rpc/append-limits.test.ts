@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { QUEUES_LEVEL } from "../../src/base/feature-level.js";
 import { partitionOfKey } from "../../src/base/murmur2.js";
 import { fromStatus } from "../../src/wire/status.js";
 import { refusal } from "../support/refusals.js";
@@ -53,4 +54,12 @@ test("10,000 errors, one for each partition, fit into one response with their re
   const reasons = parts.map(({ partition, error }: Message) => (partition === first ? error : fromStatus(error).reason));
   assert.deepEqual(new Set(reasons), new Set([null, "LEADER_UNKNOWN"]));
   assert.ok(parts.length > 9_990);
+});
+
+test("job options do not make a request too large to be forwarded", async (context) => {
+  const { asked, leader, replicas } = await startPair(context);
+  for (const { view } of [asked, leader]) view.featureLevel = QUEUES_LEVEL;
+  const records = Array(10_000).fill({ value: Buffer.alloc(170), job: { tenant: "t".repeat(128) } });
+  await asked.stubs.ask("ProduceService.Append", { topic: "orders", records, byPartition: true }, patient);
+  assert.equal(replicas[0]?.frames[0]?.batch.recordCount, 10_000);
 });
