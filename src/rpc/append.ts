@@ -78,8 +78,9 @@ function encodeParts(
   );
 }
 
+/** Until the view is ready, it has the topic's settings of an old snapshot. The leaders then apply the topic's limit. */
 export const batchBytesMaxOf = ({ limits: { batchBytesMax }, view }: Edge, topic: string): number =>
-  Math.min(batchBytesMax, view.topic(topic)?.settings.batchBytesMax ?? batchBytesMax);
+  view.ready ? Math.min(batchBytesMax, view.topic(topic)?.settings.batchBytesMax ?? batchBytesMax) : batchBytesMax;
 
 /** @throws QuireError INVALID_FIELD, INVALID_NAME */
 function parseAppend(request: AppendRequest, nowMs: number): ParsedAppend {

@@ -63,3 +63,14 @@ test("job options do not make a request too large to be forwarded", async (conte
   await asked.stubs.ask("ProduceService.Append", { topic: "orders", records, byPartition: true }, patient);
   assert.equal(replicas[0]?.frames[0]?.batch.recordCount, 10_000);
 });
+
+test("a broker that has not caught up with the metadata refuses no records for good because of an old limit of the topic", async (context) => {
+  const { asked } = await startPair(context);
+  const topic = asked.view.topic("orders");
+  assert.ok(topic !== undefined);
+  asked.view.addTopic("orders", 1, { ...topic, settings: { ...topic.settings, batchBytesMax: 1_024 } });
+  const request = { topic: "orders", records: [{ value: Buffer.alloc(2_000) }] };
+  await refusal("BATCH_TOO_LARGE", () => asked.stubs.ask("ProduceService.Append", request));
+  asked.view.ready = false;
+  assert.equal((await asked.stubs.ask("ProduceService.Append", request)).records[0].offset, 0);
+});
