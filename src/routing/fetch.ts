@@ -1,4 +1,4 @@
-import type { CallContext } from "../base/call-context.js";
+import { type CallContext, countdown } from "../base/call-context.js";
 import { BodyFormat, type Frame } from "../base/frame.js";
 import type { FetchRequest, FetchResult, OfferedBatch } from "../broker/data-plane-port.js";
 import type { Routing } from "./routing.js";
@@ -36,12 +36,14 @@ export const fetchedBatch = ({ batch, baseOffset, term, bodyFormat, body }: Fram
 });
 
 /** Reads batches of a partition through its leader. */
-export function fetch({ dataPlane, forwarder }: Routing, request: FetchRequest, context: CallContext): Promise<FetchedRecords> {
+export function fetch({ clock, dataPlane, forwarder }: Routing, request: FetchRequest, context: CallContext): Promise<FetchedRecords> {
+  const waitMs = countdown(clock, request.waitMsMax);
   // The last tenth of the remaining time is reserved for the answer. An empty answer before the deadline is better than none.
-  const withinDeadline = (): FetchRequest => ({ ...request, waitMsMax: Math.floor(Math.min(request.waitMsMax, context.remainingMs() * 0.9)) });
+  const withinDeadline = (): FetchRequest => ({ ...request, waitMsMax: Math.floor(Math.min(Math.ceil(waitMs()), context.remainingMs() * 0.9)) });
   return forwarder.run<FetchedRecords>(context, {
     to: request,
     writes: false,
+    waitMsMax: request.waitMsMax,
     local: async () => {
       const { frames, readableOffset, logStartOffset, nextOffset, leader } = await dataPlane.fetch(withinDeadline(), context.signal);
       return { batches: frames.map(fetchedBatch), readableOffset, logStartOffset, nextOffset, leader };

@@ -26,6 +26,8 @@ export interface ForwardableRequest<Answer> {
   readonly to: Destination;
   /** Whether the request changes something. If such a request was sent and no answer arrives, its outcome is unknown. */
   readonly writes: boolean;
+  /** The maximum time that the request waits at the broker in charge, for example for records. It does not count as waiting for a leader. Default: 0. */
+  readonly waitMsMax?: number;
   /**
    * Answers the request on this broker.
    *
@@ -72,10 +74,16 @@ export class Forwarder {
   }
 
   async run<Answer>(context: CallContext, request: ForwardableRequest<Answer>): Promise<Answer> {
+    const { clock } = this.#options;
     const search = new LeaderSearch(this.#options, context);
+    let waitMsLeft = request.waitMsMax ?? 0;
     for (;;) {
+      const beganMs = clock.monotonicMs();
       const attempt = await this.#attempt(context, request);
       if ("answer" in attempt) return attempt.answer;
+      const waitedMs = Math.min(waitMsLeft, clock.monotonicMs() - beganMs);
+      waitMsLeft -= waitedMs;
+      search.extend(waitedMs);
       if (!(await search.pause())) throw attempt.refusal;
     }
   }
@@ -193,14 +201,21 @@ export class Forwarder {
 class LeaderSearch {
   readonly #options: ForwarderOptions;
   readonly #signal: AbortSignal;
-  readonly #endMs: number;
+  readonly #deadlineMs: number;
+  #endMs: number;
   #pauseMs = PAUSE_MS_MIN;
 
   constructor(options: ForwarderOptions, context: CallContext) {
     this.#options = options;
     this.#signal = context.signal;
+    const nowMs = options.clock.monotonicMs();
     // The last tenth of the remaining time is reserved for the answer that there is no leader.
-    this.#endMs = options.clock.monotonicMs() + Math.min(options.leaderWaitMsMax, context.remainingMs() * 0.9);
+    this.#deadlineMs = nowMs + context.remainingMs() * 0.9;
+    this.#endMs = nowMs + options.leaderWaitMsMax;
+  }
+
+  extend(ms: number): void {
+    this.#endMs += ms;
   }
 
   /**
@@ -208,7 +223,7 @@ class LeaderSearch {
    * request.
    */
   async pause(): Promise<boolean> {
-    const leftMs = this.#endMs - this.#options.clock.monotonicMs();
+    const leftMs = Math.min(this.#endMs, this.#deadlineMs) - this.#options.clock.monotonicMs();
     if (this.#signal.aborted || leftMs <= 0) return false;
     // The pause also ends without a change, because the cluster view does not show when a new leader becomes ready.
     await awaitView(this.#options, Math.min(this.#pauseMs, leftMs), this.#signal, () => true);

@@ -11,6 +11,7 @@ import { commitOffsets, committedOffsets } from "../../src/routing/group-offsets
 import { summarizeGroups } from "../../src/routing/list-groups.js";
 import { listOffsets } from "../../src/routing/list-offsets.js";
 import { batchOf } from "../support/batches.js";
+import { until } from "../support/until.js";
 import { linkBrokers } from "./linked-brokers.js";
 
 const at = { topic: "orders", partition: 1 };
@@ -76,4 +77,20 @@ test("a broker that has not caught up with the metadata assigns no key to a part
   view.ready = false;
   await assert.rejects(partitionRecords(routing, "orders", [{ key: Buffer.from("a"), headers: [] }], context()), { reason: "NOT_READY" });
   assert.equal((await partitionRecords(routing, "orders", [{ headers: [] }], context())).length, 1);
+});
+
+test("a fetch that has waited long follows its partition to a new leader, and waits there only for the rest of its time", async (testContext) => {
+  const { asked, replicas } = linkBrokers(testContext);
+  const localFetch = testContext.mock.method(asked.dataPlane, "fetch");
+  const longCall = ownCall(() => 65_000);
+  const fetching = fetch(asked.routing, { ...at, offset: offset(0), bytesMax: 1_000, bytesMin: 1, waitMsMax: 60_000 }, longCall);
+  await until(() => replicas[1]?.watchers.size === 1);
+  const monotonicMs = asked.clock.monotonicMs.bind(asked.clock);
+  testContext.mock.method(asked.clock, "monotonicMs", () => monotonicMs() + 40_000);
+  asked.lead("orders", 1).add(["a"]);
+  replicas[1]?.stepDown(null);
+  const [{ batches, leader }] = await Promise.all([fetching, until(() => localFetch.mock.callCount() > 1)]);
+  assert.deepEqual([batches.length, leader.nodeId], [1, 1]);
+  const waitMs = localFetch.mock.calls.at(-1)?.arguments[0].waitMsMax ?? 0;
+  assert.ok(waitMs > 0 && waitMs <= 20_000, `${waitMs} ms`);
 });
