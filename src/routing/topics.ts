@@ -50,16 +50,14 @@ export async function createTopic(routing: Routing, request: TopicRequest, conte
   });
   // Only the broker to which the client is connected waits, because the client most likely sends its next request there.
   if (request.validateOnly === true || context.forwarded) return created;
-  await awaitChange(routing, context, () => hasLeaders(view, view.topic(request.name)?.assignments));
-  const topic = view.topic(request.name);
-  return topic === undefined ? created : describeTopic(view, topic);
+  return await awaitTopic(routing, context, created, undefined);
 }
 
 /** Changes a topic. Then waits for at most `VISIBLE_MS_MAX` until this broker's cluster view shows the change, and a leader for each new partition. */
 export async function updateTopic(routing: Routing, name: string, change: TopicChange, context: CallContext): Promise<TopicDescription> {
   const { view, admin, forwarder } = routing;
   checkControllerKnows(view, change.settings);
-  const partitionsBefore = view.topic(name)?.partitions ?? 0;
+  const before = view.topic(name);
   const updated = await forwarder.run(context, {
     to: "controller",
     writes: true,
@@ -67,12 +65,7 @@ export async function updateTopic(routing: Routing, name: string, change: TopicC
     remote: (broker) => (change.placements === undefined ? broker.updateTopic(name, change) : refuseToForward("chosen brokers")),
   });
   if (context.forwarded) return updated;
-  await awaitChange(routing, context, () => {
-    const topic = view.topic(name);
-    return topic === undefined || (topic.version >= updated.version && hasLeaders(view, topic.assignments.slice(partitionsBefore)));
-  });
-  const topic = view.topic(name);
-  return topic === undefined || topic.version < updated.version ? updated : describeTopic(view, topic);
+  return await awaitTopic(routing, context, updated, before?.topicId === updated.topicId ? before : undefined);
 }
 
 /** Deletes a topic. Then waits for at most `VISIBLE_MS_MAX` until this broker's cluster view no longer shows the topic. */
@@ -138,8 +131,25 @@ function checkControllerKnows(view: ClusterView, settings: TopicRequest["setting
 const refuseToForward = (what: string): Promise<never> =>
   Promise.reject(new QuireError("UNSUPPORTED", `only the controller accepts a request with ${what}; send it there`));
 
-const hasLeaders = (view: ClusterView, partitions: readonly PartitionInfo[] | undefined): boolean =>
-  partitions?.every(({ replicaSetId }) => view.leader(replicaSetId) !== undefined) ?? false;
+const hasLeaders = (view: ClusterView, partitions: readonly PartitionInfo[]): boolean =>
+  partitions.every(({ replicaSetId }) => view.leader(replicaSetId) !== undefined);
+
+/**
+ * Waits until the cluster view shows the controller's answer `changed`, with leaders for the partitions that `before` lacks, or shows that the topic was deleted
+ * afterwards. Returns the newest description. Topics are compared by id, because the view may still have a deleted topic of the same name.
+ */
+async function awaitTopic(routing: Routing, context: CallContext, changed: TopicDescription, before: TopicInfo | undefined): Promise<TopicDescription> {
+  const { view } = routing;
+  let wasShown = before !== undefined;
+  await awaitChange(routing, context, () => {
+    const topic = view.topic(changed.name);
+    if (topic?.topicId !== changed.topicId) return wasShown;
+    wasShown = true;
+    return topic.version >= changed.version && hasLeaders(view, topic.assignments.slice(before?.partitions ?? 0));
+  });
+  const topic = view.topic(changed.name);
+  return topic?.topicId === changed.topicId && topic.version >= changed.version ? describeTopic(view, topic) : changed;
+}
 
 /** Waits for at most `VISIBLE_MS_MAX` until `shows` returns true. The change that the caller waits for is already committed. */
 async function awaitChange(routing: Routing, context: CallContext, shows: () => boolean): Promise<void> {

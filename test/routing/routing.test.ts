@@ -10,7 +10,10 @@ import { fetch } from "../../src/routing/fetch.js";
 import { commitOffsets, committedOffsets } from "../../src/routing/group-offsets.js";
 import { summarizeGroups } from "../../src/routing/list-groups.js";
 import { listOffsets } from "../../src/routing/list-offsets.js";
+import type { Routing } from "../../src/routing/routing.js";
+import { createTopic, updateTopic } from "../../src/routing/topics.js";
 import { batchOf } from "../support/batches.js";
+import { settle } from "../support/fake-clock.js";
 import { until } from "../support/until.js";
 import { linkBrokers } from "./linked-brokers.js";
 
@@ -94,3 +97,20 @@ test("a fetch that has waited long follows its partition to a new leader, and wa
   const waitMs = localFetch.mock.calls.at(-1)?.arguments[0].waitMsMax ?? 0;
   assert.ok(waitMs > 0 && waitMs <= 20_000, `${waitMs} ms`);
 });
+
+for (const [name, change] of [
+  ["creation", (routing: Routing) => createTopic(routing, { name: "orders" }, context())],
+  ["change", (routing: Routing) => updateTopic(routing, "orders", { partitions: 5 }, context())],
+] as const) {
+  test(`the answer to the ${name} of a topic does not describe a deleted topic that the asked broker still knows`, async (testContext) => {
+    const { asked, leader } = linkBrokers(testContext);
+    asked.admin.answer = () => Promise.reject(new QuireError("NOT_LEADER", "broker 2 is the controller"));
+    leader.admin.answer = () => leader.view.addTopic("orders", 5, { topicId: "new" });
+    const answer = change(asked.routing);
+    await settle();
+    asked.view.addTopic("orders", 5, { topicId: "new" });
+    for (let partition = 0; partition < 5; partition++) asked.lead("orders", partition);
+    const { topicId, partitionStates } = await answer;
+    assert.deepEqual([topicId, partitionStates.map((state) => state.leader?.nodeId)], ["new", [1, 1, 1, 1, 1]]);
+  });
+}
