@@ -1,5 +1,17 @@
 import protobuf from "protobufjs";
+import api from "protobufjs/google/protobuf/api.json" with { type: "json" };
+import descriptor from "protobufjs/google/protobuf/descriptor.json" with { type: "json" };
+import sourceContext from "protobufjs/google/protobuf/source_context.json" with { type: "json" };
+import types from "protobufjs/google/protobuf/type.json" with { type: "json" };
 import { QuireError } from "../../base/errors.js";
+
+/** The well-known files that `protobuf.common` lacks, with the files that they need. */
+const FURTHER_FILES = new Map<string, readonly protobuf.INamespace[]>([
+  ["google/protobuf/api.proto", [api, types]],
+  ["google/protobuf/descriptor.proto", [descriptor]],
+  ["google/protobuf/source_context.proto", [sourceContext]],
+  ["google/protobuf/type.proto", [types]],
+]);
 
 /** Returns the message type of the records. @throws QuireError INVALID_SCHEMA @internal */
 export function parseProtobuf(text: string, message: string | undefined): protobuf.Type {
@@ -9,8 +21,9 @@ export function parseProtobuf(text: string, message: string | undefined): protob
     const parsed = protobuf.parse(text, root, { keepCase: true });
     const own = parsed.package === undefined ? root : (root.lookup(parsed.package) as protobuf.Namespace);
     type = message === undefined ? own.nestedArray.find((each) => each instanceof protobuf.Type) : own.lookup(message, [protobuf.Type]);
-    const files = new Set([...(parsed.imports ?? []), ...(parsed.weakImports ?? [])]);
-    for (const file of files) root.addJSON(wellKnown(file));
+    const imported = [...(parsed.imports ?? []), ...(parsed.weakImports ?? [])].flatMap(wellKnown);
+    // Several files contain the same types, and a type can be added only once.
+    if (imported.length > 0) root.define("google.protobuf", Object.assign({}, ...imported.map(typesIn)));
     root.resolveAll();
   } catch (thrown) {
     // The library reports malformed text with errors of several classes.
@@ -21,8 +34,13 @@ export function parseProtobuf(text: string, message: string | undefined): protob
 }
 
 /** Another file could change without a check. */
-function wellKnown(file: string): NonNullable<protobuf.INamespace["nested"]> {
-  const nested = file.startsWith("google/protobuf/") ? protobuf.common.get(file)?.nested : undefined;
-  if (nested === undefined) throw new Error(`it imports ${file}, which is not a well-known type; copy the imported messages into the file`);
-  return nested;
+function wellKnown(file: string): readonly protobuf.INamespace[] {
+  const common = file.startsWith("google/protobuf/") ? protobuf.common.get(file) : null;
+  const files = common === null ? FURTHER_FILES.get(file) : [common];
+  if (files === undefined) throw new Error(`it imports ${file}, which is not a well-known type; copy the imported messages into the file`);
+  return files;
 }
+
+const inner = ({ nested }: protobuf.INamespace, name: string): protobuf.INamespace => nested?.[name] as protobuf.INamespace;
+
+const typesIn = (file: protobuf.INamespace): protobuf.INamespace["nested"] => inner(inner(file, "google"), "protobuf").nested;

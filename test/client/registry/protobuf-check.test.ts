@@ -66,6 +66,19 @@ test("every change of a field's type that the check accepts keeps extreme values
   assert.ok(accepted > fields.length);
 });
 
+test("a file can import each well-known file, alone or with the others, and declare custom options", async () => {
+  const types = Object.entries({ any: "Any", api: "Api", descriptor: "FileDescriptorSet", source_context: "SourceContext", struct: "Struct", type: "Type" });
+  for (const used of [...types.map((one) => [one]), types]) {
+    const imports = used.map(([name]) => `import "google/protobuf/${name}.proto";`).join(" ");
+    const fields = used.map(([name, type], at) => `google.protobuf.${type} ${name} = ${at + 1};`).join(" ");
+    const schema = { format: "protobuf", definition: `syntax = "proto3"; ${imports} message Order { ${fields} }` } as const;
+    assert.deepEqual((await checkCompatibility(schema, schema, "full")).problems, []);
+  }
+  const option = 'import "google/protobuf/descriptor.proto"; extend google.protobuf.FieldOptions { bool secret = 50000; }';
+  const next = { format: "protobuf", definition: `syntax = "proto3"; package shop; ${option} message Order { int32 a = 1 [(secret) = true]; }` } as const;
+  assert.deepEqual((await checkCompatibility(file("int32 a = 1;"), next, "full")).problems, []);
+});
+
 test("a file that cannot be checked is refused, and formats are never compatible", async () => {
   for (const [schema, message] of [
     [file("int32 a = ;"), /cannot be read: illegal/],
