@@ -7,7 +7,11 @@ export const subjectArgument = { subject: { type: "string", demandOption: true, 
 export const fileArgument = { file: { type: "string", demandOption: true, describe: "File with a JSON Schema, or a .proto file" } } as const;
 
 export const messageOption = {
-  message: { type: "string", requiresArg: true, describe: "Message type of the records in a .proto file. Default: the first one" },
+  message: {
+    type: "string",
+    requiresArg: true,
+    describe: "Message type of the records in a .proto file. Default: that of the previous version, or the only one",
+  },
 } as const;
 
 export const compatibilityOption = (ending: string) =>

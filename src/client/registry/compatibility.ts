@@ -20,7 +20,8 @@ const NEW = "the new schema";
 /** Implements `checkCompatibility`. @internal */
 export async function compareSources(previous: SchemaSource, next: SchemaSource, compatibility: Compatibility): Promise<CompatibilityReport> {
   checkCompatibilityName(compatibility);
-  return await compare(await toStored(previous), await toStored(next), compatibility);
+  const old = await toStored(previous, []);
+  return await compare(old, await toStored(next, [old]), compatibility);
 }
 
 /** @param previous undefined for the first version @internal */
@@ -42,8 +43,14 @@ async function findings(writer: StoredSchema, reader: StoredSchema, roles: Roles
   return (await import("./json-schema-check.js")).jsonSchemaFindings(writer.definition, reader.definition, roles);
 }
 
-/** Checks a schema, and returns it in the form that the cluster keeps. @throws QuireError INVALID_SCHEMA, INVALID_SETTING @internal */
-export async function toStored(source: SchemaSource): Promise<StoredSchema> {
+/**
+ * Checks a schema, and returns it in the form that the cluster keeps.
+ *
+ * @param earlier the earlier versions, oldest first. The default for `message` is that of the version with the same text, or else of the latest.
+ * @throws QuireError INVALID_SCHEMA, INVALID_SETTING
+ * @internal
+ */
+export async function toStored(source: SchemaSource, earlier: readonly StoredSchema[]): Promise<StoredSchema> {
   checkNames("schema", source, ["format", "definition", "message", "subject", "version", "registeredMs", "isNew"]);
   const { format, definition: given } = source;
   if (format !== "json-schema" && format !== "protobuf") refuse("format", `format is ${JSON.stringify(format)}; use "json-schema" or "protobuf"`);
@@ -53,12 +60,16 @@ export async function toStored(source: SchemaSource): Promise<StoredSchema> {
   if (bytes > DEFINITION_BYTES_MAX)
     throw new QuireError("INVALID_SCHEMA", `the schema has ${bytes} bytes; the limit is ${DEFINITION_BYTES_MAX}; remove the definitions that it does not use`);
   if (source.format === "protobuf") {
-    const { fullName } = (await import("./protobuf-parser.js")).parseProtobuf(definition, source.message);
+    const former = earlier.findLast((version) => isSameText(version.definition, definition)) ?? earlier.at(-1);
+    const { fullName } = (await import("./protobuf-parser.js")).parseProtobuf(definition, source.message, former?.message);
     return { format, definition, message: fullName.slice(1) };
   }
   (await import("./json-schema-parser.js")).parseJsonSchema(definition);
   return { format, definition };
 }
+
+/** Ignores the ends of lines, which differ between systems. @internal */
+export const isSameText = (one: string, other: string): boolean => one.replaceAll("\r\n", "\n").trim() === other.replaceAll("\r\n", "\n").trim();
 
 /** @throws QuireError INVALID_SETTING @internal */
 export function checkCompatibilityName(compatibility: Compatibility): void {

@@ -13,14 +13,22 @@ const FURTHER_FILES = new Map<string, readonly protobuf.INamespace[]>([
   ["google/protobuf/type.proto", [types]],
 ]);
 
-/** Returns the message type of the records. @throws QuireError INVALID_SCHEMA @internal */
-export function parseProtobuf(text: string, message: string | undefined): protobuf.Type {
+/**
+ * Returns the message type of the records.
+ *
+ * @param formerName the full name of the type in an earlier version, which is the default for `message`
+ * @throws QuireError INVALID_SCHEMA
+ * @internal
+ */
+export function parseProtobuf(text: string, message: string | undefined, formerName?: string): protobuf.Type {
   const root = new protobuf.Root();
-  let type: protobuf.ReflectionObject | null | undefined;
+  let candidates: readonly unknown[];
   try {
     const parsed = protobuf.parse(text, root, { keepCase: true });
     const own = parsed.package === undefined ? root : (root.lookup(parsed.package) as protobuf.Namespace);
-    type = message === undefined ? own.nestedArray.find((each) => each instanceof protobuf.Type) : own.lookup(message, [protobuf.Type]);
+    const former = formerName === undefined ? null : root.lookup(formerName, [protobuf.Type]);
+    if (message !== undefined) candidates = [own.lookup(message, [protobuf.Type])];
+    else candidates = former?.fullName === `.${formerName}` ? [former] : own.nestedArray;
     const imported = [...(parsed.imports ?? []), ...(parsed.weakImports ?? [])].flatMap(wellKnown);
     // Several files contain the same types, and a type can be added only once.
     if (imported.length > 0) root.define("google.protobuf", Object.assign({}, ...imported.map(typesIn)));
@@ -29,7 +37,14 @@ export function parseProtobuf(text: string, message: string | undefined): protob
     // The library reports malformed text with errors of several classes.
     throw new QuireError("INVALID_SCHEMA", `the Protobuf file cannot be read: ${(thrown as Error).message}`);
   }
-  if (type instanceof protobuf.Type) return type;
+  const [type, other] = candidates.filter((each) => each instanceof protobuf.Type);
+  // A guess could compare the wrong type, and miss a breaking change of the right one.
+  if (type !== undefined && other !== undefined)
+    throw new QuireError(
+      "INVALID_SCHEMA",
+      `the Protobuf file has several messages, such as ${type.name} and ${other.name}; name the type of the records (message, or --message)`,
+    );
+  if (type !== undefined) return type;
   throw new QuireError("INVALID_SCHEMA", `the Protobuf file has no message${message === undefined ? "" : ` ${message}`}; name the type of the records`);
 }
 

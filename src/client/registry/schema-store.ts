@@ -5,7 +5,7 @@ import { pause, withAnySignal } from "../abortable.js";
 import type { CallLimits } from "../connection/calls.js";
 import { checkNames, checkNumber } from "../option-checks.js";
 import type { Topic } from "../topic.js";
-import { checkCompatibilityName, compare, toStored } from "./compatibility.js";
+import { checkCompatibilityName, compare, isSameText, toStored } from "./compatibility.js";
 import type { Compatibility, CompatibilityReport, SchemaSource, SchemaVersion, StoredSchema, SubjectDescription } from "./schema-description.js";
 import type { RegisteredSchema, SchemasParts, SubjectReport } from "./schemas.js";
 import { applyChange, emptySubject, type Subject, type SubjectChange, toChange } from "./subject-log.js";
@@ -50,9 +50,9 @@ export class SchemaStore {
 
   async register(subject: string, source: SchemaSource, chosen: Compatibility | undefined): Promise<RegisteredSchema> {
     if (chosen !== undefined) checkCompatibilityName(chosen);
-    const schema = await toStored(source);
     const id = this.#parts.ports.random.uuid();
     for (let state = await this.#subject(subject); ; ) {
+      const schema = await toStored(source, state.versions);
       const known = state.created.get(id) ?? state.versions.findLast((version) => isSameSchema(version, schema));
       if (known !== undefined) return { ...known, isNew: state.created.has(id) };
       const latest = state.versions.at(-1);
@@ -66,8 +66,8 @@ export class SchemaStore {
 
   async check(subject: string, source: SchemaSource, chosen: Compatibility | undefined): Promise<SubjectReport> {
     if (chosen !== undefined) checkCompatibilityName(chosen);
-    const schema = await toStored(source);
     const { versions, compatibility } = await this.#subject(subject);
+    const schema = await toStored(source, versions);
     return { ...(await compare(versions.at(-1), schema, chosen ?? compatibility)), version: versions.at(-1)?.version };
   }
 
@@ -154,7 +154,7 @@ function existing(subject: string, state: Subject): Subject {
 /** Ignores the layout of JSON and the ends of lines, which differ between tools and systems. */
 function isSameSchema(known: StoredSchema, given: StoredSchema): boolean {
   if (known.format !== given.format || known.message !== given.message) return false;
-  if (given.format === "protobuf") return known.definition.replaceAll("\r\n", "\n").trim() === given.definition.replaceAll("\r\n", "\n").trim();
+  if (given.format === "protobuf") return isSameText(known.definition, given.definition);
   try {
     return isDeepStrictEqual(JSON.parse(known.definition), JSON.parse(given.definition));
   } catch {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { QuireError } from "../../../src/client/index.js";
+import { checkCompatibility, type QuireError } from "../../../src/client/index.js";
 import { startTestCluster } from "../../../src/testing/index.js";
 
 const allowing = (...values: string[]) => ({ format: "json-schema", definition: { enum: values } }) as const;
@@ -81,4 +81,19 @@ test("nothing is registered in a topic that forgets records", async (context) =>
   const { quire, schemas } = await start(context);
   await quire.topic("quire.schemas").create();
   await assert.rejects(schemas.register("orders", allowing("a")), { reason: "INVALID_SETTING", message: /unlimited retention/ });
+});
+
+test("a Protobuf file keeps the message type of its subject, wherever other messages are added", async (context) => {
+  const { schemas } = await start(context);
+  const file = (messages: string) => ({ format: "protobuf", definition: `syntax = "proto3"; package shop; ${messages}` }) as const;
+  const withRefund = (type: string) => file(`message Refund { int64 cents = 1; } message Order { ${type} id = 1; }`);
+  const first = file("message Order { int64 id = 1; }");
+  await assert.rejects(schemas.register("orders", withRefund("int64")), { reason: "INVALID_SCHEMA", message: /several messages, such as Refund and Order/ });
+  await schemas.register("orders", first);
+  assert.equal((await checkCompatibility(first, withRefund("string"))).isCompatible, false);
+  assert.equal((await schemas.check("orders", withRefund("string"))).isCompatible, false);
+  await assert.rejects(schemas.register("orders", withRefund("string")), { reason: "SCHEMA_INCOMPATIBLE" });
+  assert.equal((await schemas.register("orders", withRefund("int64"))).message, "shop.Order");
+  assert.equal((await schemas.register("orders", file("message Purchase { int64 id = 1; }"))).message, "shop.Purchase");
+  assert.equal((await schemas.register("orders", withRefund("int64"))).version, 2);
 });
