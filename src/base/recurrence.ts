@@ -43,14 +43,28 @@ function nextOfCron(cron: string, timezone: string, afterMs: number): number | u
   for (let skipped = 0; skipped < SKIPPED_QUARTERS_MAX; skipped++) {
     const next = byWallClock.nextRun(new Date(wallMs));
     if (next === null) return undefined;
-    const local = new CronDate(next.toISOString().slice(0, 19), timezone);
-    if (wallClockOf(local) === next.getTime()) return skipped === 0 ? ask() : local.getTime();
-    // A fixed time occurs when the clocks change, unless they change to the next day.
-    if (isFixedTime && local.day === next.getUTCDate()) return ask();
-    wallMs = (Math.floor(next.getTime() / QUARTER_MS) + 1) * QUARTER_MS - 1_000;
+    const timeMs = timeOf(next.getTime(), timezone);
+    if (timeMs !== undefined) return skipped === 0 ? ask() : timeMs;
+    // croner drops a fixed time if the clocks change to the next day, as in America/Nuuk.
+    if (isFixedTime) return clockChangeAfter(next.getTime(), timezone);
+    wallMs = nextQuarter(next.getTime()) - 1_000;
   }
   return undefined;
 }
+
+/** Returns the time at which the local clock shows `wallMs`, or undefined if summer time skips it. */
+function timeOf(wallMs: number, timezone: string): number | undefined {
+  const local = new CronDate(new Date(wallMs).toISOString().slice(0, 19), timezone);
+  return wallClockOf(local) === wallMs ? local.getTime() : undefined;
+}
+
+/** Returns the time at which the local clock jumps over `skippedMs`. */
+function clockChangeAfter(skippedMs: number, timezone: string): number {
+  const wallMs = nextQuarter(skippedMs);
+  return timeOf(wallMs, timezone) ?? clockChangeAfter(wallMs, timezone);
+}
+
+const nextQuarter = (wallMs: number): number => (Math.floor(wallMs / QUARTER_MS) + 1) * QUARTER_MS;
 
 /** Returns the time at which a clock in UTC shows the same as the local one. */
 const wallClockOf = ({ year, month, day, hour, minute, second }: CronDate): number => Date.UTC(year, month, day, hour, minute, second);

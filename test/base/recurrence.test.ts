@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkRecurrence, nextOccurrence } from "../../src/base/recurrence.js";
 
-function occurrences(cron: string, after: string): string[] {
+function occurrences(cron: string, after: string, timeZone = "Europe/Berlin"): string[] {
   let timeMs = Date.parse(after);
   return [1, 2, 3].map(() => {
-    timeMs = nextOccurrence({ cron, timeZone: "Europe/Berlin", everyMs: 0, sinceMs: 0 }, timeMs) ?? 0;
+    timeMs = nextOccurrence({ cron, timeZone, everyMs: 0, sinceMs: 0 }, timeMs) ?? 0;
     return new Date(timeMs).toISOString().slice(5, 16);
   });
 }
@@ -13,6 +13,11 @@ function occurrences(cron: string, after: string): string[] {
 test("a daily time that summer time skips occurs when the clocks change, and one that it repeats occurs once", () => {
   assert.deepEqual(occurrences("30 2 * * *", "2027-03-27T00:00Z"), ["03-27T01:30", "03-28T01:00", "03-29T00:30"]);
   assert.deepEqual(occurrences("30 2 * * *", "2027-10-30T00:00Z"), ["10-30T00:30", "10-31T00:30", "11-01T01:30"]);
+});
+
+test("a fixed time also occurs if the clocks jump over it to the next day", () => {
+  assert.deepEqual(occurrences("30 23 * * *", "2027-03-27T00:00Z", "America/Nuuk"), ["03-27T01:30", "03-28T01:00", "03-29T00:30"]);
+  assert.deepEqual(occurrences("0-59 0-59 23 24-30 3 +6", "2027-01-01T00:00Z", "America/Nuuk"), ["03-28T01:00", "03-26T01:00", "03-25T01:00"]);
 });
 
 test("each of several fixed times follows summer time like a single one", () => {
@@ -42,7 +47,7 @@ test("a schedule that cannot work is refused with the reason", () => {
   const refusals = [
     [{ cron: "0 0 30 2 *" }, /never fires/],
     [{ cron: "* * 2 * 3 0L", timeZone: "Europe/Berlin" }, /never fires/],
-    [{ cron: "0-59 0-59 23 24-30 3 +6", timeZone: "America/Nuuk" }, /never fires/],
+    [{ cron: "* * 23 24-30 3 +6", timeZone: "America/Nuuk" }, /never fires/],
     [{ cron: "0 0 1 * +1#5" }, /never fires, because none of its days/],
     [{ cron: "* * * 15W * +sun" }, /never fires, because none of its days/],
     [{ cron: "* * * 1 * +1#5 2027-9999" }, /has 7 fields/],
