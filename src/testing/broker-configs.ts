@@ -16,7 +16,7 @@ const DEFAULTS: Partial<Record<SettingName, string>> = {
 };
 
 /** Settings that name a broker, or need real files or ports. */
-const FIXED = /^(nodeId|dataFolder|listen|advertise|peerListen|peerAdvertise|peers|join|(tls|http|audit)\..*)$/;
+const FIXED = /^(nodeId|dataFolder|listen|advertise|peerListen|peerAdvertise|peers|join|kafka\.(listen|advertise)|(tls|http|audit)\..*)$/;
 
 /** The top-level domain `invalid` never resolves, so these names cannot reach a real host (RFC 2606). */
 export const hostOf = (nodeId: number): string => `broker-${nodeId}.invalid`;

@@ -105,6 +105,7 @@ describe("beside each other", { concurrency: true }, () => {
       [{ settings: [] }, /settings is not an object/],
       [{ settings: { "produce.recordByteMax": 1 } }, /did you mean produce.recordBytesMax\?/],
       [{ settings: { produce: { recordBytesMax: "much" } } }, /produce.recordBytesMax is "much"/],
+      [{ settings: { "kafka.listen": "127.0.0.1:0" } }, /settings has kafka.listen, which a test cluster cannot use/],
       [{ settings: { audit: { file: "audit.log" } } }, /settings has audit.file, which a test cluster cannot use/],
     ];
     for (const [options, message] of cases) await assert.rejects(startTestCluster(options as TestClusterOptions), { reason: "INVALID_SETTING", message });
