@@ -25,6 +25,11 @@ export interface TableOptions {
 const BYTES_MAX: NumberOption = { value: 256 * MIB, min: 1_024, max: 2_048 * MIB };
 const TIMEOUT_MS: NumberOption = { value: 300_000, min: 1, max: 2 ** 31 - 1 };
 
+/** A timer with a longer or invalid delay would fire at once. @throws QuireError INVALID_SETTING @internal */
+export function checkTimeout(timeoutMs: number | undefined): void {
+  if (timeoutMs !== undefined) checkNumber("timeoutMs", timeoutMs, TIMEOUT_MS);
+}
+
 /** @throws QuireError INVALID_SETTING @internal */
 export function resolveTableOptions(options: TableOptions): TableOptions & { readonly bytesMax: number; readonly timeoutMs: number } {
   checkNames("table", options, ["bytesMax", "onInvalid", "timeoutMs", "signal"]);

@@ -5,7 +5,7 @@ import { checkNames } from "../option-checks.js";
 import type { Headers, SendOptions, SendResult, TombstoneOptions } from "../produce/send-options.js";
 import { CatchUp, type CatchUpParts } from "./catch-up.js";
 import { TableFeed } from "./table-feed.js";
-import { resolveTableOptions, type TableOptions } from "./table-options.js";
+import { checkTimeout, resolveTableOptions, type TableOptions } from "./table-options.js";
 import { type TableChange, type TableListener, TableRows } from "./table-rows.js";
 
 export interface TableWriteOptions {
@@ -155,6 +155,7 @@ export class Table<Value, Input = Value> implements ReadonlyMap<string, Value>, 
    */
   async sync(limits: CallLimits = {}): Promise<void> {
     checkNames("sync", limits, ["timeoutMs", "signal"]);
+    checkTimeout(limits.timeoutMs);
     await this.#catchUp.toEnd(limits);
   }
 
@@ -170,6 +171,7 @@ export class Table<Value, Input = Value> implements ReadonlyMap<string, Value>, 
 
   async #write(call: string, key: string, options: TableWriteOptions, send: (options: TombstoneOptions) => Promise<SendResult>): Promise<void> {
     checkNames(call, options, ["headers", "timeoutMs", "signal"]);
+    checkTimeout(options.timeoutMs);
     checkKey(key);
     this.#stop.signal.throwIfAborted();
     const { timeoutMs: _, ...sendOptions } = options;

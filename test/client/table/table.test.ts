@@ -207,3 +207,14 @@ test("a table that loads does not visit every partition after each batch", async
   assert.equal((await topic.table()).size, 50);
   assert.ok(mock.callCount() < 500, `${mock.callCount()} visits`);
 });
+
+test("a time limit that a timer cannot keep is refused, and nothing is written", async (context) => {
+  const { topic } = await setUp(context);
+  const table = await topic.table();
+  for (const timeoutMs of [Number.POSITIVE_INFINITY, 2 ** 31]) {
+    await assert.rejects(table.sync({ timeoutMs }), { reason: "INVALID_SETTING" });
+    await assert.rejects(table.set("a", "1", { timeoutMs }), { reason: "INVALID_SETTING" });
+  }
+  await table.sync();
+  assert.equal(table.size, 0);
+});
