@@ -313,6 +313,31 @@ test("a resumed broker keeps its replicas even if the controller fails right aft
   assert.deepEqual(voters(cluster), [1, 2, 3]);
 });
 
+for (const slow of ["resumption", "evacuation"] as const) {
+  test(`a resumed broker keeps its replicas if a round of the job runs during a slow ${slow}, and the controller then fails`, async () => {
+    const { cluster, one } = await sixBrokers();
+    cluster.set(id(1)).stalled.add(node(4));
+    await one.controller.setBrokerState(node(2), "leaving", { successor: node(4) });
+    if (slow === "resumption") await cluster.clock.until(() => holders(cluster).length === 4);
+    const metadata = one.host.get(METADATA_REPLICA_SET) ?? assert.fail();
+    const propose = metadata.propose.bind(metadata);
+    // Each command takes longer than a round. The controller fails when the broker is active.
+    metadata.propose = (proposal, done, options) => {
+      if (one.view.broker(node(2))?.state === "leaving") cluster.clock.after(1_000, () => propose(proposal, done, options));
+      else done(new Error("the controller has failed"));
+    };
+    await cluster.clock.advance(slow === "evacuation" ? 300 : 0);
+    const resumed = Promise.allSettled([one.controller.setBrokerState(node(2), "active")]);
+    for (let step = 0; step < 50; step++) await cluster.clock.advance(100);
+    await resumed;
+    metadata.propose = propose;
+    await one.controller.setBrokerState(node(2), "active");
+    cluster.set(id(1)).stalled.clear();
+    await settle(cluster, one);
+    assert.deepEqual(voters(cluster), [1, 2, 3]);
+  });
+}
+
 test("moves that are filling one broker and then need another one too do not wait for each other", async () => {
   const partitions = 2 * JOINING_PER_BROKER_MAX;
   const { cluster, one } = await sixBrokers({ partitions });

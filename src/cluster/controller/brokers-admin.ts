@@ -3,10 +3,11 @@ import { KAFKA_LEVEL, MACHINES_LEVEL, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL
 import type { NodeId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import { operationsNotEnabled } from "../../base/refusals.js";
+import { Slots } from "../../base/slots.js";
 import type { BrokerState, BrokersAdmin } from "../broker-info.js";
 import { unfitSuccessor } from "../metadata/check-leaving.js";
 import type { MoveRequest } from "../move-info.js";
-import { planResumption, planSuccession } from "../moves/plan-evacuation.js";
+import { planEvacuation, planResumption, planSuccession, type Sizes } from "../moves/plan-evacuation.js";
 import type { BrokerInfo, BrokerRegistration, ClusterAdmin, ClusterView } from "../view.js";
 import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
@@ -17,14 +18,38 @@ type Options = Pick<ControllerOptions, "view" | "machine" | "logger" | "reportMo
 /** The maximum number of brokers that an error message names. Messages are cut to about a kilobyte when they are sent. */
 const BROKERS_NAMED_MAX = 10;
 
-export const brokersAdmin = (leader: MetadataLeader, options: Options): BrokersAdmin & Pick<ClusterAdmin, "registerBroker" | "raiseFeatureLevel"> => ({
-  async registerBroker(broker, featureLevel) {
-    leader.check();
-    return await register(leader, options, broker, featureLevel);
-  },
-  raiseFeatureLevel: () => leader.confirmRefusals(() => raiseFeatureLevel(leader, options)),
-  setBrokerState: (nodeId, state, { successor } = {}) => leader.confirmRefusals(() => setState(leader, options, { nodeId, state, successor })),
-});
+export interface EvacuationAdmin {
+  /** Starts moves for the partitions that would otherwise keep a replica on a leaving broker. */
+  evacuate(sizes: Sizes | undefined): Promise<void>;
+}
+
+export function brokersAdmin(
+  leader: MetadataLeader,
+  options: Options,
+): BrokersAdmin & EvacuationAdmin & Pick<ClusterAdmin, "registerBroker" | "raiseFeatureLevel"> {
+  // Evacuations and resumptions take turns. Otherwise a move off a broker could be stored after the resumption has ended the others, and outlive the removal.
+  const turn = new Slots(1);
+  const inTurn = async (task: () => Promise<void>): Promise<void> => {
+    await turn.acquire();
+    await task().finally(() => turn.release());
+  };
+  return {
+    async registerBroker(broker, featureLevel) {
+      leader.check();
+      return await register(leader, options, broker, featureLevel);
+    },
+    raiseFeatureLevel: () => leader.confirmRefusals(() => raiseFeatureLevel(leader, options)),
+    setBrokerState(nodeId, state, { successor } = {}) {
+      const set = (): Promise<void> => leader.confirmRefusals(() => setState(leader, options, { nodeId, state, successor }));
+      return state === "active" ? inTurn(set) : set();
+    },
+    evacuate: (sizes) => inTurn(() => startMoves(leader, options, planEvacuation(options.view, options.hasRoom, sizes).moves)),
+  };
+}
+
+async function startMoves(leader: MetadataLeader, options: Options, moves: readonly MoveRequest[]): Promise<void> {
+  if (moves.length > 0) await movesAdmin(leader, options).startMoves(moves);
+}
 
 interface StateRequest {
   readonly nodeId: NodeId;
@@ -41,14 +66,12 @@ async function setState(leader: MetadataLeader, options: Options, { nodeId, stat
       throw unfitSuccessor(nodeId, successor, "it is not connected; start it first, or choose another broker");
   }
   const isResumed = state === "active" && view.broker(nodeId)?.state === "leaving";
-  const start = async (moves: readonly MoveRequest[]): Promise<void> => {
-    if (moves.length > 0) await movesAdmin(leader, options).startMoves(moves);
-  };
+  const start = (moves: readonly MoveRequest[]): Promise<void> => startMoves(leader, options, moves);
   // The moves end first, because a retry after a failure of the controller cannot tell that an active broker was leaving.
   if (isResumed) await start(planResumption(view, hasRoom, nodeId));
   await leader.propose({ kind: "set-broker-state", nodeId, state, ...(state === "leaving" && successor !== undefined && { successor }) });
   logger.info({ nodeId, state, successor }, "state of a broker set");
-  // `MoveJob` may have started moves again before the state was stored.
+  // Another request may have started moves off the broker before the state was stored.
   if (isResumed) await start(planResumption(view, hasRoom, nodeId));
   else if (successor !== undefined) await start(planSuccession(view, hasRoom, nodeId));
 }

@@ -12,7 +12,7 @@ import type { QueuesAdmin } from "../queue-info.js";
 import type { ClusterAdmin, TopicPartition, TopicSettings } from "../view.js";
 import { accessAdmin } from "./access-admin.js";
 import { balanceAdmin } from "./balance-admin.js";
-import { brokersAdmin } from "./brokers-admin.js";
+import { brokersAdmin, type EvacuationAdmin } from "./brokers-admin.js";
 import { groupsAdmin } from "./groups-admin.js";
 import { MetadataLeader } from "./metadata-leader.js";
 import { movesAdmin } from "./moves-admin.js";
@@ -36,6 +36,7 @@ export interface ControllerOptions {
 
 export type Controller = ClusterAdmin &
   BrokersAdmin &
+  EvacuationAdmin &
   MovesAdmin &
   BalanceAdmin &
   QueuesAdmin &

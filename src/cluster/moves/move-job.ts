@@ -12,7 +12,7 @@ import { planEvacuation, type Sizes } from "./plan-evacuation.js";
 import { type MovingPartition, needsReport, planSteps } from "./plan-steps.js";
 
 export interface MoveJobOptions extends Pick<ControllerOptions, "view" | "machine" | "host" | "clock" | "logger" | "reportMoves" | "hasRoom"> {
-  readonly admin: Pick<Controller, "startMoves" | "updateTopic">;
+  readonly admin: Pick<Controller, "evacuate" | "updateTopic">;
   /** Returns the sizes of the partitions, and the room of the brokers that have reported it. */
   readonly measure?: () => Promise<Sizes>;
 }
@@ -96,8 +96,8 @@ export class MoveJob {
     const { view, admin, hasRoom, measure } = this.#options;
     // A measurement asks all brokers, and most rounds have no move to start.
     if (planEvacuation(view, hasRoom).moves.length === 0) return;
-    const { moves } = planEvacuation(view, hasRoom, await measure?.());
-    if (moves.length > 0 && !this.#isStopped) await admin.startMoves(moves);
+    const sizes = await measure?.();
+    if (!this.#isStopped) await admin.evacuate(sizes);
   }
 
   async #advance(): Promise<void> {
