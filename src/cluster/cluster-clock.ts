@@ -1,6 +1,7 @@
 import type { NodeId } from "../base/ids.js";
 import type { Clock, ClusterTime, Logger, Moment, Timer } from "../base/ports.js";
 import { agrees, STEADY_MS, type TimeState, timeAfter, unknownTime } from "./cluster-time.js";
+import { type Located, machineOf } from "./failure-domains.js";
 
 export interface ClockPeers {
   readonly peers: Iterable<NodeId>;
@@ -47,6 +48,9 @@ export class ClusterClock implements ClusterTime {
   /** The `earliestMs` of the last returned `Moment`. */
   #lastMs = 0;
   #peers: ClockPeers | undefined;
+  /** The machines of the peers. A peer that is missing here has a machine of its own. */
+  #machines: ReadonlyMap<NodeId, string> = new Map();
+  #ownMachine: string | undefined;
   /** The last readings of each peer's clock, newest first. */
   readonly #readings = new Map<NodeId, { readonly offsetsMs: readonly number[]; silentPeriods: number }>();
   /** The monotonic time since which each peer has been connected without announcing its clock. */
@@ -86,6 +90,12 @@ export class ClusterClock implements ClusterTime {
     );
   }
 
+  /** Sets the machines of the brokers. The brokers of a machine read the same system clock, so they count as one. */
+  locate(self: Located, brokers: readonly Located[]): void {
+    this.#ownMachine = machineOf(self);
+    this.#machines = new Map(brokers.map((broker) => [broker.nodeId, machineOf(broker)]));
+  }
+
   /** Adds a reading of another broker's clock, and computes cluster time again. */
   onPeerClock(from: NodeId, wallMs: number): void {
     const offsetMs = wallMs - this.#options.clock.monotonicMs();
@@ -122,14 +132,28 @@ export class ClusterClock implements ClusterTime {
     const { clock } = this.#options;
     const monotonicMs = clock.monotonicMs();
     this.#forgetAllBut(new Set(peers.peers));
+    const announcing = [...peers.peers].filter((peer) => !this.#isMute(peer, peers.isUp(peer), monotonicMs));
     this.#state = timeAfter(this.#state, {
       monotonicMs,
       ownOffsetMs: clock.wallMs() - monotonicMs,
-      peerOffsetsMs: [...this.#readings.values()].map(({ offsetsMs }) => Math.max(...offsetsMs)),
-      brokers: 1 + [...peers.peers].filter((peer) => !this.#isMute(peer, peers.isUp(peer), monotonicMs)).length,
+      peerOffsetsMs: this.#offsetsOfOtherMachines(),
+      machines: new Set([this.#ownMachine, ...announcing.map((peer) => this.#machineOf(peer))]).size,
     });
     this.#isConfirmed ||= this.#state.basis !== "monotonic clock";
     this.#report();
+  }
+
+  #offsetsOfOtherMachines(): number[] {
+    const highest = new Map<string, number>();
+    for (const [peer, { offsetsMs }] of this.#readings) {
+      const machine = this.#machineOf(peer);
+      if (machine !== this.#ownMachine) highest.set(machine, Math.max(highest.get(machine) ?? Number.NEGATIVE_INFINITY, ...offsetsMs));
+    }
+    return [...highest.values()];
+  }
+
+  #machineOf(nodeId: NodeId): string {
+    return this.#machines.get(nodeId) ?? machineOf({ nodeId });
   }
 
   /** The clock of a removed broker must not count towards a majority of the remaining brokers. */

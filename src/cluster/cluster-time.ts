@@ -4,7 +4,7 @@
  * Each system clock is compared with this broker's monotonic clock, which never jumps. The difference (`…OffsetMs`) is nearly constant until the system clock
  * is set.
  *
- * | Brokers in the cluster | Known clocks | Cluster time |
+ * | Machines in the cluster | Known clocks | Cluster time |
  * | --- | --- | --- |
  * | 3 or more | a majority: at least 3, or 2 that agree | The median of these clocks. One wrong clock cannot move it beyond the clocks that agree. |
  * | 3 or more | fewer | Advances with the monotonic clock. Unknown if there has been no majority since this broker started. |
@@ -19,20 +19,20 @@ import { majority } from "../base/quorum-settings.js";
 /** Two clocks agree if they differ by less than this. The delay of a message and the duration of a quick restart are shorter. */
 export const AGREEMENT_MS = 120_000;
 /**
- * In a cluster of one or two brokers, a clock that has jumped is trusted again after this time without another jump. An operator has this long to read the log
+ * In a cluster of one or two machines, a clock that has jumped is trusted again after this time without another jump. An operator has this long to read the log
  * and set the clock.
  */
 export const STEADY_MS = 86_400_000;
 /** The minimum number of clocks among which a wrong one can be outvoted. */
 const CLOCKS_MIN = 3;
 
-/** The known clocks. `ownOffsetMs` and `peerOffsetsMs` contain the time of a system clock minus that of this broker's monotonic clock. */
+/** The known clocks, one for each machine. `ownOffsetMs` and `peerOffsetsMs` contain the time of a system clock minus that of this broker's monotonic clock. */
 export interface Clocks {
   readonly monotonicMs: number;
   readonly ownOffsetMs: number;
   readonly peerOffsetsMs: readonly number[];
-  /** The number of brokers in the cluster, including this one. Connected brokers that do not announce their clocks are not counted. */
-  readonly brokers: number;
+  /** The number of machines in the cluster, including this one. Connected brokers that do not announce their clocks are not counted. */
+  readonly machines: number;
 }
 
 export interface TimeState {
@@ -55,10 +55,10 @@ export const unknownTime: TimeState = { offsetMs: undefined, basis: "monotonic c
 export const agrees = (aMs: number, bMs: number): boolean => Math.abs(aMs - bMs) < AGREEMENT_MS;
 
 export function timeAfter(before: TimeState, clocks: Clocks): TimeState {
-  const { ownOffsetMs, peerOffsetsMs, brokers, monotonicMs } = clocks;
+  const { ownOffsetMs, peerOffsetsMs, machines, monotonicMs } = clocks;
   const known = [ownOffsetMs, ...peerOffsetsMs];
-  const isMajority = known.length >= CLOCKS_MIN ? known.length >= majority(brokers) : brokers === CLOCKS_MIN && areTwoThatAgree(known);
-  const basis = isMajority ? "majority" : brokers < CLOCKS_MIN ? "own clock" : "monotonic clock";
+  const isMajority = known.length >= CLOCKS_MIN ? known.length >= majority(machines) : machines === CLOCKS_MIN && areTwoThatAgree(known);
+  const basis = isMajority ? "majority" : machines < CLOCKS_MIN ? "own clock" : "monotonic clock";
   const offsets = { majority: () => lowerMedian(known), "own clock": () => offsetAlone(before, clocks), "monotonic clock": () => before.offsetMs };
   const offsetMs = offsets[basis]();
   if (offsetMs === undefined || agrees(ownOffsetMs, offsetMs)) return { offsetMs, basis, stray: undefined };
@@ -67,7 +67,7 @@ export function timeAfter(before: TimeState, clocks: Clocks): TimeState {
 }
 
 /**
- * Whether two clocks are known and agree. In a cluster of three brokers, they are a majority. Cluster time is therefore known while one broker is down, even
+ * Whether two clocks are known and agree. In a cluster of three machines, they are a majority. Cluster time is therefore known while one of them is down, even
  * after a restart of the others.
  */
 const areTwoThatAgree = ([a, b]: readonly number[]): boolean => a !== undefined && b !== undefined && agrees(a, b);

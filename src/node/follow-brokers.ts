@@ -22,12 +22,14 @@ interface FollowBrokersParts {
  * called with the replica of the metadata when it has started. It adds the brokers that only the replica's log names, until the metadata is current.
  */
 export function followBrokers(context: BrokerContext, { view, metadata, network, replicas }: FollowBrokersParts): (replica: Replica) => Promise<void> {
-  const { self, config, logger, fatal } = context;
+  const { self, config, disk, logger, fatal } = context;
   let logged: readonly BrokerInfo[] = [];
   let known = view.brokers();
   const update = (): void => {
     if (metadata.state.sections.brokers.isRemoved(self.incarnation)) fatal(brokerRemoved(self.nodeId));
-    network.setPeers(peersOf([...logged, ...view.brokers()], config));
+    const brokers = [...logged, ...view.brokers()];
+    disk.time.locate(self, brokers);
+    network.setPeers(peersOf(brokers, config));
     for (const { nodeId } of known) if (view.broker(nodeId) === undefined) replicas.brokerRemoved(nodeId);
     known = view.brokers();
   };

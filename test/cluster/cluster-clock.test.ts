@@ -9,7 +9,7 @@ import { FakeClock } from "../support/fake-clock.js";
 const DAY_MS = 86_400_000;
 const WEEK_MS = 7 * DAY_MS;
 
-/** A broker with its clocks, its saved time and its log lines. The clocks of the other brokers are right. */
+/** A broker with its clocks, its saved time and its log lines. The clocks of the other machines are right, unless they are `ahead`. */
 class Broker {
   readonly clock = new FakeClock();
   readonly reports: string[] = [];
@@ -20,6 +20,8 @@ class Broker {
   telling: number[];
   /** Connected peers with a release that does not announce clocks. */
   mute: number[] = [];
+  /** Peers whose clocks are a week ahead. */
+  ahead: number[] = [];
 
   constructor(others: readonly number[] = []) {
     this.#others = [...others];
@@ -36,7 +38,7 @@ class Broker {
     };
     this.time = await ClusterClock.open({ clock: this.clock, logger: { ...silentLogger, info: report, warn: report }, saved });
     const tell = (): void => {
-      for (const peer of this.telling) this.time.onPeerClock(nodeId(peer), this.clock.monotonicMs());
+      for (const peer of this.telling) this.time.onPeerClock(nodeId(peer), this.clock.monotonicMs() + (this.ahead.includes(peer) ? WEEK_MS : 0));
     };
     this.time.start({ peers: this.#others.map(nodeId), isUp: (peer) => [...this.telling, ...this.mute].includes(peer), announceClock: tell });
     tell();
@@ -60,6 +62,25 @@ test("if the clock of one of three brokers jumps by a week, cluster time stays a
   broker.telling = [2];
   broker.clock.advance(DAY_MS);
   assert.equal(broker.offMs.earliest, 0, "the wrong clock does not count while another broker is gone");
+});
+
+const onMachine = (machine: string, ...ids: number[]) => ids.map((id) => ({ nodeId: nodeId(id), machine }));
+
+test("the brokers of the only machine do not confirm a jump of their clock to each other", async () => {
+  const broker = await new Broker([2, 3]).start();
+  broker.time.locate({ nodeId: nodeId(1) }, onMachine("broker-1", 2, 3));
+  broker.clock.adjustWallClock(WEEK_MS);
+  broker.ahead = [2, 3];
+  broker.clock.advance(60_000);
+  assert.deepEqual(broker.offMs, { earliest: 0, latest: WEEK_MS });
+});
+
+test("a machine with most of the brokers does not outvote the clocks of two other machines", async () => {
+  const broker = await new Broker([2, 3, 4, 5]).start();
+  broker.time.locate({ nodeId: nodeId(1) }, onMachine("large", 3, 4, 5));
+  broker.ahead = [3, 4, 5];
+  broker.clock.advance(60_000);
+  assert.deepEqual(broker.offMs, { earliest: 0, latest: 0 });
 });
 
 test("if a single broker's clock jumps by a week, new events are dated late and old ones do not age", async () => {

@@ -7,7 +7,7 @@ const DAY_MS = 86_400_000;
 
 /** Computes the next state from clocks with these offsets, this broker's own clock first. */
 const nextTime = (before: TimeState, brokers: number, [own = 0, ...peers]: readonly number[], monotonicMs = 0): TimeState =>
-  timeAfter(before, { monotonicMs, ownOffsetMs: own, peerOffsetsMs: peers, brokers });
+  timeAfter(before, { monotonicMs, ownOffsetMs: own, peerOffsetsMs: peers, machines: brokers });
 const known: TimeState = { ...unknownTime, offsetMs: 0 };
 
 test("the clocks that decide depend on the number of brokers and of known clocks", () => {
@@ -54,7 +54,7 @@ test("with three or more brokers, one wrong clock never moves cluster time beyon
       for (const [at, { wrong: wrongMs, isHeard }] of moments.entries()) {
         const offsets = clocks.slice(0, brokers).map((offset, i) => (i === wrong % brokers ? wrongMs : offset));
         const others = offsets.filter((_, i) => i !== self % brokers && isHeard[i]);
-        const now: Clocks = { monotonicMs: at * DAY_MS, ownOffsetMs: offsets[self % brokers] ?? 0, peerOffsetsMs: others, brokers };
+        const now: Clocks = { monotonicMs: at * DAY_MS, ownOffsetMs: offsets[self % brokers] ?? 0, peerOffsetsMs: others, machines: brokers };
         state = timeAfter(state, now);
         const { offsetMs = 0 } = state;
         assert.ok(offsetMs > -AGREEMENT_MS && offsetMs <= spreadMs, `cluster time is off by ${offsetMs} ms`);
