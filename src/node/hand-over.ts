@@ -55,7 +55,9 @@ async function untilLedElsewhere(ids: readonly ReplicaSetId[], view: ClusterView
  * voter is connected.
  */
 export function successorOf(leader: Replica, self: NodeId, view: ClusterView): Member | undefined {
-  const connected = leader.configuration.voters.filter((voter) => voter.nodeId !== self && view.isAlive(voter.nodeId));
+  const { voters, learners } = leader.configuration;
+  // If the broker of a voter also has a learner, the voter was on a disk that has been replaced. Its progress may look normal, but it never answers.
+  const connected = voters.filter(({ nodeId }) => nodeId !== self && view.isAlive(nodeId) && !learners.some((learner) => learner.nodeId === nodeId));
   const machineAt = (nodeId: NodeId): string => machineOf(view.broker(nodeId) ?? { nodeId });
   const elsewhere = connected.filter((voter) => machineAt(voter.nodeId) !== machineAt(self));
   const candidates = elsewhere.length > 0 ? elsewhere : connected;

@@ -8,11 +8,18 @@ test("a broker that stops hands its leadership to its own machine only if no oth
   const view = new FakeView(1);
   const voters = [1, 2, 3].map((id) => ({ nodeId: nodeId(id), replicaId: replicaId(id) }));
   // Broker 2 has more of the log than broker 3.
-  const leader = { configuration: { voters }, commitIndex: 10, matchOf: (id: number) => 12 - id } as unknown as Parameters<typeof successorOf>[0];
+  const leader = { configuration: { voters, learners: [] }, commitIndex: 10, matchOf: (id: number) => 12 - id } as unknown as Parameters<typeof successorOf>[0];
   const successor = (): number | undefined => successorOf(leader, nodeId(1), view)?.nodeId;
   assert.equal(successor(), 2);
   view.setMachine(2, "broker-1");
   assert.equal(successor(), 3);
   view.setAlive(3, false);
   assert.equal(successor(), 2);
+});
+
+test("a broker that stops does not hand its leadership to the replica of a replaced disk", () => {
+  const voters = [1, 2, 3].map((id) => ({ nodeId: nodeId(id), replicaId: replicaId(id) }));
+  const configuration = { voters, learners: [{ nodeId: nodeId(2), replicaId: replicaId(4) }] };
+  const leader = { configuration, commitIndex: 10, matchOf: () => 10 } as unknown as Parameters<typeof successorOf>[0];
+  assert.equal(successorOf(leader, nodeId(1), new FakeView(1))?.nodeId, 3);
 });
