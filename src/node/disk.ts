@@ -9,6 +9,7 @@ import { mismatch } from "../storage/identity.js";
 import { SegmentedLogs } from "../storage/segmented-logs.js";
 import { TimeFile } from "../storage/time-file.js";
 import type { BrokerPorts } from "./broker-ports.js";
+import { endAll } from "./end-all.js";
 import { explainUnusable } from "./unusable-folder.js";
 
 interface DiskOptions {
@@ -75,12 +76,7 @@ export async function openDisk({ config, ports, logger, metrics }: DiskOptions):
     membership: { load: () => store.get(MEMBERSHIP_KEY), save: (membership) => store.put(MEMBERSHIP_KEY, membership) },
     space,
     time,
-    close: async () => {
-      space.close();
-      await time.close();
-      await logs.close();
-      await folder.close();
-    },
+    close: () => endAll([() => space.close(), () => time.close(), () => logs.close(), () => folder.close()]),
   };
 }
 

@@ -42,6 +42,24 @@ test("a metadata log without write access is reported with the remedy", async ()
   await assert.rejects(startAndStop(files, new MemoryStore()), { reason: "INVALID_SETTING", message: /EACCES.*must own the folder/ });
 });
 
+test("a broker whose files fail to close still unlocks its data folder", async (t) => {
+  const [files, store] = [new FaultyFiles(), new MemoryStore()];
+  const unlock = t.mock.method(store, "close");
+  const open = files.open.bind(files);
+  let isFailing = false;
+  files.open = async (path, mode) => {
+    const file = await open(path, mode);
+    const close = file.close.bind(file);
+    file.close = () => (isFailing ? Promise.reject(new Error(`EIO: i/o error, close ${path}`)) : close());
+    return file;
+  };
+  const { config } = resolve({ flags: { "data-folder": "/data", listen: "127.0.0.1:0", "peer-listen": "127.0.0.1:0" } });
+  const broker = await startBroker(config, { ports: { ...systemPorts, files, openStore: async () => store } });
+  isFailing = true;
+  await Promise.allSettled([broker.stop()]);
+  assert.equal(unlock.mock.callCount(), 1);
+});
+
 test("the errors of the database are explained too, and other errors stay unchanged", () => {
   const failed = new Error("Batch failed", { cause: new Error("IO error: /data/db/000003.log: Input/output error") });
   assert.match(String(explainDiskFailure("/data", failed)), /has failed.*000003\.log: Input\/output error; look for the cause/);
