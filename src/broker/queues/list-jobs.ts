@@ -8,14 +8,20 @@ import { readPage } from "./state/marks.js";
 const PREVIEW_BYTES = 256;
 const PAGES_PER_SLICE = 100;
 
-/** Returns the first jobs of one state in a partition, from an offset on. */
+/** Returns the first jobs of one state in a partition, from an offset on. A list shorter than `countMax` tells the caller that the partition has no more. */
 export async function listJobs(dispatcher: Dispatcher, state: JobState, from: number, countMax: number): Promise<ListedJob[]> {
   const jobs: ListedJob[] = [];
-  for (const offset of await offsetsOf(dispatcher, state, from, countMax)) {
-    const batch = await dispatcher.partition.batches.load(offset);
-    if (batch !== undefined) jobs.push(describeJob(dispatcher, state, batch, offset));
+  for (let next = from; ; ) {
+    const offsets = await offsetsOf(dispatcher, state, next, countMax);
+    for (const offset of offsets) {
+      // A group that has begun after compaction counts the removed records as waiting.
+      const batch = await dispatcher.partition.batches.load(offset);
+      if (batch !== undefined) jobs.push(describeJob(dispatcher, state, batch, offset));
+      if (jobs.length === countMax) return jobs;
+      next = offset + 1;
+    }
+    if (offsets.length < countMax) return jobs;
   }
-  return jobs;
 }
 
 async function offsetsOf(dispatcher: Dispatcher, listed: JobState, from: number, countMax: number): Promise<number[]> {
