@@ -231,6 +231,25 @@ test("members, workers, watchers of jobs and waiting readers need their permissi
   await waiting;
 });
 
+test("the token of a deleted queue group does not fail the other results of a Settle call", async () => {
+  const user = await userWith("read group *", "read topic chores");
+  await admin.topic("chores").create({ partitions: 1 });
+  await admin.topic("chores").send("sweep");
+  const results: object[] = [];
+  for (const group of ["deleted", "kept"]) {
+    const { jobs } = await user.ask("QueueService.Take", { topic: "chores", group, maxWaitMs: 10_000 });
+    results.push({ token: jobs[0].token });
+  }
+  await ask("QueueService.DeleteQueue", { topic: "chores", group: "deleted" });
+
+  const { verdicts } = await user.ask("QueueService.Settle", { results });
+
+  assert.deepEqual(
+    verdicts.map(({ error }: Message) => (error ? fromStatus(error).reason : "accepted")),
+    ["GROUP_NOT_FOUND", "accepted"],
+  );
+});
+
 test("only its owner and users who may alter the cluster can end a transaction", async () => {
   const [owner, other, operator] = [await userWith("write topic shop"), await userWith("all topic *"), await userWith("alter cluster")];
   const { producerId } = await owner.ask("TransactionService.RegisterProducer", { timeoutMs: 600_000 });

@@ -98,7 +98,11 @@ const TransactionService = {
 const QueueService = {
   Take: { needs: (queue) => onQueue("read", queue), waits: true },
   Settle: {
-    needs: ({ results }, lookup) => results.flatMap(({ token }, i) => onQueue("read", queueOf(lookup, parseJobToken(token, `results[${i}].token`).group))),
+    // The handler refuses the results of a deleted group one by one, so that the others count.
+    needs: ({ results }, lookup) =>
+      results
+        .map(({ token }, i) => parseJobToken(token, `results[${i}].token`).group)
+        .flatMap((id) => (lookup.queues.view.isDeleted(id) ? [] : onQueue("read", queueOf(lookup, id)))),
   },
   Work: {
     steps: {
