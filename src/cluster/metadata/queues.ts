@@ -109,18 +109,25 @@ export class Queues implements MetadataSection, QueuesView {
   scheduled({ schedule: spec, nowMs }: SetSchedule, sections: MetadataSections): ScheduleInfo {
     const partitions = partitionsOf(spec.topic, sections);
     const known = this.#schedules.find(spec.topic, spec.name);
-    const others = [...this.#schedules.byId.values()].filter((other) => other !== known);
-    checkCount("the cluster", "schedules", others.length, queueLimits.schedules);
-    const bytes = others.reduce((sum, { record }) => sum + (record.value?.length ?? 0) + (record.key?.length ?? 0) + JSON.stringify(record.headers).length, 0);
-    checkCount("the cluster", "bytes in the records of schedules", bytes, queueLimits.schedulesBytes);
     const { key } = spec.record;
     const ownPartition = partitionOfKey(key === undefined ? Buffer.from(spec.name) : Buffer.from(key, "base64"), partitions);
     // Only its partition knows the last occurrence, so a schedule that moves is a new one.
     if (known === undefined || (key !== known.record.key && ownPartition !== known.partition)) {
+      this.#checkRoomBeside(known);
       return { ...spec, id: this.#nextId, partition: ownPartition, sinceMs: nowMs };
     }
     const hasSameTimes = spec.cron === known.cron && spec.timeZone === known.timeZone && spec.everyMs === known.everyMs;
-    return unlessEqual({ ...known, ...spec, sinceMs: hasSameTimes ? known.sinceMs : nowMs }, known);
+    const changed = unlessEqual({ ...known, ...spec, sinceMs: hasSameTimes ? known.sinceMs : nowMs }, known);
+    // Services set their schedules at every start, which must also work while the limit is exceeded.
+    if (changed !== known) this.#checkRoomBeside(known);
+    return changed;
+  }
+
+  #checkRoomBeside(known: ScheduleInfo | undefined): void {
+    const others = [...this.#schedules.byId.values()].filter((other) => other !== known);
+    checkCount("the cluster", "schedules", others.length, queueLimits.schedules);
+    const bytes = others.reduce((sum, { record }) => sum + (record.value?.length ?? 0) + (record.key?.length ?? 0) + JSON.stringify(record.headers).length, 0);
+    checkCount("the cluster", "bytes in the records of schedules", bytes, queueLimits.schedulesBytes);
   }
 
   topicDeleted(topic: string): void {
