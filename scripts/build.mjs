@@ -3,7 +3,7 @@
 import { existsSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { consoleAssets, writeConsolePage } from "./lib/console-page.mjs";
-import { writeBundles, writeCommonJs, writeDescriptors, writeMemberThread, writeMessageTypes } from "./lib/generate.mjs";
+import { writeBundles, writeCommonJs, writeDescriptors, writeGoogleFiles, writeMemberThread, writeMessageTypes } from "./lib/generate.mjs";
 import { ensureInstalled, root, runTool } from "./lib/project.mjs";
 
 ensureInstalled();
@@ -13,6 +13,7 @@ runTool("tsc", ["-p", "."], { quiet: true });
 runTool("buf", ["build", "--path=proto/quire/v1", "--path=proto/google/rpc", "--output=dist/src/rpc/protocol.binpb"], { quiet: true });
 runTool("buf", ["build", "node_modules/grpc-health-check/proto", "--output=dist/src/rpc/health.binpb"], { quiet: true });
 await writeDescriptors();
+writeGoogleFiles();
 await writeBundles();
 await writeMemberThread();
 await writeCommonJs();

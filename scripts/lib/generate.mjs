@@ -41,6 +41,14 @@ export async function writeDescriptors() {
   write(dist("wire/descriptors.js"), `export const services = ${JSON.stringify(services)};\nexport const types = ${JSON.stringify(types)};\n`);
 }
 
+/** Writes the module that `src/client/registry/google-files.d.ts` declares, with Google's licence. */
+export function writeGoogleFiles() {
+  const read = (/** @type {string} */ path) => readFileSync(join(root, "node_modules/protobufjs/google", path), "utf8");
+  const files = { api: "api", descriptor: "descriptor", sourceContext: "source_context", types: "type" };
+  const lines = Object.entries(files).map(([name, file]) => `export const ${name} = ${JSON.stringify(JSON.parse(read(`protobuf/${file}.json`)))};\n`);
+  write(dist("client/registry/google-files.js"), `/*!\n${read("LICENSE")}*/\n${lines.join("")}`);
+}
+
 export async function writeBundles() {
   for (const bundle of [bundleBroker, bundleClient, bundleTesting]) for (const { path, text } of await bundle()) write(path, text);
 }

@@ -1,9 +1,6 @@
 import protobuf from "protobufjs";
-import api from "protobufjs/google/protobuf/api.json" with { type: "json" };
-import descriptor from "protobufjs/google/protobuf/descriptor.json" with { type: "json" };
-import sourceContext from "protobufjs/google/protobuf/source_context.json" with { type: "json" };
-import types from "protobufjs/google/protobuf/type.json" with { type: "json" };
 import { QuireError } from "../../base/errors.js";
+import { api, descriptor, sourceContext, types } from "./google-files.js";
 
 /** The well-known files that `protobuf.common` lacks, with the files that they need. */
 const FURTHER_FILES = new Map<string, readonly protobuf.INamespace[]>([
