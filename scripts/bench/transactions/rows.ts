@@ -25,6 +25,9 @@ export const transactionRows: readonly QueueRow[] = [
       plain: { label: "the same loop without transactions, records/s" },
       share: { label: "share of that loop", goal: { atLeast: 0.85 }, digits: 2 },
       ...besideKafka("records/s", 1),
+      baseline: { label: "baseline, records/s" },
+      baselineShare: { label: "share of the baseline", digits: 2 },
+      baselineTimesKafka: { label: "the baseline, times Kafka without fsync", digits: 2 },
     },
   },
   {

@@ -1,10 +1,14 @@
 /** Consume, transform and produce: each run copies the same input to a new topic, as a new consumer group. */
+import { execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
 import { announcePhase } from "../../../src/cli/bench/probes/announce-phase.js";
 import { bytes, type Consumer, type Quire, type ReceivedRecord, type Topic } from "../../../src/client/index.js";
 import { withCluster } from "../../measure/with-cluster.js";
 import type { Figures } from "../queues/rows.js";
+import type { BaselineResult } from "../rows.js";
 import { repeatFor, type Session } from "./session.js";
 
 const PARTITIONS = 6;
@@ -16,6 +20,8 @@ const KAFKA_WARM_UP_MS = 45_000;
 const WINDOW_RECORDS = 2_000;
 /** The brokers remove the files of a deleted topic within this time. */
 const DELETE_MS = 700;
+const BASELINE = join("scripts", "bench", "baseline.mjs");
+const BASELINE_SECONDS = 3;
 
 interface Copy {
   readonly input: Topic<Uint8Array>;
@@ -67,6 +73,14 @@ async function copyRate(quire: Quire, recordsPerPartition: number, start: (copy:
   return (1_000 * PARTITIONS * recordsPerPartition) / tookMs;
 }
 
+/** The baseline moves each record as often as the loop: to the leader, to two followers, to three disks, and to a consumer. */
+async function baselineRate(share: number): Promise<number> {
+  const seconds = String(BASELINE_SECONDS * share);
+  const args = [BASELINE, "--record-bytes", String(RECORD_BYTES), "--warm-up", seconds, "--duration", seconds];
+  const { stdout } = await promisify(execFile)(process.execPath, args);
+  return (JSON.parse(stdout) as BaselineResult).recordsPerSecond;
+}
+
 export async function measureTransform(session: Session): Promise<Figures[]> {
   const { share } = session;
   const records = Math.ceil(RECORDS_PER_PARTITION * share);
@@ -85,7 +99,10 @@ export async function measureTransform(session: Session): Promise<Figures[]> {
     return await session.rounds(async () => {
       const plain = await copyRate(quire, records, withoutTransactions);
       const rate = await announcePhase("measured", () => copyRate(quire, records, inTransactions));
-      return { rate, plain, share: rate / plain, ...(await kafka?.compare(`transform ${records}`, rate)) };
+      const peer = await kafka?.compare(`transform ${records}`, rate);
+      const baseline = await baselineRate(share);
+      const figures = { rate, plain, share: rate / plain, baseline, baselineShare: rate / baseline, ...peer };
+      return peer?.["kafka"] === undefined ? figures : { ...figures, baselineTimesKafka: baseline / peer["kafka"] };
     });
   });
 }
