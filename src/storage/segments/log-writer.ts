@@ -322,7 +322,8 @@ export class LogWriter {
       if (this.#file.isUnnamed) return this.#run(this.#nameSegment(group));
       this.#synced();
       this.inJournal?.written(this.durable.index);
-      this.#options.endNote?.write(this.durable);
+      // A reset may have moved the end beyond the files. Until its checkpoint is on disk, recovery would take that end for proof of missing entries.
+      if (this.#cut === undefined) this.#options.endNote?.write(this.durable);
       if (this.#options.checkpoint.isDueAfter(this.#bytesSinceCheckpoint)) this.#checkpointSoon();
       this.#reportGroup(group);
       return this.#stepDone();

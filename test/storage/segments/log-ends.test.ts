@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { headerBytesOf } from "../../../src/base/frame-codec.js";
-import { logIndex } from "../../../src/base/ids.js";
+import { logIndex, offset, term } from "../../../src/base/ids.js";
 import { LogEnds } from "../../../src/storage/segments/log-ends.js";
 import { SEGMENT_HEADER_BYTES, segmentName } from "../../../src/storage/segments/segment.js";
 import { FakeClock } from "../../support/fake-clock.js";
 import { FaultyFiles } from "../../support/faulty-files.js";
 import { frames } from "../../support/frames.js";
-import { JournalDisk, logFolderOf, recordOf } from "../../support/journal-disk.js";
+import { JournalDisk, logFolderOf, recordOf, turnsUntil } from "../../support/journal-disk.js";
 
 const BODY_BYTES = 100;
 const LAST = 9;
@@ -48,6 +48,23 @@ test("a whole log is not damaged, and neither is a cut one whose doubt was clear
   disk.kill();
   const mended = await disk.open();
   assert.deepEqual([mended.logs[0]?.log.lastIndex, mended.logs[0]?.log.doubt], [5, undefined]);
+});
+
+test("a log is not damaged if its process is killed during a reset that began during a write", async () => {
+  const disk = await killed();
+  const { log } = (await disk.open()).logs[0] ?? assert.fail();
+  const { syncs } = log;
+  disk.files.hangs = (_, path) => path.endsWith("checkpoint.tmp");
+  disk.files.fault = (operation, path) => {
+    if (operation === "write" && path === FILE) void log.reset({ index: logIndex(100), term: term(2) }, offset(100));
+    return undefined;
+  };
+  log.append(frames(LAST + 1, LAST + 1));
+  await turnsUntil(() => log.syncs > syncs);
+  await disk.writeNotes();
+  disk.kill();
+  const { logs } = await disk.open();
+  assert.deepEqual([logs[0]?.log.lastIndex, logs[0]?.log.doubt], [LAST + 1, undefined]);
 });
 
 test("each log has a note that outlives the process, and a new log uses the slot of a removed one", async () => {
