@@ -64,16 +64,16 @@ export class LogReader {
     return this.#options.writtenIndex();
   }
 
-  /** Must be called when entries are removed. Places that reads under way find afterwards are forgotten too. */
-  forgetPlaces(): void {
+  /** Must be called when entries are removed. Closes the removed segments, and forgets all places, including those that reads under way find afterwards. */
+  forget(removed: readonly Segment[]): void {
     this.#ends = undefined;
+    for (const segment of removed) this.#options.openSegments.forget(segment);
   }
 
   /** Closes the segments, and refuses to open them again. An open file would keep its space on disk after the log is deleted. */
   close(): void {
-    const { state, openSegments } = this.#options;
     this.#isClosed = true;
-    for (const segment of state.segments) openSegments.forget(segment);
+    this.forget(this.#options.state.segments);
   }
 
   /** Returns the frames from `from` through `through` that fit into `bytesMax`, but at least one. */

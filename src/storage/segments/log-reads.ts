@@ -8,6 +8,7 @@ import type { TailWindow } from "../cache/tail-window.js";
 import { dropped, isDamage, type LogCallbacks, type ReadDetail } from "../log.js";
 import type { LogReader } from "./log-reader.js";
 import type { LogState } from "./log-state.js";
+import type { Segment } from "./segment.js";
 
 interface LogReadsOptions {
   readonly state: LogState;
@@ -31,9 +32,9 @@ export class LogReads {
   }
 
   /** Repeats all file reads that are under way or, after `close`, makes them fail. Called when entries are removed from the log or its files are closed. */
-  repeat(): void {
+  repeat(removed: readonly Segment[] = []): void {
     this.#epoch += 1;
-    this.#options.reader.forgetPlaces();
+    this.#options.reader.forget(removed);
   }
 
   /** Stops reporting damage, and makes reads that would be repeated fail with SHUTTING_DOWN. Called when the log is being closed. */
@@ -97,6 +98,8 @@ export class LogReads {
       for (const segment of state.segments) {
         if (segment.maxTimestampMs < timestampMs) continue;
         if (segment.first > writtenIndex) break;
+        // A segment that was removed during the search must not be opened again. The search is repeated in that case.
+        if (state.segmentOf(segment.first) !== segment) return undefined;
         const found = await reader.find(segment, (index) => index.beforeTimestamp(timestampMs), isLate);
         if (found !== undefined) return { index: found.index, baseOffset: found.baseOffset };
       }

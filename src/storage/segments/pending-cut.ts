@@ -31,7 +31,7 @@ export async function removeCut(
 ): Promise<void> {
   const { kept, removed } = cut;
   const position = Math.min(cut.position, written.place.position);
-  for (const segment of [...removed].sort((a, b) => b.first - a.first)) await removeSegment(files, folder, openSegments, segment);
+  for (const segment of [...removed].sort((a, b) => b.first - a.first)) await removeSegment(files, folder, segment);
   if (removed.size > 0) await files.syncFolder(folder);
   if (kept === undefined || written.index < kept.first) return;
   try {
@@ -43,8 +43,7 @@ export async function removeCut(
 }
 
 /** Removes the files of a segment whose entries are truncated or dropped. */
-export async function removeSegment(files: Files, folder: string, openSegments: OpenSegments, segment: Segment): Promise<void> {
-  openSegments.forget(segment);
+export async function removeSegment(files: Files, folder: string, segment: Segment): Promise<void> {
   await files.remove(`${folder}/${segmentName(segment.first)}`);
   await files.remove(`${folder}/${indexName(segment.first)}`);
 }

@@ -178,7 +178,7 @@ export class SegmentedLog implements Log {
     this.#isChanged = true;
     const removed = this.#state.cut(from, cutPlaceOf({ ...this.#options, state: this.#state, window: this.#window }, from));
     this.#window.cut(from);
-    this.#reads.repeat();
+    this.#reads.repeat(removed);
     this.#syncedIndex = logIndex(Math.min(this.#syncedIndex, from - 1));
     this.#writer.cut(from, removed);
   }
@@ -225,15 +225,15 @@ export class SegmentedLog implements Log {
 
   async dropThrough(through: LogIndex): Promise<LogPosition> {
     this.#assertUsable();
-    const { files, folder, openSegments } = this.#options;
+    const { files, folder } = this.#options;
     // Later entries may contain copies of the dropped records. A power failure must not take the copies too, because the records may be years old.
     if (this.#deferredIn !== undefined) await this.#writer.idle(this.lastIndex);
     const dropped = this.#state.drop(logIndex(Math.min(through, this.#writer.durable.index)));
     if (dropped.length === 0) return this.logStart;
     const { logStart } = this;
-    this.#reads.repeat();
+    this.#reads.repeat(dropped);
     await this.#orFail(this.#checkpoint.write());
-    for (const segment of dropped) await this.#orFail(removeSegment(files, folder, openSegments, segment));
+    for (const segment of dropped) await this.#orFail(removeSegment(files, folder, segment));
     return logStart;
   }
 
@@ -241,7 +241,7 @@ export class SegmentedLog implements Log {
     this.#assertUsable();
     const removed = this.#state.reset(start, startOffset);
     this.#window.clear();
-    this.#reads.repeat();
+    this.#reads.repeat(removed);
     this.#syncedIndex = start.index;
     this.#writer.reset(removed);
     await this.#writer.idle();

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { logIndex, offset } from "../../../src/base/ids.js";
+import { logIndex, offset, term } from "../../../src/base/ids.js";
 import { KIB, MIB } from "../../../src/base/limits.js";
 import { FaultyFiles } from "../../support/faulty-files.js";
-import { frames } from "../../support/frames.js";
+import { frame, frames } from "../../support/frames.js";
 import { openTestLog } from "../../support/storage-log.js";
 
 for (const bodyBytes of [KIB, 20 * KIB, 256 * KIB, 512 * KIB]) {
@@ -82,4 +82,46 @@ test("a read during or after the closing of a log leaves no segment open, which 
   await assert.rejects(log.read(logIndex(1), logIndex(1), MIB), { reason: "SHUTTING_DOWN" });
   await assert.rejects(log.indexOfOffset(offset(1)), { reason: "SHUTTING_DOWN" });
   assert.equal(open, 0);
+});
+
+/** Returns the paths of the segments that are opened from now on and not closed. Makes all later checkpoints fail. */
+function watchSegments(files: FaultyFiles): string[] {
+  const open: string[] = [];
+  files.fault = (operation, path) => {
+    if (operation === "open" && path.endsWith(".log") && files.paths().includes(path)) open.push(path);
+    if (operation === "close" && open.includes(path)) open.splice(open.indexOf(path), 1);
+    return path.endsWith("checkpoint.tmp") ? { code: "ENOSPC" } : undefined;
+  };
+  return open;
+}
+
+test("a search by time leaves no segment open that is dropped during the search", async () => {
+  const files = new FaultyFiles();
+  const { log, settled } = await openTestLog({ files, cacheBytes: 0, settings: { segmentBytes: 500 } });
+  // The first segment keeps the timestamp of a truncated entry, so the search continues in the second one.
+  log.append([...frames(1, 1), frame({ index: 2, baseOffset: 1, timestampMs: 9_000 })]);
+  log.truncate(logIndex(2));
+  log.append(frames(2, 12));
+  await settled();
+  const open = watchSegments(files);
+  await Promise.all([log.findTimestamp(1_006), assert.rejects(log.dropThrough(logIndex(8)))]);
+  await log.close();
+  await new Promise(setImmediate);
+  assert.deepEqual(open, []);
+});
+
+test("a log that fails while it removes segments leaves none of them open", async () => {
+  for (const removal of ["drop", "truncate", "reset"]) {
+    const files = new FaultyFiles();
+    const { log, settled, failures } = await openTestLog({ files, cacheBytes: 0, settings: { segmentBytes: 500 } });
+    log.append(frames(1, 12));
+    await settled();
+    const open = watchSegments(files);
+    await log.read(logIndex(1), logIndex(12), MIB);
+    if (removal === "truncate") log.truncate(logIndex(2));
+    else await assert.rejects(removal === "drop" ? log.dropThrough(logIndex(8)) : log.reset({ index: logIndex(20), term: term(2) }, offset(20)));
+    await log.close();
+    await new Promise(setImmediate);
+    assert.deepEqual([failures.length, open], [1, []], removal);
+  }
 });
