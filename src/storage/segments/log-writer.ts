@@ -33,8 +33,11 @@ interface LogWriterOptions {
    */
   readonly openJournal: ((due: () => void) => LogInJournal) | undefined;
   readonly endNote: EndNote | undefined;
-  /** Writes a checkpoint which says that entries are reported before they are synced (`flush: interval`). Called before the first such entry is written. */
-  readonly markDeferred: () => Promise<void>;
+  /**
+   * Writes a checkpoint which says whether entries are reported before they are synced (`flush: interval`). Called before the first such entry is written, and
+   * after a change to `batch` when the last one is synced.
+   */
+  readonly markDeferred: (isDeferred: boolean) => Promise<void>;
   /** Raises the data folder to format 2. Called before the log writes its first frame of version 2, which release 0.1.0 would treat as damage. */
   readonly raiseDataFormat: () => Promise<void>;
   /** Called when more entries are synced, with the position of the last one. With `flush: interval`, called when the entries are written. */
@@ -115,7 +118,7 @@ export class LogWriter {
 
   /**
    * Starts the next write at the end of the event loop's current turn. Further appends in this turn join the same write group, which saves a quarter of the
-   * syncs when there are many small appends. Called after an append.
+   * syncs when there are many small appends. Called after an append or a change of `flush`.
    */
   wake(): void {
     if (this.#isWoken || this.#isBusy) return;
@@ -207,11 +210,13 @@ export class LogWriter {
     const journaled = this.inJournal?.index ?? 0;
     const hasJournaled = submitted < journaled;
     const hasNew = Math.max(submitted, journaled) < state.lastIndex;
-    if (this.#isDirty && (this.#isFlushDue || this.#cut !== undefined || (isIdleAwaited && !hasNew && !hasJournaled))) this.#sync(undefined);
+    const isDeferralOver = this.#isDeferred && settings().flush === "batch";
+    if (this.#isDirty && (this.#isFlushDue || isDeferralOver || this.#cut !== undefined || (isIdleAwaited && !hasNew && !hasJournaled))) this.#sync(undefined);
     else if (this.#cut !== undefined && !hasJournaled) this.#run(this.#cutFiles(this.#cut));
     else if (this.#cut !== undefined) this.#writeNext();
     else if (hasNew && this.#isDataFormatDue) this.#run(this.#raiseDataFormat());
-    else if (hasNew && settings().flush === "interval" && !this.#isDeferred) this.#run(this.#markDeferred());
+    else if (hasNew && settings().flush === "interval" && !this.#isDeferred) this.#run(this.#markDeferred(true));
+    else if (isDeferralOver) this.#run(this.#markDeferred(false));
     else if (hasNew && !isIdleAwaited && this.#writeToJournal()) return;
     else if (hasNew || (hasJournaled && (isIdleAwaited || this.inJournal?.isDue))) this.#writeNext();
     else for (const waiter of this.#idleWaiters.splice(0)) waiter.resolve();
@@ -238,9 +243,9 @@ export class LogWriter {
     this.#isDataFormatDue = false;
   }
 
-  async #markDeferred(): Promise<void> {
-    await this.#options.markDeferred();
-    this.#isDeferred = true;
+  async #markDeferred(isDeferred: boolean): Promise<void> {
+    await this.#options.markDeferred(isDeferred);
+    this.#isDeferred = isDeferred;
   }
 
   /** Writes the new entries to the journal, but only if they are small and everything before them is synced. Returns whether the write has begun. */

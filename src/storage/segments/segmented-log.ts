@@ -95,7 +95,7 @@ export class SegmentedLog implements Log {
       durable,
       openJournal: journal && ((due) => new LogInJournal({ ...journal, window, index: durable.index, voidThrough, due })),
       endNote,
-      markDeferred: () => this.#markDeferred(),
+      markDeferred: (isDeferred) => this.#markDeferred(isDeferred),
       raiseDataFormat,
       onSynced: (last) => this.#synced(last),
       onFailed: (error) => this.#failed(error),
@@ -255,6 +255,7 @@ export class SegmentedLog implements Log {
   }
 
   configure(settings: LogSettings): void {
+    if (settings.flush !== this.#settings.flush) this.#writer.wake();
     this.#settings = settings;
   }
 
@@ -299,8 +300,8 @@ export class SegmentedLog implements Log {
     callbacks.onFailed(error);
   }
 
-  async #markDeferred(): Promise<void> {
-    this.#deferredIn = this.#options.bootId;
+  async #markDeferred(isDeferred: boolean): Promise<void> {
+    this.#deferredIn = isDeferred ? this.#options.bootId : undefined;
     await this.#checkpoint.write();
   }
 
