@@ -1,5 +1,5 @@
 import type { Clock, Timer } from "../base/ports.js";
-import { type OpenFile, writeFully } from "./files.js";
+import { type OpenFile, syncFile, writeFully } from "./files.js";
 
 export interface Note {
   readonly bytes: Buffer;
@@ -13,7 +13,7 @@ export interface Note {
 export const NOTE_DELAY_MS = 20;
 
 /**
- * Writes notes, such as the end of each log, at little cost, because the file is never synced. The notes survive a crash of the process, but changes in the
+ * Writes notes, such as the end of each log, at little cost, because the file is not synced. The notes survive a crash of the process, but changes in the
  * last milliseconds before the crash may be lost. After a power failure, the file may contain older notes. Therefore, a note must stay true when it is
  * outdated.
  */
@@ -38,6 +38,16 @@ export class NoteFile {
     if (this.#writing === undefined) this.#timer ??= this.#clock.after(NOTE_DELAY_MS, () => this.#begin());
   }
 
+  /** Writes the changed notes at once and syncs them. For a change after which the older note would be false. */
+  async sync(): Promise<void> {
+    await this.#writing;
+    // A write that another call has begun in the meantime contains the change too.
+    if (this.#writing === undefined) this.#begin();
+    await this.#writing;
+    // Errors are ignored, because a false note only causes a needless doubt.
+    await syncFile(this.#file).catch(() => undefined);
+  }
+
   /** Writes the changed notes and closes the file. */
   async close(): Promise<void> {
     await this.#writing;
@@ -47,6 +57,7 @@ export class NoteFile {
   }
 
   #begin(): void {
+    this.#timer?.cancel();
     this.#timer = undefined;
     this.#isChanged = false;
     this.#writing = this.#write().then(() => {

@@ -110,7 +110,7 @@ export class SegmentedLogs {
 
   async #forget(record: ReplicaRecord): Promise<void> {
     (await this.#journal?.catch(() => undefined))?.release(record);
-    (await this.#ends)?.forget(record);
+    await (await this.#ends)?.forget(record);
   }
 
   /**

@@ -91,6 +91,26 @@ for (const [name, remove] of Object.entries(removals)) {
       const again = await open(logsOn(disk), record);
       assert.deepEqual([again.lastIndex, again.doubt], [0, undefined]);
     });
+
+    test(`after a ${end}, the saved end of a log that was ${name} does not apply to a new log of the same replica`, async () => {
+      const disk = new JournalDisk();
+      const [record = assert.fail()] = disk.records;
+      const former = logsOn(disk);
+      const log = await open(former, record);
+      // These appends are too large for the journal. The end is noted after the second one.
+      await append(log, 1, 400);
+      await append(log, 401, 800);
+      await log.close();
+      await former.close();
+      // The system has written all notes to the disk.
+      disk.cutPower((bound) => (bound === 3 ? 1 : 0));
+      const logs = logsOn(disk);
+      await (await open(logs, record)).close();
+      await remove(logs, record);
+      await open(logs, record);
+      disk[end]();
+      assert.equal((await open(logsOn(disk), record)).doubt, undefined);
+    });
   }
 }
 

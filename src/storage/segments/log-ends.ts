@@ -68,14 +68,15 @@ export class LogEnds {
     };
   }
 
-  /** Frees the slot of a log that is removed. */
-  forget(record: ReplicaRecord): void {
+  /** Frees the slot of a log that is removed. Resolves when that is on disk, because a new log of the same replica would seem cut off by the former end. */
+  async forget(record: ReplicaRecord): Promise<void> {
     const key = logKeyOf(record);
     const position = this.#positions.get(key);
     if (position === undefined) return;
     this.#positions.delete(key);
     this.#free.push(position);
     this.#change(position).fill(0);
+    await this.#notes.sync();
   }
 
   /** Writes the changed ends and closes the file. */

@@ -82,7 +82,7 @@ test("each log has a note that outlives the process, and a new log uses the slot
     [one, two, three].map((record) => second.noteOf(record).last),
     [{ index: 6, group: 4 }, { index: 7, group: 3 }, undefined],
   );
-  second.forget(one);
+  await second.forget(one);
   second.noteOf(three).write({ index: logIndex(1), group: 1 });
   await second.close();
   const third = await LogEnds.open(files, new FakeClock(), "/data/ends");
