@@ -26,26 +26,26 @@ export class RecoveredJournal {
   group: number;
   /** The keys of the logs that have, or may have, entries in a file, by file number. */
   readonly logsOf = new Map<number, Set<string>>();
-  readonly #replicas: ReadonlySet<string>;
+  /** The keys of the logs that existed before this process and are not released yet. Only they can have entries or losses. */
+  readonly #replicas: Set<string>;
   readonly #parts = new Map<string, { group: number; frames: JournalPart["frames"] }[]>();
-  readonly #settled = new Set<string>();
   #losses: readonly Loss[] = [];
 
   /** @param replicas the keys of this broker's logs; entries of other logs are ignored */
-  constructor(group: number, replicas: ReadonlySet<string>) {
+  constructor(group: number, replicas: readonly string[]) {
     this.group = group;
-    this.#replicas = replicas;
+    this.#replicas = new Set(replicas);
   }
 
   tailOf(record: ReplicaRecord): JournalTail {
     const key = logKeyOf(record);
-    const losses = this.#settled.has(key) ? [] : this.#losses.filter(({ through }) => through === undefined || through.has(key));
+    const losses = this.#replicas.has(key) ? this.#losses.filter(({ through }) => through === undefined || through.has(key)) : [];
     return { parts: this.#parts.get(key) ?? [], lost: losses.map(({ kind, group, through }) => ({ kind, group, through: through?.get(key) })) };
   }
 
   /** Discards the entries and losses of a log. See `Journal.release`. */
   release(key: string): void {
-    this.#settled.add(key);
+    this.#replicas.delete(key);
     this.#parts.delete(key);
     for (const logs of this.logsOf.values()) logs.delete(key);
   }
@@ -98,7 +98,7 @@ interface RecoveryOptions {
  * @throws QuireError DATA_FOLDER_MISMATCH when a newer release wrote the journal
  */
 export async function recoverJournal({ files, folder, listed, group, replicas, ends }: RecoveryOptions): Promise<RecoveredJournal> {
-  const recovered = new RecoveredJournal(group, new Set(replicas.map(logKeyOf)));
+  const recovered = new RecoveredJournal(group, replicas.map(logKeyOf));
   const pathOf = (number: number): string => `${folder}/${journalName(number)}`;
   let before: { readonly number: number; readonly last: number; readonly isWhole: boolean } | undefined;
   for (const number of listed) {

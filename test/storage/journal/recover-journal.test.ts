@@ -100,6 +100,12 @@ test("a log that needs its entries no more has none, and the others keep theirs"
   assert.deepEqual(tailOf(recovered, 2).lost, tornIn(12));
 });
 
+test("a loss does not concern a log that is created later, so nothing has to be remembered for that log", async () => {
+  const disk = await diskWith([first]);
+  disk.lose(journalPath(1));
+  assert.deepEqual(tailOf(await recover(disk, [1]), 4), { parts: [], lost: undefined });
+});
+
 test("a missing file that is listed is damage to all logs, and the entries of the other files are kept", async () => {
   for (const missing of [1, 2]) {
     const disk = await diskWith([first], [second]);
