@@ -22,7 +22,7 @@ export async function openSegmentedLog(options: SegmentedLogOptions): Promise<Se
   const replay = recovered.isBegun ? undefined : replayOf(recovered.state, tail, recovered.voidThrough);
   const log = new SegmentedLog(options, { ...recovered, doubt: mergeDoubts(recovered.doubt, replay?.doubt) });
   try {
-    if (replay !== undefined) await log.replay(replay, journal.group);
+    if (replay !== undefined) await log.replay(replay, journal);
   } catch (error) {
     await log.close();
     throw error;

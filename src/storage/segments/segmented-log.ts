@@ -110,14 +110,15 @@ export class SegmentedLog implements Log {
    * If the log is in doubt, later recoveries ignore all its current entries in the journal. Some of these entries may be unreadable now, but readable to a
    * later process, which must not append them.
    *
-   * Lowers `Checkpoint.voidThrough` if it is above `journalGroup`, the highest number that a journal group may have had. A higher value would make recovery
-   * ignore entries that the log adds to the journal later.
+   * The same holds if the journal has failed. Its last group may contain entries of this log that only a later process finds.
+   *
+   * Lowers `Checkpoint.voidThrough` if it is above `Journal.group`. A higher value would make recovery ignore entries that the log adds to the journal later.
    */
-  async replay(replay: Replay, journalGroup: number): Promise<void> {
+  async replay(replay: Replay, journal: Pick<Journal, "group" | "isOpen">): Promise<void> {
     if (replay.frames.length > 0) this.append(replay.frames.map(copyOf));
     await this.#writer.idle();
     const { inJournal } = this.#writer;
-    if (inJournal === undefined || (this.#doubt === undefined && inJournal.voidThrough <= journalGroup)) return;
+    if (inJournal === undefined || (this.#doubt === undefined && journal.isOpen && inJournal.voidThrough <= journal.group)) return;
     inJournal.void();
     await this.#orFail(this.#checkpoint.write());
     inJournal.voided();

@@ -170,6 +170,24 @@ test("a failed log is not opened again without its entries in the journal", asyn
   assert.ok(one.log.lastIndex >= 3 || one.log.doubt !== undefined, `last ${one.log.lastIndex}, no doubt`);
 });
 
+test("the entries of a failed journal group do not return in a log that was opened again and has continued without them", async () => {
+  const scene = sceneOf(1);
+  const journal = await scene.openJournal({ fileBytes: 1e6 });
+  let one = await openLog(scene, journal, 1);
+  await addSynced(one, 1, 1, 2_000);
+  // The first sync is that of the file's header.
+  let syncs = 0;
+  scene.files.fault = (operation, path) => (operation === "sync" && path.endsWith(".journal") && ++syncs > 1 ? { code: "EIO" } : undefined);
+  await addSynced(one, 1);
+  assert.equal(one.failures.length, 1);
+  await one.log.close();
+  one = await openLog(scene, journal, 1);
+  await addSynced(one, 2);
+  scene.kill();
+  one = await openLog(scene, await scene.openJournal(), 1);
+  assert.deepEqual([termsOf(one), one.log.doubt], [[1, 2], undefined]);
+});
+
 test("a group that was not written whole leaves no doubt in logs that were closed", async () => {
   const scene = sceneOf(2);
   const journal = await scene.openJournal({ fileBytes: 1e6 });
