@@ -46,6 +46,7 @@ export class JournalDisk {
   readonly records: readonly ReplicaRecord[];
   readonly store = new MemoryStore();
   readonly #options: JournalDiskOptions;
+  #boots = 0;
 
   constructor(options: JournalDiskOptions = {}) {
     this.#options = options;
@@ -64,7 +65,15 @@ export class JournalDisk {
   openLog(record: ReplicaRecord, journal: Journal | undefined, log = this.#options.log, endNote?: EndNote): Promise<TestLog> {
     const { files, clock } = this;
     const folder = logFolderOf(record.replicaSetId);
-    return openTestLog({ files, clock, folder, ...log, ...(journal && { journal: { journal, record } }), ...(endNote && { endNote }) });
+    return openTestLog({
+      files,
+      clock,
+      folder,
+      bootId: `boot ${this.#boots}`,
+      ...log,
+      ...(journal && { journal: { journal, record } }),
+      ...(endNote && { endNote }),
+    });
   }
 
   /** Starts a process: opens the journal, then all logs. */
@@ -100,6 +109,7 @@ export class JournalDisk {
   cutPower(below: Below = nothing): void {
     this.files.diesAfter = -1;
     this.files = this.files.crash(below);
+    this.#boots += 1;
   }
 
   /** The paths of the journal's files, without `ends`. */
