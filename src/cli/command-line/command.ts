@@ -10,6 +10,9 @@ type OptionTable = Readonly<Record<string, Options>>;
 /** The commands that read an empty number as 0, because scripts for the first release may rely on it. */
 const EMPTY_IS_ZERO = /^(bench .+|consume|dev|produce|topic create|topic explain)$/;
 
+/** The key of the unparsed command line among the parsed arguments. No option can have this name. */
+export const UNPARSED = "=unparsed";
+
 interface CommandSpec<P extends OptionTable, O extends OptionTable> {
   /** All words of the command and its arguments: `topic create <topic>`. */
   readonly usage: string;
@@ -47,6 +50,7 @@ export function command<const P extends OptionTable, const O extends OptionTable
       for (const name of Object.keys(spec.options)) parser?.hide(name);
       try {
         checkGivenOnce(args, spec.options);
+        parseSwitches(args, spec.options);
         parseNumbers(args, spec.options, EMPTY_IS_ZERO.test(words));
         for (const name of Object.keys(spec.positionals ?? {})) if (typeof args[name] === "string") args[name] = withoutMark(args[name]);
         // The cast is safe, because yargs, `checkGivenOnce` and `parseNumbers` have checked all arguments.
@@ -82,6 +86,20 @@ export const nameOf = ({ command: usage }: CommandModule): string => String(usag
 function checkGivenOnce(args: Readonly<Record<string, unknown>>, options: OptionTable): void {
   for (const [name, { array }] of Object.entries(options)) {
     if (array !== true && Array.isArray(args[name])) throw new QuireError("INVALID_FIELD", `--${name} is given ${args[name].length} times; give it once`);
+  }
+}
+
+/**
+ * Sets the switches that have a value, as in `--dry-run=yes`. yargs reads every value except `true` as false.
+ *
+ * @throws QuireError INVALID_FIELD
+ */
+function parseSwitches(args: Record<string, unknown>, options: OptionTable): void {
+  for (const arg of args[UNPARSED] as readonly string[]) {
+    const [, name = "", value = ""] = /^--([^=]+)=(.*)$/s.exec(arg) ?? [];
+    if (options[name]?.type !== "boolean") continue;
+    if (/^(true|yes|on|1)$/i.test(value)) args[name] = true;
+    else if (!/^(false|no|off|0|)$/i.test(value)) throw new QuireError("INVALID_FIELD", `--${name} is ${value}; use true or false, or leave out the value`);
   }
 }
 

@@ -1,5 +1,6 @@
 import yargs from "yargs";
 import { checkEnvironment } from "../../config/resolve.js";
+import { UNPARSED } from "./command.js";
 import { EXIT_CODES_HELP, reportError } from "./exit-codes.js";
 import { commandNames, loadCommands } from "./load-commands.js";
 import { operandsFirst } from "./operands.js";
@@ -18,7 +19,7 @@ export async function runCommandLine(args: readonly string[]): Promise<void> {
   try {
     checkEnvironment(process.env);
     const ordered = operandsFirst(args, commandNames);
-    await yargs(ordered)
+    await yargs()
       .scriptName("quire")
       // By default, yargs takes its language from the environment, but all other texts are English.
       .locale("en")
@@ -38,7 +39,7 @@ export async function runCommandLine(args: readonly string[]): Promise<void> {
       // Without this, yargs would end the process after --help and --version, possibly before the text is written to a
       // pipe.
       .exitProcess(false)
-      .parseAsync();
+      .parseAsync(ordered, { [UNPARSED]: ordered });
   } catch (thrown) {
     reportError(thrown, { json: false });
   }

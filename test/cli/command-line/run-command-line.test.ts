@@ -154,3 +154,14 @@ test("every command refuses a misspelt environment variable", async (context) =>
   assert.equal(code, 2);
   assert.match(stderr, /QUIRE_BROKER is not a setting; did you mean QUIRE_BROKERS\?/);
 });
+
+test("a switch with a value is on for yes and 1, and an unclear value is refused", async (context) => {
+  const isOn = async (value: string): Promise<boolean> => {
+    const { stderr } = await ran(context, ["produce", "a", "--key-field", "id", "--file", "/no/such/file", `--records=${value}`]);
+    return stderr.includes("with --records");
+  };
+  for (const value of ["true", "TRUE", "yes", "1"]) assert.equal(await isOn(value), true, value);
+  for (const value of ["false", "no", "0", ""]) assert.equal(await isOn(value), false, value);
+  const { code, stderr } = await ran(context, ["topic", "trim", "a", "--before", "never", "--dry-run=client"]);
+  assert.deepEqual([code, stderr], [2, "quire: --dry-run is client; use true or false, or leave out the value\n"]);
+});
