@@ -45,15 +45,18 @@ export function interruption(): AbortSignal {
 let survivesClosedOutput = false;
 
 /**
- * Makes this process end without a message when its output can no longer be written, unless `surviveClosedOutput` was
- * called. A closed output is not an error, for example in `quire consume … | head`.
+ * Makes this process end when its standard output can no longer be written, unless `surviveClosedOutput` was called. A
+ * closed pipe is not an error, for example in `quire consume … | head`, and leaves the exit code as it is.
  */
 export function exitOnClosedOutput(): void {
-  for (const stream of [process.stdout, process.stderr]) {
-    stream.on("error", (error: NodeJS.ErrnoException) => {
-      if (!survivesClosedOutput) process.exit(error.code === "EPIPE" ? ExitCode.ok : ExitCode.failed);
-    });
-  }
+  process.stdout.on("error", (error: NodeJS.ErrnoException) => {
+    if (survivesClosedOutput) return;
+    if (error.code === "EPIPE") process.exit();
+    process.stderr.write(`quire: cannot write the output: ${error.message}\n`);
+    process.exit(ExitCode.failed);
+  });
+  // Only messages are lost, so the command finishes its work, and its exit code tells the result.
+  process.stderr.on("error", () => {});
 }
 
 /**

@@ -200,6 +200,15 @@ test("consume ends without a message when its output is closed", async () => {
   assert.deepEqual([code, stderr], [0, ""]);
 });
 
+test("a closed pipe neither hides a failure nor stops produce", async () => {
+  cluster.createTopic("unheard", 1);
+  const produce = ["produce", "unheard", "--key-separator", ":", "--json"];
+  for (const stream of ["stdout", "stderr"] as const) {
+    const { code } = await quire(produce, { input: `no key\nk:${stream}\n`, onStart: (child) => child[stream]?.destroy() });
+    assert.deepEqual([code, cluster.records("unheard").at(-1)?.value], [1, stream]);
+  }
+});
+
 test("topic explain works without a topic, and refuses unsafe settings", async () => {
   const without = await runQuire(["topic", "explain", "--replicas", "5", "--write-quorum", "4", "--read-quorum", "3", "--json"]);
   assert.deepEqual((json(without.stdout) as { tolerance: unknown }).tolerance, { downForWrites: 1, downForElections: 1, disksLost: 3, powerLost: 5 });
