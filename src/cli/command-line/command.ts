@@ -52,7 +52,10 @@ export function command<const P extends OptionTable, const O extends OptionTable
         checkGivenOnce(args, spec.options);
         parseSwitches(args, spec.options);
         parseNumbers(args, spec.options, EMPTY_IS_ZERO.test(words));
-        for (const name of Object.keys(spec.positionals ?? {})) if (typeof args[name] === "string") args[name] = withoutMark(args[name]);
+        for (const name of Object.keys(spec.positionals ?? {})) {
+          const given = args[name];
+          if (given !== undefined) args[name] = Array.isArray(given) ? given.map(withoutMark) : withoutMark(String(given));
+        }
         // The cast is safe, because yargs, `checkGivenOnce` and `parseNumbers` have checked all arguments.
         await spec.run(args as unknown as InferredOptionTypes<P> & InferredOptionTypes<O>);
       } catch (thrown) {

@@ -1,6 +1,6 @@
 /**
- * Marks an operand that begins with `-`, so that yargs does not treat it as an option. The mark is a zero byte, which
- * no argument of a process can contain.
+ * Marks an operand that begins with `-` or is `help`, so that yargs does not treat it as an option. The mark is a zero
+ * byte, which no argument of a process can contain.
  */
 const MARK = "\0";
 
@@ -14,7 +14,7 @@ export function operandsFirst(args: readonly string[], names: readonly string[])
   const end = args.indexOf("--");
   if (end === -1) return [...args];
   const before = args.slice(0, end);
-  const operands = args.slice(end + 1).map((operand) => (operand.startsWith("-") ? MARK + operand : operand));
+  const operands = args.slice(end + 1).map((operand) => (operand.startsWith("-") || operand === "help" ? MARK + operand : operand));
   const command = Math.max(
     0,
     before.findIndex((arg) => names.includes(arg)),

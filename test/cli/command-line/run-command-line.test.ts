@@ -44,6 +44,8 @@ test("errors of usage name the problem and the remedy", async (context) => {
     [["topic", "create", "a", "--retention-time", "long"], /--retention-time long is not valid; write it like 7d/],
     [["topic", "update", "a", "--retention-time", "604,800"], /--retention-time 604,800 has no unit; write it as 604,800s/],
     [["topic", "update", "a", "--retention-time", "3600"], /--retention-time 3600 has no unit; write it as 3600s, 3600h or 3600ms/],
+    [["consume", "--from", "newest", "--", "help"], /--from newest is not/],
+    [["init", "--", "-a", "b", "c"], /: "-a" is not a host/],
     [["topic", "create", "a+b"], /has characters that are not allowed/],
     [["cluster", "status", "--timeout", "soon"], /--timeout soon is not a duration/],
     [["dev", "--port-base", "70000"], /--port-base 70000 is not a port/],
