@@ -61,6 +61,7 @@ describe("the commands for access", { concurrency: 2 }, () => {
     assert.deepEqual(await json("user update bot --no-password --role a --role b"), { name: "bot", roles: ["a", "b"], hasPassword: false, tokens: [] });
     const secret = (await quire("token create --user bot --lifetime 1h")).stdout.trim();
     const [{ id }] = (await json("token list", { environment: { ...environment, QUIRE_TOKEN: secret } })) as [{ id: string }];
+    assert.match((await quire("token create --user ", {}, 2)).stderr, /--user is empty/);
     await quire(`token delete ${id}`);
     await quire(`token delete ${id}`, {}, 4);
     await quire(`token delete ${(await admin.security.createToken({ user: "bot" })).id} --user bot`);

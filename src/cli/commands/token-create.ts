@@ -19,6 +19,8 @@ export const tokenCreateCommand = command({
   },
   examples: [['QUIRE_TOKEN=$($0 token create --user billing --description "invoice service")', "standard output has only the token"]],
   async run(args) {
+    // An empty text is usually an unset shell variable, and the token would have the rights of the caller.
+    if (args.user === "") throw new QuireError("INVALID_FIELD", "--user is empty; name a user, or leave it out for a token of your own");
     const options = { ...ifGiven("user", args.user), ...ifGiven("description", args.description), ...ifGiven("lifetimeMs", lifetimeMsOf(args.lifetime)) };
     const token = await withQuire(args, (quire) => quire.security.createToken(options).catch(rethrowWithRemedy));
     if (args.json) return printJson({ ...token, secret: token.secret });
