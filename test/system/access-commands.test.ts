@@ -25,7 +25,7 @@ describe("the commands for access", { concurrency: 2 }, () => {
     const own = { environment: { XDG_CONFIG_HOME: cluster.folder } };
     const path = join(cluster.folder, "quire", "profiles", "default.yaml");
     const login = `login ann --brokers ${address} --ca-file ${certificates.caFile}`;
-    await quire("user create ann --role shop", { input: "the password\n" });
+    await quire("user create ann --role shop", { input: "\uFEFFthe password\r\n" });
     await admin.topic("orders").create();
     assert.match((await quire(`login ann --brokers ${address}`, { ...own, input: "the password" }, 6)).stderr, /unknown authority; set --ca-file/);
     await quire(login, { ...own, input: "another password" }, 6);

@@ -46,5 +46,5 @@ async function firstLine(): Promise<string> {
     text += chunk;
     if (text.includes("\n") || text.length > accessLimits.passwordBytes) break;
   }
-  return text.split(/\r?\n/, 1)[0] ?? "";
+  return text.replace(/^\uFEFF/, "").split(/\r?\n/, 1)[0] ?? "";
 }
