@@ -1,4 +1,4 @@
-import { createReadStream, statSync } from "node:fs";
+import { createReadStream, fstatSync, openSync } from "node:fs";
 import type { Readable } from "node:stream";
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
@@ -148,8 +148,9 @@ function openSource(file: string | undefined): Source {
     return { name: "standard input", stream: process.stdin, totalBytes: 0 };
   }
   try {
-    const { size } = statSync(file);
-    return { name: file, stream: createReadStream(file, { highWaterMark: 256 * 1024 }), totalBytes: size };
+    // A stream that opens the file itself would fail while the client connects, before anything listens for its errors.
+    const fd = openSync(file, "r");
+    return { name: file, stream: createReadStream(file, { fd, highWaterMark: 256 * 1024 }), totalBytes: fstatSync(fd).size };
   } catch (thrown) {
     throw cannotRead(file, thrown);
   }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import type { ChildProcess } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -189,6 +190,16 @@ test("consume --filter prints only records that match, and reports how many it h
   const inGroup = await quire(["consume", "searched", "--filter", "x", "--group", "billing"]);
   assert.deepEqual([inGroup.code, inGroup.stdout], [2, ""]);
   assert.equal((await quire(["consume", "searched", "--follow", "--to-end"])).code, 2);
+});
+
+test("produce names a file that exists and cannot be opened", async (context) => {
+  // Unlike a file without permissions, a socket cannot be opened by root either.
+  const path = join(folder, "socket");
+  const server = createServer().listen(path);
+  context.after(() => server.close());
+  const { code, stderr } = await quire(["produce", "lines", "--file", path]);
+  assert.match(stderr, /^quire: cannot read .*socket: [^\n]+\n$/);
+  assert.equal(code, 2);
 });
 
 test("consume ends without a message when its output is closed", async () => {
