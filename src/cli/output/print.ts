@@ -1,15 +1,16 @@
 /** The output of commands: tables for people, JSON for programs. */
 import Table, { type TableConstructorOptions } from "cli-table3";
-import { printable } from "./fit-text.js";
+import { printable, widthOf } from "./fit-text.js";
 
 export { plural } from "../../base/format.js";
 
 /** Formats aligned columns without lines between them, like `docker ps` and `kubectl get`. Replaces control characters. */
 export function table(head: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
-  return rendered(
-    { head: [...head] },
-    rows.map((row) => row.map((cell) => printable(String(cell)))),
-  );
+  // cli-table3 is not used, because its time grows with the square of the number of rows.
+  const lines = [head, ...rows].map((row) => row.map((cell) => printable(String(cell))).map((text) => ({ text, width: widthOf(text) })));
+  const widths = head.map((_, at) => lines.reduce((most, cells) => Math.max(most, cells[at]?.width ?? 0), 1));
+  const padded = lines.map((cells) => cells.map(({ text, width }, at) => text + " ".repeat((widths[at] ?? width) - width)));
+  return padded.map((cells) => cells.join(GAP).trimEnd()).join("\n");
 }
 
 /**

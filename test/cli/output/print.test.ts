@@ -23,3 +23,11 @@ test("the last column of prose is wrapped to the width of a terminal, and not wr
   assert.equal(prose(rows, 32), "Never lost  by crashes,\n            restarts, or power\n            loss\nLost        never");
   assert.equal(prose(rows, undefined), "Never lost  by crashes, restarts, or power loss\nLost        never");
 });
+
+test("a table of 10,000 rows takes little processor time", () => {
+  const rows = Array.from({ length: 10_000 }, (_, at) => ["注文", at]);
+  const before = process.cpuUsage();
+  const lines = table(["TOPIC", "PARTITION"], rows).split("\n");
+  assert.ok(process.cpuUsage(before).user < 2_000_000);
+  assert.deepEqual([lines.length, lines.at(-1)], [10_001, "注文   9999"]);
+});
