@@ -30,8 +30,10 @@ export interface ChosenCluster extends ProfileSettings {
 /** Plain data, which the benchmark can pass to its workers. */
 export type ClusterOptions = Pick<ConnectOptions, "brokers" | keyof SecurityOptions>;
 
+/** @throws QuireError INVALID_SETTING for an empty text, which is usually an unset shell variable: the default may be another cluster */
 export const givenBrokers = (flags: ClusterFlags, environment: NodeJS.ProcessEnv): string[] | undefined => {
   const text = flags.brokers ?? environment["QUIRE_BROKERS"];
+  if (text?.trim() === "") refuse(`${flags.brokers === undefined ? "QUIRE_BROKERS" : "--brokers"} is empty; give host:port,… or remove it`);
   return text === undefined ? undefined : splitAddresses(text);
 };
 

@@ -43,6 +43,7 @@ async function resolveGiven(args: Readonly<Record<string, unknown>>, environment
   const name = typeof args["config"] === "string" ? args["config"] : environment["QUIRE_CONFIG"];
   const flags = Object.fromEntries(settingNames.map((setting) => [flagOf(setting), args[flagOf(setting)]]));
   if (name === undefined) return resolve({ environment, flags });
+  if (name === "") throw new QuireError("INVALID_SETTING", `${args["config"] === "" ? "--config" : "QUIRE_CONFIG"} is empty; name a file, or remove it`);
   // Loaded only for a file, because the YAML parser takes time to load.
   const { readSettingsFile } = await import("../../config/read-file.js");
   return resolve({ environment, flags, file: readSettingsFile(name) });

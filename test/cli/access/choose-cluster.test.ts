@@ -24,6 +24,12 @@ test("the credential of a profile goes only to its own brokers", () => {
   assert.throws(() => chosen({ brokers: "a:1,c:1" }, {}, { ...profile, isChosen: true }), /its credential is not sent to c:1/);
 });
 
+test("an empty list of brokers is refused by its name, and never selects the cluster of the profile", () => {
+  assert.throws(() => chosen({}, { QUIRE_BROKERS: "" }), /QUIRE_BROKERS is empty/);
+  assert.throws(() => chosen({ brokers: "" }, { QUIRE_BROKERS: "c:1" }), /--brokers is empty/);
+  assert.deepEqual(chosen({ brokers: "c:1" }, { QUIRE_BROKERS: "" }), { brokers: ["c:1"], tls: false });
+});
+
 test("flags override variables, and another identity replaces the stored token", () => {
   const { brokers } = settings;
   const environment = { QUIRE_CA_FILE: "/variable.crt", QUIRE_SERVER_NAME: "quire", QUIRE_PASSWORD: "typed", QUIRE_TOKEN: "", QUIRE_CLIENT_ID: "cron" };

@@ -48,6 +48,7 @@ test("errors of usage name the problem and the remedy", async (context) => {
     [["init", "--", "-a", "b", "c"], /: "-a" is not a host/],
     [["topic", "create", "a+b"], /has characters that are not allowed/],
     [["cluster", "status", "--timeout", "soon"], /--timeout soon is not a duration/],
+    [["config", "--config", ""], /--config is empty/],
     [["dev", "--port-base", "70000"], /--port-base 70000 is not a port/],
     [["produce", "a", "--file", "/no/such/file"], /cannot read \/no\/such\/file/],
     [["produce", "a", "--encoding", "klingon"], /--encoding klingon is unknown; use binary, or a text encoding such as utf-8/],
