@@ -16,9 +16,9 @@ const WIDTH_MAX = 120;
  * @param args the arguments after the name of the program
  */
 export async function runCommandLine(args: readonly string[]): Promise<void> {
+  const ordered = operandsFirst(args, commandNames);
   try {
     checkEnvironment(process.env);
-    const ordered = operandsFirst(args, commandNames);
     await yargs()
       .scriptName("quire")
       // By default, yargs takes its language from the environment, but all other texts are English.
@@ -41,6 +41,6 @@ export async function runCommandLine(args: readonly string[]): Promise<void> {
       .exitProcess(false)
       .parseAsync(ordered, { [UNPARSED]: ordered });
   } catch (thrown) {
-    reportError(thrown, { json: false });
+    reportError(thrown, { json: ordered.includes("--json") });
   }
 }

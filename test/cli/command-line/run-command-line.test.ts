@@ -73,6 +73,11 @@ test("errors of usage name the problem and the remedy", async (context) => {
   }
 });
 
+test("errors of usage are JSON with --json, like all others", async (context) => {
+  const { code, stderr } = await ran(context, ["topic", "describe", "--json"]);
+  assert.deepEqual([code, JSON.parse(stderr).error.reason], [2, "INVALID_FIELD"]);
+});
+
 test("errors of usage are in English on a German machine", async () => {
   const { code, stderr } = await runQuire(["topic", "list", "--prefx", "a"], { environment: { LC_ALL: "de_DE.UTF-8" } });
   assert.deepEqual([code, stderr], [2, "quire: unknown argument: prefx; did you mean --prefix?\nquire: for help: quire topic list --help\n"]);
