@@ -37,7 +37,7 @@ export function parseJsonRecord(line: Buffer): LineRecord {
   const { timestamp, headers = [] } = fields as { timestamp?: unknown; headers?: unknown };
   if (!Array.isArray(headers)) throw notRecord("its headers are not a list");
   const timestampMs = timestamp === undefined || timestamp === null ? undefined : Date.parse(String(timestamp));
-  if (Number.isNaN(timestampMs)) throw notRecord("its timestamp is not a time");
+  if (typeof timestamp === "number" || Number.isNaN(timestampMs)) throw notRecord("its timestamp is not a time");
   return {
     key: bytesIn(fields, "key") ?? undefined,
     value: bytesIn(fields, "value"),
@@ -47,6 +47,7 @@ export function parseJsonRecord(line: Buffer): LineRecord {
 }
 
 function headerOf(fields: Fields): RecordHeader {
+  if (fields["key"] === undefined) throw notRecord("a header has no key");
   const key = String(fields["key"]);
   const value = bytesIn(fields, "value");
   return value === null ? { key, value: Buffer.alloc(0), isNull: true } : { key, value };
@@ -69,7 +70,11 @@ function bytesIn(fields: Fields, name: string): Buffer | null {
   const text = fields[name];
   const base64 = fields[`${name}Base64`];
   if (typeof text === "string") return Buffer.from(text);
-  if (typeof base64 === "string") return Buffer.from(base64, "base64");
+  if (typeof base64 === "string") {
+    // `Buffer.from` skips invalid characters, and stops at the first `=`.
+    if (/[^\w\s+/=-]|=[^=\s]/.test(base64)) throw notRecord(`its ${name}Base64 is not base64`);
+    return Buffer.from(base64, "base64");
+  }
   if (text === null) return null;
   throw notRecord(`it has no ${name}`);
 }

@@ -40,3 +40,11 @@ test("a number is a key with the digits as they are written, wherever else the n
     assert.equal(keyOf(`{"id":1,"id":${number},"x":"id"}`), number);
   }
 });
+
+test("a record with damaged base64, a header without a key or a number as its time is refused", () => {
+  const parse = (fields: object): unknown => parseLine(Buffer.from(JSON.stringify({ key: null, ...fields })), { kind: "record" }).value;
+  for (const valueBase64 of ["/+8=", "_-8"]) assert.deepEqual(parse({ valueBase64 }), Buffer.of(255, 239));
+  assertUsageError(() => parse({ valueBase64: "!!!" }), /its valueBase64 is not base64/);
+  assertUsageError(() => parse({ value: "", headers: [{ value: "x" }] }), /a header has no key/);
+  assertUsageError(() => parse({ value: "", timestamp: 5 }), /its timestamp is not a time/);
+});
