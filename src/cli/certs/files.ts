@@ -1,6 +1,6 @@
 /** Reads and writes the files of `quire certs` and `quire init`. Errors of the file system are the user's to mend, so none is reported as a bug. */
 import fs from "node:fs";
-import { dirname } from "node:path";
+import { dirname, resolve } from "node:path";
 import { QuireError } from "../../base/errors.js";
 
 /** A file that a command has written. */
@@ -26,7 +26,9 @@ export const readText = (path: string): string | undefined => orRefuse(`read ${p
 
 /** Returns the sorted names in a folder. A folder that does not exist is empty. */
 export const namesIn = (folder: string): string[] =>
-  orRefuse(`read ${folder}`, () => (fs.existsSync(folder) ? fs.readdirSync(folder) : [])).sort(new Intl.Collator("en", { numeric: true }).compare);
+  orRefuse(`read ${folder}`, () => (fs.existsSync(resolve(folder)) ? fs.readdirSync(resolve(folder)) : [])).sort(
+    new Intl.Collator("en", { numeric: true }).compare,
+  );
 
 /** Creates a folder that only its owner can open. Fails if it exists, so that of two concurrent commands only one writes into it. */
 export function createFolder(path: string): void {

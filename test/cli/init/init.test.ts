@@ -5,6 +5,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
+import { namesIn } from "../../../src/cli/certs/files.js";
 import { readSettingsFile } from "../../../src/config/read-file.js";
 import { resolve } from "../../../src/config/resolve.js";
 import type { Config } from "../../../src/config/settings.js";
@@ -79,4 +80,8 @@ test("wrong hosts and names are refused before anything is written, and nothing 
   const before = space.contents();
   assert.match(await space.refusal("init", "d", "e", "f"), /is not empty, and nothing is overwritten/);
   assert.deepEqual(space.contents(), before);
+});
+
+test("an empty folder name means the working directory, also for the check that it is empty", () => {
+  assert.deepEqual(namesIn(""), namesIn("."));
 });
