@@ -9,7 +9,7 @@ import type { ClusterView } from "../cluster/view.js";
 import type { GroupReport, KafkaGroupReport } from "./broker-report.js";
 import { PARTITION_LAGS_MAX, type PartitionLag, STALLED_MS } from "./group-lags.js";
 
-type Lag = Pick<CommittedOffset, "logStartOffset" | "readableOffset" | "abortedRecords" | "lagMs">;
+type Lag = Pick<CommittedOffset, "logStartOffset" | "readableOffset" | "abortedRecords" | "lagMs"> & { readonly nextOffset: number };
 
 export interface KafkaGroupLagsOptions {
   readonly groups: Pick<LocalKafkaGroups, "coordinators">;
@@ -137,13 +137,12 @@ function reportOf(inspected: InspectedGroup, lags: Lags, { nowMs, partitions }: 
 }
 
 function addLag(row: Row, { partition, offset, movedMs }: OffsetProgress, lag: Lag, nowMs: number): Pick<PartitionLag, "lagRecords" | "lagMs"> {
-  const next = Math.max(offset, lag.logStartOffset);
-  const lagRecords = Math.max(0, lag.readableOffset - next - lag.abortedRecords);
+  const lagRecords = Math.max(0, lag.readableOffset - Math.max(offset, lag.logStartOffset) - lag.abortedRecords);
   if (lagRecords === 0) return { lagRecords, lagMs: 0 };
   row.lagRecords += lagRecords;
   row.lagMs = Math.max(row.lagMs ?? 0, lag.lagMs);
   const sinceMs = Math.max(movedMs, nowMs - lag.lagMs);
   if (nowMs - sinceMs >= STALLED_MS && (row.stalledPartition === undefined || sinceMs < row.stalledSinceMs))
-    Object.assign(row, { stalledPartition: partition, stalledOffset: next, stalledSinceMs: sinceMs });
+    Object.assign(row, { stalledPartition: partition, stalledOffset: lag.nextOffset, stalledSinceMs: sinceMs });
   return { lagRecords, lagMs: lag.lagMs };
 }

@@ -1,15 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { ownCall } from "../../src/base/call-context.js";
 import { QuireError } from "../../src/base/errors.js";
 import { offset } from "../../src/base/ids.js";
 import type { KafkaGroupCoordinator } from "../../src/broker/kafka-groups/kafka-group-coordinator.js";
 import { StoredGroups } from "../../src/broker/kafka-groups/stored-groups.js";
-import { KafkaGroupLags } from "../../src/statistics/kafka-group-lags.js";
+import { AbortedOffsets } from "../../src/broker/transactions/participant/aborted-offsets.js";
+import { askEach } from "../../src/routing/kafka-groups/group-requests.js";
+import type { Routing } from "../../src/routing/routing.js";
+import { KafkaGroupLags, type KafkaGroupLagsOptions } from "../../src/statistics/kafka-group-lags.js";
+import { fixture } from "../broker/fixture.js";
 import { FakeClock, settle } from "../support/fake-clock.js";
 import { FakeView } from "../support/fake-view.js";
 
-/** A group whose member owns `orders/0`. That partition ends at offset 10, and its records are an hour old. */
-function setUp() {
+/** A group whose member owns `orders/0`. Without `ofLeader`, that partition ends at offset 10, and its records are an hour old. */
+function setUp(ofLeader?: KafkaGroupLagsOptions["lagsAt"]) {
   const [view, clock, stored] = [new FakeView(1), new FakeClock(), new StoredGroups()];
   const at = { topic: "orders", partition: 0 };
   view.addTopic("orders", 1);
@@ -18,11 +23,11 @@ function setUp() {
   const coordinator = { stored, list: () => [group], describe: () => group } as unknown as KafkaGroupCoordinator;
   const leader = { isDown: false, answerMs: 0 };
   const lag = { logStartOffset: offset(0), readableOffset: offset(10), abortedRecords: 1, lagMs: 3_600_000 };
-  const lagsAt = async () => {
+  const lagsAt: KafkaGroupLagsOptions["lagsAt"] = async (offsets) => {
     clock.advance(leader.answerMs);
-    return [leader.isDown ? new QuireError("LEADER_UNKNOWN", "no leader") : lag];
+    return offsets.map((asked) => (leader.isDown ? new QuireError("LEADER_UNKNOWN", "no leader") : { ...lag, nextOffset: asked.offset }));
   };
-  const lags = new KafkaGroupLags({ groups: { coordinators: () => [coordinator] }, view, clock, lagsAt });
+  const lags = new KafkaGroupLags({ groups: { coordinators: () => [coordinator] }, view, clock, lagsAt: ofLeader ?? lagsAt });
   const commit = (committed: number): unknown =>
     stored.step({ kind: "commit", group: "App", nowMs: clock.wallMs(), offsets: [{ replicaSetId, offset: committed, leaderEpoch: -1, metadata: "" }] }, 1);
   return { clock, leader, commit, lags, report: async () => (await lags.measure()).groups[0] ?? assert.fail() };
@@ -40,6 +45,26 @@ test("a Kafka group that commits the same offset again and again is stalled unti
   commit(5);
   const moved = await report();
   assert.deepEqual([moved.stalledOwners, moved.topics[0]?.recordsPerSecond], [[], 0.1]);
+});
+
+test("a Kafka group whose offset is in an aborted transaction is stalled at the first record after it", async () => {
+  const { view, replica, dataPlane } = fixture();
+  replica.add(["done", "aborted", "aborted", "stuck", "waiting"]);
+  replica.machine.stateOf(AbortedOffsets).offsets.add(1, 3);
+  const forwarder = { runEach: (_: unknown, { items, local }: { items: unknown[]; local(item: unknown): unknown }) => Promise.all(items.map(local)) };
+  const routing = { view, dataPlane, forwarder } as unknown as Routing;
+  const context = ownCall(() => 1_000);
+  const { clock, commit, report } = setUp((offsets) =>
+    askEach<"lag">(
+      routing,
+      offsets.map((at) => ({ ...at, kind: "lag" })),
+      context,
+    ),
+  );
+  commit(1);
+  clock.advance(20_000);
+  const [row] = (await report()).topics;
+  assert.deepEqual([row?.lagRecords, row?.stalledOffset], [2, 3]);
 });
 
 test("the lag of a Kafka group is unknown while a leader does not answer", async () => {

@@ -26,7 +26,7 @@ export type KafkaGroupRequest = TopicPartition &
     | { readonly kind: "describe"; readonly group: string; readonly after: GroupPlace }
     | { readonly kind: "delete"; readonly group: string }
     | { readonly kind: "reset"; readonly group: string; readonly offsets: readonly CommittedAt[]; readonly validateOnly: boolean }
-    /** The lag that a group with this offset has. */
+    /** The lag that a group with this offset has, and the offset at which it continues. */
     | { readonly kind: "lag"; readonly offset: number }
   );
 
@@ -36,7 +36,7 @@ interface Answers {
   readonly delete: null;
   /** The offsets before the reset. */
   readonly reset: readonly (number | null)[];
-  readonly lag: GroupOffset;
+  readonly lag: GroupOffset & { readonly nextOffset: number };
 }
 
 type Asked<Kind extends keyof Answers> = KafkaGroupRequest & { readonly kind: Kind };
@@ -81,8 +81,9 @@ async function answer(routing: Routing, request: KafkaGroupRequest): Promise<Ans
       return await resetLocally(routing, request);
     case "lag": {
       const { topic, partition, offset } = request;
+      const nextOffset = dataPlane.kafkaGroups.nextOffset({ topic, partition }, offset);
       const { term, ...lag } = await dataPlane.committedOffset({ topic, partition, group: "", owner: undefined, assumedOffset: offset as Offset });
-      return { ...lag, leader: { nodeId: view.self, term } };
+      return { ...lag, nextOffset, leader: { nodeId: view.self, term } };
     }
     default:
       return unreachable(request);
