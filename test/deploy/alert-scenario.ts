@@ -62,6 +62,13 @@ export function assertHaveFired(series: Series, seconds: number, names: readonly
   runTest(series, seconds, { promql_expr_test: [{ expr, eval_time: `${seconds}s`, exp_samples: nameCounts(names) }] });
 }
 
+/** Checks the values of expressions after ten seconds, whatever their labels are. */
+export function assertValues(series: Series, expressions: readonly string[], values: readonly number[]): void {
+  const samples = values.map((value) => ({ labels: `{value="${value}"}`, value: 1 }));
+  const claims = expressions.map((expression) => ({ expr: `count_values("value", ${expression})`, eval_time: "10s", exp_samples: samples }));
+  runTest(series, 10, { promql_expr_test: claims });
+}
+
 /** The format is that of https://prometheus.io/docs/prometheus/latest/configuration/unit_testing_rules/. */
 function runTest(series: Series, seconds: number, claims: object): void {
   const inputs = Object.entries(series).map(([name, values]) => ({ series: name.replace("{", '{cluster="c",'), values: notation(values, seconds) }));

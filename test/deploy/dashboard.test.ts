@@ -1,12 +1,26 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { assertValues } from "./alert-scenario.js";
 import { dashboard, dashboardQueries, dashboardText } from "./dashboard.js";
 import { complaintsAbout, withoutPrometheus } from "./promtool.js";
+import { always } from "./time-series.js";
 
 test("every expression of the dashboard is valid", { skip: withoutPrometheus }, () => {
   const rules = dashboardQueries.map(({ expression }, at) => ({ record: `expression:${at}`, expr: expression }));
   assert.ok(rules.length > 0);
   assert.equal(complaintsAbout(["check", "rules"], JSON.stringify({ groups: [{ name: "dashboard", rules }] })), "");
+});
+
+test("the panels of groups keep a Quire group and a Kafka group with the same name apart", { skip: withoutPrometheus }, () => {
+  const series = ["lag_records", "lag_seconds", "stalled_seconds"].flatMap((name) => [
+    [`quire_group_${name}{group="billing",topic="orders"}`, always(3)] as const,
+    [`quire_kafka_group_${name}{group="billing",topic="orders"}`, always(5)] as const,
+  ]);
+  const expressions = dashboardQueries
+    .map(({ expression }) => expression.replaceAll("production", "c"))
+    .filter((each) => each.includes("group:") && each.includes("group=~"));
+  assert.ok(expressions.length > 0);
+  assertValues(Object.fromEntries(series), expressions, [3, 5]);
 });
 
 test("the dashboard uses only variables that it declares", () => {
