@@ -11,7 +11,7 @@ import { findFragment } from "./compaction/read-chunk.js";
 import { type ConfirmOptions, confirm } from "./confirm-read.js";
 import type { OffsetRange, Position, ReadTarget } from "./data-plane-port.js";
 import { findState } from "./partition-state.js";
-import { compactedOffset, earliestOffset, offsetRange, readableOffset } from "./readable-range.js";
+import { abortedOffsets, compactedOffset, earliestOffset, offsetRange, readableOffset } from "./readable-range.js";
 
 export interface ListedOffset {
   readonly offset: Offset;
@@ -58,18 +58,24 @@ function checkExists(at: TopicPartition, replica: Replica, requested: Offset): O
   });
 }
 
-async function atTimestamp({ uncommitted }: ReadTarget, replica: Replica, timestampMs: number): Promise<Omit<ListedOffset, "term">> {
-  const end = uncommitted === true ? replica.highWatermark : readableOffset(replica);
+interface TimeSearch {
+  readonly timestampMs: number;
+  /** Whether aborted batches count. */
+  readonly uncommitted: boolean;
+}
+
+async function atTimestamp({ uncommitted = false }: ReadTarget, replica: Replica, timestampMs: number): Promise<Omit<ListedOffset, "term">> {
+  const end = uncommitted ? replica.highWatermark : readableOffset(replica);
   const start = earliestOffset(replica);
-  const found = start < end ? await findBatch(replica, timestampMs, start) : undefined;
+  const found = start < end ? await findBatch(replica, { timestampMs, uncommitted }, start) : undefined;
   // The answer must not reveal records that consumers cannot read yet.
   if (found === undefined || found.baseOffset >= end) return { offset: end, timestampMs: undefined };
   return { offset: offset(Math.max(found.baseOffset, start)), timestampMs: found.maxTimestampMs };
 }
 
 /** Searches the chunks and then the batches after them. Compaction may move records from the latter to the former meanwhile. */
-async function findBatch(replica: Replica, timestampMs: number, start: Offset): Promise<Fragment | undefined> {
-  const isLate = ({ maxTimestampMs }: { readonly maxTimestampMs: number }): boolean => maxTimestampMs >= timestampMs;
+async function findBatch(replica: Replica, search: TimeSearch, start: Offset): Promise<Fragment | undefined> {
+  const isLate = ({ maxTimestampMs }: { readonly maxTimestampMs: number }): boolean => maxTimestampMs >= search.timestampMs;
   for (let from = start; ; ) {
     const directory = findState(replica, ChunkDirectory);
     const searchedTo = offset(Math.max(from, compactedOffset(replica)));
@@ -77,7 +83,7 @@ async function findBatch(replica: Replica, timestampMs: number, start: Offset): 
     if (compacted !== undefined || searchedTo >= replica.highWatermark) return compacted;
     from = searchedTo;
     try {
-      const frame = await findFrame(replica, timestampMs, from);
+      const frame = await findFrame(replica, search, from);
       if (compactedOffset(replica) <= from) return frame && fragmentOfFrame(frame);
     } catch (thrown) {
       if (compactedOffset(replica) <= from) throw thrown;
@@ -86,7 +92,7 @@ async function findBatch(replica: Replica, timestampMs: number, start: Offset): 
 }
 
 /** Returns the first batch that ends after `start` and whose largest timestamp is at least `timestampMs`. */
-async function findFrame(replica: Replica, timestampMs: number, start: Offset): Promise<Frame | undefined> {
+async function findFrame(replica: Replica, { timestampMs, uncommitted }: TimeSearch, start: Offset): Promise<Frame | undefined> {
   const { log } = replica;
   const found = await log.findTimestamp(timestampMs);
   if (found === undefined) return undefined;
@@ -98,6 +104,7 @@ async function findFrame(replica: Replica, timestampMs: number, start: Offset): 
     const frames = log.readCached(from, through, MIB) ?? (await log.read(from, through, MIB));
     for (const frame of frames) {
       if (frame.kind !== EntryKind.records) continue;
+      if (!uncommitted && frame.isTransactional && abortedOffsets(replica).has(endOffsetOf(frame) - 1)) continue;
       if (endOffsetOf(frame) > start && frame.batch.maxTimestampMs >= timestampMs) return frame;
     }
     const last = frames.at(-1);

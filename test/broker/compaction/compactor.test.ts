@@ -156,6 +156,21 @@ test("a search by time finds compacted records and later ones", async () => {
   assert.deepEqual(await Promise.all(found), [0, 0, 3, 4, 5]);
 });
 
+test("a search by time passes aborted batches, unless the reader gets them", async () => {
+  const cluster = await CompactedCluster.start({ cleanup: "delete" });
+  const search = async (timestampMs: number, uncommitted = false) => {
+    const found = await cluster.dataPlane.listOffset({ ...AT, uncommitted }, { kind: "timestamp", timestampMs });
+    return [found.offset, found.timestampMs];
+  };
+  await cluster.propose(inTransaction(1, "a=aborted"));
+  await cluster.propose(marker(1, false));
+  await cluster.propose(keyedBatch(["b=1"], { timestampMs: 100 }));
+  await cluster.propose(keyedBatch(["c=1"], { timestampMs: 200 }));
+  assert.deepEqual(await search(150), [2, 200]);
+  assert.deepEqual(await search(250), [3, undefined]);
+  assert.deepEqual(await search(150, true), [0, 1_000]);
+});
+
 test("a trim deletes compacted records, also during a pass", async () => {
   const cluster = await CompactedCluster.start();
   await cluster.write("a=1", "b=1", "c=1", "d=1");
