@@ -70,13 +70,14 @@ async function atTimestamp({ uncommitted = false }: ReadTarget, replica: Replica
   const found = start < end ? await findBatch(replica, { timestampMs, uncommitted }, start) : undefined;
   // The answer must not reveal records that consumers cannot read yet.
   if (found === undefined || found.baseOffset >= end) return { offset: end, timestampMs: undefined };
-  return { offset: offset(Math.max(found.baseOffset, start)), timestampMs: found.maxTimestampMs };
+  return { offset: offset(Math.max(found.baseOffset, earliestOffset(replica))), timestampMs: found.maxTimestampMs };
 }
 
-/** Searches the chunks and then the batches after them. Compaction may move records from the latter to the former meanwhile. */
+/** Searches the chunks and then the batches after them. Compaction may move records from the latter to the former meanwhile, and a trim may delete them. */
 async function findBatch(replica: Replica, search: TimeSearch, start: Offset): Promise<Fragment | undefined> {
   const isLate = ({ maxTimestampMs }: { readonly maxTimestampMs: number }): boolean => maxTimestampMs >= search.timestampMs;
-  for (let from = start; ; ) {
+  const hasBatchAt = (from: Offset): boolean => from >= Math.max(compactedOffset(replica), earliestOffset(replica));
+  for (let from = start; ; from = offset(Math.max(from, earliestOffset(replica)))) {
     const directory = findState(replica, ChunkDirectory);
     const searchedTo = offset(Math.max(from, compactedOffset(replica)));
     const compacted = directory && (await findFragment(replica.log, directory, { from, mayHave: isLate, isWanted: isLate }));
@@ -84,9 +85,9 @@ async function findBatch(replica: Replica, search: TimeSearch, start: Offset): P
     from = searchedTo;
     try {
       const frame = await findFrame(replica, search, from);
-      if (compactedOffset(replica) <= from) return frame && fragmentOfFrame(frame);
+      if (hasBatchAt(from)) return frame && fragmentOfFrame(frame);
     } catch (thrown) {
-      if (compactedOffset(replica) <= from) throw thrown;
+      if (hasBatchAt(from)) throw thrown;
     }
   }
 }

@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../src/base/errors.js";
 import { offset } from "../../src/base/ids.js";
+import { KIB } from "../../src/base/limits.js";
 import { settle } from "../support/fake-clock.js";
 import { refusal } from "../support/refusals.js";
+import { CompactedCluster, AT as PRICES } from "./compaction/compacted-cluster.js";
 import { AT, fixture } from "./fixture.js";
 
 function withThreeBatches() {
@@ -39,6 +41,20 @@ test("a timestamp of trimmed records finds the first kept record at or after it"
   assert.equal((await dataPlane.listOffset(AT, { kind: "timestamp", timestampMs: 120 })).offset, 3);
   assert.equal((await dataPlane.listOffset(AT, { kind: "timestamp", timestampMs: 180 })).offset, 4);
   assert.equal(replica.logStartOffset, 3);
+});
+
+test("a search by time continues if retention deletes the segment that it has reached", async (t) => {
+  const cluster = await CompactedCluster.start({ cleanup: "delete" });
+  for (let at = 0; at < 8; at++) await cluster.write(`a=${"v".repeat(3 * KIB)}`);
+  const { log } = cluster.leader;
+  const slow = t.mock.method(log, "findTimestamp", async (timestampMs: number) => {
+    slow.mock.restore();
+    const found = await log.findTimestamp(timestampMs);
+    await cluster.dataPlane.trim(PRICES, offset(6));
+    await cluster.replicas.until("the log is cut", () => log.startOffset > 0);
+    return found;
+  });
+  assert.equal((await cluster.dataPlane.listOffset(PRICES, { kind: "timestamp", timestampMs: 0 })).offset, 6);
 });
 
 test("the latest offset needs a confirmed leadership", async () => {
