@@ -51,11 +51,13 @@ export class RetentionJob {
 
   async run(): Promise<void> {
     const { replicas, view, isMetadataCurrent, completeSegment, clock, time, logger } = this.#options;
-    const now = time.now();
+    const beganMs = time.now().earliestMs;
     let segmentAgeMs = Number.POSITIVE_INFINITY;
     this.#isRunning = true;
     try {
       for (const replica of [...replicas()]) {
+        // A time from before the wait for another partition would backdate the segments that have begun since.
+        const now = time.now();
         // Followers correct the dates of their segments too, because each of them may become the leader.
         replica.log.date(now);
         // After a restart, the view has the settings of an old snapshot until it is ready.
@@ -72,7 +74,7 @@ export class RetentionJob {
         }
       }
       // The age of a segment counts from its completion, so the clock of a test cluster must not leap far beyond that.
-      clock.calendar?.wakeAt(now.earliestMs + segmentAgeMs, this.#runIfIdle);
+      clock.calendar?.wakeAt(beganMs + segmentAgeMs, this.#runIfIdle);
     } finally {
       this.#isRunning = false;
     }

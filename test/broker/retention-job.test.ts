@@ -2,8 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { KIB, MIB } from "../../src/base/limits.js";
+import { silentLogger } from "../../src/base/ports.js";
+import { RetentionJob } from "../../src/broker/retention-job.js";
 import { SegmentedLog } from "../../src/storage/segments/segmented-log.js";
 import { startTestCluster } from "../../src/testing/start-test-cluster.js";
+import { FakeView } from "../support/fake-view.js";
+import { wallTime } from "../support/wall-time.js";
+import { CompactedCluster } from "./compaction/compacted-cluster.js";
 
 const HOUR_MS = 3_600_000;
 
@@ -130,4 +135,30 @@ test("retention that has waited for the disk deletes nothing in a new topic of t
   const values: string[] = [];
   for await (const { value } of topic.read({ from: "earliest", to: "latest" })) values.push(value);
   assert.deepEqual(values, ["new"]);
+});
+
+test("a segment that is completed while retention waits for another partition keeps its date", async () => {
+  const [slow, busy] = [await CompactedCluster.start(), await CompactedCluster.start()];
+  const large = `a=${"v".repeat(3 * KIB)}`;
+  for (const _ of [1, 2]) await slow.write(large);
+  const view = new FakeView(1);
+  const topic = view.addTopic("slow");
+  Object.assign(topic, { settings: { ...topic.settings, retentionBytes: 1 } });
+  const { clock } = busy;
+  const job = new RetentionJob({
+    ...{ view, clock, time: wallTime(clock), logger: silentLogger, periodMs: HOUR_MS, isMetadataCurrent: () => true },
+    replicas: () => [slow.leader, busy.leader],
+    expire: async () => {
+      await busy.wait(60_000);
+      for (const _ of [1, 2]) await busy.write(large);
+      Object.assign(topic, { settings: { ...topic.settings, retentionBytes: 0 } });
+      return slow.leader.logStartOffset;
+    },
+    completeSegment: async () => undefined,
+  });
+  job.stop();
+  const beganMs = clock.wallMs();
+  await job.run();
+  const endedMs = busy.leader.log.segments().at(-1)?.endedMs ?? Number.NaN;
+  assert.ok(endedMs >= beganMs + 60_000, `the segment ended after ${endedMs - beganMs} ms`);
 });
