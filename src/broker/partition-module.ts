@@ -8,7 +8,7 @@ import type { Offset } from "../base/ids.js";
 import type { Clock, ClusterTime } from "../base/ports.js";
 import type { GroupsView } from "../cluster/group-info.js";
 import type { ClusterView } from "../cluster/view.js";
-import type { Replica } from "../replica/replica-ports.js";
+import type { Replica, StateMachine } from "../replica/replica-ports.js";
 
 export interface PartitionModule {
   /** The kinds of log entries, apart from record batches, that change the state of this module. Several modules may use the same kind. */
@@ -72,7 +72,7 @@ export interface LedPartition {
   /** False after the term has ended. A module must check this in its own timers. */
   readonly isLed: boolean;
   readonly replica: Pick<Replica, "propose" | "log">;
-  readonly states: ModuleStates;
+  readonly states: ModuleStates & Required<Pick<StateMachine, "firstBatchOffset">>;
 }
 
 /** The states of all modules in one partition. */

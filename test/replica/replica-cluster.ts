@@ -154,7 +154,7 @@ export function batchOf(text: string, count = 1): Proposal {
 }
 
 /** The outcome of a proposal, as a promise. */
-export const proposeTo = (replica: LocalReplica, proposal: Proposal): Promise<Committed> =>
+export const proposeTo = (replica: Pick<LocalReplica, "propose">, proposal: Proposal): Promise<Committed> =>
   new Promise((resolve, reject) => replica.propose(proposal, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome))));
 
 /** The bodies of all batches below the high watermark, which readers may see. */

@@ -207,8 +207,14 @@ export class SequenceCheck implements ModuleLeadership {
     if (pending !== undefined) return { kind: "pending", original: pending };
     const original = written.find((other) => hasSameSequences(other, batch));
     // A client may use the sequences of an aborted batch again if it got no answer for it. The offset of the original would hide the loss of the new records.
-    if (original !== undefined && this.#partition.states.find(AbortedOffsets)?.has(original.baseOffset) !== true) return { kind: "written", original };
+    if (original !== undefined && !this.#mayBeAborted(original, known?.epoch !== batch.producerEpoch)) return { kind: "written", original };
     throw this.#gap(batch, next);
+  }
+
+  /** A partition forgets which of its compacted or trimmed batches were aborted. */
+  #mayBeAborted({ baseOffset }: WrittenBatch, isOfEarlierTransaction: boolean): boolean {
+    const { states } = this.#partition;
+    return states.find(AbortedOffsets)?.has(baseOffset) === true || (isOfEarlierTransaction && baseOffset < states.firstBatchOffset());
   }
 
   #fenced(batch: RecordBatchHeader, current: number): QuireError {

@@ -2,8 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
 import { MIB } from "../../../src/base/limits.js";
+import { ChunkWriter } from "../../../src/broker/compaction/chunk-writer.js";
+import { type ChunkStep, encodeStep } from "../../../src/broker/compaction/pass-steps.js";
 import { transactionModules } from "../../../src/broker/transactions/transaction-modules.js";
+import { recordCodec } from "../../../src/node/record-codec.js";
+import { EntryKind, type Proposal } from "../../../src/replica/replica-ports.js";
+import { proposeTo } from "../../replica/replica-cluster.js";
 import { refusal } from "../../support/refusals.js";
+import { wallTime } from "../../support/wall-time.js";
 import { COORDINATOR, GROUPS, orders, ShakenBroker } from "./shaken-broker.js";
 
 const AT = orders(0);
@@ -44,6 +50,21 @@ test("a batch is refused outside a transaction, in a partition that was not adde
   await broker.until(broker.coordinator.end(producer, false));
   await broker.run(500);
   await refusal("INVALID_TRANSACTION", () => broker.until(broker.write(producer, AT, 1, "late")));
+  await broker.until(broker.add(producer, AT));
+  await refusal("OUT_OF_ORDER_SEQUENCE", () => broker.until(broker.write(producer, AT, 0, "other records")));
+});
+
+test("a batch with the sequence of an aborted batch is also refused after compaction has removed that batch", async () => {
+  const { broker, producer } = await begun();
+  await broker.until(broker.coordinator.end(producer, false));
+  await broker.run(500);
+  const replica = broker.replica(AT);
+  const append = (proposal: Proposal) => broker.until(proposeTo(replica, proposal));
+  const { index: pass } = await append({ kind: EntryKind.compactionBegin, body: Buffer.alloc(0) });
+  const write = async (step: ChunkStep) => void (await append({ kind: EntryKind.compactionStep, body: encodeStep({ pass, sequence: 0, step }) }));
+  const writer = new ChunkWriter({ from: 0, write, records: recordCodec, now: wallTime(broker.clock).now(), spanMsMax: 0 });
+  writer.passed(1, 0);
+  await writer.flush();
   await broker.until(broker.add(producer, AT));
   await refusal("OUT_OF_ORDER_SEQUENCE", () => broker.until(broker.write(producer, AT, 0, "other records")));
 });
