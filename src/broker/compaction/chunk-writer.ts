@@ -3,6 +3,7 @@ import { KIB, limits, MIB } from "../../base/limits.js";
 import type { Moment } from "../../base/ports.js";
 import { Compression } from "../../base/record-batch.js";
 import type { RecordCodec } from "../queues/record-codec.js";
+import type { ChunkSummary } from "./chunk-directory.js";
 import { endOfFragment, type Fragment, FragmentTableWriter } from "./fragments.js";
 import type { ChunkStep } from "./pass-steps.js";
 
@@ -21,6 +22,13 @@ export interface ChunkWriterOptions {
   readonly spanMsMax: number;
 }
 
+/** Where a fragment comes from. */
+export interface FragmentSource {
+  /** Undefined for a batch. */
+  readonly chunk: Pick<ChunkSummary, "newestMs"> | undefined;
+  readonly wasCompressed: boolean;
+}
+
 class Draft {
   readonly table = new FragmentTableWriter();
   fragments = 0;
@@ -30,7 +38,8 @@ class Draft {
   /** The part of `bodyBytes` that was compressed before. */
   compressibleBytes = 0;
   replacedBytes = 0;
-  oldestMs = Number.POSITIVE_INFINITY;
+  /** The latest date of a fragment that may join. */
+  newestMsMax = Number.POSITIVE_INFINITY;
   records = 0;
   hiddenBytes = 0;
   maxTimestampMs = 0;
@@ -58,11 +67,11 @@ export class ChunkWriter {
   }
 
   /** Whether a fragment is too much newer than the first one in the chunk. */
-  isTooLate({ acceptedMs }: Fragment): boolean {
-    return acceptedMs - this.#draft.oldestMs > this.#options.spanMsMax;
+  isTooLate(fragment: Fragment, source: FragmentSource): boolean {
+    return this.#dateOf(fragment, source) > this.#draft.newestMsMax;
   }
 
-  add(fragment: Fragment, wasCompressed: boolean): void {
+  add(fragment: Fragment, source: FragmentSource): void {
     const draft = this.#draft;
     const bytes = fragment.body.length;
     if (draft.bodyBytes + bytes > this.#bodies.length) this.#bodies = Buffer.concat([this.#bodies], 2 * (draft.bodyBytes + bytes));
@@ -72,13 +81,16 @@ export class ChunkWriter {
     draft.fragmentsFrom ??= fragment.baseOffset;
     draft.fragmentsTo = endOfFragment(fragment);
     draft.bodyBytes += bytes;
-    if (wasCompressed && fragment.compression === Compression.none) draft.compressibleBytes += bytes;
+    if (source.wasCompressed && fragment.compression === Compression.none) draft.compressibleBytes += bytes;
     if (fragment.isHidden) draft.hiddenBytes += bytes;
     else draft.records += fragment.recordCount;
     draft.maxTimestampMs = Math.max(draft.maxTimestampMs, fragment.maxTimestampMs);
-    const acceptedMs = this.#dateOf(fragment);
-    draft.oldestMs = Math.min(draft.oldestMs, acceptedMs);
-    draft.newestMs = Math.max(draft.newestMs, acceptedMs);
+    const { spanMsMax } = this.#options;
+    const dateMs = this.#dateOf(fragment, source);
+    // Only the chunk remembers a date that is not the fragment's own. Newer fragments would move that date forward in each pass.
+    const hasOwnDate = acceptedMsOf(fragment) <= dateMs + spanMsMax;
+    draft.newestMsMax = Math.min(draft.newestMsMax, hasOwnDate ? dateMs + spanMsMax : dateMs);
+    draft.newestMs = Math.max(draft.newestMs, dateMs);
   }
 
   /** Notes that all fragments before `to` are added, and that no batch continues there. */
@@ -124,9 +136,12 @@ export class ChunkWriter {
     );
   }
 
-  /** Frames of version 1 have no accepted time, and a time in the future comes from a wrong clock. Such records count as accepted now. */
-  #dateOf({ acceptedMs }: Fragment): number {
+  /** Frames of version 1 have no accepted time, and a time in the future comes from a wrong clock. Such records count from their first pass. */
+  #dateOf(fragment: Fragment, { chunk }: FragmentSource): number {
     const { latestMs, isCertain } = this.#options.now;
-    return acceptedMs === 0 || (isCertain && acceptedMs > latestMs) ? latestMs : acceptedMs;
+    const dateMs = Math.min(acceptedMsOf(fragment), chunk?.newestMs ?? Number.POSITIVE_INFINITY);
+    return dateMs === Number.POSITIVE_INFINITY || (isCertain && dateMs > latestMs) ? latestMs : dateMs;
   }
 }
+
+const acceptedMsOf = ({ acceptedMs }: Fragment): number => acceptedMs || Number.POSITIVE_INFINITY;

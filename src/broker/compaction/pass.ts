@@ -5,7 +5,7 @@ import type { RecordCodec } from "../queues/record-codec.js";
 import { QueueState } from "../queues/state/queue-state.js";
 import { OpenTransactions } from "../transactions/participant/open-transactions.js";
 import { type Chunk, ChunkDirectory } from "./chunk-directory.js";
-import { CHUNK_BYTES, ChunkWriter } from "./chunk-writer.js";
+import { CHUNK_BYTES, ChunkWriter, type FragmentSource } from "./chunk-writer.js";
 import { endOfFragment, type Fragment, isCompressedFragment } from "./fragments.js";
 import { HASH_WORDS, KeyHash } from "./key-hash.js";
 import { KeyMap } from "./key-map.js";
@@ -164,7 +164,7 @@ export class Pass {
   /** Replaces the batches before `to`, and ends the writer's last chunk. */
   async #rewriteBatches(to: number, writer: ChunkWriter): Promise<void> {
     for await (const batches of this.#options.log.batches(Math.max(this.#start, this.#directory.compactedTo), to)) {
-      for (const batch of batches) await this.#rewriteFragment(batch, writer, { isBatch: true, wasCompressed: isCompressedFragment(batch) });
+      for (const batch of batches) await this.#rewriteFragment(batch, writer, { chunk: undefined, wasCompressed: isCompressedFragment(batch) });
     }
     writer.passed(to, 0);
     await writer.flush();
@@ -175,7 +175,7 @@ export class Pass {
     if (mayStay && !(await this.#changesAny(fragments))) {
       writer.passed(chunk.from, 0);
       await writer.flush(chunk.from, chunk.to);
-    } else for (const fragment of fragments) await this.#rewriteFragment(fragment, writer, { isBatch: false, wasCompressed: isCompressed });
+    } else for (const fragment of fragments) await this.#rewriteFragment(fragment, writer, { chunk, wasCompressed: isCompressed });
     writer.passed(chunk.to, 0);
   }
 
@@ -192,18 +192,18 @@ export class Pass {
   }
 
   /** A chunk may end within a batch, which readers use until its last part is written, but not within a fragment of an earlier chunk. */
-  async #rewriteFragment(fragment: Fragment, writer: ChunkWriter, { isBatch, wasCompressed }: { isBatch: boolean; wasCompressed: boolean }): Promise<void> {
+  async #rewriteFragment(fragment: Fragment, writer: ChunkWriter, source: FragmentSource): Promise<void> {
     writer.passed(fragment.baseOffset, 0);
-    if (writer.isFull || writer.isTooLate(fragment)) await writer.flush();
+    if (writer.isFull || writer.isTooLate(fragment, source)) await writer.flush();
     if (await this.#judge(fragment)) {
       let visible = 0;
       for (const part of splitFragment(fragment, this.#scanned, this.#fates)) {
-        if (isBatch && writer.isFull) await writer.flush(part.baseOffset);
-        writer.add(part.body.length > limits.batchBytes ? await writer.shrink(part) : part, wasCompressed);
+        if (source.chunk === undefined && writer.isFull) await writer.flush(part.baseOffset);
+        writer.add(part.body.length > limits.batchBytes ? await writer.shrink(part) : part, source);
         if (!part.isHidden) visible += part.recordCount;
       }
       if (!fragment.isHidden) this.#removedRecords += fragment.recordCount - visible;
-    } else if (endOfFragment(fragment) > this.#start) writer.add(fragment, false);
+    } else if (endOfFragment(fragment) > this.#start) writer.add(fragment, { ...source, wasCompressed: false });
     writer.passed(endOfFragment(fragment), fragment.body.length);
   }
 
