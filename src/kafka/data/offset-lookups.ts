@@ -69,7 +69,7 @@ export async function offsetForLeaderEpoch(
   };
 }
 
-/** The log knows the first batch with a late record. That record may be trimmed, or the batch aborted, so the search continues from there. */
+/** The log knows the first batch with a late record. That record may be trimmed, so the search continues from there. */
 async function firstRecordFrom(
   { dataPlane, clock }: Routing,
   at: TopicPartition & { readonly uncommitted: boolean },
