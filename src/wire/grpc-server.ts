@@ -5,6 +5,7 @@ import { QuireError } from "../base/errors.js";
 import { limits } from "../base/limits.js";
 import type { Clock } from "../base/ports.js";
 import { serverCredentials } from "./credentials.js";
+import { dropDistantDeadline } from "./drop-distant-deadline.js";
 import { OpenSessions } from "./open-sessions.js";
 import { refuseMalformed } from "./refuse-malformed.js";
 import { ServerGuard } from "./server-guard.js";
@@ -26,7 +27,7 @@ const SILENCE_MS_MAX = 5_000;
 const STREAM_ID_MAX = 2 ** 31 - 2 ** 24;
 
 /**
- * A gRPC server on a real network, with six additions to the server of grpc-js:
+ * A gRPC server on a real network, with seven additions to the server of grpc-js:
  * - A larger HTTP/2 receive window. grpc-js 1.14 fixes a server's window at 64 KiB, so a stream of large messages would spend most of its time waiting for
  *   window updates (grpc-node PR 3058).
  * - Many messages of a stream in one turn of the event loop (`writeTogether`).
@@ -34,6 +35,7 @@ const STREAM_ID_MAX = 2 ** 31 - 2 ** 24;
  * - Limits on the number of connections and on the silence of new ones. Without them, idle connections could use up the file descriptors that the logs need.
  * - TLS and the limits before a login, from `ServerGuard`. grpc-js itself can neither accept TLS and plaintext on one port nor pace handshakes.
  * - A graceful close of a connection before its stream ids run out, after a billion calls. A client of grpc-js would keep it, and fail every further call.
+ * - Deadlines of any distance (`dropDistantDeadline`).
  */
 export class GrpcServer extends Server implements RpcServer {
   readonly #sessions = new OpenSessions();
@@ -50,6 +52,7 @@ export class GrpcServer extends Server implements RpcServer {
       const server = create(credentials);
       server.maxConnections = limits.connectionsPerServer;
       guard.guard(server);
+      server.prependListener("stream", (_stream, headers) => dropDistantDeadline(headers));
       server.on("session", (session: http2.ServerHttp2Session) => {
         this.#sessions.add(session);
         this.#connections += 1;

@@ -9,7 +9,7 @@ import { PublicServer } from "../../src/rpc/server.js";
 import { createServer } from "../../src/wire/grpc-server.js";
 import { refusal } from "../support/refusals.js";
 import { type Message, Stream, until } from "../support/stubs.js";
-import { defaultLimits, startEdge } from "./edge-fixture.js";
+import { defaultLimits, startEdge, startPair } from "./edge-fixture.js";
 
 const healthPackage: Message = grpc.loadPackageDefinition(loadSync(healthProtoPath, { enums: String }));
 
@@ -73,6 +73,15 @@ test("a broker that stops ends its streams and refuses new calls", async (contex
   await until(() => isStopped, "the broker stops without waiting for the end of the grace period");
   await stopping;
   await refusal("BROKER_UNREACHABLE", () => stubs.ask("ClusterService.GetMetadata", {}));
+});
+
+test("a deadline that is too far away for a timer does not end a call", async (context) => {
+  const { asked } = await startPair(context);
+  const DAY_MS = 86_400_000;
+  for (const deadlineMs of [20 * DAY_MS, 2 ** 31 - 700, 30 * DAY_MS, 2 ** 32, 365 * DAY_MS, 7_000 * DAY_MS]) {
+    const { records } = await asked.stubs.ask("ProduceService.Append", { topic: "orders", records: [{ value: Buffer.from("a") }] }, { deadlineMs });
+    assert.equal(records[0].error, null, `${deadlineMs} ms`);
+  }
 });
 
 test("the number of calls in progress is limited, and a cancelled call makes room for another", async (context) => {
