@@ -1,7 +1,11 @@
-import { status } from "@grpc/grpc-js";
+import { type ServerWritableStream, status } from "@grpc/grpc-js";
 import type { Handlers } from "../wire/method.js";
 import { type HealthCheckResponse, type HealthService, healthService, ServingStatus } from "../wire/standard-services.js";
+import { toServiceError } from "../wire/status.js";
 import type { RpcServer } from "../wire/transport.js";
+import { shuttingDown } from "./call-pipeline.js";
+
+type Watcher = ServerWritableStream<{ readonly service: string }, HealthCheckResponse>;
 
 /**
  * Shows whether this broker should receive requests. It should not while it recovers, stops, or is cut off from the cluster. Incomplete replicas make no
@@ -19,7 +23,7 @@ export interface Readiness {
  */
 export class Health {
   readonly #services: readonly string[];
-  readonly #watchers = new Set<() => void>();
+  readonly #watchers = new Set<Watcher>();
   #unwatch: (() => void) | undefined;
   #isServing = false;
 
@@ -31,10 +35,9 @@ export class Health {
         else callback({ code: status.NOT_FOUND, details: `there is no service ${service}; use the empty name for the whole broker` });
       },
       Watch: (call) => {
-        const report = (): void => void call.write(this.#statusOf(call.request.service));
-        if (this.#services.includes(call.request.service)) this.#watchers.add(report);
-        call.on("cancelled", () => this.#watchers.delete(report));
-        report();
+        this.#watchers.add(call);
+        call.on("cancelled", () => this.#watchers.delete(call));
+        call.write(this.#statusOf(call.request.service));
       },
       List: (_call, callback) => callback(null, { statuses: Object.fromEntries(this.#services.map((name) => [name, this.#statusOf(name)])) }),
     };
@@ -54,16 +57,21 @@ export class Health {
     update();
   }
 
-  /** Reports NOT_SERVING permanently, because this broker stops. */
+  /** Reports NOT_SERVING permanently, because this broker stops. Then ends the streams of the watchers, for which the server would otherwise wait. */
   drain(): void {
     this.#unwatch?.();
     this.#unwatch = undefined;
     this.#set(false);
+    for (const call of this.#watchers) call.emit("error", toServiceError(shuttingDown()));
+    this.#watchers.clear();
   }
 
   #set(isServing: boolean): void {
     this.#isServing = isServing;
-    for (const report of this.#watchers) report();
+    for (const call of this.#watchers) {
+      const { service } = call.request;
+      if (this.#services.includes(service)) call.write(this.#statusOf(service));
+    }
   }
 
   #statusOf(service: string): HealthCheckResponse {

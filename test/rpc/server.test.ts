@@ -75,6 +75,17 @@ test("a broker that stops ends its streams and refuses new calls", async (contex
   await refusal("BROKER_UNREACHABLE", () => stubs.ask("ClusterService.GetMetadata", {}));
 });
 
+test("a broker that stops tells the watchers of its health, and does not wait for them", async (context) => {
+  const { server } = await startEdge(context);
+  const health = healthClient(server.address);
+  const [watch, unknown] = [health.watch(""), health.watch("quire.v1.Nothing")];
+  context.after(() => health.close());
+  await Promise.all([watch.next(), unknown.next()]);
+  const stopping = server.stop(2_000);
+  assert.equal((await watch.next()).status, "NOT_SERVING");
+  await Promise.all([watch.endsWith("SHUTTING_DOWN"), unknown.endsWith("SHUTTING_DOWN"), stopping]);
+});
+
 test("a deadline that is too far away for a timer does not end a call", async (context) => {
   const { asked } = await startPair(context);
   const DAY_MS = 86_400_000;
