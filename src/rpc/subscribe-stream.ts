@@ -1,10 +1,10 @@
 import { unreachable } from "../base/assert.js";
 import { maySee } from "../base/call-context.js";
-import { QuireError } from "../base/errors.js";
+import { QuireError, toQuireError } from "../base/errors.js";
 import { endOffsetOf } from "../base/frame.js";
 import type { Offset } from "../base/ids.js";
 import { KIB, limits, MIB } from "../base/limits.js";
-import type { FetchResult } from "../broker/data-plane-port.js";
+import type { FetchResult, Position, ReadTarget } from "../broker/data-plane-port.js";
 import { fetchedBatch } from "../routing/fetch.js";
 import type { Init, RecordBatch, SubscribeAdd, SubscribeRequest, SubscribeResponse } from "../wire/messages.js";
 import { toStatus } from "../wire/status.js";
@@ -139,17 +139,19 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
     }
   }
 
-  #add({ subscriptionId, topic, partition, position, uncommitted, kafkaCompressions, maxBytes }: SubscribeAdd): void {
-    const id = integer(subscriptionId, "add.subscription_id", 1, Number.MAX_SAFE_INTEGER);
-    const at = { topic: topicName(topic, "add.topic"), partition: partitionNumber(partition, "add.partition"), uncommitted, kafkaCompressions };
-    const start = positionField(position, "add.position");
+  /** An invalid or used id ends the stream, because an End message could not name the failed subscription. */
+  #add(add: SubscribeAdd): void {
+    const id = integer(add.subscriptionId, "add.subscription_id", 1, Number.MAX_SAFE_INTEGER);
     if (this.#subscriptions.has(id)) {
       throw new QuireError("SUBSCRIPTION_ALREADY_EXISTS", `subscription ${id} is on this stream already; give each subscription its own id`, {
         details: { subscriptionId: id },
       });
     }
+    const parsed = parseAdd(add);
+    if (parsed instanceof QuireError) return this.#refuse(id, parsed);
+    const { at, start, bytesMax } = parsed;
     const subscription = new Subscription(this, id, at);
-    if (maxBytes !== 0) subscription.bytesLeft = integer(maxBytes, "add.max_bytes", 0, Number.MAX_SAFE_INTEGER);
+    if (bytesMax !== 0) subscription.bytesLeft = bytesMax;
     const max = this.#edge.limits.subscriptionsPerStreamMax;
     if (this.#subscriptions.size >= max) {
       const error = new QuireError("TOO_MANY_STREAMS", `the stream has ${max} subscriptions, which is the limit; open another stream`, {
@@ -180,6 +182,11 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
       return;
     }
     const error = new QuireError("SUBSCRIPTION_NOT_FOUND", `subscription ${id} is not on this stream, or has ended`, { details: { subscriptionId: id } });
+    this.#refuse(id, error);
+  }
+
+  /** Answers a step for which there is no subscription. */
+  #refuse(id: number, error: QuireError): void {
     partRefused(error, this.#edge);
     this.#control({ step: "end", end: { subscriptionId: id, error: toStatus(error), leader: null } });
   }
@@ -264,6 +271,19 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
     if (!this.#isHalfClosed) return;
     if (this.#sentBytes < this.#credit) for (const { bytesLeft } of this.#subscriptions.values()) if (bytesLeft > 0) return;
     this.#stream.end();
+  }
+}
+
+function parseAdd(add: SubscribeAdd): { at: ReadTarget; start: Position; bytesMax: number } | QuireError {
+  const { topic, partition, position, uncommitted, kafkaCompressions, maxBytes } = add;
+  try {
+    return {
+      at: { topic: topicName(topic, "add.topic"), partition: partitionNumber(partition, "add.partition"), uncommitted, kafkaCompressions },
+      start: positionField(position, "add.position"),
+      bytesMax: integer(maxBytes, "add.max_bytes", 0, Number.MAX_SAFE_INTEGER),
+    };
+  } catch (thrown) {
+    return toQuireError(thrown);
   }
 }
 

@@ -213,6 +213,25 @@ test("each subscription has its own errors", async (context) => {
   assert.equal(await reasonOf(add(2)), "TOO_MANY_STREAMS");
 });
 
+test("an Add with an invalid field ends only its own subscription", async (context) => {
+  const { stream } = await subscribed(context);
+  const bad: readonly (readonly [Message, string, string])[] = [
+    [{ topic: "!" }, "INVALID_NAME", "add.topic"],
+    [{ partition: -1 }, "INVALID_FIELD", "add.partition"],
+    [{ position: null }, "INVALID_FIELD", "add.position"],
+    [{ position: { named: 8 } }, "INVALID_FIELD", "add.position.named"],
+    [{ maxBytes: -1 }, "INVALID_FIELD", "add.max_bytes"],
+  ];
+  for (const [change, reason, field] of bad) {
+    stream.send(add(1, change));
+    const end = await step(stream, "end");
+    const error = fromStatus(end.error);
+    assert.deepEqual([end.subscriptionId, error.reason, error.fields[0]?.field], [1, reason, field]);
+  }
+  stream.send(add(1));
+  await step(stream, "started");
+});
+
 test("an invalid step ends the stream with the name of the field", async (context) => {
   const { stubs, view, lead } = await startEdge(context);
   view.addTopic("orders");
@@ -221,10 +240,6 @@ test("an invalid step ends the stream with the name of the field", async (contex
     [{}, "INVALID_FIELD", "step"],
     [add(0), "INVALID_FIELD", "add.subscription_id"],
     [add(-1), "INVALID_FIELD", "add.subscription_id"],
-    [add(1, { topic: "!" }), "INVALID_NAME", "add.topic"],
-    [add(1, { partition: -1 }), "INVALID_FIELD", "add.partition"],
-    [add(1, { position: null }), "INVALID_FIELD", "add.position"],
-    [add(1, { position: { named: 8 } }), "INVALID_FIELD", "add.position.named"],
     [{ seek: { subscriptionId: 0, position: NAMED.latest } }, "INVALID_FIELD", "seek.subscription_id"],
     [{ seek: { subscriptionId: 1 } }, "INVALID_FIELD", "seek.position"],
     [{ remove: { subscriptionId: -4 } }, "INVALID_FIELD", "remove.subscription_id"],
