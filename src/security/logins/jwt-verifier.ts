@@ -43,9 +43,8 @@ export class JwtVerifier {
       const publicNumber = publicNumberOf(await jose.exportJWK(key));
       return { payload, isSignedBy: (other) => (kid === undefined || other.kid === kid) && publicNumberOf(other) === publicNumber };
     } catch (thrown) {
-      if (thrown instanceof jose.errors.JWKSNoMatchingKey) return undefined;
-      // Without the id of its key, a JWT with a new key looks like one with a wrong signature.
-      if (thrown instanceof jose.errors.JWSSignatureVerificationFailed && jose.decodeProtectedHeader(jwt).kid === undefined) return undefined;
+      // If a new key has no id, or the id of an earlier key, its JWTs look like those with a wrong signature.
+      if (thrown instanceof jose.errors.JWKSNoMatchingKey || thrown instanceof jose.errors.JWSSignatureVerificationFailed) return undefined;
       throw refusalOf(jose, thrown);
     }
   }
@@ -79,7 +78,6 @@ function refusalOf({ errors }: Jose, thrown: unknown): Error {
     return credentialsRefused(`the claim ${thrown.claim} of the JWT is missing or wrong; ${CLAIM_REMEDIES[thrown.claim] ?? "get a new JWT from the provider"}`);
   }
   if (thrown instanceof errors.JOSEAlgNotAllowed) return credentialsRefused(`the algorithm of the JWT is not accepted; use one of ${ALGORITHMS.join(", ")}`);
-  if (thrown instanceof errors.JWSSignatureVerificationFailed) return credentialsRefused("the signature of the JWT is wrong");
   return credentialsRefused("the token is neither an API token nor a JWT that this broker can verify");
 }
 

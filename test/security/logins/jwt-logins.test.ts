@@ -52,7 +52,7 @@ test("each wrong JWT is refused with its problem", async (context) => {
     [/claim sub/, first.sign(claims({ sub: undefined }))],
     [/claim sub/, first.sign(claims({ sub: "Ann\nBob" }))],
     [/257 roles/, first.sign(claims({ groups: Array.from({ length: 257 }, (_, at) => `role-${at}`) }))],
-    [/signature/, (await signingKey("first")).sign(claims())],
+    [/not signed with a key of the provider/, (await signingKey("first")).sign(claims())],
     [/not signed with a key of the provider/, second.sign(claims())],
     [/algorithm/, new SignJWT(claims()).setProtectedHeader({ alg: "HS256", kid: "first" }).sign(publicKeyAsSecret)],
     [/algorithm/, new UnsecuredJWT(claims()).encode()],
@@ -74,6 +74,14 @@ test("a new key works at once, and a withdrawn one ends its logins after the nex
   await until(() => old.refusal()?.reason === "CREDENTIALS_REFUSED");
   assert.equal(rotated.refusal(), undefined);
   await refusal("CREDENTIALS_REFUSED", () => logIn(secret));
+});
+
+test("a new key with the id of its predecessor works at once", async (context) => {
+  const { provider, claims, logIn } = await start(context);
+  await logIn(first.sign(claims()));
+  const successor = await signingKey("first");
+  provider.keys = [successor];
+  assert.equal((await logIn(successor.sign(claims()))).user, "oidc:Ann");
 });
 
 test("keys without ids rotate too", async (context) => {
