@@ -42,6 +42,7 @@ export class JwtLogins {
 
   /** Returns the login of a JWT that was verified before. It may have expired since. */
   cached(jwt: string): Login | undefined {
+    if (this.#provider.isStale) return undefined;
     const known = this.#verified.get(hashOfToken(jwt));
     return known?.keys === this.#provider.keys ? known.login : undefined;
   }
@@ -55,7 +56,7 @@ export class JwtLogins {
   }
 
   async #check(jwt: string, hash: string, source: string): Promise<Login> {
-    const refreshed = await this.#provider.refreshIfOld();
+    const refreshed = await (this.#provider.isStale ? this.#provider.refresh() : this.#provider.refreshIfOld());
     const login = await this.#verify(jwt, hash, source);
     if (login !== undefined) return login;
     if (!(refreshed ?? (await this.#provider.refresh()))) {

@@ -20,6 +20,7 @@ export class ProviderKeys {
   #keys: readonly JWK[] = [];
   #dueMs = Number.NEGATIVE_INFINITY;
   #startedMs = Number.NEGATIVE_INFINITY;
+  #endedMs = Number.NEGATIVE_INFINITY;
   #isDown = false;
   #running: Promise<unknown> = Promise.resolve();
   #next: Promise<boolean> | undefined;
@@ -33,6 +34,11 @@ export class ProviderKeys {
   /** The known keys. The array stays the same object until they change. */
   get keys(): readonly JWK[] {
     return this.#keys;
+  }
+
+  /** Whether the last download is long overdue, because no JWT was in use. The keys may then have been withdrawn any time ago. */
+  get isStale(): boolean {
+    return this.#clock.monotonicMs() - this.#endedMs > FRESH_MS + RETRY_MS;
   }
 
   /** Starts a download if the keys are old. Returns it if it is worth waiting for, which it is not after a failed one. */
@@ -73,7 +79,8 @@ export class ProviderKeys {
     } finally {
       timer.cancel();
     }
-    this.#dueMs = this.#clock.monotonicMs() + (this.#isDown ? RETRY_MS : FRESH_MS);
+    this.#endedMs = this.#clock.monotonicMs();
+    this.#dueMs = this.#endedMs + (this.#isDown ? RETRY_MS : FRESH_MS);
     return !this.#isDown;
   }
 }

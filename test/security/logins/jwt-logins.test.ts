@@ -84,6 +84,15 @@ test("a new key with the id of its predecessor works at once", async (context) =
   assert.equal((await logIn(successor.sign(claims()))).user, "oidc:Ann");
 });
 
+test("a key that was withdrawn while no JWT was used is refused from the first login on", async (context) => {
+  const { provider, fixture, clock, claims, logIn } = await start(context);
+  const [known, unseen] = await Promise.all([first.sign(claims()), first.sign(claims({ sub: "Bob" }))]);
+  await logIn(known);
+  provider.keys = [second];
+  clock.advance(30 * MINUTE_MS);
+  await Promise.all([known, unseen].map((secret) => refusal("CREDENTIALS_REFUSED", async () => await fixture.start({ kind: "jwt", secret }))));
+});
+
 test("keys without ids rotate too", async (context) => {
   const { provider, claims, logIn } = await start(context);
   const [one, other] = await Promise.all([signingKey(undefined), signingKey(undefined)]);
