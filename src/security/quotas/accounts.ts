@@ -15,6 +15,8 @@ export class Account {
   /** The addresses of the open connections. */
   readonly connections = new Set<string>();
   waitingCalls = 0;
+  /** The size of the records in the waiting calls. */
+  waitingBytes = 0;
   /** Rises whenever a response uses the turn of the calls that were admitted with it. */
   pacedResponses = 0;
   /** The user, or an empty text, if the account counts towards the limits on client ids. */

@@ -84,7 +84,9 @@ export class WaitingRoom {
 
   #checkCall(delay: Delay, usage: Usage, waitMsMax: number): void {
     if (delay.delayMs > waitMsMax) throw this.#tooLate(delay);
-    const isFull = this.#calls >= this.#callsMax || this.#bytes + heldBytes(usage) > WAITING_BYTES_MAX;
+    const bytes = heldBytes(usage);
+    // The account's own records count twice, so that it takes about half of the free room at most, and others can still wait.
+    const isFull = this.#calls >= this.#callsMax || (bytes > 0 && this.#bytes + delay.account.waitingBytes + bytes > WAITING_BYTES_MAX);
     if (isFull || delay.account.waitingCalls >= WAITING_CALLS_PER_ACCOUNT_MAX) {
       throw this.#reports.refused(delay, `too many calls wait already; try again in ${delay.delayMs} ms, and make fewer calls at a time`);
     }
@@ -144,5 +146,6 @@ export class WaitingRoom {
     this.#calls += change;
     this.#bytes += change * heldBytes(usage);
     cause.account.waitingCalls += change;
+    cause.account.waitingBytes += change * heldBytes(usage);
   }
 }

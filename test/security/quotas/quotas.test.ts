@@ -140,6 +140,19 @@ test("the number and the size of waiting calls are limited, but streams always w
   assert.equal(ask(quotas, ALICE, REQUEST).isDone, false);
 });
 
+test("the waiting records of one user leave room for those of others", () => {
+  const { quotas, set } = createQuotas();
+  set("*", "", { bytesInPerSecond: 10 * MIB });
+  const call = (user: string) => ask(quotas, { user, clientId: "" }, bytes(MIB), 30_000);
+  for (const user of ["alice", "bob", "carol"]) {
+    const works: ReturnType<typeof call>[] = [];
+    assert.throws(() => {
+      for (;;) works.push(call(user));
+    }, /too many calls wait/);
+    assert.ok(works.length - doneOf(works) >= 8, `${works.length - doneOf(works)} calls of ${user} wait`);
+  }
+});
+
 test("streams share a rate equally, in portions of about one second", () => {
   const { quotas, clock, set } = createQuotas();
   set("alice", "", { recordsOutPerSecond: 1_000, bytesOutPerSecond: 10_000 });
