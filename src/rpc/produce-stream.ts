@@ -1,3 +1,4 @@
+import { maySee } from "../base/call-context.js";
 import { type QuireError, toQuireError } from "../base/errors.js";
 import { limits, MIB, queueLimits } from "../base/limits.js";
 import type { ProduceRequest as LocalProduceRequest, ProduceResult as LocalProduceResult } from "../broker/data-plane-port.js";
@@ -158,11 +159,12 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
 
   #refusal(pending: PendingBatch<Init<ProduceResult>>, error: QuireError): Init<ProduceResult> {
     this.#edge.metrics.refused(error);
+    const isHidden = error.reason === "PERMISSION_DENIED" || !maySee(this.#stream.context, "topic", pending.topic);
     return {
       correlationId: pending.correlationId,
       baseOffset: 0,
       replicasOnDisk: 0,
-      leader: error.reason === "PERMISSION_DENIED" ? null : leaderAfter(error, this.#edge.view, pending),
+      leader: isHidden ? null : leaderAfter(error, this.#edge.view, pending),
       error: toStatus(error),
     };
   }

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Permissions } from "../../src/base/access.js";
+import { QuireError } from "../../src/base/errors.js";
 import { term } from "../../src/base/ids.js";
+import type { CallStep } from "../../src/rpc/call-pipeline.js";
 import { produceService } from "../../src/wire/services.js";
 import { fromStatus } from "../../src/wire/status.js";
 import { type Message, stalls, until } from "../support/stubs.js";
@@ -266,5 +269,24 @@ test("an invalid batch does not end its run", async (context) => {
   assert.deepEqual(
     outcomes.map(({ error }) => (error === null ? "written" : fromStatus(error).reason)),
     ["CORRUPT_BATCH", "written"],
+  );
+});
+
+test("the refusal of an invalid batch names no leader of a topic that the caller may not see", async (context) => {
+  const permissions: Permissions = { rules: [], allows: () => false, refusal: () => new QuireError("PERMISSION_DENIED", "no rule allows this"), watch() {} };
+  const denyAll: CallStep = (call) => {
+    call.context = { ...call.context, permissions };
+  };
+  const { view, stubs, lead } = await startEdge(context, { steps: [denyAll] });
+  view.addTopic("orders");
+  lead("orders", 0);
+  const stream = stubs.open("ProduceService.Produce");
+  stream.send({ batches: [message(1, ["a"]), message(2, ["a"], { acks: 99 })] });
+  assert.deepEqual(
+    (await results(stream, 2)).map(({ error, leader }) => [fromStatus(error).reason, leader]),
+    [
+      ["PERMISSION_DENIED", null],
+      ["INVALID_FIELD", null],
+    ],
   );
 });
