@@ -4,6 +4,7 @@ import { QuireError, toQuireError } from "../../base/errors.js";
 import type { AcksName } from "../../base/record-batch.js";
 import type { ProduceResult } from "../../broker/data-plane-port.js";
 import { EdgeMetrics } from "../../routing/edge-metrics.js";
+import { isMissing } from "../../routing/topic-lookup.js";
 import { limitFailureLog, type ReportFailure } from "../../tls/failure-log.js";
 import { ErrorCode } from "../protocol/error-codes.js";
 import { type PartitionResult, PRODUCE_VERSION_MIN, type ProduceRequest, type ProduceResponse } from "../protocol/produce.js";
@@ -47,12 +48,12 @@ export class ProduceHandler {
     const admitted = line.length++ === 0 ? admit() : line.last.then(admit, admit);
     line.last = admitted;
     const { response, batches } = await admitted;
-    let elsewhere: QuireError | undefined;
+    let outdated: QuireError | undefined;
     for (const { result, outcome: written } of batches) {
       const outcome = await written;
       if (outcome instanceof Error) {
         const error = this.#refuse(result, outcome);
-        if (error.retry === "refresh") elsewhere = error;
+        if (error.retry === "refresh" || isMissing(error)) outdated = error;
         // With acks=0 the client learns nothing, and most clients do not show the text that names the limit.
         else if (request.acks === 0 || result.errorCode === ErrorCode.MESSAGE_TOO_LARGE) this.#logRefusal(hostOf(call.caller.address), error.message);
       } else {
@@ -61,8 +62,8 @@ export class ProduceHandler {
       }
     }
     if (request.acks !== 0) return response;
-    // Without a response, only a closed connection makes the client look for the new leader.
-    if (elsewhere !== undefined) throw elsewhere;
+    // Without a response, only a closed connection makes the client refresh its metadata.
+    if (outdated !== undefined) throw outdated;
     return undefined;
   }
 

@@ -101,6 +101,15 @@ test("the log names the limit that a record with acks=0 exceeds", async (context
   await until(() => cluster.brokers.logOf(1).some(({ why }) => String(why).includes("produce.recordBytesMax")), "the refusal is logged");
 });
 
+test("a batch with acks=0 for a missing partition or topic closes its connection, so that the producer refreshes its metadata", async () => {
+  await newTopic("shrunk");
+  for (const name of ["shrunk", "deleted"]) {
+    const connection = await cluster.connect(1, { timeoutMs: 5_000 });
+    const topicData = [{ name, partitionData: [{ index: 1, records: batchAt(1) }] }];
+    await assert.rejects(connection.send(ProduceClient, 11, { acks: 0, timeoutMs: 60_000, topicData }), /closed/);
+  }
+});
+
 test("the errors of a request do not repeat its long names", async () => {
   const connection = await newTopic("names");
   const long = "x".repeat(0x7fff);
