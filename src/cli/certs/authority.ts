@@ -6,6 +6,7 @@ import { existsSync, renameSync } from "node:fs";
 import { QuireError } from "../../base/errors.js";
 import { createAuthority, readCertificate, renewAuthority, type Validity } from "./certificate.js";
 import { authorityFiles, holderName, readAuthorities, readIssued } from "./certificate-folder.js";
+import { certsCommand } from "./certificate-options.js";
 import { createFolder, orRefuse, type WrittenFile, writeText } from "./files.js";
 import { type Renewal, renew, writeTrusted } from "./issuing.js";
 
@@ -40,7 +41,7 @@ export async function extendAuthority(root: string, validity: Validity): Promise
 export async function addAuthority(root: string, validity: Validity): Promise<WrittenFile[]> {
   const { trusted, next } = readAuthorities(root);
   if (next !== undefined) return trustEverywhere(root, trusted);
-  if (trusted.length > 1) throw wrongStep("the last replacement is not finished", "retire");
+  if (trusted.length > 1) throw wrongStep(root, "the last replacement is not finished", "retire");
   const { nextKeyFile } = authorityFiles(root);
   const { key, certificate } = await createAuthority(validity);
   writeText(nextKeyFile, key, { isSecret: true });
@@ -50,7 +51,7 @@ export async function addAuthority(root: string, validity: Validity): Promise<Wr
 /** The second step: the new authority signs all certificates, and the key of the old one is deleted. It can be repeated. */
 export async function switchAuthority(root: string, renewal: Renewal): Promise<WrittenFile[]> {
   const { trusted, next } = readAuthorities(root);
-  if (trusted.length === 1) throw wrongStep("there is no new authority", "add");
+  if (trusted.length === 1) throw wrongStep(root, "there is no new authority", "add");
   const issued = readIssued(root);
   if (next === undefined) return await renew(root, issued, renewal);
   const { keyFile, nextKeyFile } = authorityFiles(root);
@@ -61,15 +62,16 @@ export async function switchAuthority(root: string, renewal: Renewal): Promise<W
 /** The third step: only the new authority is trusted. */
 export function retireAuthority(root: string): WrittenFile[] {
   const { trusted, signing, next } = readAuthorities(root);
-  if (trusted.length === 1) throw wrongStep("there is no old authority", "add");
-  if (next !== undefined) throw wrongStep("the old authority still signs", "switch");
+  if (trusted.length === 1) throw wrongStep(root, "there is no old authority", "add");
+  if (next !== undefined) throw wrongStep(root, "the old authority still signs", "switch");
   const { name } = readCertificate(signing.certificate);
   const left = readIssued(root).find(({ issuer }) => issuer !== name);
-  if (left !== undefined) throw wrongStep(`the certificate of ${holderName(left.holder)} is still from the old authority`, "switch");
+  if (left !== undefined) throw wrongStep(root, `the certificate of ${holderName(left.holder)} is still from the old authority`, "switch");
   return trustEverywhere(root, [signing.certificate]);
 }
 
-const wrongStep = (problem: string, step: string): QuireError => new QuireError("INVALID_FIELD", `${problem}; first run quire certs replace-authority ${step}`);
+const wrongStep = (folder: string, problem: string, step: string): QuireError =>
+  new QuireError("INVALID_FIELD", `${problem}; first run ${certsCommand(`replace-authority ${step}`, { folder })}`);
 
 /** The file of the authority is written last, so that an interrupted step has not happened and can be repeated. */
 function trustEverywhere(root: string, trusted: readonly string[]): WrittenFile[] {

@@ -4,6 +4,7 @@ import { isStoredName } from "../../base/access-names.js";
 import { QuireError } from "../../base/errors.js";
 import { accessLimits, limits } from "../../base/limits.js";
 import { systemClock } from "../../base/system-ports.js";
+import { shellWord } from "../../doctor/finding.js";
 import type { Holder, Validity } from "./certificate.js";
 
 const DAY_MS = 86_400_000;
@@ -14,11 +15,15 @@ const DAYS_MAX = 36_500;
 const BACKDATED_MS = DAY_MS;
 const HOST_NAME = /^(?=.{1,253}$)[a-z0-9]([a-z0-9_-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9_-]*[a-z0-9])?)*$/;
 
-export const FOLDER_DEFAULT = "quire-cluster";
+const FOLDER_DEFAULT = "quire-cluster";
 
 export const folderOption = {
   folder: { type: "string", requiresArg: true, default: FOLDER_DEFAULT, describe: "Folder of the authority and its certificates" },
 } as const;
+
+/** Returns the command line of `quire certs` with these words, for the authority in `folder`. */
+export const certsCommand = (words: string, { folder }: { readonly folder: string }): string =>
+  `quire certs ${words}${folder === FOLDER_DEFAULT ? "" : ` --folder ${shellWord(folder)}`}`;
 
 export const daysOption = {
   days: { type: "number", requiresArg: true, default: CERTIFICATE_DAYS, describe: "Days until a certificate expires, at most until its authority does" },

@@ -6,16 +6,20 @@ import { QuireError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-ports.js";
 import { createKey, type Holder, type Identity, issueCertificate, readCertificate, type Validity } from "./certificate.js";
 import { type HolderFiles, holderFiles, holderName, type Issued, readAuthorities } from "./certificate-folder.js";
+import { certsCommand } from "./certificate-options.js";
 import { createFolder, orRefuse, readText, type WrittenFile, writeText } from "./files.js";
 
 /** Makes the folder of a holder, with a new key. @throws QuireError INVALID_FIELD if the folder exists, or the authority has expired */
 export async function issue(root: string, holder: Holder, validity: Validity): Promise<WrittenFile[]> {
   const { trusted, signing } = readAuthorities(root);
-  checkUnexpired(signing);
+  checkUnexpired(signing, root);
   const files = holderFiles(root, holder);
   if (existsSync(files.folder)) {
     const option = holder.kind === "broker" ? `--broker ${holder.nodeId}` : `--user ${holder.name}`;
-    throw new QuireError("INVALID_FIELD", `${files.folder} exists; to replace the certificate of ${holderName(holder)}, use quire certs renew ${option}`);
+    throw new QuireError(
+      "INVALID_FIELD",
+      `${files.folder} exists; to replace the certificate of ${holderName(holder)}, use ${certsCommand(`renew ${option}`, { folder: root })}`,
+    );
   }
   createFolder(files.folder);
   return [writeTrusted(files.caFile, trusted), ...(await writeCertificate({ signing, holder, files, validity, keyOf: undefined }))];
@@ -30,7 +34,7 @@ export interface Renewal {
 /** Replaces certificates by ones that the present authority signs. @throws QuireError INVALID_FIELD if the authority has expired */
 export async function renew(root: string, issued: readonly Issued[], { validity, hasNewKey }: Renewal): Promise<WrittenFile[]> {
   const { signing } = readAuthorities(root);
-  checkUnexpired(signing);
+  checkUnexpired(signing, root);
   const written: WrittenFile[] = [];
   for (const each of issued) {
     const keyOf = hasNewKey ? undefined : presentKey(each);
@@ -75,8 +79,11 @@ export function writeTrusted(path: string, trusted: readonly string[]): WrittenF
   return { path, content, expiresMs: Math.max(...trusted.map((certificate) => readCertificate(certificate).expiresMs)) };
 }
 
-function checkUnexpired({ certificate }: Identity): void {
+function checkUnexpired({ certificate }: Identity, folder: string): void {
   const { expiresMs } = readCertificate(certificate);
   if (expiresMs > systemClock.wallMs()) return;
-  throw new QuireError("INVALID_FIELD", `the authority expired at ${new Date(expiresMs).toISOString()}; renew it with quire certs renew --authority`);
+  throw new QuireError(
+    "INVALID_FIELD",
+    `the authority expired at ${new Date(expiresMs).toISOString()}; renew it with ${certsCommand("renew --authority", { folder })}`,
+  );
 }

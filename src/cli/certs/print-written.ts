@@ -1,4 +1,5 @@
 import { paragraph, print, printJson, table } from "../output/print.js";
+import { certsCommand } from "./certificate-options.js";
 import type { WrittenFile } from "./files.js";
 
 /** Formats the day of a time in UTC: `2027-12-26`. */
@@ -17,10 +18,10 @@ export function printWritten(files: readonly WrittenFile[], { json, next }: { js
 }
 
 /** Returns a sentence if a certificate expires earlier than it was asked to, which only its authority can cause. */
-export function shortenedNote(files: readonly WrittenFile[], askedMs: number): string[] {
+export function shortenedNote(files: readonly WrittenFile[], askedMs: number, folder: string): string[] {
   const wholeSecondMs = askedMs - (askedMs % 1_000);
   const isShortened = files.some(({ expiresMs = askedMs }) => expiresMs < wholeSecondMs);
   return isShortened
-    ? ["No certificate outlives its authority, so this is earlier than you asked. `quire certs renew --authority` extends the authority."]
+    ? [`No certificate outlives its authority, so this is earlier than you asked. \`${certsCommand("renew --authority", { folder })}\` extends the authority.`]
     : [];
 }

@@ -1,5 +1,5 @@
 import { initAuthority } from "../certs/authority.js";
-import { AUTHORITY_DAYS, daysOption, folderOption, validFor } from "../certs/certificate-options.js";
+import { AUTHORITY_DAYS, certsCommand, daysOption, folderOption, validFor } from "../certs/certificate-options.js";
 import { printWritten } from "../certs/print-written.js";
 import { command } from "../command-line/command.js";
 import { jsonOption } from "../options/shared-options.js";
@@ -14,7 +14,7 @@ export const certsInitCommand = command({
       json,
       next: [
         "Keep ca.key secret, and off the machines of the brokers: with it, anybody can act as any broker or user.",
-        "Next, for each broker: quire certs issue --broker 1 --host broker-1.example",
+        `Next, for each broker: ${certsCommand("issue --broker 1 --host broker-1.example", { folder })}`,
       ],
     });
   },

@@ -20,7 +20,7 @@ export const certsIssueCommand = command({
     if (holder === undefined) throw new QuireError("INVALID_FIELD", "missing: --broker with --host, or --user");
     const validity = validFor(days);
     const written = await issue(folder, holder, validity);
-    printWritten(written, { json, next: [...shortenedNote(written, validity.expiresMs), nextStep(holder, holderFiles(folder, holder).folder)] });
+    printWritten(written, { json, next: [...shortenedNote(written, validity.expiresMs, folder), nextStep(holder, holderFiles(folder, holder).folder)] });
   },
 });
 

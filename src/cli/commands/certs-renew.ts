@@ -32,7 +32,7 @@ export const certsRenewCommand = command({
     const extended = authority ? await extendAuthority(folder, validFor(AUTHORITY_DAYS)) : [];
     const renewed = await renew(folder, selected, { validity, hasNewKey: args["new-key"] });
     const next = [
-      ...shortenedNote(renewed, validity.expiresMs),
+      ...shortenedNote(renewed, validity.expiresMs, folder),
       "Copy the changed files to their brokers and users. Running brokers load them by themselves, and keep their connections.",
       ...(authority ? ["Every client needs the new ca.crt before its old one expires. Until then, both work."] : []),
     ];

@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { addAuthority, retireAuthority, switchAuthority } from "../certs/authority.js";
-import { AUTHORITY_DAYS, daysOption, folderOption, newKeyOption, validFor } from "../certs/certificate-options.js";
+import { AUTHORITY_DAYS, certsCommand, daysOption, folderOption, newKeyOption, validFor } from "../certs/certificate-options.js";
 import { printWritten } from "../certs/print-written.js";
 import { command } from "../command-line/command.js";
 import { jsonOption } from "../options/shared-options.js";
@@ -17,12 +17,11 @@ export const certsReplaceAuthorityCommand = command({
   ],
   async run({ step, folder, days, json, "new-key": hasNewKey }) {
     if (step === "add") {
-      const next =
-        "Copy ca.crt to all brokers and all clients. Restart the clients that read it only once; Quire's own rereads a caFile. Then: quire certs replace-authority switch";
+      const next = `Copy ca.crt to all brokers and all clients. Restart the clients that read it only once; Quire's own rereads a caFile. Then: ${certsCommand("replace-authority switch", { folder })}`;
       return printWritten(await addAuthority(folder, validFor(AUTHORITY_DAYS)), { json, next: [next] });
     }
     if (step === "switch") {
-      const next = "Copy the changed files to their brokers and users. When all use them: quire certs replace-authority retire";
+      const next = `Copy the changed files to their brokers and users. When all use them: ${certsCommand("replace-authority retire", { folder })}`;
       return printWritten(await switchAuthority(folder, { validity: validFor(days), hasNewKey }), { json, next: [next] });
     }
     if (step !== "retire") throw new QuireError("INVALID_FIELD", `there is no step ${step}; use add, switch and retire, in this order`);

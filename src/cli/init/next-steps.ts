@@ -1,7 +1,7 @@
 /** What the operator does after `quire init`, as commands that can be pasted into a shell. */
 import { resolve } from "node:path";
 import { authorityFiles } from "../certs/certificate-folder.js";
-import { CERTIFICATE_DAYS, FOLDER_DEFAULT } from "../certs/certificate-options.js";
+import { CERTIFICATE_DAYS, certsCommand } from "../certs/certificate-options.js";
 import { type ClusterPlan, SETTINGS_FOLDER, settingsFileOf } from "./cluster-plan.js";
 
 type Step = readonly [text: string, commands: readonly string[]];
@@ -22,7 +22,7 @@ export function nextSteps(plan: ClusterPlan, { root, profile, administrator }: {
     ],
     [
       `Keep ${authorityFiles(root).folder} secret: its key can make any broker or user. The certificates last ${CERTIFICATE_DAYS} days; before they expire:`,
-      [`quire certs renew${root === FOLDER_DEFAULT ? "" : ` --folder ${quoted(root)}`}`],
+      [certsCommand("renew", { folder: root })],
     ],
   ];
   return steps.map(([text, commands], at) => `${at + 1}. ${text}\n\n${commands.map((line) => `     ${line}`).join("\n")}`).join("\n\n");

@@ -151,3 +151,14 @@ test("while the authority is replaced, the files of each step work with those of
   assert.ok(!trusts(files().authorities, first.certificate) && !trusts(first.authorities, files().certificate));
   assert.deepEqual(fs.readdirSync(join(space.root, "authority")).sort(), ["ca.crt", "ca.key"]);
 });
+
+test("the commands that are proposed as the next step name the given folder", async () => {
+  using space = new Workspace();
+  const check = (output: string, command: string): void => assert.ok(output.includes(`quire certs ${command} --folder '${space.root}'`), output);
+  check(await space.succeed("certs", "init", "--days", "5"), "issue --broker 1 --host broker-1.example");
+  check(await space.succeed("certs", "issue", "--user", "ada"), "renew --authority");
+  check(await space.refusal("certs", "issue", "--user", "ada"), "renew --user ada");
+  check(await space.refusal("certs", "replace-authority", "switch"), "replace-authority add");
+  check(await space.succeed("certs", "replace-authority", "add"), "replace-authority switch");
+  check(await space.succeed("certs", "replace-authority", "switch"), "replace-authority retire");
+});
