@@ -1,4 +1,5 @@
-import { createReadStream, fstatSync, openSync } from "node:fs";
+import { constants, createReadStream, fstatSync, openSync, statSync } from "node:fs";
+import { Socket } from "node:net";
 import type { Readable } from "node:stream";
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
@@ -148,6 +149,10 @@ function openSource(file: string | undefined): Source {
     return { name: "standard input", stream: process.stdin, totalBytes: 0 };
   }
   try {
+    // A read of a file cannot be cancelled, so Ctrl-C would wait for the writer of a pipe. Other systems do not report the end of a named pipe to a socket.
+    if (process.platform === "linux" && statSync(file).isFIFO()) {
+      return { name: file, stream: new Socket({ fd: openSync(file, constants.O_RDONLY | constants.O_NONBLOCK), writable: false }), totalBytes: 0 };
+    }
     // A stream that opens the file itself would fail while the client connects, before anything listens for its errors.
     const fd = openSync(file, "r");
     return { name: file, stream: createReadStream(file, { fd, highWaterMark: 256 * 1024 }), totalBytes: fstatSync(fd).size };

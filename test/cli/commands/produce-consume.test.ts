@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
-import type { ChildProcess } from "node:child_process";
+import { type ChildProcess, execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { open, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,6 +10,7 @@ import { connect, text } from "../../../src/client/index.js";
 import { startFakeCluster } from "../../support/fake-broker.js";
 import type { FakeCluster } from "../../support/fake-cluster.js";
 import { type QuireResult, type RunQuireOptions, runQuire } from "../../support/run-quire.js";
+import { until, WAIT_MS_MAX } from "../../support/until.js";
 
 let cluster: FakeCluster;
 let stop: () => Promise<void>;
@@ -166,6 +168,24 @@ test("after Ctrl-C, produce waits for the records in flight", async () => {
   const { code, stderr } = await quire(["produce", "interrupted"], { onStart });
   assert.equal(code, 130, stderr);
   assert.match(stderr, /^1 record acknowledged in /);
+});
+
+test("produce reads a named pipe to its end, and Ctrl-C ends it while the writer is silent", { skip: process.platform !== "linux" }, async (context) => {
+  cluster.createTopic("fifo", 1);
+  const path = join(folder, "fifo");
+  execFileSync("mkfifo", [path]);
+  const produce = ["produce", "fifo", "--file", path];
+  const [whole] = await Promise.all([quire(produce), writeFile(path, "first\n")]);
+  assert.deepEqual([whole.code, cluster.values("fifo")], [0, ["first"]], whole.stderr);
+
+  let child: ChildProcess | undefined;
+  const running = quire(produce, { timeoutMs: WAIT_MS_MAX, onStart: (started) => (child = started) });
+  const writer = await open(path, "w");
+  context.after(() => writer.close());
+  await writer.write("second\n");
+  await until(() => cluster.records("fifo").length === 2);
+  child?.kill("SIGINT");
+  assert.equal((await running).code, 130);
 });
 
 test("produce refuses a folder in place of a file", async () => {
