@@ -26,7 +26,7 @@ export const produceCommand = command({
       type: "string",
       alias: "f",
       requiresArg: true,
-      describe: "Read this file instead of standard input. Every line break ends a record, also within a quoted CSV field",
+      describe: "Read this file instead of standard input, which is -. Every line break ends a record, also within a quoted CSV field",
     },
     encoding: {
       type: "string",
@@ -144,7 +144,7 @@ interface Source {
 
 /** @throws QuireError INVALID_FIELD */
 function openSource(file: string | undefined): Source {
-  if (file === undefined) {
+  if (file === undefined || file === "-") {
     if (process.stdin.isTTY === true) printMessage("Type one record per line. Ctrl-D ends the input.");
     return { name: "standard input", stream: process.stdin, totalBytes: 0 };
   }

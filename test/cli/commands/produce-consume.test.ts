@@ -74,6 +74,12 @@ test("produce sends all lines of a file, and reports their number as JSON", asyn
   );
 });
 
+test("produce --file - reads standard input", async () => {
+  cluster.createTopic("dash", 1);
+  const { code, stderr } = await quire(["produce", "dash", "--file", "-"], { input: "one\n" });
+  assert.deepEqual([code, cluster.values("dash")], [0, ["one"]], stderr);
+});
+
 test("produce reports the number of each failed line, sends the others, and ends with exit code 1", async () => {
   cluster.createTopic("some", 1);
   const { code, stderr } = await quire(["produce", "some", "--key-field", "id"], { input: '{"id":1}\nnot json\n{"id":2}\n' });
