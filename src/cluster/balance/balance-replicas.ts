@@ -31,11 +31,13 @@ export function* balanceReplicas(draft: Draft, receivers: readonly Holder[]): St
 
 class ReplicaSearch {
   readonly #draft: Draft;
+  readonly #receivers: readonly Holder[];
   readonly #shares: ReadonlyMap<Holder, Share>;
   readonly #candidates: Candidates;
 
   constructor(draft: Draft, receivers: readonly Holder[], shares: ReadonlyMap<Holder, Share>) {
     this.#draft = draft;
+    this.#receivers = receivers;
     this.#shares = shares;
     this.#candidates = new Candidates(receivers, shares);
   }
@@ -69,13 +71,18 @@ class ReplicaSearch {
     return hasMoved;
   }
 
-  /** Takes the step whatever it costs, and prefers the emptiest destination among equal ones. */
+  /** The neediest brokers may lack room, or share a machine with another replica. All receivers are tried then, because the spread comes first. */
   #bestMend(row: Row): Step | undefined {
+    return this.#bestMendAmong(row, (from) => this.#candidates.for(from)) ?? this.#bestMendAmong(row, () => this.#receivers);
+  }
+
+  /** Takes the step whatever it costs, and prefers the emptiest destination among equal ones. */
+  #bestMendAmong(row: Row, destinations: (from: Holder) => readonly Holder[]): Step | undefined {
     let best: Step | undefined;
     const { bytes } = row.partition;
     for (const from of row.holders) {
       if (!row.holders.some((other) => other !== from && closeness(other, from) > 0)) continue;
-      for (const to of this.#candidates.for(from)) {
+      for (const to of destinations(from)) {
         if (!this.#draft.canReceive(row, to) || crowdingChange(row, from, to) >= 0) continue;
         const gain = this.#gain(from, -1, -bytes) + this.#gain(to, 1, bytes) + GAIN_MIN * (from.replicas - to.replicas);
         if (best === undefined || gain > best.gain) best = { from, to, gain };

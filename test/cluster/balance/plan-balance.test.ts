@@ -164,6 +164,17 @@ test("replicas that share a rack are spread, even if the broker of a small rack 
   assert.ok(replicas[4] === 100 && replicas.slice(0, 4).every((count) => Math.abs(count - 50) <= 5), replicas.join(" "));
 });
 
+test("in a large cluster, replicas are spread even if the emptiest brokers cannot take them", () => {
+  const brokers = brokersOf(20, (id) => ({ rack: id <= 2 ? "a" : "b", ...(id > 2 && id < 20 && { roomBytes: MB }) }));
+  const partitions = [[1, 2], [20]].map((ids, partition) => ({ topic: "t", partition, bytes: 100 * MB, replicas: ids.map(nodeId), isFixed: false }));
+  assert.deepEqual(
+    plan({ brokers, partitions })
+      .moves.filter(({ partition }) => partition === 0)
+      .flatMap(added),
+    [20],
+  );
+});
+
 test("partitions that move already count at their targets", () => {
   const moving = partitionsOf(50, 3).map((partition) => ({
     ...partition,
