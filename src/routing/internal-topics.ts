@@ -6,6 +6,7 @@ import { QuireError } from "../base/errors.js";
 import { MIB } from "../base/limits.js";
 import { metadataBehind } from "../base/refusals.js";
 import { countMachines } from "../cluster/failure-domains.js";
+import { isLost } from "../cluster/lost-broker.js";
 import { awaitView } from "./await-view.js";
 import type { Routing } from "./routing.js";
 
@@ -38,7 +39,7 @@ export async function ensureInternalTopic(routing: Routing, kind: keyof typeof T
 
 /** Must be called on the controller. A cluster of five machines or more gets five replicas, so that coordinators survive as much as its best topics. */
 export async function createInternalTopic({ view, admin }: Routing, kind: keyof typeof TOPICS): Promise<null> {
-  const machines = countMachines(view.brokers().filter(({ state }) => state !== "leaving"));
+  const machines = countMachines(view.brokers().filter((broker) => broker.state !== "leaving" && !isLost(broker)));
   try {
     await admin.createTopic({ ...TOPICS[kind], replicas: machines >= 5 ? 5 : Math.min(3, machines), settings: SETTINGS });
   } catch (thrown) {
