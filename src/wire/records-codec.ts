@@ -65,10 +65,10 @@ export class RecordsEncoder {
   append(key: Content, value: Content, timestampDeltaMs: number, headers: readonly HeaderContent[] = NO_HEADERS): number {
     const keySize = key === undefined ? 0 : sizeOf(key);
     const valueSize = value === undefined ? 0 : sizeOf(value);
-    // The zigzag encoding of sint64, which keeps small negative numbers short.
-    const delta = timestampDeltaMs < 0 ? -2 * timestampDeltaMs - 1 : 2 * timestampDeltaMs;
+    // The zigzag encoding of sint64, without its lowest bit, the sign. A `number` above 2^53 would lose that bit.
+    const delta = timestampDeltaMs < 0 ? -2 * (timestampDeltaMs + 1) : 2 * timestampDeltaMs;
     let size = (key === undefined ? 0 : fieldSize(keySize)) + (value === undefined ? 0 : fieldSize(valueSize));
-    if (delta !== 0) size += 1 + varintSize(delta);
+    if (timestampDeltaMs !== 0) size += 1 + varintSize(delta);
     for (const header of headers) size += fieldSize(fieldSize(sizeOf(header.key)) + fieldSize(sizeOf(header.value)) + (header.isNull ? NULL_BYTES : 0));
 
     const start = this.#length;
@@ -79,9 +79,11 @@ export class RecordsEncoder {
     if (key !== undefined) this.#write(RecordField.key, key, keySize);
     if (value !== undefined) this.#write(RecordField.value, value, valueSize);
     for (const header of headers) this.#writeHeader(header);
-    if (delta !== 0) {
+    if (timestampDeltaMs !== 0) {
+      const at = this.#length + 1;
       this.#buffer[this.#length] = RecordField.timestampDeltaMs;
-      this.#length = writeVarint(this.#buffer, this.#length + 1, delta);
+      this.#length = writeVarint(this.#buffer, at, delta);
+      if (timestampDeltaMs < 0) this.#buffer[at] = (this.#buffer[at] as number) | 1;
     }
     return this.#length - start;
   }

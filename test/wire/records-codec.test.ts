@@ -20,7 +20,7 @@ const anyRecord: fc.Arbitrary<PlainRecord> = record({
   key: fc.option(bytes, { nil: undefined }),
   value: fc.option(bytes, { nil: undefined }),
   headers: fc.array(record({ key: text, value: bytes }), { maxLength: 3 }),
-  timestampDeltaMs: fc.oneof(fc.integer(), fc.integer({ min: -(2 ** 45), max: 2 ** 45 }), fc.constant(0)),
+  timestampDeltaMs: fc.oneof(fc.integer(), fc.maxSafeInteger(), fc.constantFrom(0, -1)),
 }).map(({ key, value, ...rest }) => ({ ...rest, ...(key !== undefined && { key }), ...(value !== undefined && { value }) }));
 
 function encode(records: readonly PlainRecord[], room = 64): Buffer {
