@@ -1,9 +1,10 @@
 import type { EntryKindCode } from "../../base/entry-kind.js";
 import { QuireError } from "../../base/errors.js";
+import type { Term } from "../../base/ids.js";
 import { KIB } from "../../base/limits.js";
 import type { Timer } from "../../base/ports.js";
 import type { TopicPartition } from "../../cluster/view.js";
-import type { Replica } from "../../replica/replica-ports.js";
+import type { Committed, Replica } from "../../replica/replica-ports.js";
 import { encodeSteps } from "./steps-codec.js";
 import type { TransactionServices } from "./transaction-services.js";
 
@@ -24,16 +25,20 @@ interface Pending<Result> {
 
 export interface WrittenLog<Result> {
   readonly at: TopicPartition;
-  readonly replica: Pick<Replica, "propose">;
+  readonly replica: Pick<Replica, "propose" | "role" | "term">;
   readonly kind: EntryKindCode;
   /** The state that applies the steps. `results` belongs to the last applied entry. */
   readonly state: { readonly results: readonly Result[] };
 }
 
-/** Writes steps to the log of a partition, in order. The steps of one turn of the event loop share an entry. */
+/**
+ * Writes steps to the log of a partition, in order. The steps of one turn of the event loop share an entry. A writer serves only the term in which it was
+ * created: if this broker leads again later, the objects of that term would not learn of the step.
+ */
 export class CombiningWriter<Step, Result> {
   readonly #log: WrittenLog<Result>;
   readonly #services: WriterServices;
+  readonly #term: Term;
   readonly #pending: Pending<Result>[] = [];
   #unsettled = 0;
   #isScheduled = false;
@@ -42,9 +47,10 @@ export class CombiningWriter<Step, Result> {
   constructor(log: WrittenLog<Result>, services: WriterServices) {
     this.#log = log;
     this.#services = services;
+    this.#term = log.replica.term;
   }
 
-  /** Resolves when the step is applied. @throws QuireError THROTTLED, WRITE_OUTCOME_UNKNOWN, and the errors of a partition that this broker does not lead */
+  /** Resolves when the step is applied. @throws QuireError THROTTLED, NOT_READY, WRITE_OUTCOME_UNKNOWN, and the errors of a partition that this broker does not lead */
   write(step: Step, { mayLinger = false } = {}): Promise<Result> {
     const { deadlines, partitions } = this.#services;
     const { at } = this.#log;
@@ -87,9 +93,15 @@ export class CombiningWriter<Step, Result> {
 
   #propose(steps: readonly Pending<Result>[]): void {
     const { replica, kind, state } = this.#log;
-    replica.propose({ kind, body: encodeSteps(steps.map(({ json }) => json)) }, (outcome) => {
+    const settle = (outcome: Committed | Error): void => {
       this.#unsettled -= steps.length;
       steps.forEach(({ done }, at) => done(outcome instanceof Error ? outcome : (state.results[at] as Result)));
-    });
+    };
+    // A replica that does not lead refuses the entry itself, and names the leader.
+    if (replica.role === "leader" && replica.term !== this.#term) settle(termEnded(this.#log.at));
+    else replica.propose({ kind, body: encodeSteps(steps.map(({ json }) => json)) }, settle);
   }
 }
+
+const termEnded = ({ topic, partition }: TopicPartition): QuireError =>
+  new QuireError("NOT_READY", `${topic}/${partition} has had an election while a change was waiting; try again in a moment`, { retryAfterMs: 20 });

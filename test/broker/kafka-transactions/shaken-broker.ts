@@ -77,6 +77,7 @@ export class ShakenBroker {
   readonly clock = new FakeClock();
   readonly random: SeededRandom;
   readonly dataPlane: LocalDataPlane;
+  readonly groups = new FakeGroupsView();
   isShaken = false;
   /** Messages between leaders for which this returns true wait until it returns false. */
   isHeldBack: (request: TransactionRequest) => boolean = () => false;
@@ -107,7 +108,7 @@ export class ShakenBroker {
       clock: this.clock,
       time: wallTime(this.clock),
       producerEpoch: () => undefined,
-      groups: new FakeGroupsView(),
+      groups: this.groups,
       metrics: noOpMetrics,
       settings: { producers: { perPartitionMax: 1_000, expireMs: 60_000 } },
     });
