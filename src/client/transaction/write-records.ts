@@ -38,9 +38,11 @@ export function writeRecords(
   const epochs = { producerId, firstEpoch: epoch, lastEpoch: epoch };
   const lists = byPartition(requests);
   const senders: PartitionProducer[] = [];
+  const attempt = { hasFailed: false };
   let unwritten = lists.length;
   return new Promise((resolve) => {
     const fail = ({ topic, partition }: StagedRecord, error: QuireError): void => {
+      attempt.hasFailed = true;
       resolve({ topic, partition, error });
       // Not at once, because a partition reports failures in the middle of changing its queue.
       for (const sender of senders.splice(0)) parts.clock.soon(() => sender.rejectWaiting(error));
@@ -48,7 +50,7 @@ export function writeRecords(
     if (unwritten === 0) resolve(undefined);
     for (const records of lists) {
       const [first] = records as [StagedRecord];
-      const completion = new PartitionCompletion(records, (error) =>
+      const completion = new PartitionCompletion(records, attempt, (error) =>
         error === undefined ? --unwritten === 0 && resolve(undefined) : fail(first, forTransaction(first, error)),
       );
       const transaction: TransactionOfPartition = { epochs, timeoutMs, onAccepted: (id) => participants.add(id), onGap: () => fail(first, gap(first)) };
@@ -81,15 +83,19 @@ function append({ metadata, clock, batchBytes }: WriteParts, sender: PartitionPr
 /** Receives the outcomes of the batches of one partition, which are acknowledged in order. */
 class PartitionCompletion implements Completion {
   readonly #records: readonly StagedRecord[];
+  readonly #attempt: { readonly hasFailed: boolean };
   readonly #done: (error: QuireError | undefined) => void;
   #acknowledged = 0;
 
-  constructor(records: readonly StagedRecord[], done: (error: QuireError | undefined) => void) {
+  constructor(records: readonly StagedRecord[], attempt: { readonly hasFailed: boolean }, done: (error: QuireError | undefined) => void) {
     this.#records = records;
+    this.#attempt = attempt;
     this.#done = done;
   }
 
   acknowledged(_partition: number, baseOffset: number, count: number): void {
+    // The records may already have their offsets from the next attempt.
+    if (this.#attempt.hasFailed) return;
     for (let at = 0; at < count; at++) (this.#records[this.#acknowledged++] as StagedRecord).offset = baseOffset + at;
     if (this.#acknowledged === this.#records.length) this.#done(undefined);
   }

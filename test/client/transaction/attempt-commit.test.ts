@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterWithTopic } from "../../testing/support.js";
+import { clusterWithTopic, leaderOf } from "../../testing/support.js";
 
 test("a record without a key for a compacted topic fails only its own transaction", async (context) => {
   const { quire } = await clusterWithTopic(context, { brokers: 1 });
@@ -36,4 +36,37 @@ test("a promise in place of a topic is named as such", async (context) => {
     quire.transaction((tx) => tx.send(Promise.resolve(topic) as unknown as typeof topic, 1)),
     { reason: "INVALID_SETTING", message: /is a promise; await it/ },
   );
+});
+
+test("a late acknowledgement of an aborted attempt does not change the positions of the committed records", async (context) => {
+  const { cluster, quire, topic } = await clusterWithTopic(context);
+  const slow = await leaderOf(topic);
+  const spread = Array.from({ length: 6 }, (_, at) => quire.topic<number>(`spread-${at}`));
+  for (const each of spread) await each.create({ partitions: 3 });
+  const prices = quire.topic<number>("prices");
+  await prices.create({ partitions: 3, settings: { cleanup: "compact" } });
+  const partition = (await prices.partitions()).findIndex(({ leader }) => leader !== slow);
+  // Each partition of a topic has another next offset.
+  await quire.transaction((tx) => {
+    for (const each of spread) for (const partition of [1, 2, 2]) tx.send(each, 0, { partition });
+  });
+  await prices.send(0, { key: "tea", partition });
+
+  cluster.pause(slow);
+  const repeated = quire.transaction((tx) => {
+    for (const each of [...spread, topic]) tx.send(each, 1);
+  });
+  await assert.rejects(
+    quire.transaction((tx) => tx.send(prices, 1, { partition })),
+    { reason: "INVALID_FIELD" },
+  );
+  for (let turn = 0; turn < 3; turn++) await prices.send(0, { key: "tea", partition });
+  cluster.resume(slow);
+  const { records } = await repeated;
+
+  for (const [at, each] of spread.entries()) {
+    const found: number[][] = [];
+    for await (const { value, partition, offset } of each.read({ to: "latest" })) if (value === 1) found.push([partition, offset]);
+    assert.deepEqual([[records[at]?.partition, records[at]?.offset]], found);
+  }
 });
