@@ -30,6 +30,7 @@ export function createClientServer(context: BrokerContext, { routing, controlPla
     statistics: statistics.cluster,
     diskLimits: diskLimitsOf(config),
     logger: logger.child({ part: "rpc" }),
+    audit,
     listen,
     createServer: transport.createClientServer,
     metrics,

@@ -6,6 +6,7 @@ import type { CompletenessSurvey } from "../cluster/completeness-survey.js";
 import type { ClusterView, PartitionLeader, TopicPartition } from "../cluster/view.js";
 import type { EdgeMetrics } from "../routing/edge-metrics.js";
 import type { Routing } from "../routing/routing.js";
+import type { Audit } from "../security/audit.js";
 import type { Statistics } from "../statistics/statistics.js";
 import type { PartitionLeaderMessage, StatusMessage } from "../wire/messages.js";
 import { toStatus } from "../wire/status.js";
@@ -26,6 +27,8 @@ export interface Edge extends Routing {
   readonly statistics: Pick<Statistics, "cluster" | "partitions" | "history">;
   readonly diskLimits: DiskLimits;
   readonly logger: Logger;
+  /** For changes that `methodTable` cannot recognise from the request alone. */
+  readonly audit?: Audit | undefined;
   readonly metrics: EdgeMetrics;
   readonly limits: EdgeLimits;
 }

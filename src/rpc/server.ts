@@ -15,7 +15,7 @@ import { addBackupService, addOperationsService, addPeerServices, addPublicServi
 import { addReflection } from "./reflection.js";
 import { SubscribeMemory } from "./subscribe-stream.js";
 
-export interface PublicServerOptions extends Pick<Edge, "completeness" | "statistics" | "diskLimits" | "logger" | "limits"> {
+export interface PublicServerOptions extends Pick<Edge, "completeness" | "statistics" | "diskLimits" | "logger" | "audit" | "limits"> {
   readonly routing: Routing;
   /** The `host:port` to listen on. Port 0 selects a free port. */
   readonly listen: string;
@@ -48,10 +48,10 @@ export class PublicServer {
 
   constructor(options: PublicServerOptions) {
     this.#options = options;
-    const { routing, completeness, statistics, diskLimits, logger, limits, metrics, steps = [] } = options;
+    const { routing, completeness, statistics, diskLimits, logger, audit, limits, metrics, steps = [] } = options;
     this.#server = options.createServer(publicServerOptions);
     const edgeMetrics = new EdgeMetrics(metrics);
-    this.#edge = { ...routing, completeness, statistics, diskLimits, logger, limits, metrics: edgeMetrics };
+    this.#edge = { ...routing, completeness, statistics, diskLimits, logger, audit, limits, metrics: edgeMetrics };
     const streams = new Map<string, number>();
     this.#limitCalls = limitCalls(limits, streams);
     const loggedIn: CallStep = ({ context }) => this.#server.loggedIn?.(context.caller.address);

@@ -266,6 +266,37 @@ test("only its owner and users who may alter the cluster can end a transaction",
   assert.equal((await operator.ask("TransactionService.EndTransaction", { producerId, epoch: 1 })).committed, false);
 });
 
+test("the audit log has one change for each request that ends the transaction of another user, and none for a producer's own", async () => {
+  const [owner, operator] = [await userWith("write topic shop"), await userWith("alter cluster", "write topic shop")];
+  const begin = async (user: typeof owner) => {
+    const { producerId } = await user.ask("TransactionService.RegisterProducer", { timeoutMs: 600_000 });
+    const write = { topic: "shop", partition: 0, records: [{ value: Buffer.from("1") }], producerId, transactional: true };
+    return { producerId, participants: [(await user.ask("ProduceService.Append", write)).participant] };
+  };
+  await operator.ask("TransactionService.EndTransaction", { ...(await begin(operator)), commit: true });
+  const stream = operator.open("TransactionService.EndTransactions");
+  const expected: unknown[] = [];
+  for (const method of ["EndTransactions", "EndTransaction"]) {
+    for (const fields of [{ commit: true }, {}, { participants: [] }]) {
+      const request = { ...(await begin(owner)), ...fields };
+      if (method === "EndTransaction") await operator.ask("TransactionService.EndTransaction", request);
+      else {
+        stream.send({ request });
+        assert.equal((await stream.next()).error, null);
+      }
+      expected.push([`/quire.v1.TransactionService/${method}`, request.producerId, "OK"]);
+    }
+  }
+  stream.call.cancel();
+
+  const changes = (): Message[] => auditLines().filter((line) => line["event"] === "change" && line["user"] === operator.name);
+  await until("the last line", () => changes().some(({ object }) => object.producerId === (expected.at(-1) as unknown[])[1]));
+  assert.deepEqual(
+    changes().map(({ method, object, outcome }) => [method, object.producerId, outcome]),
+    expected,
+  );
+});
+
 test("a user changes its own password only after logging in with one, and never its roles", async () => {
   const user = await userWith();
   const change = { name: user.name, password: "my second password" };

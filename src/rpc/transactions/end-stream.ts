@@ -1,12 +1,13 @@
 import { countdown } from "../../base/call-context.js";
 import type { QuireError } from "../../base/errors.js";
 import type { Init } from "../../wire/messages.js";
+import { transactionService } from "../../wire/services.js";
 import { toStatus } from "../../wire/status.js";
 import type { EndTransactionsRequest, EndTransactionsResponse } from "../../wire/transaction-messages.js";
 import { type Edge, partRefused } from "../edge.js";
 import type { BidiHandler, BidiStream } from "../server-stream.js";
 import { required } from "../validate.js";
-import { endTransaction } from "./transaction-service.js";
+import { endAs } from "./transaction-service.js";
 
 /** With this many requests in progress, the stream reads no further ones. */
 const REQUESTS_MAX = 64;
@@ -65,7 +66,8 @@ export class EndStream implements BidiHandler<EndTransactionsRequest> {
   async #answer({ correlationId, request }: EndTransactionsRequest): Promise<void> {
     const context = { ...this.#stream.context, remainingMs: countdown(this.#edge.clock, REQUEST_MS_MAX) };
     try {
-      this.#stream.write({ correlationId, response: await endTransaction(this.#edge, required(request, "request"), context) }, RESPONSE_BYTES);
+      const response = await endAs(this.#edge, required(request, "request"), context, transactionService.EndTransactions.path);
+      this.#stream.write({ correlationId, response }, RESPONSE_BYTES);
     } catch (thrown) {
       this.#stream.write({ correlationId, error: toStatus(partRefused(thrown, this.#edge)) }, RESPONSE_BYTES);
     }

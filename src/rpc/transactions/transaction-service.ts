@@ -1,12 +1,13 @@
 import { type CallContext, maySee } from "../../base/call-context.js";
 import { coordinatorOf } from "../../base/coordinator-topic.js";
-import { QuireError } from "../../base/errors.js";
+import { QuireError, toQuireError } from "../../base/errors.js";
 import { limits, transactionLimits } from "../../base/limits.js";
 import type { TransactionId } from "../../base/transaction-id.js";
 import * as progress from "../../routing/transactions/add-progress.js";
 import * as list from "../../routing/transactions/list-transactions.js";
 import * as steps from "../../routing/transactions/transaction-steps.js";
 import type { Empty, Init } from "../../wire/messages.js";
+import { transactionService } from "../../wire/services.js";
 import { toStatus } from "../../wire/status.js";
 import type * as messages from "../../wire/transaction-messages.js";
 import { type Edge, leaderOf, partRefused } from "../edge.js";
@@ -15,6 +16,8 @@ import { count, integer, integerOr, refuseField } from "../validate.js";
 import { parseProgress } from "./parse-progress.js";
 
 const DESCRIPTION_LENGTH_MAX = 249;
+/** No user can have this name, so a caller without a login owns no transaction of a user. */
+const ANONYMOUS = "";
 
 export async function registerProducer(
   edge: Edge,
@@ -51,24 +54,39 @@ export async function addProgress(edge: Edge, request: messages.AddProgressReque
   };
 }
 
-export async function endTransaction(
+export function endTransaction(edge: Edge, request: messages.EndTransactionRequest, context: CallContext): Promise<Init<messages.EndTransactionResponse>> {
+  // `methodTable` makes every abort without participants a change.
+  const isAudited = !request.commit && request.participants.length === 0;
+  return endAs(edge, request, context, isAudited ? undefined : transactionService.EndTransaction.path);
+}
+
+/**
+ * Only the coordinator knows the owner of a transaction. The request is therefore made in the caller's own name first, and repeated as an administrative
+ * change if the transaction belongs to another user.
+ *
+ * @param method the method in the audit log; undefined if the call has a line there already
+ */
+export async function endAs(
   edge: Edge,
   request: messages.EndTransactionRequest,
   context: CallContext,
+  method: string | undefined,
 ): Promise<Init<messages.EndTransactionResponse>> {
   const id = parseId(request);
   const participants = [...new Set(request.participants)].map((participant) => integer(participant, "participants", 1, Number.MAX_SAFE_INTEGER));
   // A commit without participants would report success, although none of its records counts.
   count(participants, "participants", request.commit ? 1 : 0, transactionLimits.participants);
   const { permissions, caller } = context;
-  const user = permissions === undefined || permissions.allows(onCluster("alter")) ? undefined : caller.principal;
-  const { committed } = await steps.endTransaction(edge, { ...id, commit: request.commit, participants, user }, context).catch((thrown: unknown) => {
-    const isForeign = thrown instanceof QuireError && thrown.reason === "PERMISSION_DENIED";
-    // `refusal` writes the audit log.
-    if (isForeign) permissions?.refusal([onCluster("alter")]);
-    throw thrown;
-  });
-  return { committed, coordinator: leaderOf(edge.view, coordinatorOf(id.producerId)) };
+  const end = (user: string | undefined) => steps.endTransaction(edge, { ...id, commit: request.commit, participants, user }, context).catch(toQuireError);
+  let ended = await end(caller.principal ?? ANONYMOUS);
+  // `refusal` writes the audit log.
+  if (ended instanceof QuireError && ended.reason === "PERMISSION_DENIED" && permissions?.refusal([onCluster("alter")]) === undefined) {
+    ended = await end(undefined);
+    const outcome = ended instanceof QuireError ? ended.reason : "OK";
+    if (method !== undefined) edge.audit?.({ event: "change", caller, fields: { method, object: request, outcome } });
+  }
+  if (ended instanceof QuireError) throw ended;
+  return { committed: ended.committed, coordinator: leaderOf(edge.view, coordinatorOf(id.producerId)) };
 }
 
 export async function listTransactions(edge: Edge, _request: Empty, context: CallContext): Promise<Init<messages.ListTransactionsResponse>> {
