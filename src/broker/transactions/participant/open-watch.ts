@@ -18,6 +18,8 @@ export class OpenWatch {
   readonly #services: TransactionServices;
   readonly #participants = new Set<Participant>();
   readonly #asking = new Set<OpenTransaction>();
+  /** The monotonic time of the last question about a transaction. */
+  readonly #askedMs = new WeakMap<OpenTransaction, number>();
   #timer: Timer | undefined;
   #isClosed = false;
 
@@ -49,7 +51,14 @@ export class OpenWatch {
       if (!participant.isLed || participant.open.size === 0) this.#participants.delete(participant);
       else for (const [transaction, sinceMs] of participant.open) due.push({ participant, transaction, openMs: Math.floor(nowMs - sinceMs) });
     }
-    this.#ask(due.filter(({ transaction, openMs }) => openMs >= ASK_MS && !this.#asking.has(transaction)).slice(0, ASKING_MAX - this.#asking.size));
+    // The transactions take turns. Otherwise the first `ASKING_MAX` could keep the later ones open beyond their timeout.
+    const askedMs = ({ transaction }: Question): number => this.#askedMs.get(transaction) ?? 0;
+    const questions = due
+      .filter(({ transaction, openMs }) => openMs >= ASK_MS && !this.#asking.has(transaction))
+      .sort((a, b) => askedMs(a) - askedMs(b))
+      .slice(0, ASKING_MAX - this.#asking.size);
+    for (const { transaction } of questions) this.#askedMs.set(transaction, nowMs);
+    this.#ask(questions);
     if (this.#participants.size > 0) return;
     this.#timer?.cancel();
     this.#timer = undefined;
