@@ -182,9 +182,7 @@ export class PartitionSubscription {
     this.#topicId ||= topicId;
     if (topicId !== "" && topicId !== this.#topicId) {
       this.close();
-      return onFailure(
-        new QuireError("TOPIC_NOT_FOUND", `topic ${topic} was deleted, and another one has its name now; begin to read again`, { details: { topic } }),
-      );
+      return onFailure(replacedError(topic));
     }
     this.#failuresInRow = 0;
     if (leader !== null) {
@@ -233,7 +231,7 @@ export class PartitionSubscription {
     this.#connection = undefined;
   }
 
-  /** Starts a search for the leader if no leader has served the partition for `stallMs`. Called regularly. */
+  /** Starts a search for the leader if no leader has served the partition for `stallMs`, and fails if the partition was deleted. Called regularly. */
   onTick(nowMs: number): void {
     const { topic, options, metadata, hasRoom, onFailure } = this.#parts;
     const isServed = this.#connection !== undefined && this.#failuresInRow === 0;
@@ -242,6 +240,11 @@ export class PartitionSubscription {
     if (this.#leaderless.update(isLeaderless, nowMs) < options.stallMs) return;
     metadata.searchLeader();
     metadata.checkAccess(topic, onFailure);
+    // Without a subscription, no broker reports the deletion.
+    metadata.checkExistence(topic, onFailure);
+    const route = metadata.cache.topic(topic);
+    const isReplaced = route !== undefined && this.#topicId !== "" && route.topicId !== this.#topicId;
+    if (isReplaced && this.partition >= route.partitions.length) onFailure(replacedError(topic));
   }
 
   /** Delays the next attempt, unless this is the first failure and the client already knows another leader. */
@@ -269,3 +272,6 @@ export class PartitionSubscription {
     this.#parts.metadata.hint(this.#parts.topic, this.partition, leader);
   }
 }
+
+const replacedError = (topic: string): QuireError =>
+  new QuireError("TOPIC_NOT_FOUND", `topic ${topic} was deleted, and another one has its name now; begin to read again`, { details: { topic } });
