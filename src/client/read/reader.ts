@@ -62,7 +62,14 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<ReceivedRecord<Value>, undefined> {
-    for await (const batch of this.batches()) yield* batch;
+    const { signal } = this.#options;
+    for await (const batch of this.batches()) {
+      for (const record of batch) {
+        // A slow loop can take minutes for one batch. `batches` ends in the way that belongs to the cause.
+        if (this.#isClosed || signal?.aborted === true) break;
+        yield record;
+      }
+    }
     return undefined;
   }
 

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { QuireError } from "../../../src/client/index.js";
+import type { QuireError, ReceivedRecord } from "../../../src/client/index.js";
 import { clusterWithTopic } from "../../testing/support.js";
+import { withRecords } from "../harness.js";
 
 for (const isReplaced of [false, true]) {
   test(`a reader whose leader is down throws when the topic is ${isReplaced ? "replaced by one without its partition" : "deleted"}`, async (context) => {
@@ -20,3 +21,22 @@ for (const isReplaced of [false, true]) {
     assert.equal(reason, "TOPIC_NOT_FOUND");
   });
 }
+
+test("a loop over records gets no further record of its batch after an abort or close", async (context) => {
+  const { topic } = await withRecords(context, 1, 10);
+  const offsets: number[] = [];
+  const loop = async (reader: AsyncIterable<ReceivedRecord<string>>, end: () => unknown): Promise<void> => {
+    for await (const { offset } of reader) {
+      offsets.push(offset);
+      end();
+    }
+  };
+  const abort = new AbortController();
+  await assert.rejects(
+    loop(topic.read({ signal: abort.signal }), () => abort.abort()),
+    { name: "AbortError" },
+  );
+  const reader = topic.read();
+  await loop(reader, () => reader.close());
+  assert.deepEqual(offsets, [0, 0]);
+});
