@@ -89,7 +89,10 @@ function checkObject(option: string, position: object, fields: readonly string[]
   const entries = Object.entries(position);
   const [field, value] = entries[0] ?? ["", undefined];
   if (entries.length !== 1 || !fields.includes(field)) refuse(option, `${option} must have exactly one of ${fields.join(", ")}`);
-  const numbers = field === "offsets" && isObject(value) ? Object.entries(value).flat().map(Number) : [value];
+  // `Topic.offsets` returns a Map, which would count as an object without offsets.
+  if (field === "offsets" && (!isObject(value) || value instanceof Map))
+    refuse(option, `${option}.offsets must be an object with an offset for each partition number; convert a Map with Object.fromEntries`);
+  const numbers = field === "offsets" ? Object.entries(value).flat().map(Number) : [value];
   for (const number of numbers) if (!isWholeNumber(number)) refuse(option, `${option}.${field} has ${String(number)}; use whole numbers of 0 or more`);
 }
 

@@ -341,6 +341,10 @@ test("a reader refuses wrong options and a second iteration", async (context) =>
   assert.throws(() => topic.read({ from: { offset: -1 } }), /whole numbers/);
   for (const from of [{ offset: undefined }, { timestampMs: undefined }, { offsets: undefined }])
     assert.throws(() => topic.read({ from } as object), { reason: "INVALID_SETTING" });
+  for (const offsets of [await topic.offsets("latest"), 5]) {
+    assert.throws(() => topic.read({ from: { offsets } } as object), /Object.fromEntries/);
+    assert.throws(() => topic.read({ to: { offsets } } as object), /Object.fromEntries/);
+  }
   const reader = topic.read({ to: "latest" });
   for await (const _ of reader) assert.fail("the topic has no records");
   await assert.rejects(reader[Symbol.asyncIterator]().next(), { reason: "UNSUPPORTED" });
