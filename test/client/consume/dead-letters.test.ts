@@ -21,3 +21,18 @@ test("a consumer whose pattern matches its dead-letter topic does not copy a dea
   for await (const { value } of dead.read({ to: "latest" })) values.push(value);
   assert.deepEqual(values, [1, 2]);
 });
+
+test("a record becomes a dead letter whatever its handler throws", async (context) => {
+  const { quire, topic } = await clusterWithTopic(context, { brokers: 1 });
+  const dead = quire.topic<number>("dead");
+  await dead.create({ partitions: 1 });
+  const thrown = [Object.assign(new Error(), { message: ["too long"] }), Object.assign(new Error(), { message: undefined }), Object.create(null)];
+  await topic.sendAll([0, 1, 2]);
+  const consumer = await topic.consume("g", ({ value }) => Promise.reject(thrown[value]), { retries: { attempts: 1 }, onFailure: { deadLetter: dead.name } });
+  const values: number[] = [];
+  const read = async (): Promise<void> => {
+    for await (const { value } of dead.read({ to: { offset: 3 } })) values.push(value);
+  };
+  await Promise.race([read(), consumer.done]);
+  assert.deepEqual(values, [0, 1, 2]);
+});
