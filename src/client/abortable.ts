@@ -1,7 +1,10 @@
 import { onAbort } from "../base/on-abort.js";
 import type { Clock } from "../base/ports.js";
 
-/** Resolves after `delayMs`, or as soon as `signal` is aborted. Never rejects. */
+/** About 25 days. Node runs a timer with a longer delay after 1 ms. */
+const DELAY_MS_MAX = 2 ** 31 - 1;
+
+/** Resolves after `delayMs`, at most `DELAY_MS_MAX`, or as soon as `signal` is aborted. Never rejects. */
 export function pause(clock: Pick<Clock, "after">, delayMs: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal.aborted) return resolve();
@@ -10,7 +13,7 @@ export function pause(clock: Pick<Clock, "after">, delayMs: number, signal: Abor
       stopListening();
       resolve();
     };
-    const timer = clock.after(delayMs, done);
+    const timer = clock.after(Math.min(delayMs, DELAY_MS_MAX), done);
     const stopListening = onAbort(signal, done);
   });
 }

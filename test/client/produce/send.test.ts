@@ -261,3 +261,10 @@ test("sendAll keeps the order, the keys and the size of batches while records of
   const largest = Math.max(...cluster.received.map(({ batch }) => batch.batch?.body.length ?? 0));
   assert.ok(largest >= 2_000 && largest < 2_320, `the largest batch has ${largest} bytes`);
 });
+
+test("close with an infinite time limit delivers the buffered records", async (context) => {
+  const { cluster, quire } = await connected(context, {}, 1);
+  cluster.createTopic("t");
+  const [{ offset }] = await Promise.all([quire.topic("t").send("a"), quire.close({ timeoutMs: Number.POSITIVE_INFINITY })]);
+  assert.equal(offset, 0);
+});
