@@ -114,7 +114,8 @@ async function sendSync<Value>(
   let sentMs = 0;
   const pace = new Pace(writer.window, signal);
   const turn = new Turn(clock);
-  // The window does not interrupt the records of the first turn. A program can rely on their being in the send buffer when it calls `send`, `flush` or `close`.
+  // The window does not interrupt the records of the first turn. If the topic is known and there is room, they are in the send buffer when the program calls
+  // `send`, `flush` or `close`.
   let isPaced = false;
   for (const value of values) {
     const isTurnOver: boolean = ++records % RECORDS_PER_TURN === 0 || (isPaced && wallMs >= 0 && turn.isLong(sentMs));
