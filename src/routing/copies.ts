@@ -1,16 +1,18 @@
 /** Reads and writes copies of partitions through their leaders. */
-import type { CallContext } from "../base/call-context.js";
+import { type CallContext, countdown } from "../base/call-context.js";
 import { toQuireError } from "../base/errors.js";
 import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../broker/copies/copies-port.js";
 import { findQueue } from "./queues/queue-groups.js";
 import type { Routing } from "./routing.js";
 
-export function readCopy({ dataPlane, forwarder }: Routing, request: CopyRead, context: CallContext): Promise<CopyReadResult> {
+export function readCopy({ clock, dataPlane, forwarder }: Routing, request: CopyRead, context: CallContext): Promise<CopyReadResult> {
+  const waitMs = countdown(clock, request.maxWaitMs);
   // The last tenth of the remaining time is reserved for the answer.
-  const withinDeadline = (): CopyRead => ({ ...request, maxWaitMs: Math.floor(Math.min(request.maxWaitMs, context.remainingMs() * 0.9)) });
+  const withinDeadline = (): CopyRead => ({ ...request, maxWaitMs: Math.floor(Math.min(Math.ceil(waitMs()), context.remainingMs() * 0.9)) });
   return forwarder.run(context, {
     to: request,
     writes: false,
+    waitMsMax: request.maxWaitMs,
     local: () => dataPlane.readCopy(withinDeadline(), context.signal),
     remote: (broker) => broker.readCopy(withinDeadline()),
   });

@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ownCall } from "../../src/base/call-context.js";
 import { QuireError } from "../../src/base/errors.js";
+import { OPERATIONS_LEVEL } from "../../src/base/feature-level.js";
 import { nodeId, offset } from "../../src/base/ids.js";
 import { append, partitionRecords } from "../../src/routing/append.js";
+import { readCopy } from "../../src/routing/copies.js";
 import { describeGroup, firstPlace } from "../../src/routing/describe-group.js";
 import { raiseClusterFeatureLevel } from "../../src/routing/feature-level.js";
 import { fetch } from "../../src/routing/fetch.js";
@@ -114,3 +116,20 @@ for (const [name, change] of [
     assert.deepEqual([topicId, partitionStates.map((state) => state.leader?.nodeId)], ["new", [1, 1, 1, 1, 1]]);
   });
 }
+
+test("a read of a copy that has waited long follows its partition to a new leader, and waits there only for the rest of its time", async (testContext) => {
+  const { asked, leader, replicas } = linkBrokers(testContext);
+  for (const { view } of [asked, leader]) view.featureLevel = OPERATIONS_LEVEL;
+  const localRead = testContext.mock.method(asked.dataPlane, "readCopy");
+  const longCall = ownCall(() => 60_000);
+  const reading = readCopy(asked.routing, { ...at, topicId: "", offset: 0, maxBytes: 0, maxWaitMs: 30_000, withQueuePositions: false }, longCall);
+  await until(() => replicas[1]?.watchers.size === 1);
+  const monotonicMs = asked.clock.monotonicMs.bind(asked.clock);
+  testContext.mock.method(asked.clock, "monotonicMs", () => monotonicMs() + 20_000);
+  asked.lead("orders", 1).add(["a"]);
+  replicas[1]?.stepDown(null);
+  const [{ endOffset }] = await Promise.all([reading, until(() => localRead.mock.callCount() > 1)]);
+  assert.equal(endOffset, 1);
+  const waitMs = localRead.mock.calls.at(-1)?.arguments[0].maxWaitMs ?? 0;
+  assert.ok(waitMs > 0 && waitMs <= 10_000, `${waitMs} ms`);
+});
