@@ -58,7 +58,8 @@ export const mirrorCommand = command({
     const choice = topicChoice({ topics, exclude: listOf(args.exclude), groups: listOf(args.groups), prefix });
     const { "source-kafka": sourceKafka, "target-kafka": targetKafka } = args;
     checkKafkaFlags({ sourceKafka, targetKafka, sourceBrokers: args["source-brokers"], groups: args.groups });
-    const from = await sideConnection("source", { brokers: sourceKafka ?? args["source-brokers"], profile: args["source-profile"] });
+    const flag = sourceKafka === undefined ? undefined : "--source-kafka";
+    const from = await sideConnection("source", { brokers: sourceKafka ?? args["source-brokers"], flag, profile: args["source-profile"] });
     const to = await sideConnection("target", { brokers: args["target-brokers"], profile: args["target-profile"] });
     const signal = once ? interruption() : regularStop();
     // A mirror must not end because the reader of its reports has.

@@ -9,6 +9,8 @@ import { type Side, sideError } from "./mirror-context.js";
 
 export interface SideFlags {
   readonly brokers: string | undefined;
+  /** The flag that `brokers` comes from. Default: `--source-brokers` or `--target-brokers`. */
+  readonly flag?: string | undefined;
   readonly profile: string | undefined;
 }
 
@@ -24,13 +26,17 @@ export function environmentOf(side: Side, environment: NodeJS.ProcessEnv): NodeJ
 }
 
 /** @throws QuireError INVALID_SETTING */
-export async function sideConnection(side: Side, { brokers, profile: name }: SideFlags): Promise<Connection> {
+export async function sideConnection(side: Side, { brokers, flag = `--${side}-brokers`, profile: name }: SideFlags): Promise<Connection> {
   const environment = environmentOf(side, process.env);
+  const addresses = brokers ?? environment["QUIRE_BROKERS"];
+  if (addresses?.trim() === "") {
+    const setting = brokers === undefined ? `QUIRE_${side.toUpperCase()}_BROKERS` : flag;
+    throw new QuireError("INVALID_SETTING", `${setting} is empty; give host:port,… or remove it`);
+  }
   const profile = await readProfile(name, environment);
   const cluster = chooseCluster({ brokers }, environment, profile);
-  const hasBrokers = (brokers ?? environment["QUIRE_BROKERS"]) !== undefined;
   // A default could make the mirror write to a cluster that the user has not thought of.
-  if (!hasBrokers && (!profile.isChosen || cluster.brokers === DEV_ADDRESSES)) {
+  if (addresses === undefined && (!profile.isChosen || cluster.brokers === DEV_ADDRESSES)) {
     throw new QuireError("INVALID_SETTING", `the ${side} cluster is not named; give --${side}-brokers, or --${side}-profile with a profile that has brokers`);
   }
   if (isExposed(profile)) printMessage(`quire: other users of this machine can read the token in ${profile.path}; run chmod 600 on the file`);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
 import { Findings } from "../../../src/cli/mirror/findings.js";
 import { shouldMove } from "../../../src/cli/mirror/group-mirror.js";
-import { environmentOf } from "../../../src/cli/mirror/mirror-connection.js";
+import { environmentOf, sideConnection } from "../../../src/cli/mirror/mirror-connection.js";
 import { type MirrorReport, statusLine } from "../../../src/cli/mirror/mirror-report.js";
 import { topicChoice } from "../../../src/cli/mirror/topic-choice.js";
 
@@ -11,6 +11,13 @@ test("a side gets its own variables, and neither those of the other side nor the
   const environment = { HOME: "/home", QUIRE_TOKEN: "plain", QUIRE_SOURCE_TOKEN: "source", QUIRE_TARGET_CA_FILE: "ca.pem" };
   assert.deepEqual(environmentOf("source", environment), { HOME: "/home", QUIRE_TOKEN: "source" });
   assert.deepEqual(environmentOf("target", environment), { HOME: "/home", QUIRE_CA_FILE: "ca.pem" });
+});
+
+test("the error for empty addresses names the flag or the variable of the side", async (context) => {
+  process.env["QUIRE_SOURCE_BROKERS"] = "";
+  context.after(() => delete process.env["QUIRE_SOURCE_BROKERS"]);
+  await assert.rejects(sideConnection("source", { brokers: undefined, profile: undefined }), { message: /^QUIRE_SOURCE_BROKERS is empty/ });
+  await assert.rejects(sideConnection("target", { brokers: " ", profile: undefined }), { message: /^--target-brokers is empty/ });
 });
 
 test("exclusions win over names and patterns, and invalid patterns are refused", () => {
