@@ -11,6 +11,8 @@ const IDLE_MS = 30_000;
 const RETRY_MS = 1_000;
 /** After this time between two ranges, the source may have restarted and lost records. The client hides such an outage, because it repeats its requests. */
 const OUTAGE_MS_MIN = 1_000;
+/** After this wait for a slot, the slots may have been held by partitions without a leader. */
+const LONG_WAIT_MS_MIN = 10_000;
 
 export interface PartitionMirrorOptions {
   readonly source: CopiedPartition;
@@ -77,7 +79,7 @@ export class PartitionMirror {
     const { signal, halt } = this.#options;
     for (let isRetry = false; !signal.aborted; isRetry = true) {
       try {
-        if (isRetry) await at("target", this.writer.findEnd());
+        if (isRetry) await this.#askLeaders();
         await this.#copy();
       } catch (thrown) {
         if (signal.aborted) return;
@@ -107,7 +109,7 @@ export class PartitionMirror {
           if (next < this.#sourceEnd && clock.monotonicMs() - readMs >= OUTAGE_MS_MIN) await at("target", this.writer.findEnd());
           continue;
         }
-        await ranges.acquire();
+        await this.#takeSlot();
         const [range] = await Promise.all([this.#read(next, {}), writing]).catch((thrown: unknown) => {
           ranges.release();
           throw thrown;
@@ -124,6 +126,23 @@ export class PartitionMirror {
     } finally {
       await writing.catch(() => {});
     }
+  }
+
+  /** The outage that has held up the slots may include this partition. It would then hold its slot just as long, and so would each one after it. */
+  async #takeSlot(): Promise<void> {
+    const { ranges, clock } = this.#context;
+    const beganMs = clock.monotonicMs();
+    await ranges.acquire();
+    if (clock.monotonicMs() - beganMs < LONG_WAIT_MS_MIN) return;
+    ranges.release();
+    await this.#askLeaders();
+    await ranges.acquire();
+  }
+
+  /** Resolves when the leaders in both clusters have answered. Needs no slot. */
+  async #askLeaders(): Promise<void> {
+    await at("target", this.writer.findEnd());
+    await this.look();
   }
 
   async #untilRecords(offset: number): Promise<void> {
