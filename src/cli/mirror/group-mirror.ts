@@ -5,6 +5,8 @@ import type { TopicMirror } from "./topic-mirror.js";
 
 /** A group has no members in the target, so it expires there (`groups.expireMs`) unless its positions are set again. */
 const RENEW_MS = 600_000;
+/** The number of deleted groups whose positions are remembered. A group that is created again may begin earlier, which is a reset too. */
+const DELETED_MAX = 1_000;
 
 interface Wanted extends MirroredPosition {
   /** Names the partition of the copy, and differs for a copy that was created again. */
@@ -28,7 +30,9 @@ export const shouldMove = ({ wanted, present, copied }: { wanted: number; presen
 /** Copies the committed offsets of consumer groups. */
 export class GroupMirror {
   readonly #context: MirrorContext;
-  #copied = new Map<string, CopiedGroup>();
+  readonly #copied = new Map<string, CopiedGroup>();
+  /** The oldest deletion comes first. */
+  readonly #deleted = new Map<string, CopiedGroup>();
 
   constructor(context: MirrorContext) {
     this.#context = context;
@@ -46,20 +50,31 @@ export class GroupMirror {
     await attempt(this.#context, "consumer groups", async () => {
       names = (await at("source", source.groups.list())).filter(choice.hasGroup);
       const existing = new Set(names);
-      this.#copied = new Map([...this.#copied].filter(([name]) => existing.has(name)));
+      this.#noteDeletions(existing);
       findings.forget((subject) => subject.startsWith("group ") && !existing.has(subject.slice("group ".length)));
     });
-    await Promise.all(names.map((name) => attempt(this.#context, `group ${name}`, () => this.#copy(name, topics))));
+    const copyIds = new Set([...topics.values()].map(({ copy }) => copy.topicId));
+    await Promise.all(names.map((name) => attempt(this.#context, `group ${name}`, () => this.#copy(name, topics, copyIds))));
   }
 
-  async #copy(group: string, topics: ReadonlyMap<string, TopicMirror>): Promise<void> {
+  #noteDeletions(existing: ReadonlySet<string>): void {
+    for (const [name, group] of this.#copied) if (!existing.has(name) && this.#copied.delete(name)) this.#deleted.set(name, group);
+    for (const [name, group] of this.#deleted) {
+      if (existing.has(name)) this.#copied.set(name, group);
+      if (existing.has(name) || this.#deleted.size > DELETED_MAX) this.#deleted.delete(name);
+    }
+  }
+
+  async #copy(group: string, topics: ReadonlyMap<string, TopicMirror>, copyIds: ReadonlySet<string>): Promise<void> {
     const { wanted, failure } = await this.#wanted(group, topics);
     const copied = this.#copied.get(group);
     const nowMs = this.#context.clock.monotonicMs();
     const renews = copied === undefined || nowMs - copied.renewedMs >= RENEW_MS;
     const due = renews ? wanted : wanted.filter(({ key, offset }) => copied.offsets.get(key) !== offset);
     if (due.length > 0 && !(await this.#set(group, due, renews))) return;
-    const offsets = new Map(wanted.map(({ key, offset }) => [key, offset]));
+    // A group that was created again commits in one partition after the other, so a position stays known while the source has none.
+    const offsets = new Map([...(copied?.offsets ?? [])].filter(([key]) => copyIds.has(key.slice(0, key.lastIndexOf("/")))));
+    for (const { key, offset } of wanted) offsets.set(key, offset);
     if (wanted.length > 0) this.#copied.set(group, { offsets, renewedMs: renews ? nowMs : copied.renewedMs });
     if (failure !== undefined) throw new QuireError(failure.reason, `source: ${failure.message}`, { cause: failure });
   }

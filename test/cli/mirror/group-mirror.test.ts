@@ -31,3 +31,30 @@ test("an unchanged position is set again every 10 minutes, which keeps its group
   const copy = { topic: "copy.numbers", partition: 0 };
   assert.deepEqual(await quire.copier().groupPositions("readers", [copy]), [{ ...copy, offset: 1 }]);
 });
+
+test("the positions of a group that was deleted and created again move back with its first commits", async (context) => {
+  const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1 });
+  await topic.update({ partitions: 2 });
+  for (const partition of [0, 0, 1, 1]) await topic.send(1, { partition });
+  let commits: number[] = [];
+  const real = quireSource({ source: quire, target: quire });
+  const groups = {
+    ...real.groups,
+    list: async () => (commits.length === 0 ? [] : ["readers"]),
+    inSource: async () => commits.map((committed, partition) => ({ topic: topic.name, partition, committed })),
+  };
+  const choice = topicChoice({ topics: [topic.name], exclude: [], groups: ["*"], prefix: "copy." });
+  const options = { target: quire, choice, followsSettings: true, clock: new FakeClock(), findings: new Findings(() => {}) };
+  const mirror = new Mirror({ ...options, source: { ...real, groups } });
+  context.after(() => mirror.stop());
+  await mirror.followTopics(true);
+  await cluster.clock.advance(0);
+  const places = [0, 1].map((partition) => ({ topic: "copy.numbers", partition }));
+  const rounds = [];
+  for (commits of [[2, 2], [], [1], [1, 1]]) {
+    await mirror.followGroups();
+    const positions = await quire.copier().groupPositions("readers", places);
+    rounds.push(`groups ${mirror.groupCount}, offsets ${positions.map(({ offset }) => offset).join(" ")}`);
+  }
+  assert.deepEqual(rounds, ["groups 1, offsets 2 2", "groups 0, offsets 2 2", "groups 1, offsets 1 2", "groups 1, offsets 1 1"]);
+});
