@@ -21,7 +21,7 @@ after(() => rm(folder, { recursive: true }));
 test("compare needs no cluster, and its exit code tells an incompatible change from a wrong file", async () => {
   const [narrowed, broken, sample] = await Promise.all([
     run("compare", "int64.proto", "int32.proto", "--message", "Order"),
-    run("compare", "int32.proto", "broken.json"),
+    run("compare", "broken.json", "broken.json"),
     run("compare", "sample.json", "sample.json"),
   ]);
   assert.deepEqual([sample.code, /looks like a value/.test(sample.stderr)], [2, true]);
@@ -41,8 +41,8 @@ test("a file is registered, checked and shown", async (context) => {
     online("check", "orders", "int64.proto", "--message", "Order", "--json"),
     online("show", "orders", "--at", "1"),
     online("list"),
-    online("check", "ordres", "int64.proto"),
-    online("check", "ordres", "int64.proto", "--allow-new"),
+    online("check", "ordres", "int64.proto", "--message", "Order"),
+    online("check", "ordres", "int64.proto", "--message", "Order", "--allow-new"),
   ]);
   assert.deepEqual([misspelt.code === 0, /--allow-new/.test(misspelt.stderr), allowed.code], [false, true, 0]);
   assert.equal(checked.code, 1);
