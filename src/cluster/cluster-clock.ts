@@ -48,7 +48,7 @@ export class ClusterClock implements ClusterTime {
   /** The `earliestMs` of the last returned `Moment`. */
   #lastMs = 0;
   #peers: ClockPeers | undefined;
-  /** The machines of the peers. A peer that is missing here has a machine of its own. */
+  /** The machines of the peers. A peer that is missing here does not count, because it may share the machine of another broker. */
   #machines: ReadonlyMap<NodeId, string> = new Map();
   #ownMachine: string | undefined;
   /** The last readings of each peer's clock, newest first. */
@@ -132,12 +132,12 @@ export class ClusterClock implements ClusterTime {
     const { clock } = this.#options;
     const monotonicMs = clock.monotonicMs();
     this.#forgetAllBut(new Set(peers.peers));
-    const announcing = [...peers.peers].filter((peer) => !this.#isMute(peer, peers.isUp(peer), monotonicMs));
+    const announcing = [...peers.peers].filter((peer) => this.#machines.has(peer) && !this.#isMute(peer, peers.isUp(peer), monotonicMs));
     this.#state = timeAfter(this.#state, {
       monotonicMs,
       ownOffsetMs: clock.wallMs() - monotonicMs,
       peerOffsetsMs: this.#offsetsOfOtherMachines(),
-      machines: new Set([this.#ownMachine, ...announcing.map((peer) => this.#machineOf(peer))]).size,
+      machines: new Set([this.#ownMachine, ...announcing.map((peer) => this.#machines.get(peer))]).size,
     });
     this.#isConfirmed ||= this.#state.basis !== "monotonic clock";
     this.#report();
@@ -146,14 +146,11 @@ export class ClusterClock implements ClusterTime {
   #offsetsOfOtherMachines(): number[] {
     const highest = new Map<string, number>();
     for (const [peer, { offsetsMs }] of this.#readings) {
-      const machine = this.#machineOf(peer);
-      if (machine !== this.#ownMachine) highest.set(machine, Math.max(highest.get(machine) ?? Number.NEGATIVE_INFINITY, ...offsetsMs));
+      const machine = this.#machines.get(peer);
+      if (machine === undefined || machine === this.#ownMachine) continue;
+      highest.set(machine, Math.max(highest.get(machine) ?? Number.NEGATIVE_INFINITY, ...offsetsMs));
     }
     return [...highest.values()];
-  }
-
-  #machineOf(nodeId: NodeId): string {
-    return this.#machines.get(nodeId) ?? machineOf({ nodeId });
   }
 
   /** The clock of a removed broker must not count towards a majority of the remaining brokers. */

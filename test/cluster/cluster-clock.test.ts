@@ -40,6 +40,10 @@ class Broker {
     const tell = (): void => {
       for (const peer of this.telling) this.time.onPeerClock(nodeId(peer), this.clock.monotonicMs() + (this.ahead.includes(peer) ? WEEK_MS : 0));
     };
+    this.time.locate(
+      { nodeId: nodeId(1) },
+      this.#others.map((id) => ({ nodeId: nodeId(id) })),
+    );
     this.time.start({ peers: this.#others.map(nodeId), isUp: (peer) => [...this.telling, ...this.mute].includes(peer), announceClock: tell });
     tell();
     return this;
@@ -75,9 +79,20 @@ test("the brokers of the only machine do not confirm a jump of their clock to ea
   assert.deepEqual(broker.offMs, { earliest: 0, latest: WEEK_MS });
 });
 
+test("brokers that the metadata does not name yet confirm no jump, because they may share the machine", async () => {
+  const broker = await new Broker([2, 3, 4]).start();
+  broker.time.locate({ nodeId: nodeId(1) }, onMachine("broker-1", 2));
+  broker.clock.adjustWallClock(WEEK_MS);
+  broker.ahead = [2, 3, 4];
+  broker.clock.advance(60_000);
+  broker.time.locate({ nodeId: nodeId(1) }, onMachine("broker-1", 2, 3, 4));
+  broker.clock.advance(60_000);
+  assert.deepEqual(broker.offMs, { earliest: 0, latest: WEEK_MS });
+});
+
 test("a machine with most of the brokers does not outvote the clocks of two other machines", async () => {
   const broker = await new Broker([2, 3, 4, 5]).start();
-  broker.time.locate({ nodeId: nodeId(1) }, onMachine("large", 3, 4, 5));
+  broker.time.locate({ nodeId: nodeId(1) }, [{ nodeId: nodeId(2) }, ...onMachine("large", 3, 4, 5)]);
   broker.ahead = [3, 4, 5];
   broker.clock.advance(60_000);
   assert.deepEqual(broker.offMs, { earliest: 0, latest: 0 });
