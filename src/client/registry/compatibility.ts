@@ -51,6 +51,8 @@ async function findings(writer: StoredSchema, reader: StoredSchema, roles: Roles
  * @internal
  */
 export async function toStored(source: SchemaSource, earlier: readonly StoredSchema[]): Promise<StoredSchema> {
+  if (isValidator(source) || isValidator(source?.definition))
+    refuse("definition", 'a validator is not a JSON Schema; convert it, as in { format: "json-schema", definition: z.toJSONSchema(Order, { io: "input" }) }');
   checkNames("schema", source, ["format", "definition", "message", "subject", "version", "registeredMs", "isNew"]);
   const { format, definition: given } = source;
   if (format !== "json-schema" && format !== "protobuf") refuse("format", `format is ${JSON.stringify(format)}; use "json-schema" or "protobuf"`);
@@ -66,6 +68,12 @@ export async function toStored(source: SchemaSource, earlier: readonly StoredSch
   }
   (await import("./json-schema-parser.js")).parseJsonSchema(definition);
   return { format, definition };
+}
+
+/** The result of Zod's conversion has `~standard` too, but it is a plain object that hides this property. */
+function isValidator(value: unknown): boolean {
+  if (Object(value) !== value || !("~standard" in (value as object))) return false;
+  return Object.getPrototypeOf(value) !== Object.prototype || Object.keys(value as object).includes("~standard");
 }
 
 /** Ignores the ends of lines, which differ between systems. @internal */

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Ajv2020 } from "ajv/dist/2020.js";
 import fc from "fast-check";
+import * as v from "valibot";
 import { z } from "zod";
 import { type Compatibility, checkCompatibility } from "../../../src/client/index.js";
 import { jsonSchemaFindings } from "../../../src/client/registry/json-schema-check.js";
@@ -165,4 +166,12 @@ test("whenever the check proves compatibility, Ajv finds no value that contradic
     }
   }
   assert.ok(proofs > 300, `only ${proofs} pairs were proven`);
+});
+
+test("a validator in place of its JSON Schema is refused, because its internals would compare as compatible", async () => {
+  for (const definition of [z.object({ a: z.int() }), v.object({ a: v.number() })]) {
+    const source = { format: "json-schema", definition } as const;
+    await assert.rejects(checkCompatibility(source, source, "backward"), /a validator is not a JSON Schema/);
+    await assert.rejects(checkCompatibility(definition as never, source, "backward"), /a validator is not a JSON Schema/);
+  }
 });
