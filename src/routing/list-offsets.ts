@@ -2,11 +2,11 @@ import type { CallContext } from "../base/call-context.js";
 import type { QuireError } from "../base/errors.js";
 import type { Offset } from "../base/ids.js";
 import { limits } from "../base/limits.js";
-import type { Position } from "../broker/data-plane-port.js";
+import type { Position, ReadTarget } from "../broker/data-plane-port.js";
 import type { PartitionLeader, TopicPartition } from "../cluster/view.js";
 import type { Routing } from "./routing.js";
 
-export interface OffsetQuery extends TopicPartition {
+export interface OffsetQuery extends TopicPartition, Pick<ReadTarget, "uncommitted"> {
   readonly position: Position;
 }
 

@@ -41,10 +41,11 @@ function parseFetch(request: FetchRequest): LocalFetchRequest {
 export async function listOffsets(edge: Edge, request: ListOffsetsRequest, context: CallContext): Promise<Init<ListOffsetsResponse>> {
   count(request.queries, "queries", 1, limits.offsetsPerRequest);
   const queries = request.queries.map(
-    ({ topic, partition, position }, i): OffsetQuery => ({
+    ({ topic, partition, position, uncommitted }, i): OffsetQuery => ({
       topic: topicName(topic, `queries[${i}].topic`),
       partition: partitionNumber(partition, `queries[${i}].partition`),
       position: positionField(position, `queries[${i}].position`),
+      uncommitted,
     }),
   );
   const outcomes = await listEach(edge, queries, context);

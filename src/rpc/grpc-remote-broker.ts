@@ -165,7 +165,12 @@ export class GrpcRemoteBroker implements RemoteBroker {
   }
 
   async listOffsets(queries: readonly OffsetQuery[]): Promise<readonly (ListedOffset | QuireError)[]> {
-    const messages = queries.map(({ topic, partition, position }) => ({ topic, partition, position: positionMessage(position) }));
+    const messages = queries.map(({ topic, partition, position, uncommitted = false }) => ({
+      topic,
+      partition,
+      position: positionMessage(position),
+      uncommitted,
+    }));
     return (await this.#call(fetchService.ListOffsets, { queries: messages })).answers.map(listedOffsetFrom);
   }
 

@@ -52,9 +52,9 @@ test("messages with generated codecs match their types", () => {
   );
   assert.deepEqual(request, {
     queries: [
-      { topic: "t", partition: 0, position: { position: "offset", offset: 0 } },
-      { topic: "", partition: 0, position: { position: "named", named: 9 } },
-      { topic: "", partition: 0, position: null },
+      { topic: "t", partition: 0, position: { position: "offset", offset: 0 }, uncommitted: false },
+      { topic: "", partition: 0, position: { position: "named", named: 9 }, uncommitted: false },
+      { topic: "", partition: 0, position: null, uncommitted: false },
     ],
   });
   const { Append } = produceService;

@@ -22,8 +22,11 @@ export class OffsetLookup {
   readonly #metadata: Metadata;
   readonly #options: ClientOptions;
   readonly #ports: ClientPorts;
+  readonly #uncommitted: boolean;
 
-  constructor(metadata: Metadata, options: ClientOptions, ports: ClientPorts) {
+  /** @param uncommitted whether a search by time finds the records of open and aborted transactions too */
+  constructor(metadata: Metadata, options: ClientOptions, ports: ClientPorts, uncommitted = false) {
+    this.#uncommitted = uncommitted;
     this.#metadata = metadata;
     this.#options = options;
     this.#ports = ports;
@@ -48,7 +51,7 @@ export class OffsetLookup {
     let failure: QuireError | undefined;
     for (let attempt = 1; offsets.size < partitions.length; attempt++) {
       const asked = partitions.filter((partition) => !offsets.has(partition)).slice(0, QUERIES_PER_REQUEST);
-      const queries = asked.map((partition) => ({ topic, partition, position }));
+      const queries = asked.map((partition) => ({ topic, partition, position, uncommitted: this.#uncommitted }));
       const remainingMs = Math.max(1, deadlineMs - clock.monotonicMs());
       const { answers } = await this.#metadata.calls
         .call(fetchService.ListOffsets, { queries }, { ...limits, timeoutMs: remainingMs })

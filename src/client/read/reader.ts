@@ -165,12 +165,12 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
     const limits: CallLimits = { timeoutMs: options.deliveryTimeoutMs, signal: stop };
     const route = await abortable(this.#route(limits), stop);
     const chosen = partitionsToRead(topic, route.partitions.length, partitions);
-    const lookup = new OffsetLookup(metadata, options, ports);
+    const uncommitted = isUncommitted(this.#options.isolation);
+    const lookup = new OffsetLookup(metadata, options, ports, uncommitted);
     const startPositions = await lookup.startPositions(topic, chosen, from, limits, stop);
     const endOffsets = await lookup.endOffsets(topic, chosen, to, limits, stop);
     if (to === "latest" && outOfRange === "error") checkStartOffsets(topic, startPositions, endOffsets);
     stop.throwIfAborted();
-    const uncommitted = isUncommitted(this.#options.isolation);
     const plan: ReadPlan = { topic, startPositions, endOffsets, includesNewPartitions: partitions === undefined && to === undefined, outOfRange, uncommitted };
     this.#session = new ReadSession(plan, { options, ports, metadata, connections }, () => this.#sessionChanged());
     this.#stopListening = onAbort(closing, this.#close);
