@@ -17,7 +17,10 @@ import { MetadataWatcher } from "./metadata-watcher.js";
 const LOOKUP_MS = 1_000;
 const LOOKUP_RETRY_MS = 100;
 
-/** The listeners of running and recent checks, by topic. */
+export const topicReplaced = (topic: string): QuireError =>
+  new QuireError("TOPIC_NOT_FOUND", `topic ${topic} was deleted, and another one has its name now; begin to read again`, { details: { topic } });
+
+/** The listeners of running and recent checks, by topic or partition. */
 type Checks = Map<string, Set<(error: QuireError) => void>>;
 
 interface Question {
@@ -143,7 +146,22 @@ export class Metadata {
   checkExistence(topic: string, onMissing: (error: QuireError) => void): void {
     if (this.cache.topic(topic) !== undefined || this.#watcher.isRefused) return;
     const isVerdict = ({ reason }: QuireError): boolean => reason === "TOPIC_NOT_FOUND" && this.cache.topic(topic) === undefined;
-    this.#check(this.#existenceChecks, topic, onMissing, { ask: () => this.topic(topic), isVerdict });
+    const ask = (): Promise<unknown> =>
+      this.topic(topic).catch(async (thrown: unknown) => {
+        if ((await this.#confirmedPartitions(topic)) === 0) throw thrown;
+      });
+    this.#check(this.#existenceChecks, topic, onMissing, { ask, isVerdict });
+  }
+
+  /** Like `checkExistence`, for a partition that the cached topic lacks. A topic never loses partitions, so another topic may have replaced it. */
+  checkPartition(topic: string, partition: number, onMissing: (error: QuireError) => void): void {
+    const route = this.cache.topic(topic);
+    if (route === undefined || partition < route.partitions.length || this.#watcher.isRefused) return;
+    const ask = async (): Promise<void> => {
+      const partitions = await this.#confirmedPartitions(topic);
+      if (partitions !== undefined && partition >= partitions) throw partitions === 0 ? topicNotFound(topic) : topicReplaced(topic);
+    };
+    this.#check(this.#existenceChecks, `${topic}/${partition}`, onMissing, { ask, isVerdict: ({ reason }) => reason === "TOPIC_NOT_FOUND" });
   }
 
   /**
@@ -214,6 +232,16 @@ export class Metadata {
     const topic = metadata?.topics.find((candidate) => candidate.name === name);
     if (topic !== undefined) this.learn(topic);
     return topic && this.cache.topic(name);
+  }
+
+  /**
+   * Returns the number of partitions of a topic, or 0 if it does not exist. Returns undefined if the broker knows no controller, because it may then be cut off
+   * and lack the newest topics.
+   */
+  async #confirmedPartitions(name: string): Promise<number | undefined> {
+    const { metadata } = await this.calls.call(clusterService.GetMetadata, { topics: [name] });
+    if (metadata === null || metadata.controllerNodeId === 0) return undefined;
+    return metadata.topics.find((candidate) => candidate.name === name)?.partitions.length ?? 0;
   }
 
   #changed(): void {

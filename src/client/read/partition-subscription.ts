@@ -4,7 +4,7 @@ import { fromStatus } from "../../wire/status.js";
 import type { ClientPorts } from "../client-ports.js";
 import { ConditionTimer } from "../condition-timer.js";
 import type { ClientOptions } from "../connect-options.js";
-import type { Metadata } from "../connection/metadata.js";
+import { type Metadata, topicReplaced } from "../connection/metadata.js";
 import { mayRetryRead, retryDelayMs } from "../connection/retry.js";
 import type { ReadOptions } from "./read-options.js";
 import type { SubscribeConnection } from "./subscribe-connection.js";
@@ -182,7 +182,7 @@ export class PartitionSubscription {
     this.#topicId ||= topicId;
     if (topicId !== "" && topicId !== this.#topicId) {
       this.close();
-      return onFailure(replacedError(topic));
+      return onFailure(topicReplaced(topic));
     }
     this.#failuresInRow = 0;
     if (leader !== null) {
@@ -242,9 +242,7 @@ export class PartitionSubscription {
     metadata.checkAccess(topic, onFailure);
     // Without a subscription, no broker reports the deletion.
     metadata.checkExistence(topic, onFailure);
-    const route = metadata.cache.topic(topic);
-    const isReplaced = route !== undefined && this.#topicId !== "" && route.topicId !== this.#topicId;
-    if (isReplaced && this.partition >= route.partitions.length) onFailure(replacedError(topic));
+    metadata.checkPartition(topic, this.partition, onFailure);
   }
 
   /** Delays the next attempt, unless this is the first failure and the client already knows another leader. */
@@ -272,6 +270,3 @@ export class PartitionSubscription {
     this.#parts.metadata.hint(this.#parts.topic, this.partition, leader);
   }
 }
-
-const replacedError = (topic: string): QuireError =>
-  new QuireError("TOPIC_NOT_FOUND", `topic ${topic} was deleted, and another one has its name now; begin to read again`, { details: { topic } });
