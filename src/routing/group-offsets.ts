@@ -14,7 +14,7 @@ export interface CommitResult {
 }
 
 /** A committed offset, with the leader that answered. */
-export interface GroupOffset extends Omit<CommittedOffset, "term"> {
+export interface GroupOffset extends Omit<CommittedOffset, "term" | "nextOffset"> {
   readonly leader: PartitionLeader;
 }
 
@@ -53,7 +53,7 @@ export function committedOffsets(
     // A query from the owner of a partition also stores the owner's generation at the leader. The query can be repeated without harm.
     writes: false,
     local: async (query) => {
-      const { term, ...committed } = await dataPlane.committedOffset(query);
+      const { term, nextOffset: _, ...committed } = await dataPlane.committedOffset(query);
       return { ...committed, leader: { nodeId: view.self, term } };
     },
     remote: (broker, some) => broker.committedOffsets(some),

@@ -5,7 +5,7 @@ import { GroupOffsetWriter } from "../broker/group-offsets/group-offset-writer.j
 import { isDeletedGroup } from "../broker/group-offsets/group-owners.js";
 import { runSliced, type Sliced } from "../broker/groups/sliced.js";
 import type { ModuleLeaderships } from "../broker/module-leaderships.js";
-import { abortedOffsets, countAbsent, earliestOffset, readableOffset } from "../broker/readable-range.js";
+import { abortedOffsets, compactedOffset, countAbsent, earliestOffset, readableOffset } from "../broker/readable-range.js";
 import type { GroupsView } from "../cluster/group-info.js";
 import type { ClusterView } from "../cluster/view.js";
 import type { Replica } from "../replica/replica-ports.js";
@@ -59,8 +59,9 @@ interface Behind {
   readonly lag: MutableLag;
   readonly writer: GroupOffsetWriter;
   readonly records: NextRecords;
-  /** The offset at which the group continues. */
-  readonly next: Offset;
+  /** The offset at which the group continues. If it lies in a gap of compaction, a read moves it to the next record. */
+  next: Offset;
+  readonly end: Offset;
   /** The last time at which the group moved on, in milliseconds since 1970. */
   readonly movedMs: number;
   /** The time at which the leader accepted the record at `next`. Unlike its timestamp, this time does not depend on the producer. */
@@ -162,8 +163,9 @@ export class GroupLags {
         if (clock.monotonicMs() >= untilMs) return;
         this.#reads += 1;
         // The log may have dropped the record meanwhile, or may have failed. The next measurement tries again.
-        const time = await one.writer.times.at(one.next).catch(() => undefined);
+        const time = await one.writer.times.at(one.next, one.end).catch(() => undefined);
         if (time === undefined) continue;
+        one.next = time.offset;
         one.acceptedMs = time.acceptedMs;
         one.records.keep(one.row.group, one.next, time.acceptedMs);
       }
@@ -208,9 +210,12 @@ function compare(committed: GroupOffset, { replica, writer, records, row, lag, n
   lag.lagRecords = lagRecords;
   row.lagRecords += lag.lagRecords;
   const movedMs = committed.offset === undefined ? records.begunMs(group, nowMs) : committed.committedMs;
-  const acceptedMs = records.timeOf(group, next, { end, nowMs });
+  // Only the log knows which record of the compacted part is next, and each pass can change that.
+  const isCompacted = next < compactedOffset(replica);
+  const known = isCompacted ? writer.times.known(next) : undefined;
+  const acceptedMs = isCompacted ? known?.acceptedMs : records.timeOf(group, next, { end, nowMs });
   const formerMs = acceptedMs === undefined ? records.formerTimeOf(group) : undefined;
-  behind.push({ row, lag, writer, records, next, movedMs, acceptedMs, formerMs });
+  behind.push({ row, lag, writer, records, next: known?.offset ?? next, end, movedMs, acceptedMs, formerMs });
 }
 
 function* addAges(behind: readonly Behind[], nowMs: number): Sliced<void> {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Offset, offset, replicaSetId } from "../../src/base/ids.js";
+import type { TimedRecord } from "../../src/broker/group-offsets/batch-times.js";
 import type { GroupOffset } from "../../src/broker/group-offsets/group-offset-table.js";
 import type { GroupOffsetWriter } from "../../src/broker/group-offsets/group-offset-writer.js";
 import type { GroupReport } from "../../src/statistics/broker-report.js";
@@ -62,12 +63,12 @@ class Partition {
   }
 
   /** The producers' clocks are an hour slow. */
-  async #read(record: Offset): Promise<{ timestampMs: number; acceptedMs: number }> {
+  async #read(record: Offset): Promise<TimedRecord> {
     this.reads += 1;
     if (this.readMs > 0) await settle();
     this.clock.advance(this.readMs);
     const acceptedMs = this.#beganMs + record * 100;
-    return { timestampMs: acceptedMs - HOUR_MS, acceptedMs };
+    return { offset: record, timestampMs: acceptedMs - HOUR_MS, acceptedMs };
   }
 }
 

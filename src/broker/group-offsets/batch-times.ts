@@ -1,10 +1,11 @@
 import { QuireError } from "../../base/errors.js";
 import type { Offset } from "../../base/ids.js";
 import type { Replica } from "../../replica/replica-ports.js";
-import { ChunkDirectory } from "../compaction/chunk-directory.js";
+import { type Chunk, ChunkDirectory } from "../compaction/chunk-directory.js";
 import { type Fragment, fragmentOfFrame } from "../compaction/fragments.js";
 import { findFragment } from "../compaction/read-chunk.js";
 import type { ModuleStates } from "../partition-module.js";
+import { AbortedOffsets } from "../transactions/participant/aborted-offsets.js";
 
 /** The maximum number of remembered times. Remembering them saves reads while the committed offsets of consumer groups do not change. */
 const KEPT_MAX = 1_000;
@@ -16,52 +17,79 @@ export interface BatchTime {
   readonly acceptedMs: number;
 }
 
+/** The first record at or after an offset, with the times of its batch. */
+export interface TimedRecord extends BatchTime {
+  readonly offset: Offset;
+}
+
+interface Kept {
+  readonly record: TimedRecord;
+  /** Undefined for a record that was not compacted yet. */
+  readonly chunk: Chunk | undefined;
+}
+
 /** Looks up the times of a partition's batches by offset. */
 export class BatchTimes {
   readonly #log: Replica["log"];
   readonly #states: ModuleStates;
-  readonly #kept = new Map<Offset, BatchTime>();
+  readonly #kept = new Map<Offset, Kept>();
 
   constructor(log: Replica["log"], states: ModuleStates) {
     this.#states = states;
     this.#log = log;
   }
 
+  /** Returns the result of `at` if it needs no read. A remembered record does not count if compaction may have removed it since. */
+  known(offset: Offset): TimedRecord | undefined {
+    const kept = this.#kept.get(offset);
+    if (kept === undefined) return undefined;
+    const { record, chunk } = kept;
+    const directory = this.#states.find(ChunkDirectory);
+    if (record.offset < (directory?.compactedTo ?? 0)) return chunk !== undefined && chunk === directory?.next(record.offset) ? record : undefined;
+    return record;
+  }
+
   /**
-   * Returns the times of the committed batch that contains `offset`, in milliseconds since 1970. Undefined if the batch is no longer in the log and its times
-   * are not remembered.
+   * Returns the record at `offset`, or the next one if compaction has removed it. Undefined if the log has no such record before `end`, the readable
+   * offset, and it is not remembered.
    *
    * @throws QuireError LOG_CORRUPT, SHUTTING_DOWN
    */
-  async at(offset: Offset): Promise<BatchTime | undefined> {
-    const known = this.#kept.get(offset);
+  async at(offset: Offset, end: Offset): Promise<TimedRecord | undefined> {
+    const known = this.known(offset);
     if (known !== undefined) return known;
     try {
-      const batch = await this.#find(offset);
-      if (batch === undefined) return undefined;
-      const time = { timestampMs: batch.baseTimestampMs, acceptedMs: batch.acceptedMs || batch.baseTimestampMs };
-      this.#keep(offset, time);
-      return time;
+      const kept = await this.#find(offset);
+      if (kept === undefined || kept.record.offset >= end) return undefined;
+      this.#keep(offset, kept);
+      return kept.record;
     } catch (error) {
       if (error instanceof QuireError && error.reason === "OFFSET_OUT_OF_RANGE") return undefined;
       throw error;
     }
   }
 
-  /** For a record that compaction has removed, returns the batch of the next one. */
-  async #find(offset: Offset): Promise<Fragment | undefined> {
+  async #find(offset: Offset): Promise<Kept | undefined> {
     const log = this.#log;
     const directory = this.#states.find(ChunkDirectory);
     const compacted = directory && (await findFragment(log, directory, { from: offset, mayHave: () => true, isWanted: () => true }));
-    const next = Math.max(offset, directory?.compactedTo ?? 0) as Offset;
-    if (compacted !== undefined || next >= log.endOffset) return compacted;
+    if (compacted !== undefined) return { record: recordOf(compacted, offset), chunk: directory?.next(Math.max(offset, compacted.baseOffset)) };
+    const first = Math.max(offset, directory?.compactedTo ?? 0);
+    const next = (this.#states.find(AbortedOffsets)?.nextGap(first) ?? first) as Offset;
+    if (next >= log.endOffset) return undefined;
     const index = await log.indexOfOffset(next);
     const [frame] = log.readCached(index, index, 1, "outline") ?? (await log.read(index, index, 1, "outline"));
-    return frame && fragmentOfFrame(frame);
+    return frame && { record: recordOf(fragmentOfFrame(frame), next), chunk: undefined };
   }
 
-  #keep(offset: Offset, time: BatchTime): void {
+  #keep(offset: Offset, kept: Kept): void {
     if (this.#kept.size >= KEPT_MAX) for (const oldest of this.#kept.keys()) if (this.#kept.delete(oldest)) break;
-    this.#kept.set(offset, time);
+    this.#kept.set(offset, kept);
   }
 }
+
+const recordOf = ({ baseOffset, baseTimestampMs, acceptedMs }: Fragment, from: Offset): TimedRecord => ({
+  offset: Math.max(from, baseOffset) as Offset,
+  timestampMs: baseTimestampMs,
+  acceptedMs: acceptedMs || baseTimestampMs,
+});

@@ -35,6 +35,8 @@ export interface CommittedOffset {
   readonly committedMs: number;
   readonly logStartOffset: Offset;
   readonly readableOffset: Offset;
+  /** The offset of the group's next record, which is neither trimmed, aborted nor removed by compaction. Has no meaning for a group without a lag. */
+  readonly nextOffset: Offset;
   /** The number of aborted records between the group's next record and `readableOffset`. */
   readonly abortedRecords: number;
   /** The age in milliseconds of the batch that contains the group's next record; 0 if there is no further record. */

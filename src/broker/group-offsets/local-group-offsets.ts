@@ -129,13 +129,14 @@ export class LocalGroupOffsets implements GroupOffsets {
     const logStartOffset = earliestOffset(replica);
     const first = Math.max(known?.offset ?? 0, logStartOffset);
     const next = offset(abortedOffsets(replica).nextGap(first));
-    const oldest = next < end ? await writer.times.at(next) : undefined;
+    const oldest = next < end ? await writer.times.at(next, end) : undefined;
     return {
       offset: known?.offset,
       generation: known?.generation ?? 0,
       committedMs: known?.committedMs ?? 0,
       logStartOffset,
       readableOffset: end,
+      nextOffset: oldest?.offset ?? next,
       abortedRecords: first < end ? countAbsent(replica, first, end) : 0,
       lagMs: oldest === undefined ? 0 : Math.max(0, this.#options.clock.wallMs() - oldest[time]),
       recordsPerSecond: writer.rateOf(group),

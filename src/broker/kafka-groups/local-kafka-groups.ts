@@ -5,7 +5,6 @@ import type { Timer } from "../../base/ports.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import { PartitionState } from "../partition-state.js";
-import { abortedOffsets, earliestOffset } from "../readable-range.js";
 import { KafkaGroupCoordinator, type KafkaGroupServices } from "./kafka-group-coordinator.js";
 import { kafkaCoordinatorOf } from "./kafka-groups-port.js";
 
@@ -42,12 +41,6 @@ export class LocalKafkaGroups {
   coordinators(): KafkaGroupCoordinator[] {
     this.#refresh();
     return [...this.#led.values()].map(({ coordinator }) => coordinator);
-  }
-
-  /** Returns the first offset from `committed` on that is neither trimmed nor aborted, in a partition that this broker leads. @throws QuireError as `at` */
-  nextOffset(at: TopicPartition, committed: number): number {
-    const { replica } = this.#services.partitions.serving(at);
-    return abortedOffsets(replica).nextGap(Math.max(committed, earliestOffset(replica)));
   }
 
   /** Whether this broker was just elected for a partition, whose groups are still missing from `coordinators`. */

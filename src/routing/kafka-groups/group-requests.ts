@@ -81,9 +81,8 @@ async function answer(routing: Routing, request: KafkaGroupRequest): Promise<Ans
       return await resetLocally(routing, request);
     case "lag": {
       const { topic, partition, offset } = request;
-      const nextOffset = dataPlane.kafkaGroups.nextOffset({ topic, partition }, offset);
       const { term, ...lag } = await dataPlane.committedOffset({ topic, partition, group: "", owner: undefined, assumedOffset: offset as Offset });
-      return { ...lag, nextOffset, leader: { nodeId: view.self, term } };
+      return { ...lag, leader: { nodeId: view.self, term } };
     }
     default:
       return unreachable(request);
