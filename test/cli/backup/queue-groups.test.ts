@@ -142,3 +142,23 @@ test("a queue group with a stored limit of one lost lease is restored with the l
   await backUp();
   assert.equal((await (await restore()).queue("run").describe()).retries.lostLeases, 2);
 });
+
+test("in a restored partition, a job expires without a worker or a producer, and delayed and scheduled jobs run", async (context) => {
+  const { clock, topic, backUp, restore } = await setUp(context);
+  await topic.send(1, { expiresAt: new Date(clock.now() + 60_000) });
+  await topic.send(2, { delayMs: 600_000 });
+  await topic.schedule("report", 3, { cron: "0 1 * * *" });
+  await backUp();
+  const restored = await restore();
+  await clock.advance("2 minutes");
+  const { waiting, delayed, totals } = await restored.queue("run").describe();
+  assert.deepEqual([waiting, delayed, totals.deadLettered], [0, 1, 1]);
+  const values: number[] = [];
+  await restored.work("run", (value) => void values.push(value));
+  await clock.advance("1 minute");
+  assert.equal(values.length, 0);
+  await clock.advance("10 minutes");
+  assert.deepEqual(values, [2]);
+  await clock.advance("1 hour");
+  assert.deepEqual(values, [2, 3]);
+});

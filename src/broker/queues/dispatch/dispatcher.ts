@@ -1,7 +1,6 @@
 import { queueLimits } from "../../../base/limits.js";
 import type { Timer } from "../../../base/ports.js";
 import type { PrioritySet } from "../../../base/priority-share.js";
-import { isUntouchedCopy } from "../../copies/is-untouched-copy.js";
 import type { JobRecords } from "../leader/job-batch.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { Taker } from "../queues-port.js";
@@ -11,6 +10,7 @@ import type { Lease } from "../state/lease.js";
 import type { TriedJob } from "../state/tried-jobs.js";
 import { DeadLetterWriter } from "./dead-letter-writer.js";
 import type { Allowance, DispatcherGroup } from "./dispatcher-group.js";
+import { expiresByItself } from "./expires-by-itself.js";
 import { GroupLeases } from "./group-leases.js";
 import { JobCounter } from "./job-counter.js";
 import { JobEvents } from "./job-events.js";
@@ -173,8 +173,7 @@ export class Dispatcher implements GroupObserver {
     this.#queue?.finder.tick(nowMs);
     this.#queue?.lanes.slots.shrink();
     this.#loader.tick(this.group.info.settings.paused ? undefined : this.#queue?.lanes, nowMs);
-    // The jobs of a copy run in its source. Their dead letters would collide with those that the mirror brings from there.
-    if (!isUntouchedCopy(this.partition.replica)) this.#unfit.expireMarked(nowMs, this.leases.granting);
+    if (expiresByItself(this.partition.replica, this.group.info.settings)) this.#unfit.expireMarked(nowMs, this.leases.granting);
     // Jobs that were finished without running stay in the lanes until they are taken, which needs a worker.
     const unfinished = this.state.countUnfinished(0, this.partition.replica.highWatermark);
     if ((this.#queue?.lanes.slots.size ?? 0) > 2 * unfinished + DROPPED_MAX) this.cleared();

@@ -1,0 +1,16 @@
+import type { Replica } from "../../../replica/replica-ports.js";
+import { CopyState } from "../../copies/copy-state.js";
+import { isUntouchedCopy } from "../../copies/is-untouched-copy.js";
+import { findState } from "../../partition-state.js";
+
+/** `quire backup restore` marks its partitions with such an origin. The first origin of a mirror is the id of a topic. */
+const RESTORE_PREFIX = "restore-";
+
+/**
+ * Whether the jobs of a group expire although no worker asks for them. In a copy, their dead letters could collide with those that are copied from its source.
+ * A mirror may bring more at any time, but a restore resumes its groups only after it has written all records.
+ */
+export function expiresByItself(replica: Replica, { paused }: { readonly paused: boolean }): boolean {
+  if (!isUntouchedCopy(replica)) return true;
+  return !paused && findState(replica, CopyState)?.origins[0]?.startsWith(RESTORE_PREFIX) === true;
+}
