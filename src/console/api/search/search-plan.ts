@@ -32,7 +32,7 @@ export interface SearchPlan {
 export async function planSearch(topic: Topic<unknown>, search: SearchRequest, { clock, signal, timeLookups }: SearchParts): Promise<SearchPlan> {
   const { count, leaderless } = await partitionsOfTopic(topic, clock, signal);
   const start = startOf(search.start, count);
-  const chosen = partitionsOf(search, topic.name, count).filter((partition) => start.positions[partition] !== undefined);
+  const chosen = partitionsToSearch(search, topic.name, count).filter((partition) => start.positions[partition] !== undefined);
   const unavailable = chosen.filter((partition) => leaderless.has(partition));
   const partitions = chosen.filter((partition) => !leaderless.has(partition));
   const { isBackward, sinceMs } = start;
@@ -54,6 +54,15 @@ export async function planSearch(topic: Topic<unknown>, search: SearchRequest, {
     return positions.every((position) => position === undefined) ? undefined : resumeToken({ isBackward, sinceMs, positions });
   };
   return { cursors, sinceMs, unavailable, resume };
+}
+
+/** Added partitions can move a key. A continued search therefore includes the partitions that it has not finished, whatever the key's partition is now. */
+function partitionsToSearch(search: SearchRequest, topic: string, count: number): readonly number[] {
+  const { start, partition } = search;
+  const present = partitionsOf(search, topic, count);
+  if (partition !== undefined || typeof start === "string" || !("positions" in start)) return present;
+  const unfinished = start.positions.slice(0, count).flatMap((position, at) => (position === undefined ? [] : at));
+  return [...new Set([...unfinished, ...present])];
 }
 
 /** Returns the positions at which a search begins. They may lie outside of the partition. */

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { partitionOfKey } from "../../../../src/base/murmur2.js";
 import { type Quire, type Topic, text } from "../../../../src/client/index.js";
 import type { FoundRecord, SearchLine } from "../../../../src/console/api/messages.js";
 import { connected, until } from "../../../client/harness.js";
@@ -158,3 +159,17 @@ test("offsets that compaction has emptied do not use up the limit of a search", 
   assert.deepEqual(values((await api.search("/topics/t/records?scanMax=10000&from=earliest")).records), ["0", "last"]);
   assert.notEqual(resumeOf((await api.search("/topics/t/records?scanMax=500")).end), "", "the limit also ends a search in a gap");
 });
+
+for (const from of ["newest", "earliest"]) {
+  test(`a search by key from the ${from} record continues in its partition after partitions were added`, async (context) => {
+    const { api, cluster, topic } = await served(context, 1, 0);
+    const key = ["a", "b", "c", "d", "e"].find((one) => partitionOfKey(Buffer.from(one), 2) === 1) ?? assert.fail();
+    await Promise.all(numbers(0, 5).map((value) => topic.send(value, { key })));
+    const path = `/topics/t/records?from=${from}&key=${key}&limit=2`;
+    const first = await api.search(path);
+    cluster.addPartition("t");
+    const second = await api.search(`${path}&resume=${resumeOf(first.end)}`);
+    const third = await api.search(`${path}&resume=${resumeOf(second.end)}`);
+    assert.deepEqual(values([...first.records, ...second.records, ...third.records]), from === "newest" ? numbers(5, 0) : numbers(0, 5));
+  });
+}
