@@ -131,3 +131,31 @@ test("a topic is not called empty while parts of it are not searched", options, 
   await open(RECORDS);
   assert.equal(await page.locator(".empty").textContent(), "No records were found so far. “Continue” searches further.");
 });
+
+test("a search can be continued again after a failure and after a stop, and shows no record twice", options, async (t) => {
+  const { page, open } = await openConsole(t, undefined);
+  const none = { kind: "none", preview: "", bytes: 0 };
+  const record = (offset: number) => ({ kind: "record", record: { partition: 0, offset, timestampMs: 0, key: none, value: none, headers: [] } });
+  const answers = [
+    [record(0), { kind: "end", scanned: 1, matches: 1, resume: "next" }],
+    [record(1), { kind: "progress", scanned: 1, total: 2 }, { kind: "error", error: { reason: "DEADLINE", message: "no answer" } }],
+    undefined,
+    [record(1), record(2), { kind: "end", scanned: 2, matches: 2 }],
+  ];
+  const tokens: (string | null)[] = [];
+  await page.route(`**/api${RECORDS}*`, async (route) => {
+    const lines = answers[tokens.push(new URL(route.request().url()).searchParams.get("resume")) - 1];
+    if (lines !== undefined) await route.fulfill({ body: lines.map((line) => `${JSON.stringify(line)}\n`).join("") });
+  });
+  await open(RECORDS);
+  const button = (name: string) => page.getByRole("button", { name });
+  await button("Continue").click();
+  await page.getByText("no answer").waitFor();
+  assert.equal(await button("Continue").count(), 1);
+  await button("Continue").click();
+  await until(() => tokens.length === 3);
+  await button("Stop").click();
+  await button("Continue").click();
+  await page.getByText("Scanned 3 · 3 records").waitFor();
+  assert.deepEqual([tokens, await button("Continue").count()], [[null, "next", "next", "next"], 0]);
+});

@@ -50,6 +50,8 @@ export class RecordSearch {
   #timer: Timer | undefined;
   /** Scanned records of the earlier parts of this search. */
   #scannedBefore = 0;
+  /** The results before the token, while the part that continues there has not reached its end. A repetition of that part finds its records again. */
+  #beforeResume: Pick<SearchState, "records" | "scanned"> | undefined;
   #isHolding = false;
 
   constructor(topic: string, query: SearchQuery) {
@@ -63,11 +65,13 @@ export class RecordSearch {
 
   /** Starts the search, or continues it after it has ended. A list without room for all further matches begins anew. */
   async run(): Promise<void> {
-    const { resume, records, scanned } = this.state.value;
+    const { resume } = this.state.value;
+    const { records, scanned } = this.#beforeResume ?? this.state.value;
+    if (resume !== undefined) this.#beforeResume = { records, scanned };
     const isFull = !this.isLive && records.length + MATCHES_PER_RUN > RECORDS_MAX;
     this.#abort = new AbortController();
     this.#scannedBefore = scanned;
-    this.state.value = { ...EMPTY, records: isFull ? [] : records, scanned, isRunning: true };
+    this.state.value = { ...EMPTY, records: isFull ? [] : records, scanned, resume, isRunning: true };
     const { signal: stopped } = this.#abort;
     try {
       const path = withQuery(`${pathOf("topics", this.#topic)}/records`, { ...this.#query, resume });
@@ -106,7 +110,10 @@ export class RecordSearch {
       this.#change = { ...this.#change, scanned: this.#scannedBefore + line.scanned };
       if (line.kind === "progress")
         this.#change = { ...this.#change, total: this.#scannedBefore + line.total, ...(line.unavailable && { unavailable: line.unavailable }) };
-      else this.#change = { ...this.#change, resume: line.resume, unavailable: line.unavailable ?? [] };
+      else {
+        this.#change = { ...this.#change, resume: line.resume, unavailable: line.unavailable ?? [] };
+        this.#beforeResume = undefined;
+      }
     }
     this.#timer ??= browserClock.after(SHOW_MS, () => this.#show());
   }
