@@ -1,4 +1,5 @@
 /** Decides what a restore does, and finds what would stop it, without changing anything. */
+import { RESTORE_ORIGIN_PREFIX } from "../../base/copied-batch.js";
 import { QuireError } from "../../base/errors.js";
 import { KAFKA_LEVEL } from "../../base/feature-level.js";
 import { checkTopicName } from "../../base/names.js";
@@ -57,7 +58,7 @@ export async function planRestore(quire: Quire, destination: Destination, point:
   const topics: PlannedTopic[] = [];
   await forEachLimited(sources.entries(), CALLS_AT_ONCE, async ([at, source]) => {
     const name = choices.renames.get(source.name) ?? source.name;
-    const origin = `restore-${sha256(Buffer.from(`${source.topicId} ${point.backup} ${point.laterBackup} ${point.timeMs}`)).slice(0, 32)}`;
+    const origin = RESTORE_ORIGIN_PREFIX + sha256(Buffer.from(`${source.topicId} ${point.backup} ${point.laterBackup} ${point.timeMs}`)).slice(0, 32);
     const options = topicOptions(source, choices.replicasMax);
     const found = existing.get(name);
     if (found === undefined) await checkCreation(quire, name, options);

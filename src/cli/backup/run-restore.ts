@@ -48,7 +48,7 @@ export async function runRestore(quire: Quire, destination: Destination, plan: R
   return plan.access === undefined ? [] : await restoreAccess(quire.security, plan.access);
 }
 
-/** Even a paused group writes the jobs that have expired to its dead-letter topic. That topic must be complete by then. */
+/** A group that is resumed, or whose topic gets a new record, writes expired jobs to its dead-letter topic. That topic must be complete by then. */
 function* deadLetterTopicsFirst(topics: readonly TopicRestore[]): Generator<readonly TopicRestore[]> {
   for (let rest = topics; rest.length > 0; ) {
     const waiting = new Set(rest.map(({ planned }) => planned.source.name));

@@ -1,10 +1,8 @@
+import { RESTORE_ORIGIN_PREFIX } from "../../../base/copied-batch.js";
 import type { Replica } from "../../../replica/replica-ports.js";
 import { CopyState } from "../../copies/copy-state.js";
 import { isUntouchedCopy } from "../../copies/is-untouched-copy.js";
 import { findState } from "../../partition-state.js";
-
-/** `quire backup restore` marks its partitions with such an origin. The first origin of a mirror is the id of a topic. */
-const RESTORE_PREFIX = "restore-";
 
 /**
  * Whether the jobs of a group expire although no worker asks for them. In a copy, their dead letters could collide with those that are copied from its source.
@@ -12,5 +10,5 @@ const RESTORE_PREFIX = "restore-";
  */
 export function expiresByItself(replica: Replica, { paused }: { readonly paused: boolean }): boolean {
   if (!isUntouchedCopy(replica)) return true;
-  return !paused && findState(replica, CopyState)?.origins[0]?.startsWith(RESTORE_PREFIX) === true;
+  return !paused && findState(replica, CopyState)?.origins[0]?.startsWith(RESTORE_ORIGIN_PREFIX) === true;
 }
