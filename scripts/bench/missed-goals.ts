@@ -55,7 +55,9 @@ take two thirds of the processor time, with the profile of end-to-end-1k. The cl
 concurrent commits, twice the memory for them, and unpaced reads brought less than a tenth, also together. Commits come in bursts, so processor and disk take turns, and a
 quarter of the processor time stays idle. Sending records before their commit would at best reach the rate of the loop without transactions.
 
-On the EPYC, the disk is busy for half of a run, and the cores are the limit. Receiving through HTTP/2 in frames of 16 KiB takes about a seventh of all processor time, V8's compiler a twentieth, and
+The baseline moves the same bytes without terms, offsets, transactions or reads from a log, and is nearly as fast as the disk. The goal would need more than four fifths of its rate.
+
+On the EPYC, the disk is busy for three fifths of a run, and the cores for four fifths. Receiving through HTTP/2 in frames of 16 KiB takes about a seventh of all processor time, V8's compiler a twentieth, and
 the client's garbage collection another. Longer runs, in which Kafka must write to the disk too, do not close the gap: with 2.4 GB, Quire reached 0.70 to 1.07 times Kafka without fsync (four pairs,
 the highest beside a Kafka that was still warming up). These changes brought nothing: five batches of a transaction in flight from its beginning, and other settings of malloc.`,
   "transactions-held": `Readers wait for two rounds of replication and the delivery of the decision. Five processes share two cores, so the speed of the machine decides.`,
