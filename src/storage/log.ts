@@ -105,7 +105,7 @@ export interface Log {
   date(now: Moment): void;
 
   /**
-   * Drops the segments that are completely on disk and end at or before entry `through`, but never the newest segment. With `flush: interval`, syncs all
+   * Drops the segments whose entries are all synced and that end at or before entry `through`, but never the newest segment. With `flush: interval`, syncs all
    * entries first. Resolves with the new `logStart`.
    */
   dropThrough(through: LogIndex): Promise<LogPosition>;

@@ -229,6 +229,9 @@ export class SegmentedLog implements Log {
     const { files, folder } = this.#options;
     // Later entries may contain copies of the dropped records. A power failure must not take the copies too, because the records may be years old.
     if (this.#deferredIn !== undefined) await this.#writer.idle(this.lastIndex);
+    // Synced entries may be only in the journal. The log would then be cut at an earlier segment, where the replica may have no snapshot.
+    const lastWhole = this.#state.segments.slice(0, -1).findLast(({ last }) => last <= Math.min(through, this.#syncedIndex))?.last ?? 0;
+    if (lastWhole > this.#writer.durable.index) return await this.#writer.idle(lastWhole).then(() => this.dropThrough(through));
     const dropped = this.#state.drop(logIndex(Math.min(through, this.#writer.durable.index)));
     if (dropped.length === 0) return this.logStart;
     const { logStart } = this;

@@ -259,3 +259,13 @@ test("the journal's folder survives a power cut, even if the process that create
   one = await openLog(scene, await scene.openJournal(), 1);
   assert.deepEqual([one.log.lastIndex, one.log.doubt], [3, undefined]);
 });
+
+test("a log drops the segments that it is asked to, even if their entries are only in the journal", async () => {
+  const scene = sceneOf(1);
+  const one = await openLog(scene, await scene.openJournal({ fileBytes: 1e6, bytesMax: 1e6 }), 1);
+  for (let count = 0; count < 200; count++) await addSynced(one, 1, 1, 100);
+  const end = one.log.segments().at(-2)?.last.index;
+  assert.ok(end !== undefined);
+
+  assert.equal((await one.log.dropThrough(end)).index, end);
+});
