@@ -3,8 +3,8 @@ import { isIP } from "node:net";
 import { isStoredName } from "../../base/access-names.js";
 import { QuireError } from "../../base/errors.js";
 import { accessLimits, limits } from "../../base/limits.js";
+import { shellWord } from "../../base/shell-word.js";
 import { systemClock } from "../../base/system-ports.js";
-import { shellWord } from "../../doctor/finding.js";
 import type { Holder, Validity } from "./certificate.js";
 
 const DAY_MS = 86_400_000;

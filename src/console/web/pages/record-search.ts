@@ -63,7 +63,7 @@ export class RecordSearch {
     return this.#query.from === "live";
   }
 
-  /** Starts the search, or continues it after it has ended. A list without room for all further matches begins anew. */
+  /** Starts the search, or continues it after it has ended. If the next matches could exceed `RECORDS_MAX`, the shown records are cleared first. */
   async run(): Promise<void> {
     const { resume } = this.state.value;
     const { records, scanned } = this.#beforeResume ?? this.state.value;
