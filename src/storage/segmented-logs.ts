@@ -8,6 +8,7 @@ import type { ReplicaRecord, ReplicaStore } from "./replica-store.js";
 import { LogEnds } from "./segments/log-ends.js";
 import { openSegmentedLog } from "./segments/open-segmented-log.js";
 import { OpenSegments } from "./segments/open-segments.js";
+import { SharedFolder } from "./shared-folder.js";
 
 interface SegmentedLogsOptions {
   readonly files: Files;
@@ -40,6 +41,7 @@ const BOOT_ID = "/proc/sys/kernel/random/boot_id";
 export class SegmentedLogs {
   readonly #options: SegmentedLogsOptions;
   readonly #files: Files;
+  readonly #logsFolder: SharedFolder;
   readonly #tailCache: TailCache;
   readonly #openSegments: OpenSegments;
   readonly #syncSeconds: Histogram;
@@ -51,6 +53,7 @@ export class SegmentedLogs {
     this.#options = options;
     this.#tailCache = new TailCache(options.cacheBytes, options.clock);
     this.#files = new RetryingFiles(options.files, options.clock);
+    this.#logsFolder = new SharedFolder(options.files, options.folder);
     this.#openSegments = new OpenSegments(this.#files, OPEN_SEGMENTS_MAX);
     this.#syncSeconds = options.metrics.histogram("quire_log_sync_duration_seconds", {});
   }
@@ -74,7 +77,7 @@ export class SegmentedLogs {
     const journal = await this.#openJournal();
     const endNote = (await this.#ends)?.noteOf(record);
     const shared = { files, clock, time, tailCache, openSegments, syncSeconds: this.#syncSeconds, bootId, raiseDataFormat };
-    const options = { ...shared, folder, settings, callbacks, isNew: term === 0, ...(endNote && { endNote }) };
+    const options = { ...shared, logsFolder: this.#logsFolder, folder, settings, callbacks, isNew: term === 0, ...(endNote && { endNote }) };
     return openSegmentedLog(journal === undefined ? options : { ...options, journal: { journal, record } });
   }
 
@@ -90,11 +93,10 @@ export class SegmentedLogs {
    * entries in the journal.
    */
   async setAside(record: ReplicaRecord): Promise<string> {
-    const { files, folder } = this.#options;
+    const { files } = this.#options;
     const aside = this.#asideOf(record);
     await files.removeFolder(aside);
-    await files.rename(this.#folderOf(record), aside);
-    await files.syncFolder(folder);
+    await this.#logsFolder.change(() => files.rename(this.#folderOf(record), aside));
     await this.#forget(record);
     return aside;
   }
@@ -102,9 +104,12 @@ export class SegmentedLogs {
   /** Removes the files of a closed log, and those that `setAside` has moved. */
   async delete(record: ReplicaRecord): Promise<void> {
     const { files, folder } = this.#options;
-    await files.removeFolder(this.#asideOf(record));
-    await files.removeFolder(this.#folderOf(record));
-    if ((await files.list(folder)) !== undefined) await files.syncFolder(folder);
+    if ((await files.list(folder)) !== undefined) {
+      await this.#logsFolder.change(async () => {
+        await files.removeFolder(this.#asideOf(record));
+        await files.removeFolder(this.#folderOf(record));
+      });
+    }
     await this.#forget(record);
   }
 

@@ -134,3 +134,48 @@ test("no journal file is left after all logs and then the journal are closed", a
   assert.deepEqual(disk.journalPaths(), []);
   await logsOn(disk).close();
 });
+
+/** Makes the next sync of the folder of all logs fail. */
+function failNextFolderSync({ files }: JournalDisk): void {
+  files.fault = (operation, path) => {
+    if (operation !== "sync-folder" || path !== "/data/logs") return undefined;
+    files.fault = () => undefined;
+    return { code: "EIO" };
+  };
+}
+
+for (const opener of ["the same process", "the next process"]) {
+  test(`a new log survives a power cut if the sync of its name failed and ${opener} opened it again`, async () => {
+    const disk = new JournalDisk();
+    const [record = assert.fail()] = disk.records;
+    let logs = logsOn(disk);
+    failNextFolderSync(disk);
+    await assert.rejects(open(logs, record), { code: "EIO" });
+    if (opener === "the next process") {
+      disk.kill();
+      logs = logsOn(disk);
+    }
+    await append(await open(logs, record), 1, 3);
+    disk.cutPower();
+    assert.deepEqual(await entriesOf(await open(logsOn(disk), record)), frames(1, 3));
+  });
+}
+
+for (const [name, change] of Object.entries({ created: open, ...removals })) {
+  test(`a new log survives a power cut if a sync failed for another log that was ${name} at the same time`, async () => {
+    for (let lead = 0; lead < 4; lead++) {
+      const disk = new JournalDisk({ logs: [1, 2, 3] });
+      const [record = assert.fail(), existing = assert.fail(), absent = assert.fail()] = disk.records;
+      const logs = logsOn(disk);
+      await (await open(logs, existing)).close();
+      failNextFolderSync(disk);
+      const changed = change(logs, name === "created" ? absent : existing).catch(() => undefined);
+      let turns = lead;
+      await turnsUntil(() => turns-- === 0);
+      await append(await open(logs, record).catch(() => open(logs, record)), 1, 3);
+      await changed;
+      disk.cutPower();
+      assert.deepEqual(await entriesOf(await open(logsOn(disk), record)), frames(1, 3), `the other change began ${lead} turns earlier`);
+    }
+  });
+}

@@ -1,7 +1,9 @@
+import { dirname } from "node:path";
 import { QuireError } from "../../base/errors.js";
 import { indexPlus, type LogIndex, logIndex, offset, term } from "../../base/ids.js";
 import type { Doubt } from "../../consensus/types.js";
-import { type Files, makeLastingFolder, writeFile } from "../files.js";
+import { type Files, writeFile } from "../files.js";
+import { SharedFolder } from "../shared-folder.js";
 import { CHECKPOINT_FORMAT, CHECKPOINT_NAME, type Checkpoint, decodeCheckpoint, FAILED_NAME, UNSURE_NAME } from "./checkpoint.js";
 import type { LogEnd } from "./log-ends.js";
 import { LogScan, newerRelease } from "./log-scan.js";
@@ -28,6 +30,8 @@ export interface RecoveredLog {
 export interface RecoverLogOptions {
   readonly files: Files;
   readonly folder: string;
+  /** See `SegmentedLogOptions.logsFolder`. */
+  readonly logsFolder?: SharedFolder;
   /** See `SegmentedLogOptions.isNew`. */
   readonly isNew: boolean;
   /** The id of the machine's current boot; empty if unknown. */
@@ -73,7 +77,7 @@ export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredL
 
 async function recover(options: RecoverLogOptions): Promise<RecoveredLog> {
   const { files, folder, bootId } = options;
-  const names = (await files.list(folder)) ?? [];
+  const names = await listOrCreate(options);
   // The previous process may have ended between a rename and the sync of the folder. Without this sync, a power failure could still undo the rename.
   if (names.length > 0) await files.syncFolder(folder);
   const base = await loadBase(options, names);
@@ -90,6 +94,20 @@ async function recover(options: RecoverLogOptions): Promise<RecoveredLog> {
   // A checkpoint that names a boot has to be replaced when the log is closed, even if nothing is appended.
   const isCheckpointed = isUpToDate && deferredIn === undefined;
   return { state: scan.state, durable: scan.durable, doubt, isCheckpointed, voidThrough, isBegun: base.isBegun };
+}
+
+/**
+ * Returns the names in the log's folder, and creates the folder if it contains no log. An existing folder without a log is created again, because the sync of
+ * its name may have failed, and a second sync would succeed without writing the name (safety rule 11).
+ */
+async function listOrCreate({ files, folder, logsFolder = new SharedFolder(files, dirname(folder)) }: RecoverLogOptions): Promise<readonly string[]> {
+  const names = await files.list(folder);
+  if (names !== undefined && (names.includes(CHECKPOINT_NAME) || names.includes(FAILED_NAME) || firstIndexesOf(names).length > 0)) return names;
+  await logsFolder.change(async () => {
+    if (names !== undefined) await files.removeFolder(folder);
+    await files.makeFolder(folder);
+  });
+  return [];
 }
 
 /**
@@ -123,7 +141,6 @@ async function loadBase({ files, folder, isNew, journalGroup }: RecoverLogOption
     index: null,
     ...(journalGroup > 0 && { voidThrough: journalGroup }),
   };
-  if (first === undefined) await makeLastingFolder(files, folder);
   const isFresh = isNew && first === undefined && checkpoint === undefined;
   return { checkpoint: empty, doubt: isFresh ? undefined : { kind: "damaged", from: indexPlus(logStart.index, 1) }, isRepaired: true, isBegun: true, isUnsure };
 }

@@ -13,6 +13,7 @@ import { LogInJournal } from "../journal/log-in-journal.js";
 import type { Replay } from "../journal/replay.js";
 import type { Log, LogCallbacks, LogSettings, ReadDetail, SegmentInfo } from "../log.js";
 import type { ReplicaRecord } from "../replica-store.js";
+import type { SharedFolder } from "../shared-folder.js";
 import { CHECKPOINT_FORMAT, type Checkpoint, CheckpointFile, encodeCheckpoint, FAILED_NAME } from "./checkpoint.js";
 import { cutPlaceOf } from "./cut-place.js";
 import type { EndNote } from "./log-ends.js";
@@ -30,6 +31,8 @@ export interface SegmentedLogOptions {
   readonly files: Files;
   /** The folder for the files of this log only. Created if it does not exist. */
   readonly folder: string;
+  /** The parent of `folder`, if other logs use it too. */
+  readonly logsFolder?: SharedFolder;
   readonly clock: Clock;
   readonly time: ClusterTime;
   readonly settings: LogSettings;
