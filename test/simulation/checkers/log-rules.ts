@@ -97,6 +97,7 @@ export function dropped(record: ReplicaSetRecord, id: ReplicaId, start: LogPosit
   checkTrimmed(record, start, actual);
   log.dropThrough(start);
   checkSnapshots(record, replica);
+  checkLogStart(record, id);
   record.forgetDropped();
 }
 
@@ -136,8 +137,8 @@ function checkSnapshots(record: ReplicaSetRecord, { id, log, snapshots }: Tracke
 }
 
 /**
- * Checks a replica at the end of a run. A follower that needs entries before the start of the log gets the snapshot at
- * this start, and so misses no record.
+ * Checks a replica after a drop and at the end of a run. A follower that needs entries before the start of the log gets
+ * the snapshot at this start, and so misses no record.
  */
 export function checkLogStart(record: ReplicaSetRecord, id: ReplicaId): void {
   const { log, snapshots } = record.replica(id);

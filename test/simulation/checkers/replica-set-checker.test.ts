@@ -322,6 +322,16 @@ test("trimmed entries may be dropped", () => {
   isValid(script);
 });
 
+test("a drop of records that ends between two snapshots is reported at once", () => {
+  const script = new ReplicaSetScript();
+  script.observe(1, { role: "leader" });
+  script.write([1, 2], entry(1, 1), entry(2, 1), entry(3, 1, { kind: EntryKind.trim, trimsBefore: 2, endOffset: 2 }));
+  script.observe(1, { role: "leader", commit: 3, highWatermark: 2 });
+  script.checker.snapshotsSaved(one, [logIndex(0), logIndex(2)]);
+  script.checker.dropped(one, at(1, 1));
+  violates(script, /there is a snapshot at the start of the log/, /replica 1 has 0, 2/);
+});
+
 test("a log start without a snapshot that reaches it is reported", () => {
   const cut = ReplicaSetScript.withLeader(3, { cutPolicy: "state" });
   cut.observe(2, { commit: 3 });

@@ -1,4 +1,5 @@
 import { type LogIndex, logIndex, type ReplicaId } from "../../../src/base/ids.js";
+import type { LogPosition } from "../../../src/consensus/types.js";
 import type { Log } from "../../../src/storage/log.js";
 import type { DurableEntries } from "./durable-entries.js";
 import { factsOf } from "./entry-facts.js";
@@ -19,9 +20,9 @@ export interface LogWatch {
   readonly durable?: DurableEntries;
 }
 
-/** Wraps the methods of a log, so that the checker learns of each change, even if the process dies during the call. */
+/** Wraps the members of a log, so that the checker learns of each change, even if the process dies during the call. */
 export function watchLog(log: Log, { id, checker, isAlive, isLeader, observe, durable }: LogWatch): void {
-  const { append, truncate, dropThrough, reset } = log;
+  const { append, truncate, reset } = log;
   log.append = (frames) => {
     const wasAlive = isAlive();
     append.call(log, frames);
@@ -34,17 +35,25 @@ export function watchLog(log: Log, { id, checker, isAlive, isLeader, observe, du
     durable?.truncated(from);
     if (wasAlive) checker.truncated(id, from, isLeader());
   };
-  log.dropThrough = (through) => {
-    const before = log.logStart.index;
-    const done = dropThrough.call(log, through);
-    if (isAlive() && log.logStart.index > before) {
-      observe();
-      checker.dropped(id, log.logStart);
-    }
-    return done;
-  };
+  const startOf = (): LogPosition => Reflect.get(Object.getPrototypeOf(log), "logStart", log);
+  let knownStart = startOf();
+  // `dropThrough` may wait for a sync before it drops. It reads the new start for its result before it changes a file,
+  // so this getter sees each drop when it happens. The end of the call is too late for a process that dies during it.
+  Object.defineProperty(log, "logStart", {
+    get: (): LogPosition => {
+      const start = startOf();
+      if (start.index <= knownStart.index) return start;
+      knownStart = start;
+      if (isAlive()) {
+        observe();
+        checker.dropped(id, start);
+      }
+      return start;
+    },
+  });
   log.reset = (start, startOffset) => {
     const done = reset.call(log, start, startOffset);
+    knownStart = startOf();
     durable?.truncated(logIndex(0));
     if (isAlive()) {
       observe();
