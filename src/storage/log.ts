@@ -106,7 +106,7 @@ export interface Log {
 
   /**
    * Drops the segments whose entries are all synced and that end at or before entry `through`, but never the newest segment. With `flush: interval`, syncs all
-   * entries first. Resolves with the new `logStart`.
+   * entries first. Drops nothing if a truncation during the call leaves the last of these segments incomplete. Resolves with the new `logStart`.
    */
   dropThrough(through: LogIndex): Promise<LogPosition>;
 

@@ -230,13 +230,18 @@ export class SegmentedLog implements Log {
   async dropThrough(through: LogIndex): Promise<LogPosition> {
     this.#assertUsable();
     const { files, folder } = this.#options;
+    const isDeferred = this.#deferredIn !== undefined;
+    const limit = isDeferred ? through : Math.min(through, this.#syncedIndex);
+    const end = this.segments().findLast(({ last }) => last.index <= limit)?.last.index;
+    if (end === undefined) return this.logStart;
     // Later entries may contain copies of the dropped records. A power failure must not take the copies too, because the records may be years old.
-    if (this.#deferredIn !== undefined) await this.#writer.idle(this.lastIndex);
-    // Synced entries may be only in the journal. The log would then be cut at an earlier segment, where the replica may have no snapshot.
-    const lastWhole = this.#state.segments.slice(0, -1).findLast(({ last }) => last <= Math.min(through, this.#syncedIndex))?.last ?? 0;
-    if (lastWhole > this.#writer.durable.index) return await this.#writer.idle(lastWhole).then(() => this.dropThrough(through));
-    const dropped = this.#state.drop(logIndex(Math.min(through, this.#writer.durable.index)));
-    if (dropped.length === 0) return this.logStart;
+    if (isDeferred) await this.#writer.idle(this.lastIndex);
+    // Synced entries may be only in the journal.
+    else if (end > this.#writer.durable.index) await this.#writer.idle(end);
+    this.#assertUsable();
+    // A truncation during the wait may have made the segment the newest again. The replica may have no snapshot at the end of an earlier one.
+    if (end > this.#writer.durable.index || !this.segments().some(({ last }) => last.index === end)) return this.logStart;
+    const dropped = this.#state.drop(end);
     const { logStart } = this;
     this.#reads.repeat(dropped);
     await this.#orFail(this.#checkpoint.write());

@@ -269,3 +269,20 @@ test("a log drops the segments that it is asked to, even if their entries are on
 
   assert.equal((await one.log.dropThrough(end)).index, end);
 });
+
+for (const flush of ["batch", "interval"] as const) {
+  test(`with flush: ${flush}, a drop does not end at an earlier segment if a truncation makes its last segment the newest`, async () => {
+    const scene = sceneOf(1);
+    const one = await openLog(scene, await scene.openJournal(), 1, { flush, flushIntervalMs: 60_000, segmentBytes: 500 });
+    await addSynced(one, 1, 6, 100);
+    assert.deepEqual(
+      one.log.segments().map(({ last }) => last.index),
+      [2, 4],
+    );
+    const dropping = one.log.dropThrough(logIndex(4));
+    one.log.truncate(logIndex(5));
+    const start = await dropping;
+    await one.log.close();
+    assert.equal(start.index, 0);
+  });
+}
