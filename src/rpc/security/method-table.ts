@@ -25,6 +25,7 @@ import {
   toConfigureQueue,
   toCreateToken,
   toDeleteToken,
+  toFinishJobs,
   toListJobs,
   toProgress,
   toSetUser,
@@ -98,11 +99,10 @@ const TransactionService = {
 const QueueService = {
   Take: { needs: (queue) => onQueue("read", queue), waits: true },
   Settle: {
-    // The handler refuses the results of a deleted group one by one, so that the others count.
-    needs: ({ results }, lookup) =>
-      results
-        .map(({ token }, i) => parseJobToken(token, `results[${i}].token`).group)
-        .flatMap((id) => (lookup.queues.view.isDeleted(id) ? [] : onQueue("read", queueOf(lookup, id)))),
+    needs: ({ results }, lookup) => {
+      const queueIds = results.map(({ token }, i) => parseJobToken(token, `results[${i}].token`).group);
+      return toFinishJobs(queueIds, lookup);
+    },
   },
   Work: {
     steps: {

@@ -46,11 +46,15 @@ export function asProducer({ view }: Lookup, producerId: number): Permission[] {
   return name === undefined ? [] : [{ ...onProducer(name), via: `id ${producerId}` }];
 }
 
-/** @throws QuireError as `queueOf`; INVALID_FIELD for a token */
+/** The handlers refuse the jobs of a deleted group one by one, so that the others count. @throws QuireError NOT_READY as `queueOf` */
+export const toFinishJobs = (queueIds: readonly number[], lookup: Lookup): Permission[] =>
+  [...new Set(queueIds)].flatMap((id) => (lookup.queues.view.isDeleted(id) ? [] : onQueue("read", queueOf(lookup, id))));
+
+/** @throws QuireError as `toFinishJobs`; INVALID_FIELD for a token */
 export function toProgress(progress: ProgressMessage | null, lookup: Lookup): Permission[] {
   const { offsets = [], jobs = [], jobTokens = [] } = progress ?? {};
   const queueIds = [...jobs.map(({ queueId }) => queueId), ...jobTokens.map((token, i) => parseJobToken(token, `progress.job_tokens[${i}]`).group)];
-  return [...offsets.flatMap((offset) => onQueue("read", offset)), ...[...new Set(queueIds)].flatMap((id) => onQueue("read", queueOf(lookup, id)))];
+  return [...offsets.flatMap((offset) => onQueue("read", offset)), ...toFinishJobs(queueIds, lookup)];
 }
 
 /**

@@ -3,7 +3,10 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { MethodDefinition } from "@grpc/proto-loader";
+import { QuireError } from "../../../src/base/errors.js";
 import { methodTable } from "../../../src/rpc/security/method-table.js";
+import { type Lookup, onQueue, toProgress } from "../../../src/rpc/security/needs.js";
+import type { ProgressMessage } from "../../../src/wire/transaction-messages.js";
 import { loadProto, protoRoot } from "../../support/load-proto.js";
 
 const files = readdirSync(join(protoRoot, "quire"), { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".proto"));
@@ -33,4 +36,20 @@ test("every method that always needs alter on the cluster is a change in the aud
     rows.filter(([, row]) => !("change" in row)).map(([path]) => path),
     [],
   );
+});
+
+test("the jobs of a deleted queue group need no permission, so that the other progress of the request gets its own results", () => {
+  const queues = {
+    view: { group: (id: number) => (id === 2 ? { topic: "chores", name: "kept" } : undefined), isDeleted: (id: number) => id === 1 },
+    queue: (id: number) => {
+      throw new QuireError(id === 1 ? "GROUP_NOT_FOUND" : "NOT_READY", `no queue group has the id ${id}`);
+    },
+  };
+  const needs = (...ids: number[]) => {
+    const progress = { jobs: ids.map((queueId) => ({ queueId })), jobTokens: ids.map((id) => `${id}.0.1.0`) };
+    return toProgress(progress as unknown as ProgressMessage, { queues } as unknown as Lookup);
+  };
+  assert.deepEqual(needs(1, 2), onQueue("read", { topic: "chores", group: "kept", via: "queue 2" }));
+  // A group that this broker does not know yet may arrive before the handler runs.
+  assert.throws(() => needs(2, 3), { reason: "NOT_READY" });
 });
