@@ -172,8 +172,11 @@ export interface DataPlane extends GroupOffsets, Copies {
   confirmedRange(at: TopicPartition): Promise<OffsetRange & { readonly term: Term }>;
   /** @throws QuireError if this broker cannot read the partition at `start` */
   reader(at: ReadTarget, start: Offset): PartitionReader;
-  /** Returns the offset of a position. For `latest` and for timestamps, the answer is linearizable: R replicas first confirm that this broker still leads. */
-  listOffset(at: ReadTarget, position: Position): Promise<{ offset: Offset; timestampMs: number | undefined; term: Term }>;
+  /**
+   * Returns the offset of a position. For `latest` and for timestamps, the answer is linearizable: R replicas first confirm that this broker still leads.
+   * `signal` ends a long search by time with CANCELLED.
+   */
+  listOffset(at: ReadTarget, position: Position, signal?: AbortSignal): Promise<{ offset: Offset; timestampMs: number | undefined; term: Term }>;
   /** Moves the log start offset forward to `before`, unless it is already at or after `before`. Jobs of queue groups before it are discarded. Resolves with the resulting log start offset. */
   trim(at: TopicPartition, before: Offset): Promise<Offset>;
 }

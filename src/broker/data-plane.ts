@@ -167,8 +167,8 @@ export class LocalDataPlane implements DataPlane {
     return new LocalReader(this.#fetch, at, start);
   }
 
-  listOffset(at: ReadTarget, position: Position): Promise<ListedOffset> {
-    return withConfirmedRange(this.#confirm, at, () => listOffset(this.#confirm, at, position));
+  listOffset(at: ReadTarget, position: Position, signal?: AbortSignal): Promise<ListedOffset> {
+    return withConfirmedRange(this.#confirm, at, () => listOffset({ ...this.#confirm, pace: this.pace }, at, position, signal));
   }
 
   trim(at: TopicPartition, before: Offset): Promise<Offset> {

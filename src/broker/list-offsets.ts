@@ -1,7 +1,8 @@
 import { unreachable } from "../base/assert.js";
 import { QuireError } from "../base/errors.js";
 import { endOffsetOf, type Frame } from "../base/frame.js";
-import { indexPlus, type Offset, offset, type Term } from "../base/ids.js";
+import { frameBytes } from "../base/frame-codec.js";
+import { indexPlus, type LogIndex, type Offset, offset, type Term } from "../base/ids.js";
 import { MIB } from "../base/limits.js";
 import type { TopicPartition } from "../cluster/view.js";
 import { EntryKind, type Replica } from "../replica/replica-ports.js";
@@ -11,7 +12,12 @@ import { findFragment } from "./compaction/read-chunk.js";
 import { type ConfirmOptions, confirm } from "./confirm-read.js";
 import type { OffsetRange, Position, ReadTarget } from "./data-plane-port.js";
 import { findState } from "./partition-state.js";
+import type { ReadPace } from "./read-pace.js";
 import { abortedOffsets, compactedOffset, earliestOffset, offsetRange, readableOffset } from "./readable-range.js";
+
+export interface ListOptions extends ConfirmOptions {
+  readonly pace: ReadPace;
+}
 
 export interface ListedOffset {
   readonly offset: Offset;
@@ -24,7 +30,7 @@ export interface ListedOffset {
  * Returns the offset of a position. For `latest` and for timestamps, the answer is linearizable: it takes into account all records that were committed
  * before the call.
  */
-export async function listOffset(options: ConfirmOptions, at: ReadTarget, position: Position): Promise<ListedOffset> {
+export async function listOffset(options: ListOptions, at: ReadTarget, position: Position, signal?: AbortSignal): Promise<ListedOffset> {
   const { replica } = options.partitions.serving(at);
   switch (position.kind) {
     case "earliest":
@@ -37,7 +43,7 @@ export async function listOffset(options: ConfirmOptions, at: ReadTarget, positi
       return { offset: checkExists(at, replica, position.offset), timestampMs: undefined, term: replica.term };
     case "timestamp":
       await confirm(options, at, replica);
-      return { ...(await atTimestamp(at, replica, position.timestampMs)), term: replica.term };
+      return { ...(await atTimestamp(replica, { options, at, timestampMs: position.timestampMs, signal })), term: replica.term };
     default:
       return unreachable(position);
   }
@@ -59,15 +65,17 @@ function checkExists(at: TopicPartition, replica: Replica, requested: Offset): O
 }
 
 interface TimeSearch {
+  readonly options: ListOptions;
+  /** With `uncommitted`, aborted batches count. */
+  readonly at: ReadTarget;
   readonly timestampMs: number;
-  /** Whether aborted batches count. */
-  readonly uncommitted: boolean;
+  readonly signal: AbortSignal | undefined;
 }
 
-async function atTimestamp({ uncommitted = false }: ReadTarget, replica: Replica, timestampMs: number): Promise<Omit<ListedOffset, "term">> {
-  const end = uncommitted ? replica.highWatermark : readableOffset(replica);
+async function atTimestamp(replica: Replica, search: TimeSearch): Promise<Omit<ListedOffset, "term">> {
+  const end = search.at.uncommitted ? replica.highWatermark : readableOffset(replica);
   const start = earliestOffset(replica);
-  const found = start < end ? await findBatch(replica, { timestampMs, uncommitted }, start) : undefined;
+  const found = start < end ? await findBatch(replica, search, start) : undefined;
   // The answer must not reveal records that consumers cannot read yet.
   if (found === undefined || found.baseOffset >= end) return { offset: end, timestampMs: undefined };
   return { offset: offset(Math.max(found.baseOffset, earliestOffset(replica))), timestampMs: found.maxTimestampMs };
@@ -93,23 +101,48 @@ async function findBatch(replica: Replica, search: TimeSearch, start: Offset): P
 }
 
 /** Returns the first batch that ends after `start` and whose largest timestamp is at least `timestampMs`. */
-async function findFrame(replica: Replica, { timestampMs, uncommitted }: TimeSearch, start: Offset): Promise<Frame | undefined> {
+async function findFrame(replica: Replica, search: TimeSearch, start: Offset): Promise<Frame | undefined> {
+  const { at, timestampMs } = search;
   const { log } = replica;
   const found = await log.findTimestamp(timestampMs);
   if (found === undefined) return undefined;
   // The log may still contain trimmed batches. If the search has found one of them, it continues at `start`.
   let from = found.baseOffset >= start ? found.index : await log.indexOfOffset(start);
-  for (;;) {
+  // Nearly every search ends with its first read, which therefore does not wait.
+  for (let isFirst = true; ; isFirst = false) {
     const through = replica.commitIndex;
     if (from > through) return undefined;
-    const frames = log.readCached(from, through, MIB) ?? (await log.read(from, through, MIB));
+    const frames = log.readCached(from, through, MIB) ?? (await (isFirst ? log.read(from, through, MIB) : readPaced(replica, search, { from, through })));
     for (const frame of frames) {
       if (frame.kind !== EntryKind.records) continue;
-      if (!uncommitted && frame.isTransactional && abortedOffsets(replica).has(endOffsetOf(frame) - 1)) continue;
+      if (!at.uncommitted && frame.isTransactional && abortedOffsets(replica).has(endOffsetOf(frame) - 1)) continue;
       if (endOffsetOf(frame) > start && frame.batch.maxTimestampMs >= timestampMs) return frame;
     }
     const last = frames.at(-1);
     if (last === undefined) return undefined;
     from = indexPlus(last.index, 1);
+  }
+}
+
+/**
+ * After an aborted or trimmed batch with a late timestamp, a search may read all the rest of the log. It yields to writes like every catch-up read.
+ *
+ * @throws QuireError CANCELLED; the errors of a partition that this broker no longer serves
+ */
+async function readPaced(replica: Replica, { options, at, signal }: TimeSearch, range: Record<"from" | "through", LogIndex>): Promise<Frame[]> {
+  const { pace, partitions } = options;
+  const isWanted = (): boolean => signal?.aborted !== true;
+  const turn = isWanted() ? await pace.turn(replica, MIB, isWanted) : undefined;
+  if (turn === undefined) throw new QuireError("CANCELLED", "the search was cancelled by its caller");
+  let frames: Frame[] = [];
+  try {
+    // The wait may take seconds, and the log of a replaced replica is closed.
+    if (partitions.serving(at).replica !== replica)
+      throw new QuireError("NOT_READY", `the replica of ${at.topic}/${at.partition} was replaced during the search; try again`);
+    frames = await replica.log.read(range.from, range.through, MIB);
+    return frames;
+  } finally {
+    const bytes = frames.reduce((sum, frame) => sum + frameBytes(frame), 0);
+    pace.done(turn, bytes);
   }
 }

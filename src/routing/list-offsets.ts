@@ -29,7 +29,7 @@ export function listOffsets(
     itemsPerCall: limits.offsetsPerRequest,
     writes: false,
     local: async (query) => {
-      const { offset, timestampMs, term } = await dataPlane.listOffset(query, query.position);
+      const { offset, timestampMs, term } = await dataPlane.listOffset(query, query.position, context.signal);
       return { offset, timestampMs, leader: { nodeId: view.self, term } };
     },
     remote: (broker, some) => broker.listOffsets(some),

@@ -57,6 +57,48 @@ test("a search by time continues if retention deletes the segment that it has re
   assert.equal((await cluster.dataPlane.listOffset(PRICES, { kind: "timestamp", timestampMs: 0 })).offset, 6);
 });
 
+/** A search while producers write. It finds a trimmed batch with a late timestamp first, and the answer is six reads from disk further on. */
+async function longSearch(signal?: AbortSignal) {
+  const all = fixture();
+  const { dataPlane, replica, clock } = all;
+  replica.add(["trimmed"], 1_000);
+  for (let count = 0; count < 6; count++) replica.add(["v".repeat(900 * KIB)], 100);
+  replica.add(["found"], 200);
+  await dataPlane.trim(AT, offset(1));
+  replica.isCached = false;
+  dataPlane.pace.committed(KIB, 1);
+  clock.advance(100);
+  const search = dataPlane.listOffset(AT, { kind: "timestamp", timestampMs: 150 }, signal);
+  search.catch(() => {});
+  const pass = async (ms: number): Promise<void> => {
+    for (let left = ms; left > 0; left -= 10) {
+      await settle();
+      clock.advance(10);
+    }
+  };
+  await pass(30);
+  for (let turns = 0; turns < 10; turns++) await settle();
+  return { ...all, search, pass };
+}
+
+test("a long search by time yields to writes", async () => {
+  const { replica, search, pass } = await longSearch();
+  assert.equal(replica.diskReads, 2);
+  await pass(500);
+  assert.equal((await search).offset, 7);
+});
+
+test("a long search by time ends when its caller has left, or its broker stops", async () => {
+  const caller = new AbortController();
+  const [cancelled, stopped] = [await longSearch(caller.signal), await longSearch()];
+  caller.abort();
+  await cancelled.pass(100);
+  await refusal("CANCELLED", () => cancelled.search);
+  stopped.dataPlane.close();
+  await refusal("SHUTTING_DOWN", () => stopped.search);
+  assert.deepEqual([cancelled.replica.diskReads, stopped.replica.diskReads], [2, 2]);
+});
+
 test("the latest offset needs a confirmed leadership", async () => {
   const { dataPlane, replica, view, clock } = withThreeBatches();
   replica.readIndexFails = new QuireError("NOT_LEADER", "deposed");
