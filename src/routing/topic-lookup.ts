@@ -44,8 +44,8 @@ export class TopicLookup {
   }
 
   /**
-   * Waits until this broker's cluster view shows `topics` and all their partitions, as the controller knows them. Resolves with true if a topic or partition
-   * was missing from the view before. Otherwise, or if the controller was not asked or did not answer, resolves with false.
+   * Waits until this broker's cluster view shows `topics` and all their partitions, as the controller knows them. Resolves with true if the controller was
+   * asked. The caller must then read the view again, because a change may also have arrived before the answer.
    *
    * @throws QuireError NOT_READY if a topic or partition is still missing after the time limit
    */
@@ -72,8 +72,7 @@ export class TopicLookup {
         // Another id means that the topic was deleted and created again, so the leaders in this broker's cluster view are those of the deleted topic.
         return known?.topicId !== topicId || known.partitions < partitions;
       })?.name;
-    if (lacking() === undefined) return false;
-    await awaitView(this.#options, soon.remainingMs(), context.signal, () => lacking() === undefined);
+    if (lacking() !== undefined) await awaitView(this.#options, soon.remainingMs(), context.signal, () => lacking() === undefined);
     const topic = lacking();
     if (topic !== undefined) throw metadataBehind(view.self, topic);
     return true;

@@ -13,7 +13,7 @@ import { commitOffsets, committedOffsets } from "../../src/routing/group-offsets
 import { summarizeGroups } from "../../src/routing/list-groups.js";
 import { listOffsets } from "../../src/routing/list-offsets.js";
 import type { Routing } from "../../src/routing/routing.js";
-import { createTopic, updateTopic } from "../../src/routing/topics.js";
+import { createTopic, findTopic, updateTopic } from "../../src/routing/topics.js";
 import { batchOf } from "../support/batches.js";
 import { settle } from "../support/fake-clock.js";
 import { until } from "../support/until.js";
@@ -132,4 +132,14 @@ test("a read of a copy that has waited long follows its partition to a new leade
   assert.equal(endOffset, 1);
   const waitMs = localRead.mock.calls.at(-1)?.arguments[0].maxWaitMs ?? 0;
   assert.ok(waitMs > 0 && waitMs <= 10_000, `${waitMs} ms`);
+});
+
+test("a topic that arrives while the controller is asked for it is not missing", async (testContext) => {
+  const { asked, leader } = linkBrokers(testContext);
+  leader.view.addTopic("news");
+  const found = findTopic(asked.routing, "news", context());
+  const lookup = asked.routing.topicLookup.catchUp(["news"], context());
+  asked.view.addTopic("news");
+  assert.equal((await found).name, "news");
+  assert.equal(await lookup, true);
 });
