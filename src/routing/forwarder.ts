@@ -167,7 +167,7 @@ export class Forwarder {
     const missing = open.filter((position) => isMissing(outcomes[position]));
     if (missing.length === 0) return;
     const topics = new Set(missing.map((position) => (items[position] as Item).topic));
-    const outcome = await this.#options.topicLookup.catchUp([...topics], context).catch(toQuireError);
+    const outcome = await this.#options.topicLookup.checkMissing([...topics], context).catch(toQuireError);
     if (outcome === true) await answer(missing);
     else if (outcome instanceof QuireError) for (const position of missing) outcomes[position] = outcome;
   }

@@ -1,5 +1,7 @@
 import type { CallContext } from "../base/call-context.js";
-import { QuireError, type Reason } from "../base/errors.js";
+import { QuireError, type Reason, toQuireError } from "../base/errors.js";
+import type { NodeId } from "../base/ids.js";
+import { NoAnswerError } from "../base/no-answer-error.js";
 import type { Clock } from "../base/ports.js";
 import { metadataBehind } from "../base/refusals.js";
 import type { ClusterView } from "../cluster/view.js";
@@ -19,26 +21,29 @@ const CATCH_UP_MS_MAX = 1_000;
 const MISSING: ReadonlySet<Reason> = new Set(["TOPIC_NOT_FOUND", "PARTITION_NOT_FOUND"]);
 export const isMissing = (outcome: unknown): boolean => outcome instanceof QuireError && MISSING.has(outcome.reason);
 
+/** `not-asked`: the request was forwarded, or this broker is the controller or knows none. An error: the reason why the controller did not answer. */
+type Lookup = "not-asked" | "answered" | QuireError;
+
 /** Asks the controller for new topics and partitions before a request for them is refused. */
 export class TopicLookup {
   readonly #options: TopicLookupOptions;
   /** The lookups of each call, by topic names. During a call, the controller is asked only once for the same topics. */
-  readonly #lookups = new WeakMap<CallContext, Map<string, Promise<boolean>>>();
+  readonly #lookups = new WeakMap<CallContext, Map<string, Promise<Lookup>>>();
 
   constructor(options: TopicLookupOptions) {
     this.#options = options;
   }
 
   /**
-   * Runs `ask`. If `ask` fails because a topic or a partition is missing, calls `catchUp`. Runs `ask` once more if `catchUp` resolves with true.
+   * Runs `ask`. If `ask` fails because a topic or a partition is missing, calls `checkMissing`. Runs `ask` once more if that resolves with true.
    *
-   * @throws QuireError the errors of `ask` and `catchUp`
+   * @throws QuireError the errors of `ask` and `checkMissing`
    */
   async withNewest<T>(topics: readonly string[], context: CallContext, ask: () => T | Promise<T>): Promise<T> {
     try {
       return await ask();
     } catch (thrown) {
-      if (!isMissing(thrown) || !(await this.catchUp(topics, context))) throw thrown;
+      if (!isMissing(thrown) || !(await this.checkMissing(topics, context))) throw thrown;
       return await ask();
     }
   }
@@ -47,25 +52,39 @@ export class TopicLookup {
    * Waits until this broker's cluster view shows `topics` and all their partitions, as the controller knows them. Resolves with true if the controller was
    * asked. The caller must then read the view again, because a change may also have arrived before the answer.
    *
-   * @throws QuireError NOT_READY if a topic or partition is still missing after the time limit
+   * @throws QuireError NOT_READY if a topic or partition is still missing after the time limit, or if the view lacks a topic and the controller does not answer
    */
-  catchUp(topics: readonly string[], context: CallContext): Promise<boolean> {
-    const lookups = this.#lookups.get(context) ?? new Map<string, Promise<boolean>>();
+  async catchUp(topics: readonly string[], context: CallContext): Promise<boolean> {
+    const { view } = this.#options;
+    const lookup = await this.#lookUpOnce(topics, context);
+    if (lookup instanceof QuireError && topics.some((name) => view.topic(name) === undefined)) throw unconfirmed(view.self, lookup);
+    return lookup !== "not-asked";
+  }
+
+  /** Like `catchUp`, after a topic or a partition was found missing. Always needs the controller's answer, because a known topic may have new partitions. */
+  async checkMissing(topics: readonly string[], context: CallContext): Promise<boolean> {
+    const lookup = await this.#lookUpOnce(topics, context);
+    if (lookup instanceof QuireError) throw unconfirmed(this.#options.view.self, lookup);
+    return lookup === "answered";
+  }
+
+  #lookUpOnce(topics: readonly string[], context: CallContext): Promise<Lookup> {
+    const lookups = this.#lookups.get(context) ?? new Map<string, Promise<Lookup>>();
     this.#lookups.set(context, lookups);
     const key = topics.join(" ");
-    const lookup = lookups.get(key) ?? this.#catchUp(topics, context);
+    const lookup = lookups.get(key) ?? this.#lookUp(topics, context);
     lookups.set(key, lookup);
     return lookup;
   }
 
-  async #catchUp(topics: readonly string[], context: CallContext): Promise<boolean> {
+  async #lookUp(topics: readonly string[], context: CallContext): Promise<Lookup> {
     const { view, connect } = this.#options;
     const controller = otherBroker(view, view.controller);
-    if (context.forwarded || controller === undefined) return false;
+    if (context.forwarded || controller === undefined) return "not-asked";
     const soon: CallContext = { ...context, remainingMs: () => Math.min(CATCH_UP_MS_MAX, context.remainingMs() * 0.5) };
-    const newest = await connect(controller, soon)
-      .topics(topics)
-      .catch(() => []);
+    const newest = await connect(controller, soon).topics(topics).catch(toQuireError);
+    // A final refusal, for example of an invalid name, would come again with every retry.
+    if (newest instanceof QuireError) return newest instanceof NoAnswerError || newest.retry !== "never" ? newest : "answered";
     const lacking = (): string | undefined =>
       newest.find(({ name, topicId, partitions }) => {
         const known = view.topic(name);
@@ -75,6 +94,14 @@ export class TopicLookup {
     if (lacking() !== undefined) await awaitView(this.#options, soon.remainingMs(), context.signal, () => lacking() === undefined);
     const topic = lacking();
     if (topic !== undefined) throw metadataBehind(view.self, topic);
-    return true;
+    return "answered";
   }
 }
+
+/** Clients give up on a missing topic, and reject the records that wait for it. They retry after this error. */
+const unconfirmed = (self: NodeId, cause: QuireError): QuireError =>
+  new QuireError(
+    "NOT_READY",
+    `broker ${self} lacks a requested topic or partition, and the controller did not say whether it exists (${cause.message}); try again in a moment, or ask another broker`,
+    { cause, retryAfterMs: 100 },
+  );

@@ -16,6 +16,7 @@ import type { Routing } from "../../src/routing/routing.js";
 import { createTopic, findTopic, updateTopic } from "../../src/routing/topics.js";
 import { batchOf } from "../support/batches.js";
 import { settle } from "../support/fake-clock.js";
+import { refusal } from "../support/refusals.js";
 import { until } from "../support/until.js";
 import { linkBrokers } from "./linked-brokers.js";
 
@@ -142,4 +143,25 @@ test("a topic that arrives while the controller is asked for it is not missing",
   asked.view.addTopic("news");
   assert.equal((await found).name, "news");
   assert.equal(await lookup, true);
+});
+
+test("a broker whose controller does not answer calls no topic or partition missing, and still serves the known ones", async (testContext) => {
+  const { asked, leader, unanswered } = linkBrokers(testContext);
+  const { routing } = asked;
+  leader.view.addTopic("news");
+  unanswered.add("topics");
+  await refusal("NOT_READY", () => findTopic(routing, "news", context()));
+  await refusal("NOT_READY", () => routing.topicLookup.catchUp(["news"], context()));
+  await routing.topicLookup.catchUp(["orders"], context());
+  const queries = [at, { ...at, partition: 2 }, { topic: "news", partition: 0 }].map((each) => ({ ...each, position: { kind: "latest" } as const }));
+  let isAnswered = false;
+  const listing = listOffsets(routing, queries, context()).finally(() => {
+    isAnswered = true;
+  });
+  // The timers of the forwarder's pauses do not keep the process alive.
+  await until(() => isAnswered);
+  assert.deepEqual(
+    (await listing).map((outcome) => (outcome instanceof QuireError ? outcome.reason : outcome.offset)),
+    [0, "NOT_READY", "NOT_READY"],
+  );
 });

@@ -78,7 +78,7 @@ test("records with keys are distributed over all partitions of a new topic", asy
   );
 });
 
-test("a request is refused if the controller does not know the topic either, or does not answer", async (context) => {
+test("a request is refused if the controller does not know the topic either, or is not connected", async (context) => {
   const { asked, ask } = await behind(context);
   await refusal("TOPIC_NOT_FOUND", () => asked.stubs.ask("FetchService.Fetch", { topic: "nothing" }));
   await refusal("PARTITION_NOT_FOUND", () => ask("FetchService.Fetch", { topic: "orders", partition: 4 }));
