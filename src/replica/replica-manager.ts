@@ -235,6 +235,7 @@ export class LocalReplicaManager implements ReplicaManager {
       events: {
         ticking: (self, isNeeded) => this.#setTicking(self, isNeeded),
         leadershipChanged: (self) => this.#onLeadershipChanged(self),
+        reconfigured: (self) => this.#reportDownMembers(self),
         failed: (self, why) => this.#onFailed(self, spec, why),
       },
     }).catch(async (error: unknown) => {
@@ -258,19 +259,21 @@ export class LocalReplicaManager implements ReplicaManager {
     return first === undefined || this.#down.has(first.nodeId) ? undefined : first.replicaId;
   }
 
-  /**
-   * A new leader assumes that all members are up. It would never sleep while the broker of one is down, and would accept a transfer to that member.
-   * `#down` does not suffice here, because it lacks the brokers that have never connected to this process.
-   */
   #onLeadershipChanged(replica: Replica): void {
-    if (replica.role === "leader" && !replica.serving) {
-      const { self, peers } = this.#options;
-      for (const { nodeId } of membersOf(replica.configuration)) {
-        const isDown = nodeId !== self && peers.queuedBytes(nodeId) === Number.POSITIVE_INFINITY;
-        if (isDown) this.#replicas.get(replica.replicaSetId)?.step({ kind: "peer-down", nodeId });
-      }
-    }
+    if (replica.role === "leader" && !replica.serving) this.#reportDownMembers(replica);
     this.#options.leadershipChanged(replica);
+  }
+
+  /**
+   * A new leader assumes that all members are up, and every leader assumes this of a new member. It would never sleep while the broker of one is down, and
+   * would accept a transfer to that member. `#down` does not suffice here, because it lacks the brokers that have never connected to this process.
+   */
+  #reportDownMembers(replica: Replica): void {
+    const { self, peers } = this.#options;
+    for (const { nodeId } of membersOf(replica.configuration)) {
+      const isDown = nodeId !== self && peers.queuedBytes(nodeId) === Number.POSITIVE_INFINITY;
+      if (isDown) this.#replicas.get(replica.replicaSetId)?.step({ kind: "peer-down", nodeId });
+    }
   }
 
   #onFailed(replica: Replica, spec: ReplicaSpec, { isLogDamaged }: { isLogDamaged: boolean }): void {

@@ -22,6 +22,8 @@ export interface ReplicaEvents {
   ticking(replica: Replica, needed: boolean): void;
   /** Called when the replica's role, term, leader or `serving` may have changed, and when the replica is `current` for the first time. */
   leadershipChanged(replica: Replica): void;
+  /** Called after a reconfiguration was proposed, which may have added members. */
+  reconfigured(replica: Replica): void;
   /** Called when an error has stopped the replica permanently. `isLogDamaged`: the log must be replaced if there are other voters. */
   failed(replica: Replica, why: { isLogDamaged: boolean }): void;
 }
@@ -125,6 +127,7 @@ export class LocalReplica implements Replica, CoreRunnerListener {
     return new Promise((resolve, reject) => {
       const done = (outcome: Committed | Error): void => (outcome instanceof Error ? reject(outcome) : resolve());
       this.step({ kind: "reconfigure", id: this.#pending.addProposal({ done, placed: undefined, onDisk: undefined }), target });
+      this.#events.reconfigured(this);
     });
   }
 

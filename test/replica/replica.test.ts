@@ -206,3 +206,13 @@ test("the newest snapshot shows whether a replica is the sole voter, because it 
     assert.equal(newest?.configuration.voters.length, target.voters.length);
   }
 });
+
+test("a replica set sleeps after a learner was added on a broker that is down, and wakes when that broker starts", async () => {
+  const cluster = await clusterOf(3, { w: 2, r: 2 });
+  const leader = await cluster.leader();
+  await proposeTo(leader, batchOf("a"));
+  await leader.reconfigure({ ...leader.configuration, learners: [{ replicaId: replicaId(4), nodeId: nodeId(4) }] });
+  await cluster.until("no replica needs ticks", () => [...cluster.managers.values()].every((manager) => manager.awake === 0));
+  const late = await cluster.start(4);
+  await cluster.until("the learner has the record", () => late.highWatermark === 1);
+});
