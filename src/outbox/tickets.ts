@@ -67,9 +67,11 @@ export class Tickets {
   async #use({ topicId, offset }: Ticket, wanted: keyof typeof STEP, stage: (tx: Transaction) => void): Promise<TicketOutcome> {
     const { name } = this.#topic;
     if (topicId !== (await this.#topicId())) return "unknown";
+    // The topic can still be replaced before the commit. In a shared group, this ticket would then use up the new topic's ticket with the same offset.
+    const group = `${name}.${topicId}`;
     const run = (tx: Transaction): void => {
       stage(tx);
-      tx.offset = { group: name, memberId: "", generation: 0, topic: name, partition: 0, firstOffset: offset, offset: offset + STEP[wanted] };
+      tx.offset = { group, memberId: "", generation: 0, topic: name, partition: 0, firstOffset: offset, offset: offset + STEP[wanted] };
     };
     try {
       await this.#quire.transaction(run, { signal: this.#signal });

@@ -241,6 +241,40 @@ test("a stale relay with a ticket of a replaced topic does not use up the ticket
   assert.deepEqual(await scene.values(), [1, 2]);
 });
 
+test("a relay that commits after its ticket topic was replaced does not use up the ticket of another delivery", { skip }, async (context) => {
+  const scene = await create(context);
+  const client = await cluster.connect();
+  const stale = new PausingPool(pool, { when: "after", statement: OPEN });
+  const successor = new PausingPool(pool, { when: "after", statement: OPEN });
+  await scene.write([1]);
+  await scene.relay({ quire: client, pool: stale });
+  await until(() => stale.isPaused);
+  // The relay has checked the id of the topic when it begins its transaction.
+  const transaction = client.transaction.bind(client);
+  let commit: (() => void) | undefined;
+  client.transaction = async (run, options) => {
+    client.transaction = transaction;
+    await new Promise<void>((resolve) => {
+      commit = resolve;
+    });
+    return await transaction(run, options);
+  };
+  stale.resume();
+  await until(() => commit !== undefined);
+  await scene.replaceTicketTopic();
+  await scene.write([2]);
+  await scene.relay({ pool: successor, leaseMs: 60_000 });
+  await until(() => successor.isPaused);
+
+  commit?.();
+  await stale.wake();
+  await successor.wake();
+  await scene.untilPending(0);
+
+  assert.deepEqual(await scene.values(), [1, 1, 2]);
+  assert.match(String(scene.errors[0]), /may arrive twice/);
+});
+
 test("a notification wakes the relay, also after its connection has broken, and the relay ends with its client", { skip }, async (context) => {
   const scene = await create(context);
   const client = await cluster.connect();
