@@ -52,10 +52,15 @@ export class RouteLookups {
    * @param bytes the size of the record
    */
   waitForTopic(send: WaitingSend, bytes: number): void {
+    this.#wait(this.lookUpTopic(), send, bytes);
+  }
+
+  /** Begins or joins the lookup of the topic. Callbacks of this promise and waiting sends continue in the order in which they were added. */
+  lookUpTopic(): Promise<void> {
     this.#topicLookup ??= this.#lookUp(() => {
       this.#topicLookup = undefined;
     });
-    this.#wait(this.#topicLookup, send, bytes);
+    return this.#topicLookup;
   }
 
   /** Looks up the partition, and then admits the send when the send buffer has room, even if the partition does not exist. */

@@ -75,6 +75,7 @@ export async function sendAll<Value>(
   const { signal } = options;
   const outcome = new BulkCompletion(options.onProgress);
   if (typeof values === "object" && Symbol.asyncIterator in values) await sendAsync(values, options, parts, outcome);
+  else if (parts.writer.needsTopic) await sendAfterLookup(values, options, parts, outcome);
   else await sendSync(values, options, parts, outcome);
   return await (signal === undefined ? outcome.result() : abortable(outcome.result(), signal));
 }
@@ -101,6 +102,37 @@ async function sendAsync<Value>(
   }
 }
 
+/** Begins to send in a callback of the topic's lookup. After an `await`, the sends that have joined the lookup later would come first. */
+async function sendAfterLookup<Value>(
+  values: Iterable<Value>,
+  options: SendAllOptions<Value>,
+  parts: SendAllParts<Value>,
+  outcome: BulkCompletion,
+): Promise<void> {
+  const { signal } = options;
+  const iterator = values[Symbol.iterator]();
+  const first = iterator.next();
+  if (first.done === true) return;
+  let hasBegun = false;
+  const sent = parts.writer.lookUpTopic().then(() => {
+    signal?.throwIfAborted();
+    hasBegun = true;
+    return sendSync(resumed(first, iterator), options, parts, outcome);
+  });
+  try {
+    await (signal === undefined ? sent : abortable(sent, signal));
+  } finally {
+    if (!hasBegun) iterator.return?.();
+  }
+}
+
+/** Returns the values of an iterator whose first result was already taken. */
+function resumed<Value>(first: IteratorResult<Value>, iterator: Iterator<Value>): Iterable<Value> {
+  let taken = 0;
+  const next = (): IteratorResult<Value> => (taken++ === 0 ? first : iterator.next());
+  return { [Symbol.iterator]: () => ({ next, return: () => iterator.return?.() ?? { done: true, value: undefined } }) };
+}
+
 /** Sends the values of a synchronous iterable without a promise for each record, which allows up to a million records per second. */
 async function sendSync<Value>(
   values: Iterable<Value>,
@@ -125,7 +157,7 @@ async function sendSync<Value>(
     const mustWait: boolean = !canExtend && !writer.hasRoom;
     if (mustWait) await room(writer, signal);
     if (outcome.hasFailed) return;
-    // The first record can wait for the lookup of the topic, which `flush` also waits for.
+    // The first record can wait for room, which `flush` also waits for.
     isPaced ||= isTurnOver || (mustWait && records > 1);
     const nowMs = mustWait || isTurnOver || wallMs < 0 || records % RECORDS_PER_CLOCK_READ === 1 ? clock.wallMs() : wallMs;
     const isSameMoment = nowMs === wallMs;

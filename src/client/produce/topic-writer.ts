@@ -138,6 +138,16 @@ export class TopicWriter {
     return new Promise((resolve, reject) => this.#wait({ sentMs: this.#ports.clock.monotonicMs(), admit: resolve, refuse: reject }));
   }
 
+  /** Whether a record would now wait for the lookup of the topic. */
+  get needsTopic(): boolean {
+    return !this.#isRouted && !this.#producer.isStopped;
+  }
+
+  /** See `RouteLookups.lookUpTopic`. */
+  lookUpTopic(): Promise<void> {
+    return this.#lookups.lookUpTopic();
+  }
+
   get isLookingUpPartitions(): boolean {
     return this.#lookups.hasPartitions;
   }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { QuireError } from "../../../src/client/index.js";
 import { connected } from "../harness.js";
 
 test("sendAll spreads records without keys over partitions that have become idle", async (context) => {
@@ -53,3 +54,38 @@ for (const kind of ["synchronous", "asynchronous"]) {
     await topic.sendAll(kind === "synchronous" ? slow() : slowAsync());
   });
 }
+
+test("at the first use of a topic, send and sendAll keep the order of their calls", async (context) => {
+  const { cluster, quire } = await connected(context);
+  cluster.createTopic("t");
+  const topic = quire.topic<string>("t");
+  const { signal } = new AbortController();
+  await Promise.all([topic.sendAll(["a", "b"]), topic.send("c"), topic.sendAll(new Set("de"), { signal }), topic.sendAll(["f"]), topic.send("g")]);
+  assert.deepEqual(cluster.values("t"), [..."abcdefg"]);
+});
+
+test("sendAll needs no topic for no values, and ends its iterator if it is aborted or refused during the lookup", async (context) => {
+  const { cluster, quire } = await connected(context);
+  cluster.metadataRefusal = new QuireError("PERMISSION_DENIED", "not this topic");
+  const topic = quire.topic<number>("t");
+  let ended = 0;
+  function* values(): Generator<number> {
+    try {
+      yield* [1, 2];
+    } finally {
+      ended += 1;
+    }
+  }
+  assert.equal((await topic.sendAll([])).records, 0);
+  await assert.rejects(topic.sendAll(values()), { reason: "PERMISSION_DENIED" });
+  assert.equal(ended, 1);
+
+  cluster.metadataRefusal = undefined;
+  cluster.createTopic("u");
+  const abort = new AbortController();
+  const aborted = quire.topic<number>("u").sendAll(values(), { signal: abort.signal });
+  abort.abort(new Error("enough"));
+  await assert.rejects(aborted, /enough/);
+  assert.equal(ended, 2);
+  assert.equal((await quire.topic("u").send(3)).offset, 0);
+});
