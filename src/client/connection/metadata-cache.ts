@@ -38,6 +38,8 @@ export class MetadataCache {
   readonly #topics = new Map<string, TopicRoute>();
   /** The topics that are known from a response, but that no snapshot or delta has contained yet, with the monotonic time until which they are kept. */
   readonly #unconfirmed = new Map<string, number>();
+  /** The unconfirmed topics that the latest snapshot has lacked. */
+  readonly #missing = new Set<string>();
   readonly #clock: Clock;
 
   constructor(clock: Clock) {
@@ -56,10 +58,21 @@ export class MetadataCache {
     this.#replaceBrokers(snapshot.brokers);
     const names = new Set(snapshot.topics.map((topic) => topic.name));
     const isCovered = (name: string): boolean => !snapshot.moreTopics || name <= (snapshot.topics.at(-1)?.name ?? "");
-    const nowMs = this.#clock.monotonicMs();
-    const isAwaited = (name: string): boolean => nowMs < (this.#unconfirmed.get(name) ?? nowMs);
-    for (const name of this.#topics.keys()) if (!names.has(name) && !isAwaited(name) && isCovered(name)) this.forgetTopic(name);
+    this.#missing.clear();
+    for (const name of this.#topics.keys()) if (!names.has(name) && isCovered(name)) this.#missing.add(name);
+    this.forgetOverdueTopics();
     for (const topic of snapshot.topics) this.#confirm(topic);
+  }
+
+  /**
+   * Removes the topics that the latest snapshot has lacked and that are no longer awaited. No delta reports a topic that was deleted before the snapshot.
+   * Returns whether a topic was removed.
+   */
+  forgetOverdueTopics(): boolean {
+    const { size } = this.#missing;
+    const nowMs = this.#clock.monotonicMs();
+    for (const name of this.#missing) if (nowMs >= (this.#unconfirmed.get(name) ?? nowMs)) this.forgetTopic(name);
+    return this.#missing.size < size;
   }
 
   applyDelta(delta: MetadataDelta): void {
@@ -88,6 +101,7 @@ export class MetadataCache {
 
   forgetTopic(name: string): void {
     this.#unconfirmed.delete(name);
+    this.#missing.delete(name);
     this.#topics.delete(name);
   }
 
@@ -128,6 +142,7 @@ export class MetadataCache {
 
   #confirm(topic: TopicMetadata): void {
     this.#unconfirmed.delete(topic.name);
+    this.#missing.delete(topic.name);
     this.#applyTopic(topic);
   }
 

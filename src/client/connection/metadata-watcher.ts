@@ -203,8 +203,10 @@ export class MetadataWatcher {
         return new QuireError("CLUSTER_MISMATCH", `broker at ${address} belongs to cluster ${clusterId}, the other brokers to ${cache.clusterId}`);
       }
       cache.applySnapshot(response.snapshot);
-    } else if (response.change === "delta") cache.applyDelta(response.delta);
-    else return undefined;
+    } else if (response.change === "delta") {
+      cache.applyDelta(response.delta);
+      cache.forgetOverdueTopics();
+    } else if (!cache.forgetOverdueTopics()) return undefined;
     onChange();
     return undefined;
   }

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { MetadataCache } from "../../../src/client/connection/metadata-cache.js";
 import { MetadataWatcher, type MetadataWatcherParts } from "../../../src/client/connection/metadata-watcher.js";
 import type { WatchMetadataRequest } from "../../../src/wire/admin-messages.js";
 import { FakeClock, settle } from "../../support/fake-clock.js";
 
-test("a client that watches all topics forgets the names of deleted ones", async (context) => {
+function watching(context: TestContext) {
   const clock = new FakeClock();
   const cache = new MetadataCache(clock);
   const closing = new AbortController();
@@ -24,7 +24,13 @@ test("a client that watches all topics forgets the names of deleted ones", async
     closing: closing.signal,
     cache,
     addresses: () => ["b:1"],
+    onChange: () => {},
   } as unknown as MetadataWatcherParts);
+  return { clock, cache, watcher, requests, answers };
+}
+
+test("a client that watches all topics forgets the names of deleted ones", async (context) => {
+  const { clock, cache, watcher, requests, answers } = watching(context);
   const names = Array.from({ length: 10_001 }, (_, at) => `t${at}`);
   for (const name of names) {
     cache.learn({ name, topicId: name, batchBytesMax: 0, partitions: [] });
@@ -43,4 +49,32 @@ test("a client that watches all topics forgets the names of deleted ones", async
     { topics: [], namedOnly: false },
     { topics: ["t0", "next"], namedOnly: true },
   ]);
+});
+
+test("a topic that is deleted between its lookup and its first snapshot leaves the cache without a further snapshot", async (context) => {
+  const { clock, cache, watcher, answers } = watching(context);
+  const topic = (name: string) => ({ name, topicId: name, batchBytesMax: 0, partitions: [] });
+  const common = { controllerNodeId: 1, featureLevel: 0, brokers: [] };
+  const heartbeatAfter = (delayMs: number): void => {
+    clock.advance(delayMs);
+    answers.emit("data", { change: "heartbeat", heartbeat: {} });
+  };
+  const names = ["deleted", "late", "again"];
+  for (const name of names) {
+    watcher.addTopic(name);
+    cache.learn(topic(name));
+  }
+  void watcher.run(() => {}, assert.ifError);
+  await settle();
+  answers.emit("data", { change: "snapshot", snapshot: { ...common, clusterId: "c", topics: [topic("again")], limits: null, moreTopics: false } });
+  answers.emit("data", { change: "delta", delta: { ...common, topics: [topic("late")], deletedTopics: [], partitions: [] } });
+  // After a refused batch, the client looks a topic up again. The stream has no reason to repeat it.
+  cache.forgetTopic("again");
+  cache.learn(topic("again"));
+  const cached = (): string[] => names.filter((name) => cache.topic(name) !== undefined);
+
+  heartbeatAfter(40_000);
+  assert.deepEqual(cached(), names);
+  heartbeatAfter(40_000);
+  assert.deepEqual(cached(), ["late", "again"]);
 });
