@@ -10,6 +10,7 @@ import { endOfKnownVersions } from "../schema/checked-reading.js";
 import { schemaOf } from "../schema/topic-schema.js";
 import type { Serializer } from "../serializers.js";
 import { Transaction } from "../transaction/transaction.js";
+import { warnVisibly } from "../warn-visibly.js";
 import type { ResolvedConsumeOptions } from "./consume-options.js";
 import type { HandlerContext } from "./handler.js";
 import type { HandledPartition, HandlerRunner } from "./handler-runner.js";
@@ -232,7 +233,7 @@ export class PartitionProcessor<Value> implements HandledPartition {
   /** Waits until the partition is released. During a rolling deployment, a newer instance of the program then continues at this record. */
   async #leaveForNewer({ offset }: ReceivedRecord<Value>, error: QuireError): Promise<false> {
     this.#position = offset;
-    this.#parts.logger.warn({ group: this.#parts.options.group, error: error.message }, "a partition waits for a consumer with a newer schema version");
+    warnVisibly(this.#parts.logger, { group: this.#parts.options.group, error }, "a partition waits for a consumer with a newer schema version");
     while (!this.#isStopping) await this.#change();
     return false;
   }

@@ -6,6 +6,7 @@ import type { Handler } from "../consume/handler.js";
 import type { Job } from "../queue/job.js";
 import type { ResolvedWorkOptions } from "../queue/work-options.js";
 import type { ReceivedBatch, ReceivedRecord } from "../read/received-record.js";
+import { warnVisibly } from "../warn-visibly.js";
 import type { TopicSchema, Verdict } from "./topic-schema.js";
 
 /** The time after which a job of a newer version is offered again. */
@@ -36,7 +37,7 @@ export function checkedJobs(
   return (job) => {
     const newer = schema.tooNew(job);
     if (newer !== undefined) {
-      if (!hasWarned) logger.warn({ group, error: newer.message }, "returning jobs with a newer schema version to the queue");
+      if (!hasWarned) warnVisibly(logger, { group, error: newer }, "returning jobs with a newer schema version to the queue");
       hasWarned = true;
       return job.retryAfter(NEWER_JOB_DELAY_MS);
     }

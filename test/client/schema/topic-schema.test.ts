@@ -4,6 +4,7 @@ import { after, before, test } from "node:test";
 import { type } from "arktype";
 import * as v from "valibot";
 import { z } from "zod";
+import { silentLogger } from "../../../src/base/ports.js";
 import { json, type Quire, type QuireError, type ReceivedRecord, type StandardSchema, type Topic } from "../../../src/client/index.js";
 import { Outbox } from "../../../src/outbox/index.js";
 import { startTestCluster, type TestCluster } from "../../../src/testing/index.js";
@@ -289,6 +290,25 @@ for (const commit of ["after", "before"] as const) {
     await until("the new consumer has continued", () => seen.length === 3);
     await next.close();
     assert.deepEqual(seen, ["0 by 1", "1 by 2", "2 by 2"]);
+  });
+}
+
+for (const call of ["consume", "work"] as const) {
+  test(`${call} reports a newer record to the logger, or as a warning of the process if there is none`, async (context) => {
+    const emitWarning = context.mock.method(process, "emitWarning", () => {});
+    const warn = context.mock.fn();
+    const plain = await create();
+    await plain.send({ n: 1 }, version(2));
+
+    await using logging = await cluster.connect({ logger: { ...silentLogger, warn } });
+    await logging.topic(plain.name, { schema: Count })[call](`${plain.name}-logging`, () => {});
+    await until("the logger has the warning", () => warn.mock.callCount() === 1);
+    assert.equal(emitWarning.mock.callCount(), 0);
+
+    await using client = await cluster.connect();
+    await client.topic(plain.name, { schema: Count })[call](plain.name, () => {});
+    await until("the process has the warning", () => emitWarning.mock.callCount() === 1);
+    assert.match(String(emitWarning.mock.calls[0]?.arguments[0]), /group topic-\d+: .* offset 0 of topic-\d+\/0 has schema version 2/);
   });
 }
 
