@@ -52,14 +52,14 @@ export class PeerOutbox {
   }
 
   /**
-   * Queues an envelope for the next `flush`. Returns false if the queue is full. An empty queue accepts an envelope of
-   * any size.
+   * Queues an envelope for the next `flush`. Returns false if the queue is full. The last envelope may exceed the limit,
+   * because appends can keep a busy queue from ever having room for a large snapshot.
    */
   push(envelope: ReplicaEnvelope): boolean {
+    if (this.bytes >= this.#bytesMax) return false;
     const parcels = parcelsOf(envelope);
     let bytes = 0;
     for (const parcel of parcels) bytes += parcel.bytes;
-    if (this.bytes > 0 && this.bytes + bytes > this.#bytesMax) return false;
     for (const parcel of parcels) this.#parcels.push(parcel);
     this.#queuedBytes += bytes;
     this.#pushedBytes += bytes;

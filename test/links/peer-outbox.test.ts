@@ -6,7 +6,7 @@ import { limits, MIB } from "../../src/base/limits.js";
 import { decodePeerMessage } from "../../src/links/peer-message-codec.js";
 import { PeerOutbox } from "../../src/links/peer-outbox.js";
 import { joined } from "../../src/wire/message-parts.js";
-import { appendEnvelope, heartbeatEnvelope } from "./peer-arbitraries.js";
+import { appendEnvelope, heartbeatEnvelope, snapshotEnvelope } from "./peer-arbitraries.js";
 
 function outbox(bytesMax = 8 * MIB) {
   const written: { readonly message: Buffer; readonly taken: () => void }[] = [];
@@ -55,7 +55,8 @@ test("a full outbox refuses envelopes, and an empty one takes an envelope of any
   assert.equal(box.bytes, 0);
   assert.ok(box.push(heartbeatEnvelope(1)));
   assert.ok(box.push(appendEnvelope(MIB / 2, 2)));
-  assert.equal(box.push(appendEnvelope(MIB / 2, 3)), false);
+  assert.ok(box.push(appendEnvelope(MIB / 2, 3)));
+  assert.equal(box.push(heartbeatEnvelope(4)), false);
 });
 
 test("sent envelopes are freed, also while the outbox never becomes empty", async () => {
@@ -73,4 +74,14 @@ test("sent envelopes are freed, also while the outbox never becomes empty", asyn
   await new Promise((resolve) => setImmediate(resolve));
   collect();
   assert.deepEqual([sent[0]?.deref(), sent[39]?.deref() === undefined], [undefined, false]);
+});
+
+test("an outbox that is busy but not full takes a snapshot that is larger than its limit", () => {
+  const { box, written } = outbox(4 * MIB);
+  assert.ok(box.push(appendEnvelope(100, 0)));
+  box.flush();
+  assert.ok(box.push(snapshotEnvelope(5 * MIB)));
+  assert.equal(box.push(snapshotEnvelope(5 * MIB, 8)), false);
+  for (let at = 0; at < written.length; at++) written[at]?.taken();
+  assert.equal(box.bytes, 0);
 });
