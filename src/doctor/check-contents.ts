@@ -3,6 +3,7 @@ import { resolve } from "node:path";
 import { QuireError } from "../base/errors.js";
 import { formatBytes, plural } from "../base/format.js";
 import { METADATA_REPLICA_SET } from "../base/ids.js";
+import { shellWord } from "../base/shell-word.js";
 import type { Config } from "../config/settings.js";
 import { loadPendingRecovery } from "../node/pending-recovery.js";
 import { explainUnusable } from "../node/unusable-folder.js";
@@ -12,7 +13,7 @@ import { recoverJournal } from "../storage/journal/recover-journal.js";
 import { logKeyOf } from "../storage/replica-store.js";
 import { moveAwayCommand } from "./check-folder.js";
 import { type DiskCopy, withDiskCopy } from "./disk-copy.js";
-import { type Finding, listed, ok, problem, refusal, shellWord, warning } from "./finding.js";
+import { type Finding, listed, ok, problem, refusal, warning } from "./finding.js";
 import { type Copy, type FolderContents, readContents, replicaSetName } from "./folder-contents.js";
 
 export interface ContentsOptions {

@@ -5,12 +5,13 @@ import { dirname, join, resolve } from "node:path";
 import { toQuireError } from "../base/errors.js";
 import { formatBytes, plural } from "../base/format.js";
 import { nodeId } from "../base/ids.js";
+import { shellWord } from "../base/shell-word.js";
 import { isBrokerFolder } from "../config/machine-brokers.js";
 import type { Config } from "../config/settings.js";
 import { nodeFiles } from "../storage/disk/node-files.js";
 import { type Identity, readIdentity } from "../storage/identity.js";
 import { FAILED_NAME, UNSURE_NAME } from "../storage/segments/checkpoint.js";
-import { type Finding, listed, ok, problem, refusal, shellWord, warning } from "./finding.js";
+import { type Finding, listed, ok, problem, refusal, warning } from "./finding.js";
 
 /** The folder inside a data folder to which a recovery moves the logs that it does not use. */
 export const UNUSED_LOGS = "before-recovery";

@@ -29,9 +29,6 @@ export function refusal(check: CheckName, message: string, meaning = "The broker
   return problem(check, message.slice(0, at), { meaning, remedy: `${remedy.charAt(0).toUpperCase()}${remedy.slice(1)}.` });
 }
 
-/** Quotes a word for a POSIX shell if necessary. */
-export const shellWord = (word: string): string => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
-
 const LISTED_MAX = 5;
 
 /** Lists the first few names, and counts the others. */

@@ -1,6 +1,7 @@
 import { unreachable } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
-import { brokersText, shellWord } from "../../doctor/finding.js";
+import { shellWord } from "../../base/shell-word.js";
+import { brokersText } from "../../doctor/finding.js";
 import type { RecoveryOutcome } from "../../doctor/recovery/recover.js";
 import { command } from "../command-line/command.js";
 import { deepOption, doctorCommandWith } from "../doctor/doctor-options.js";

@@ -1,5 +1,5 @@
+import { shellWord } from "../../base/shell-word.js";
 import { flagOf, settingNames } from "../../config/settings.js";
-import { shellWord } from "../../doctor/finding.js";
 
 export const deepOption = {
   deep: { type: "boolean", default: false, describe: "Read all records and verify their checksums" },
