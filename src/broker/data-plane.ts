@@ -168,7 +168,7 @@ export class LocalDataPlane implements DataPlane {
   }
 
   listOffset(at: ReadTarget, position: Position, signal?: AbortSignal): Promise<ListedOffset> {
-    return withConfirmedRange(this.#confirm, at, () => listOffset({ ...this.#confirm, pace: this.pace }, at, position, signal));
+    return withConfirmedRange(this.#confirm, at, () => listOffset(this.#confirm, at, position, signal));
   }
 
   trim(at: TopicPartition, before: Offset): Promise<Offset> {

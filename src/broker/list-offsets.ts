@@ -1,8 +1,7 @@
 import { unreachable } from "../base/assert.js";
 import { QuireError } from "../base/errors.js";
 import { endOffsetOf, type Frame } from "../base/frame.js";
-import { frameBytes } from "../base/frame-codec.js";
-import { indexPlus, type LogIndex, type Offset, offset, type Term } from "../base/ids.js";
+import { indexPlus, type Offset, offset, type Term } from "../base/ids.js";
 import { MIB } from "../base/limits.js";
 import type { TopicPartition } from "../cluster/view.js";
 import { EntryKind, type Replica } from "../replica/replica-ports.js";
@@ -12,12 +11,7 @@ import { findFragment } from "./compaction/read-chunk.js";
 import { type ConfirmOptions, confirm } from "./confirm-read.js";
 import type { OffsetRange, Position, ReadTarget } from "./data-plane-port.js";
 import { findState } from "./partition-state.js";
-import type { ReadPace } from "./read-pace.js";
 import { abortedOffsets, compactedOffset, earliestOffset, offsetRange, readableOffset } from "./readable-range.js";
-
-export interface ListOptions extends ConfirmOptions {
-  readonly pace: ReadPace;
-}
 
 export interface ListedOffset {
   readonly offset: Offset;
@@ -30,7 +24,7 @@ export interface ListedOffset {
  * Returns the offset of a position. For `latest` and for timestamps, the answer is linearizable: it takes into account all records that were committed
  * before the call.
  */
-export async function listOffset(options: ListOptions, at: ReadTarget, position: Position, signal?: AbortSignal): Promise<ListedOffset> {
+export async function listOffset(options: ConfirmOptions, at: ReadTarget, position: Position, signal?: AbortSignal): Promise<ListedOffset> {
   const { replica } = options.partitions.serving(at);
   switch (position.kind) {
     case "earliest":
@@ -43,7 +37,7 @@ export async function listOffset(options: ListOptions, at: ReadTarget, position:
       return { offset: checkExists(at, replica, position.offset), timestampMs: undefined, term: replica.term };
     case "timestamp":
       await confirm(options, at, replica);
-      return { ...(await atTimestamp(replica, { options, at, timestampMs: position.timestampMs, signal })), term: replica.term };
+      return { ...(await atTimestamp(at, replica, position, signal)), term: replica.term };
     default:
       return unreachable(position);
   }
@@ -65,17 +59,23 @@ function checkExists(at: TopicPartition, replica: Replica, requested: Offset): O
 }
 
 interface TimeSearch {
-  readonly options: ListOptions;
-  /** With `uncommitted`, aborted batches count. */
-  readonly at: ReadTarget;
   readonly timestampMs: number;
+  /** Whether aborted batches count. */
+  readonly uncommitted: boolean;
+  /** The offset after the last record that the caller may read. */
+  readonly end: Offset;
   readonly signal: AbortSignal | undefined;
 }
 
-async function atTimestamp(replica: Replica, search: TimeSearch): Promise<Omit<ListedOffset, "term">> {
-  const end = search.at.uncommitted ? replica.highWatermark : readableOffset(replica);
+async function atTimestamp(
+  { uncommitted = false }: ReadTarget,
+  replica: Replica,
+  { timestampMs }: { readonly timestampMs: number },
+  signal: AbortSignal | undefined,
+): Promise<Omit<ListedOffset, "term">> {
+  const end = uncommitted ? replica.highWatermark : readableOffset(replica);
   const start = earliestOffset(replica);
-  const found = start < end ? await findBatch(replica, search, start) : undefined;
+  const found = start < end ? await findBatch(replica, { timestampMs, uncommitted, end, signal }, start) : undefined;
   // The answer must not reveal records that consumers cannot read yet.
   if (found === undefined || found.baseOffset >= end) return { offset: end, timestampMs: undefined };
   return { offset: offset(Math.max(found.baseOffset, earliestOffset(replica))), timestampMs: found.maxTimestampMs };
@@ -100,49 +100,30 @@ async function findBatch(replica: Replica, search: TimeSearch, start: Offset): P
   }
 }
 
-/** Returns the first batch that ends after `start` and whose largest timestamp is at least `timestampMs`. */
-async function findFrame(replica: Replica, search: TimeSearch, start: Offset): Promise<Frame | undefined> {
-  const { at, timestampMs } = search;
+/**
+ * Returns the first batch that ends after `start` and whose largest timestamp is at least `timestampMs`. The log also finds trimmed and aborted batches, so the
+ * search may take several rounds.
+ *
+ * @throws QuireError CANCELLED
+ */
+async function findFrame(replica: Replica, { timestampMs, uncommitted, end, signal }: TimeSearch, start: Offset): Promise<Frame | undefined> {
   const { log } = replica;
-  const found = await log.findTimestamp(timestampMs);
-  if (found === undefined) return undefined;
-  // The log may still contain trimmed batches. If the search has found one of them, it continues at `start`.
-  let from = found.baseOffset >= start ? found.index : await log.indexOfOffset(start);
-  // Nearly every search ends with its first read, which therefore does not wait.
-  for (let isFirst = true; ; isFirst = false) {
-    const through = replica.commitIndex;
-    if (from > through) return undefined;
-    const frames = log.readCached(from, through, MIB) ?? (await (isFirst ? log.read(from, through, MIB) : readPaced(replica, search, { from, through })));
+  for (let from = indexPlus(log.logStart.index, 1); ; ) {
+    const found = await log.findTimestamp(timestampMs, from);
+    if (found === undefined) return undefined;
+    const kept = Math.max(found.baseOffset, start);
+    const next = offset(uncommitted ? kept : abortedOffsets(replica).nextGap(kept));
+    if (next >= end) return undefined;
+    // One large read passes many short aborted transactions, each of which would otherwise take a round.
+    const frames = await log.read(next === found.baseOffset ? found.index : await log.indexOfOffset(next), replica.commitIndex, MIB);
     for (const frame of frames) {
       if (frame.kind !== EntryKind.records) continue;
-      if (!at.uncommitted && frame.isTransactional && abortedOffsets(replica).has(endOffsetOf(frame) - 1)) continue;
-      if (endOffsetOf(frame) > start && frame.batch.maxTimestampMs >= timestampMs) return frame;
+      if (!uncommitted && frame.isTransactional && abortedOffsets(replica).has(endOffsetOf(frame) - 1)) continue;
+      if (frame.batch.maxTimestampMs >= timestampMs) return frame;
     }
     const last = frames.at(-1);
     if (last === undefined) return undefined;
+    if (signal?.aborted === true) throw new QuireError("CANCELLED", "the search was cancelled by its caller");
     from = indexPlus(last.index, 1);
-  }
-}
-
-/**
- * After an aborted or trimmed batch with a late timestamp, a search may read all the rest of the log. It yields to writes like every catch-up read.
- *
- * @throws QuireError CANCELLED; the errors of a partition that this broker no longer serves
- */
-async function readPaced(replica: Replica, { options, at, signal }: TimeSearch, range: Record<"from" | "through", LogIndex>): Promise<Frame[]> {
-  const { pace, partitions } = options;
-  const isWanted = (): boolean => signal?.aborted !== true;
-  const turn = isWanted() ? await pace.turn(replica, MIB, isWanted) : undefined;
-  if (turn === undefined) throw new QuireError("CANCELLED", "the search was cancelled by its caller");
-  let frames: Frame[] = [];
-  try {
-    // The wait may take seconds, and the log of a replaced replica is closed.
-    if (partitions.serving(at).replica !== replica)
-      throw new QuireError("NOT_READY", `the replica of ${at.topic}/${at.partition} was replaced during the search; try again`);
-    frames = await replica.log.read(range.from, range.through, MIB);
-    return frames;
-  } finally {
-    const bytes = frames.reduce((sum, frame) => sum + frameBytes(frame), 0);
-    pace.done(turn, bytes);
   }
 }

@@ -82,8 +82,12 @@ export interface Log {
    */
   indexOfOffset(offset: Offset): Promise<LogIndex>;
 
-  /** Returns the log index and base offset of the first record batch whose max timestamp is at or after `timestampMs`, or undefined if there is none. */
-  findTimestamp(timestampMs: number): Promise<{ index: LogIndex; baseOffset: Offset } | undefined>;
+  /**
+   * Returns the log index and base offset of the first record batch from entry `from` on whose max timestamp is at or after `timestampMs`, or undefined if
+   * there is none. `from` may be outside the log. If an earlier batch in the segment of `from` has such a timestamp, the offset index cannot narrow the search,
+   * which may then read the rest of that segment.
+   */
+  findTimestamp(timestampMs: number, from: LogIndex): Promise<{ index: LogIndex; baseOffset: Offset } | undefined>;
 
   /** Returns the term of a kept entry or of `logStart`, and undefined for other log indexes. */
   termAt(index: LogIndex): Term | undefined;

@@ -121,8 +121,8 @@ export class MemoryLog implements Log {
     return frame.index;
   }
 
-  async findTimestamp(timestampMs: number): Promise<{ index: LogIndex; baseOffset: Offset } | undefined> {
-    const frame = this.#frames.find(({ kind, batch }) => kind === EntryKind.records && batch.maxTimestampMs >= timestampMs);
+  async findTimestamp(timestampMs: number, from: LogIndex): Promise<{ index: LogIndex; baseOffset: Offset } | undefined> {
+    const frame = this.#frames.find(({ index, kind, batch }) => index >= from && kind === EntryKind.records && batch.maxTimestampMs >= timestampMs);
     return frame && { index: frame.index, baseOffset: frame.baseOffset };
   }
 

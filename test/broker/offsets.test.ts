@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../src/base/errors.js";
-import { offset } from "../../src/base/ids.js";
-import { KIB } from "../../src/base/limits.js";
+import { type LogIndex, offset } from "../../src/base/ids.js";
+import { KIB, MIB } from "../../src/base/limits.js";
+import { AbortedOffsets } from "../../src/broker/transactions/participant/aborted-offsets.js";
 import { settle } from "../support/fake-clock.js";
+import { FaultyFiles } from "../support/faulty-files.js";
 import { refusal } from "../support/refusals.js";
+import { openTestLog } from "../support/storage-log.js";
 import { CompactedCluster, AT as PRICES } from "./compaction/compacted-cluster.js";
 import { AT, fixture } from "./fixture.js";
 
@@ -47,9 +50,9 @@ test("a search by time continues if retention deletes the segment that it has re
   const cluster = await CompactedCluster.start({ cleanup: "delete" });
   for (let at = 0; at < 8; at++) await cluster.write(`a=${"v".repeat(3 * KIB)}`);
   const { log } = cluster.leader;
-  const slow = t.mock.method(log, "findTimestamp", async (timestampMs: number) => {
+  const slow = t.mock.method(log, "findTimestamp", async (timestampMs: number, from: LogIndex) => {
     slow.mock.restore();
-    const found = await log.findTimestamp(timestampMs);
+    const found = await log.findTimestamp(timestampMs, from);
     await cluster.dataPlane.trim(PRICES, offset(6));
     await cluster.replicas.until("the log is cut", () => log.startOffset > 0);
     return found;
@@ -57,46 +60,50 @@ test("a search by time continues if retention deletes the segment that it has re
   assert.equal((await cluster.dataPlane.listOffset(PRICES, { kind: "timestamp", timestampMs: 0 })).offset, 6);
 });
 
-/** A search while producers write. It finds a trimmed batch with a late timestamp first, and the answer is six reads from disk further on. */
-async function longSearch(signal?: AbortSignal) {
-  const all = fixture();
-  const { dataPlane, replica, clock } = all;
-  replica.add(["trimmed"], 1_000);
-  for (let count = 0; count < 6; count++) replica.add(["v".repeat(900 * KIB)], 100);
+/** Searches a log in segments of 1 MiB for the time 150, while producers write. Batches of 64 KiB have these timestamps; only the last late one counts. */
+async function searchOnDisk(timestamps: readonly number[], late: "trimmed" | "aborted", signal?: AbortSignal) {
+  const { dataPlane, replica, clock } = fixture();
+  for (const timestampMs of timestamps) replica.add(["v".repeat(64 * KIB)], timestampMs);
   replica.add(["found"], 200);
-  await dataPlane.trim(AT, offset(1));
-  replica.isCached = false;
+  if (late === "trimmed") await dataPlane.trim(AT, offset(timestamps.findLastIndex((timestampMs) => timestampMs >= 150) + 1));
+  else for (const [at, timestampMs] of timestamps.entries()) if (timestampMs >= 150) replica.machine.stateOf(AbortedOffsets).offsets.add(at, at + 1);
+  const files = new FaultyFiles();
+  const { log, settled } = await openTestLog({ files, cacheBytes: 0, settings: { segmentBytes: MIB } });
+  log.append(replica.frames.map((frame) => ({ ...frame, version: 2, isTransactional: frame.offsetSpan > 0 })));
+  await settled();
+  for (const method of ["read", "readCached", "indexOfOffset", "findTimestamp"] as const) Object.assign(replica.log, { [method]: log[method].bind(log) });
   dataPlane.pace.committed(KIB, 1);
   clock.advance(100);
-  const search = dataPlane.listOffset(AT, { kind: "timestamp", timestampMs: 150 }, signal);
-  search.catch(() => {});
-  const pass = async (ms: number): Promise<void> => {
-    for (let left = ms; left > 0; left -= 10) {
-      await settle();
-      clock.advance(10);
-    }
+  let reads = 0;
+  files.fault = (operation) => {
+    if (operation === "read") reads += 1;
+    return undefined;
   };
-  await pass(30);
-  for (let turns = 0; turns < 10; turns++) await settle();
-  return { ...all, search, pass };
+  // The clock does not move, so a search that waits for the pace never ends.
+  const found = await dataPlane.listOffset(AT, { kind: "timestamp", timestampMs: 150 }, signal).finally(() => log.close());
+  assert.equal(found.offset, timestamps.length);
+  return reads;
 }
 
-test("a long search by time yields to writes", async () => {
-  const { replica, search, pass } = await longSearch();
-  assert.equal(replica.diskReads, 2);
-  await pass(500);
-  assert.equal((await search).offset, 7);
-});
+for (const [late, what, timestampOf] of [
+  ["trimmed", "a trimmed batch", (at: number) => (at === 0 ? 1_000 : 100)],
+  ["aborted", "an aborted batch", (at: number) => (at === 0 ? 1_000 : 100)],
+  ["aborted", "a long aborted transaction", () => 1_000],
+] as const) {
+  test(`after ${what} with a late timestamp, the reads of a search by time do not grow with the log`, async () => {
+    const readsOf = (length: number) =>
+      searchOnDisk(
+        Array.from({ length }, (_, at) => timestampOf(at)),
+        late,
+      );
+    assert.equal(await readsOf(150), await readsOf(45));
+  });
+}
 
-test("a long search by time ends when its caller has left, or its broker stops", async () => {
-  const caller = new AbortController();
-  const [cancelled, stopped] = [await longSearch(caller.signal), await longSearch()];
-  caller.abort();
-  await cancelled.pass(100);
-  await refusal("CANCELLED", () => cancelled.search);
-  stopped.dataPlane.close();
-  await refusal("SHUTTING_DOWN", () => stopped.search);
-  assert.deepEqual([cancelled.replica.diskReads, stopped.replica.diskReads], [2, 2]);
+test("a search by time through many aborted batches ends when its caller has left", async () => {
+  const timestamps = Array.from({ length: 45 }, (_, at) => (at % 2 === 0 ? 1_000 : 100));
+  await searchOnDisk(timestamps, "aborted");
+  await refusal("CANCELLED", () => searchOnDisk(timestamps, "aborted", AbortSignal.abort()));
 });
 
 test("the latest offset needs a confirmed leadership", async () => {

@@ -248,7 +248,22 @@ function finding({ name, openLog, frame }: Contract): void {
     log.append(written.slice(50));
     for (let timestampMs = 950; timestampMs < 1_820; timestampMs += 7) {
       const first = written.find((each) => each.batch.recordCount > 0 && each.batch.maxTimestampMs >= timestampMs);
-      assert.deepEqual(await log.findTimestamp(timestampMs), first && { index: first.index, baseOffset: first.baseOffset });
+      assert.deepEqual(await log.findTimestamp(timestampMs, logIndex(1)), first && { index: first.index, baseOffset: first.baseOffset });
+    }
+  });
+
+  test(`${name}: a search by time ignores the entries before its start, which may be outside the log`, async () => {
+    const { log, settled } = await open(openLog);
+    const written = mixed();
+    log.append(written.slice(0, 50));
+    await settled();
+    const start = await log.dropThrough(logIndex(30));
+    log.append(written.slice(50));
+    for (let from = written.length + 2; from >= 0; from--) {
+      for (const timestampMs of [0, 990 + 10 * from, 1_600]) {
+        const first = written.slice(Math.max(start.index, from - 1)).find((each) => each.batch.recordCount > 0 && each.batch.maxTimestampMs >= timestampMs);
+        assert.deepEqual(await log.findTimestamp(timestampMs, logIndex(from)), first && { index: first.index, baseOffset: first.baseOffset });
+      }
     }
   });
 }

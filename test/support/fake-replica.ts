@@ -221,8 +221,10 @@ export class FakeReplica implements Replica {
         if (found === undefined) throw new Error(`no frame contains offset ${target}`);
         return found.index;
       },
-      findTimestamp: async (timestampMs) =>
-        replica.frames.find((frame) => frame.index > replica.#dropped && frame.kind === EntryKind.records && frame.batch.maxTimestampMs >= timestampMs),
+      findTimestamp: async (timestampMs, from) =>
+        replica.frames.find(
+          (frame) => frame.index > Math.max(replica.#dropped, from - 1) && frame.kind === EntryKind.records && frame.batch.maxTimestampMs >= timestampMs,
+        ),
     };
   }
 }

@@ -34,8 +34,8 @@ const OUTLINE_BYTES = 256 * KIB;
 const SKIPPED_BODY_BYTES_MIN = 64 * KIB;
 /** The size of a read call for a single header in an outline, in bytes. */
 const HEADER_READ_BYTES = 4 * KIB;
-/** The size of a read call in a search, in bytes. The wanted header is often the first one. */
-const SEARCH_BYTES = 32 * KIB;
+/** The sizes of the read calls in a search. The wanted header is often the first one, but a search by time may pass most of a segment. */
+const SEARCH_CHUNKS = { chunkBytes: 32 * KIB, chunkBytesMax: MIB };
 const NO_MEMORY = Buffer.alloc(0);
 
 interface LogReaderOptions {
@@ -115,7 +115,7 @@ export class LogReader {
       const place = start(index, ends);
       if (place.index > last) return undefined;
       let expected = place.index;
-      const end = await walkHeaders(file, { position: place.position, end: segment.bytes, chunkBytes: SEARCH_BYTES }, (header, position) => {
+      const end = await walkHeaders(file, { position: place.position, end: segment.bytes, ...SEARCH_CHUNKS }, (header, position) => {
         if (header.index > last) return false;
         if (header.index !== expected) throw corruptSegment(segment, position, "the log index of another entry");
         expected += 1;

@@ -88,19 +88,20 @@ export class LogReads {
   }
 
   /** See `Log.findTimestamp`. */
-  findTimestamp(timestampMs: number): Promise<{ index: LogIndex; baseOffset: Offset } | undefined> {
+  findTimestamp(timestampMs: number, from: LogIndex): Promise<{ index: LogIndex; baseOffset: Offset } | undefined> {
     const { state, window, reader } = this.#options;
     return this.#repeated(async () => {
-      const isLate = ({ kind, batch }: Pick<Frame, "kind" | "batch">): boolean => kind === EntryKind.records && batch.maxTimestampMs >= timestampMs;
+      const isLate = ({ index, kind, batch }: Pick<Frame, "index" | "kind" | "batch">): boolean =>
+        index >= from && kind === EntryKind.records && batch.maxTimestampMs >= timestampMs;
       // Memory is searched first, because its entries may be written and released while the files are searched.
       const { writtenIndex } = reader;
-      const frame = firstWhere(window, { after: writtenIndex, last: state.lastIndex }, isLate);
+      const frame = firstWhere(window, { after: logIndex(Math.max(writtenIndex, from - 1)), last: state.lastIndex }, isLate);
       for (const segment of state.segments) {
-        if (segment.maxTimestampMs < timestampMs) continue;
-        if (segment.first > writtenIndex) break;
+        if (segment.last < from || segment.maxTimestampMs < timestampMs) continue;
+        if (Math.max(segment.first, from) > writtenIndex) break;
         // A segment that was removed during the search must not be opened again. The search is repeated in that case.
         if (state.segmentOf(segment.first) !== segment) return undefined;
-        const found = await reader.find(segment, (index) => index.beforeTimestamp(timestampMs), isLate);
+        const found = await reader.find(segment, (index) => index.atOrBeforeIndex(Math.max(from, index.beforeTimestamp(timestampMs).index)), isLate);
         if (found !== undefined) return { index: found.index, baseOffset: found.baseOffset };
       }
       return frame && { index: frame.index, baseOffset: frame.baseOffset };

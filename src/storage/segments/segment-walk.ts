@@ -15,11 +15,11 @@ export interface WalkEnd {
 
 /**
  * Calls `visit` for each frame header of a file from `position` to `end`, until `visit` returns false or the next bytes are not a header. Does not check the
- * bodies.
+ * bodies. The first read call has `chunkBytes`, and each further one twice as many, up to `chunkBytesMax`.
  */
 export async function walkHeaders(
   file: OpenFile,
-  { position, end, chunkBytes = CHUNK_BYTES }: { position: number; end: number; chunkBytes?: number },
+  { position, end, chunkBytes = CHUNK_BYTES, chunkBytesMax = chunkBytes }: { position: number; end: number; chunkBytes?: number; chunkBytesMax?: number },
   visit: (header: FrameHeader, position: number) => boolean,
 ): Promise<WalkEnd> {
   let at = position;
@@ -28,7 +28,7 @@ export async function walkHeaders(
   while (at < end) {
     if (at + FRAME_HEADER_BYTES_MAX > chunkAt + chunk.length && chunkAt + chunk.length < end) {
       chunkAt = at;
-      chunk = await readFully(file, Buffer.allocUnsafe(Math.min(chunkBytes, end - at)), at);
+      chunk = await readFully(file, Buffer.allocUnsafe(Math.min(Math.max(chunkBytes, 2 * chunk.length), chunkBytesMax, end - at)), at);
     }
     const header = readFrameHeader(chunk, at - chunkAt);
     if (typeof header === "string") return { position: at, problem: header };

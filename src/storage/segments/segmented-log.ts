@@ -207,8 +207,8 @@ export class SegmentedLog implements Log {
     return this.#reads.indexOfOffset(offset);
   }
 
-  findTimestamp(timestampMs: number): Promise<{ index: LogIndex; baseOffset: Offset } | undefined> {
-    return this.#reads.findTimestamp(timestampMs);
+  findTimestamp(timestampMs: number, from: LogIndex): Promise<{ index: LogIndex; baseOffset: Offset } | undefined> {
+    return this.#reads.findTimestamp(timestampMs, from);
   }
 
   termAt(index: LogIndex): Term | undefined {

@@ -60,8 +60,25 @@ test("a search by time finds an entry that is written and released from memory d
     log.append(frames(301, 301));
     log.release(logIndex(301));
     for (let turn = 0; turn < turns; turn++) await new Promise(setImmediate);
-    assert.deepEqual(await log.findTimestamp(1_301), { index: 301, baseOffset: 300 });
+    assert.deepEqual(await log.findTimestamp(1_301, logIndex(1)), { index: 301, baseOffset: 300 });
   }
+});
+
+test("a search by time begins near its start, and passes the rest of a segment with few read calls", async (context) => {
+  const files = new FaultyFiles();
+  const { log, settled } = await openTestLog({ files, cacheBytes: 0, settings: { segmentBytes: 16 * MIB } });
+  context.after(() => log.close());
+  log.append([frame({ index: 1, baseOffset: 0, timestampMs: 9_000 }), ...frames(2, 2_000, { bodyBytes: 4 * KIB })]);
+  await settled();
+  let calls = 0;
+  files.fault = (operation) => {
+    if (operation === "read") calls += 1;
+    return undefined;
+  };
+  assert.equal((await log.findTimestamp(3_000, logIndex(1_999)))?.index, 2_000);
+  assert.equal(calls, 1);
+  assert.equal((await log.findTimestamp(3_000, logIndex(2)))?.index, 2_000);
+  assert.ok(calls <= 14, `${calls} read calls for 8 MiB`);
 });
 
 test("a read during or after the closing of a log leaves no segment open, which would keep its space after a deletion", async () => {
@@ -104,7 +121,7 @@ test("a search by time leaves no segment open that is dropped during the search"
   log.append(frames(2, 12));
   await settled();
   const open = watchSegments(files);
-  await Promise.all([log.findTimestamp(1_006), assert.rejects(log.dropThrough(logIndex(8)))]);
+  await Promise.all([log.findTimestamp(1_006, logIndex(1)), assert.rejects(log.dropThrough(logIndex(8)))]);
   await log.close();
   await new Promise(setImmediate);
   assert.deepEqual(open, []);
