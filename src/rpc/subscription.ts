@@ -20,6 +20,8 @@ export class Subscription {
   readonly id: number;
   readonly at: ReadTarget;
   readonly #host: SubscriptionHost;
+  /** Cancels a search by time when the subscription ends. Most subscriptions never need it. */
+  #search: AbortController | undefined;
   #reader: PartitionReader | undefined;
   /** Resolves when all steps are complete. */
   #steps: Promise<void> = Promise.resolve();
@@ -52,7 +54,8 @@ export class Subscription {
   seek(position: Position): Promise<void> {
     return this.#step(async () => {
       const { dataPlane } = this.#host;
-      const { offset, term } = await dataPlane.listOffset(this.at, position);
+      if (position.kind === "timestamp") this.#search ??= new AbortController();
+      const { offset, term } = await dataPlane.listOffset(this.at, position, this.#search?.signal);
       await this.#reading;
       if (this.#ended) return;
       if (this.#reader === undefined) {
@@ -95,6 +98,7 @@ export class Subscription {
   /** Ends the subscription without a message to the client. */
   close(): void {
     this.#ended = true;
+    this.#search?.abort();
     this.#reader?.close();
   }
 

@@ -28,7 +28,7 @@ function subscribed() {
     runnable: () => calls.push("runnable"),
     ended: (_, error) => calls.push(`ended ${error?.reason ?? "without error"}`),
   };
-  return { subscription: new Subscription(host, 1, { topic: "orders", partition: 0 }), calls, endRead: () => endRead() };
+  return { subscription: new Subscription(host, 1, { topic: "orders", partition: 0 }), host, calls, endRead: () => endRead() };
 }
 
 test("a seek waits for the read in progress, whose batches are sent before the Started", async () => {
@@ -49,4 +49,15 @@ test("steps run one after the other, and none runs after the end", async () => {
   await Promise.all(steps);
   assert.deepEqual(calls, ["started 0", "close", "ended without error"]);
   assert.equal(subscription.readable, false);
+});
+
+test("the end of a subscription cancels its search by time", async (t) => {
+  const { subscription, host } = subscribed();
+  const search = t.mock.method(host.dataPlane, "listOffset", () => new Promise<never>(() => {}));
+  void subscription.seek({ kind: "timestamp", timestampMs: 0 });
+  await settle();
+  const signal = search.mock.calls[0]?.arguments[2];
+  assert.equal(signal?.aborted, false);
+  subscription.close();
+  assert.equal(signal?.aborted, true);
 });
