@@ -128,6 +128,13 @@ export type Position =
   | { readonly kind: "offset"; readonly offset: Offset }
   | { readonly kind: "timestamp"; readonly timestampMs: number };
 
+/** A search by time that ignores the offsets before `from`. Unlike a `Position`, it cannot be forwarded to another broker. */
+export interface TimeFrom {
+  readonly kind: "timestamp";
+  readonly timestampMs: number;
+  readonly from?: Offset;
+}
+
 /** Reads one partition continuously, for a subscription. Call `next` until it resolves with undefined, and then wait for the callback of `onReady`. */
 export interface PartitionReader {
   readonly position: Offset;
@@ -176,7 +183,7 @@ export interface DataPlane extends GroupOffsets, Copies {
    * Returns the offset of a position. For `latest` and for timestamps, the answer is linearizable: R replicas first confirm that this broker still leads.
    * `signal` ends a long search by time with CANCELLED.
    */
-  listOffset(at: ReadTarget, position: Position, signal?: AbortSignal): Promise<{ offset: Offset; timestampMs: number | undefined; term: Term }>;
+  listOffset(at: ReadTarget, position: Position | TimeFrom, signal?: AbortSignal): Promise<{ offset: Offset; timestampMs: number | undefined; term: Term }>;
   /** Moves the log start offset forward to `before`, unless it is already at or after `before`. Jobs of queue groups before it are discarded. Resolves with the resulting log start offset. */
   trim(at: TopicPartition, before: Offset): Promise<Offset>;
 }

@@ -21,6 +21,7 @@ import type {
   ProduceRequest,
   ProduceResult,
   ReadTarget,
+  TimeFrom,
 } from "./data-plane-port.js";
 import { Deadlines } from "./deadlines.js";
 import { type FetchOptions, fetch } from "./fetch.js";
@@ -167,7 +168,7 @@ export class LocalDataPlane implements DataPlane {
     return new LocalReader(this.#fetch, at, start);
   }
 
-  listOffset(at: ReadTarget, position: Position, signal?: AbortSignal): Promise<ListedOffset> {
+  listOffset(at: ReadTarget, position: Position | TimeFrom, signal?: AbortSignal): Promise<ListedOffset> {
     return withConfirmedRange(this.#confirm, at, () => listOffset(this.#confirm, at, position, signal));
   }
 

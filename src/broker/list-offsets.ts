@@ -9,7 +9,7 @@ import { ChunkDirectory } from "./compaction/chunk-directory.js";
 import { type Fragment, fragmentOfFrame } from "./compaction/fragments.js";
 import { findFragment } from "./compaction/read-chunk.js";
 import { type ConfirmOptions, confirm } from "./confirm-read.js";
-import type { OffsetRange, Position, ReadTarget } from "./data-plane-port.js";
+import type { OffsetRange, Position, ReadTarget, TimeFrom } from "./data-plane-port.js";
 import { findState } from "./partition-state.js";
 import { abortedOffsets, compactedOffset, earliestOffset, offsetRange, readableOffset } from "./readable-range.js";
 
@@ -24,7 +24,7 @@ export interface ListedOffset {
  * Returns the offset of a position. For `latest` and for timestamps, the answer is linearizable: it takes into account all records that were committed
  * before the call.
  */
-export async function listOffset(options: ConfirmOptions, at: ReadTarget, position: Position, signal?: AbortSignal): Promise<ListedOffset> {
+export async function listOffset(options: ConfirmOptions, at: ReadTarget, position: Position | TimeFrom, signal?: AbortSignal): Promise<ListedOffset> {
   const { replica } = options.partitions.serving(at);
   switch (position.kind) {
     case "earliest":
@@ -70,15 +70,15 @@ interface TimeSearch {
 async function atTimestamp(
   { uncommitted = false }: ReadTarget,
   replica: Replica,
-  { timestampMs }: { readonly timestampMs: number },
+  { timestampMs, from = offset(0) }: TimeFrom,
   signal: AbortSignal | undefined,
 ): Promise<Omit<ListedOffset, "term">> {
   const end = uncommitted ? replica.highWatermark : readableOffset(replica);
-  const start = earliestOffset(replica);
+  const start = offset(Math.max(from, earliestOffset(replica)));
   const found = start < end ? await findBatch(replica, { timestampMs, uncommitted, end, signal }, start) : undefined;
   // The answer must not reveal records that consumers cannot read yet.
   if (found === undefined || found.baseOffset >= end) return { offset: end, timestampMs: undefined };
-  return { offset: offset(Math.max(found.baseOffset, earliestOffset(replica))), timestampMs: found.maxTimestampMs };
+  return { offset: offset(Math.max(found.baseOffset, from, earliestOffset(replica))), timestampMs: found.maxTimestampMs };
 }
 
 /** Searches the chunks and then the batches after them. Compaction may move records from the latter to the former meanwhile, and a trim may delete them. */

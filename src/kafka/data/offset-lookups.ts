@@ -1,4 +1,5 @@
 import { QuireError } from "../../base/errors.js";
+import { offset } from "../../base/ids.js";
 import { limits, MIB } from "../../base/limits.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import { mapSome } from "../../routing/map-some.js";
@@ -69,20 +70,20 @@ export async function offsetForLeaderEpoch(
   };
 }
 
-/** The log knows the first batch with a late record. That record may be trimmed, so the search continues from there. */
+/** The log knows the first batch with a late record. That record may be trimmed, so the search may continue after that batch. */
 async function firstRecordFrom(
   { dataPlane, clock }: Routing,
   at: TopicPartition & { readonly uncommitted: boolean },
   timestampMs: number,
   { signal, remainingMs }: KafkaCall,
 ): Promise<Found> {
-  const batch = await dataPlane.listOffset(at, { kind: "timestamp", timestampMs });
-  if (batch.timestampMs === undefined) return NOT_FOUND;
-  for (let from = batch.offset, bytesMax = 1; remainingMs() > 0; bytesMax = MIB) {
-    const { frames, nextOffset } = await dataPlane.fetch({ ...at, offset: from, bytesMax, bytesMin: 0, waitMsMax: 0 }, signal);
+  for (let from = offset(0), bytesMax = 1; remainingMs() > 0; bytesMax = MIB) {
+    const batch = await dataPlane.listOffset(at, { kind: "timestamp", timestampMs, from }, signal);
+    if (batch.timestampMs === undefined) return NOT_FOUND;
+    const { frames, nextOffset } = await dataPlane.fetch({ ...at, offset: batch.offset, bytesMax, bytesMin: 0, waitMsMax: 0 }, signal);
     if (frames.length === 0) return NOT_FOUND;
     for (const frame of frames.filter((frame) => frame.batch.maxTimestampMs >= timestampMs)) {
-      const record = await findTimestamp(frame, { offset: from, timestampMs }, clock);
+      const record = await findTimestamp(frame, { offset: batch.offset, timestampMs }, clock);
       if (record !== undefined) return { offset: record.offset, timestamp: record.timestampMs, leaderEpoch: batch.term };
     }
     from = nextOffset;

@@ -1,0 +1,35 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { EntryKind } from "../../../src/base/entry-kind.js";
+import { offset } from "../../../src/base/ids.js";
+import { KIB } from "../../../src/base/limits.js";
+import { plainHeader } from "../../../src/base/record-batch.js";
+import { systemClock } from "../../../src/base/system-ports.js";
+import { listOffsets } from "../../../src/kafka/data/offset-lookups.js";
+import type { KafkaCall } from "../../../src/kafka/server/api.js";
+import type { Routing } from "../../../src/routing/routing.js";
+import { RecordsEncoder } from "../../../src/wire/records-codec.js";
+import { AT, fixture } from "../../broker/fixture.js";
+
+test("after a batch whose late record is trimmed, a search by time reads only the batch with the answer", async (t) => {
+  const { dataPlane, replica } = fixture();
+  const encoder = new RecordsEncoder();
+  encoder.append(undefined, "trimmed", 900);
+  encoder.append(undefined, "kept", 0);
+  const body = encoder.take();
+  replica.propose({ kind: EntryKind.records, body, batch: plainHeader(body, { recordCount: 2, baseTimestampMs: 100, maxTimestampMs: 1_000 }) }, () => {});
+  for (let count = 0; count < 10; count++) replica.add(["v".repeat(600 * KIB)], 100);
+  replica.add(["found"], 200);
+  await dataPlane.trim(AT, offset(1));
+  const [fetch, search] = [t.mock.method(dataPlane, "fetch"), t.mock.method(dataPlane, "listOffset")];
+  const { signal } = new AbortController();
+  const call = { signal, remainingMs: () => 1_000 } as unknown as KafkaCall;
+  const request = { isolationLevel: 0, topics: [{ name: AT.topic, partitions: [{ partitionIndex: 0, timestamp: 150 }] }] };
+  const { topics } = await listOffsets({ dataPlane, clock: systemClock } as unknown as Routing, request as Parameters<typeof listOffsets>[1], call);
+  assert.deepEqual(topics?.[0]?.partitions, [{ partitionIndex: 0, errorCode: 0, offset: 12, timestamp: 200, leaderEpoch: 3 }]);
+  assert.deepEqual(
+    fetch.mock.calls.map((each) => each.arguments[0].offset),
+    [1, 12],
+  );
+  assert.ok(search.mock.calls.every((each) => each.arguments[2] === signal));
+});
