@@ -8,6 +8,7 @@ import type { ReplicaEnvelope } from "../../src/replica/replica-ports.js";
 import type { CutPolicy } from "../../src/replica/snapshot-plan.js";
 import type { LogSettings } from "../../src/storage/log.js";
 import { SegmentedLogs } from "../../src/storage/segmented-logs.js";
+import type { Below } from "../../src/testing/disk/inode.js";
 import type { SeededRandom } from "../consensus/seeded-random.js";
 import { ClusterChecker } from "../simulation/checkers/cluster-checker.js";
 import { finalReplica } from "../simulation/checkers/final-replica.js";
@@ -35,6 +36,7 @@ export interface Broker {
   process: Process | undefined;
   /** Its process is stopping. */
   isStopping: boolean;
+  powerCuts: number;
 }
 
 /** The folder of the broker's log. */
@@ -85,6 +87,7 @@ export class FaultyCluster {
       disk: this.#disk(nodeId(at + 1)),
       process: undefined,
       isStopping: false,
+      powerCuts: 0,
     }));
   }
 
@@ -115,6 +118,7 @@ export class FaultyCluster {
     // With a slow disk, many other events happen during each write.
     const turnsMax = random.oneIn(3) ? 60 : 4;
     const store = new FaultyStore(broker.disk, () => random.below(turnsMax));
+    broker.files.bootId = `boot ${broker.powerCuts}`;
     const logs = new SegmentedLogs({
       files: broker.files,
       clock,
@@ -170,8 +174,8 @@ export class FaultyCluster {
     return manager;
   }
 
-  /** Ends the process without warning. With a power loss, unsynced data is lost too. */
-  async crash(broker: Broker, { power }: { power: boolean }): Promise<void> {
+  /** Ends the process without warning. With a power loss, unsynced data is lost too: a random part, unless `keeps` chooses it. */
+  async crash(broker: Broker, { power, keeps }: { power: boolean; keeps?: Below }): Promise<void> {
     const { process, files } = broker;
     if (process === undefined) return;
     const below = (bound: number): number => this.#options.random.below(bound);
@@ -182,7 +186,8 @@ export class FaultyCluster {
     broker.isStopping = false;
     files.diesAfter = -1;
     await process.store.die(below);
-    broker.files = power ? files.crash(below) : files.restart();
+    if (power) broker.powerCuts += 1;
+    broker.files = power ? files.crash(keeps ?? below) : files.restart();
     for (const other of this.running()) other.process?.manager.peerDown(broker.id);
   }
 

@@ -4,18 +4,25 @@
  * snapshots, changes of members, W and R, transfers, reads, and a raise of the feature level. In some runs one disk, of
  * the W - 1 that the promise covers, gets bit errors and loses whole logs.
  *
- * `QUIRE_SEED=17 node --test dist/test/replica/random-faults.test.js` repeats one run; `QUIRE_SEEDS=500` makes 500.
+ * With `flush: interval`, a power cut or a disk error loses acknowledged entries of its broker. These faults then hit at most
+ * W - 1 brokers at a time, so that the replica set must still lose nothing. Processes are killed without a limit.
+ *
+ * `QUIRE_SEED=17 node --test dist/test/replica/random-faults.test.js` repeats one seed with each kind of `flush`;
+ * `QUIRE_SEEDS=500` runs 500 seeds with `batch`, and the first quarter of them with `interval` too.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EntryKind } from "../../src/base/entry-kind.js";
 import { indexPlus, nodeId, offset, replicaId } from "../../src/base/ids.js";
+import { timing } from "../../src/base/limits.js";
 import { quorumProblem } from "../../src/base/quorum-settings.js";
+import type { Flush } from "../../src/base/tolerance.js";
 import { encodeTrimEntry } from "../../src/base/trim-entry.js";
 import type { Member } from "../../src/consensus/types.js";
 import type { LocalReplica } from "../../src/replica/replica.js";
 import type { CutPolicy } from "../../src/replica/snapshot-plan.js";
 import { SeededRandom } from "../consensus/seeded-random.js";
+import { nothing } from "../support/journal-disk.js";
 import { type Broker, FaultyCluster, folderOf, SET, turn } from "./faulty-cluster.js";
 import { batchOf } from "./replica-cluster.js";
 
@@ -38,6 +45,8 @@ interface Totals {
   halted: number;
   rotted: number;
   outlines: number;
+  /** Recoveries from a power cut or a disk error, with `flush: interval`. */
+  recovered: number;
 }
 
 class Run {
@@ -53,17 +62,26 @@ class Run {
   readonly #mayHalt: boolean;
   /** The broker whose disk gets damaged, if any. */
   readonly #rotten: Broker | undefined;
+  readonly #flush: Flush;
+  /** The lowest W of the run. */
+  readonly #writeQuorumMin: number;
+  /** The brokers that may lack acknowledged entries because of `flush: interval`, each with the process that the fault hit. */
+  readonly #harmed = new Map<Broker, Broker["process"]>();
+  #recovered = 0;
   #rotted = 0;
   #hasHalted = false;
   #texts = 0;
   #snapshotsSent = 0;
 
-  constructor(seed: number) {
+  constructor(seed: number, flush: Flush) {
     const random = new SeededRandom(seed);
     this.#random = random;
     this.#dropOneIn = 4 + random.below(60);
     this.#cutPolicy = random.oneIn(3) ? "state" : "records";
     const { nodes, voters, quorum } = random.oneIn(3) ? SIZES[1] : SIZES[0];
+    this.#flush = flush;
+    this.#writeQuorumMin = flush === "batch" ? 1 : quorum;
+    const flushIntervalMs = flush === "batch" ? 1 : timing.tickMs * (1 + random.below(60));
     this.#ids = Array.from({ length: nodes }, (_, at) => at + 1);
     this.#cluster = new FaultyCluster({
       random,
@@ -71,7 +89,7 @@ class Run {
       initial: { voters: this.#ids.slice(0, voters).map(memberOf), learners: [], w: quorum, r: quorum },
       cutPolicy: this.#cutPolicy,
       cacheBytes: random.pick([0, 2_000, 1_000_000]) ?? 0,
-      logSettings: { segmentBytes: 700 + random.below(3_000), segmentAgeMs: 0, flush: "batch", flushIntervalMs: 1 },
+      logSettings: { segmentBytes: 700 + random.below(3_000), segmentAgeMs: 0, flush, flushIntervalMs },
     });
     this.#mayHalt = random.oneIn(2);
     this.#rotten = !this.#mayHalt && random.oneIn(2) ? this.#cluster.brokers[random.below(3)] : undefined;
@@ -86,12 +104,14 @@ class Run {
       await this.#random.pick(this.#actions)?.();
       for (let turns = this.#random.below(3); turns > 0; turns--) await turn();
       this.#cluster.look();
+      this.#forgetRecovered();
     }
     await this.#peace();
     const { witness, checker } = this.#cluster;
     const { acknowledged, reads, outlines } = witness;
     const terms = checker.checkers.get(SET)?.elections ?? 0;
-    return { acknowledged: acknowledged.size, terms, reads, snapshots: this.#snapshotsSent, halted: this.#hasHalted ? 1 : 0, rotted: this.#rotted, outlines };
+    const faults = { halted: this.#hasHalted ? 1 : 0, rotted: this.#rotted, recovered: this.#recovered };
+    return { acknowledged: acknowledged.size, terms, reads, snapshots: this.#snapshotsSent, outlines, ...faults };
   }
 
   /** All actions, each as many times as it is likely. Every run draws other frequencies. */
@@ -113,6 +133,7 @@ class Run {
       ...times(some(2), () => this.#transfer()),
       ...times(4, () => this.#read()),
       ...times(this.#rotten === undefined ? 0 : 1, () => this.#rot()),
+      ...times(this.#flush === "interval" ? 2 : 0, () => this.#loseUnsynced()),
       ...(this.#random.oneIn(3) ? [() => this.#powerCut()] : []),
     ];
   }
@@ -152,7 +173,7 @@ class Run {
     const leader = this.#random.pick(this.#cluster.leaders());
     const ids = this.#ids.filter(() => !this.#random.oneIn(4));
     const [w, r] = [1 + this.#random.below(this.#ids.length), 1 + this.#random.below(this.#ids.length)];
-    if (quorumProblem({ n: ids.length, w, r }) !== undefined) return;
+    if (w < this.#writeQuorumMin || quorumProblem({ n: ids.length, w, r }) !== undefined) return;
     const learners = this.#ids.filter((id) => !ids.includes(id) && this.#random.oneIn(2)).map(memberOf);
     leader?.reconfigure({ voters: ids.map(memberOf), learners, w, r }).catch(() => undefined);
   }
@@ -171,11 +192,36 @@ class Run {
 
   async #crashOne(): Promise<void> {
     const broker = this.#random.pick(this.#cluster.running());
-    if (broker !== undefined) await this.#cluster.crash(broker, { power: this.#random.oneIn(2) });
+    if (broker !== undefined) await this.#cluster.crash(broker, { power: this.#random.oneIn(2) && this.#admitHarm(broker) });
   }
 
   async #powerCut(): Promise<void> {
-    for (const broker of this.#cluster.running()) await this.#cluster.crash(broker, { power: true });
+    for (const broker of this.#cluster.running()) await this.#cluster.crash(broker, { power: this.#admitHarm(broker) });
+  }
+
+  /** A power cut that leaves no torn bytes, so that only the new boot shows that entries may be missing. */
+  async #loseUnsynced(): Promise<void> {
+    const broker = this.#random.pick(this.#cluster.running());
+    if (broker !== undefined && this.#admitHarm(broker)) await this.#cluster.crash(broker, { power: true, keeps: nothing });
+  }
+
+  /** Returns whether the promise covers a power cut or a disk error of this broker now. If so, the broker counts as harmed. */
+  #admitHarm(broker: Broker): boolean {
+    if (this.#flush === "batch") return true;
+    const harmed = this.#cluster.brokers.filter((each) => each === broker || each === this.#rotten || this.#harmed.has(each));
+    if (harmed.length >= this.#writeQuorumMin) return false;
+    this.#harmed.set(broker, broker.process);
+    return true;
+  }
+
+  /** A broker has recovered when a later process has a log without a doubt. */
+  #forgetRecovered(): void {
+    for (const [broker, hit] of this.#harmed) {
+      const replica = broker.process?.manager.get(SET);
+      if (broker.process === hit || replica === undefined || replica.failure !== undefined || replica.log.doubt !== undefined) continue;
+      this.#harmed.delete(broker);
+      this.#recovered += 1;
+    }
   }
 
   #stopOne(): void {
@@ -196,6 +242,7 @@ class Run {
       broker.process.store.failure = new Error("EIO: simulated");
       return;
     }
+    if (!this.#admitHarm(broker)) return;
     const kind = this.#random.oneIn(2) ? "sync" : "write";
     let isDone = false;
     const { files } = broker;
@@ -328,14 +375,30 @@ class Run {
 
 const { QUIRE_SEED: only, QUIRE_SEEDS: count = "24" } = process.env;
 const seeds = only === undefined ? Array.from({ length: Number(count) }, (_, at) => at + 1) : [Number(only)];
-const totals: Totals = { acknowledged: 0, terms: 0, reads: 0, snapshots: 0, halted: 0, rotted: 0, outlines: 0 };
+const totals: Totals = { acknowledged: 0, terms: 0, reads: 0, snapshots: 0, halted: 0, rotted: 0, outlines: 0, recovered: 0 };
 
 for (const seed of seeds) {
   test(`no fault loses an acknowledged record: seed ${seed}`, async () => {
-    const result = await new Run(seed).run();
+    const result = await new Run(seed, "batch").run();
     for (const key of Object.keys(totals) as (keyof Totals)[]) totals[key] += result[key];
   });
 }
+
+const intervalSeeds = seeds.slice(0, Math.ceil(seeds.length / 4));
+const intervalRuns: Totals[] = [];
+
+for (const seed of intervalSeeds) {
+  test(`with flush: interval, no fault that the promise covers loses an acknowledged record: seed ${seed}`, async () => {
+    intervalRuns.push(await new Run(seed, "interval").run());
+  });
+}
+
+test("the runs with flush: interval tested enough", { skip: only !== undefined }, () => {
+  const sum = (key: keyof Totals): number => intervalRuns.reduce((total, run) => total + run[key], 0);
+  assert.ok(sum("acknowledged") > 50 * intervalSeeds.length, `${sum("acknowledged")} acknowledged`);
+  assert.ok(sum("recovered") > intervalSeeds.length, `${sum("recovered")} times a broker recovered from a power cut or a disk error`);
+  assert.ok(sum("halted") <= intervalSeeds.length / 4, `${sum("halted")} halted`);
+});
 
 test("the runs tested enough of everything", { skip: only !== undefined }, () => {
   assert.ok(totals.acknowledged > 50 * seeds.length, `${totals.acknowledged} acknowledged`);

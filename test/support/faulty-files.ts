@@ -5,6 +5,8 @@ import type { Below } from "../../src/testing/disk/inode.js";
 export type { Fault } from "../../src/testing/disk/disk-image.js";
 export type { Operation } from "../../src/testing/disk/image-files.js";
 
+const BOOT_ID = "/proc/sys/kernel/random/boot_id";
+
 /**
  * A disk in memory for one process. A call takes effect at once and is answered in the next turn of the event loop.
  * `crash` and `restart` return the disk as the next process finds it.
@@ -21,6 +23,8 @@ export class FaultyFiles extends ImageFiles {
   fault: (operation: Operation, path: string) => Fault | undefined = () => undefined;
   /** Whether a call never has an effect or an answer, as on a disk that hangs. */
   hangs: (operation: Operation, path: string) => boolean = () => false;
+  /** The id of the machine's boot. Without an id, a log with `flush: interval` takes every crash for a power cut. */
+  bootId: string | undefined;
 
   /** @param image by default a new disk with the folders that a broker creates when it starts */
   constructor(image?: DiskImage) {
@@ -31,6 +35,10 @@ export class FaultyFiles extends ImageFiles {
 
   set free(bytes: number) {
     this.image.capacityBytes += bytes - this.image.freeBytes;
+  }
+
+  override readAll(path: string): Promise<Buffer | undefined> {
+    return path === BOOT_ID && this.bootId !== undefined ? Promise.resolve(Buffer.from(this.bootId)) : super.readAll(path);
   }
 
   /** Returns the disk after a power cut. */

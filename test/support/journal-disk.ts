@@ -128,7 +128,7 @@ export async function entriesOf(log: Log): Promise<Frame[]> {
 }
 
 /** The choices of a power cut that keep the synced lengths and no unsynced sector or name. */
-const nothing: Below = (bound) => (bound === 3 ? 0 : Math.min(1, bound - 1));
+export const nothing: Below = (bound) => (bound === 3 ? 0 : Math.min(1, bound - 1));
 
 const TURNS_MAX = 10_000;
 
