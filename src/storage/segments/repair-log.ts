@@ -5,7 +5,7 @@ import { DIRECT_BYTES_MIN } from "../disk/direct-write.js";
 import { type OpenFile, readFully, replaceFile, syncFile, withFile, writeFully } from "../files.js";
 import { CHECKPOINT_FORMAT, CHECKPOINT_NAME, type Checkpoint, encodeCheckpoint, FAILED_NAME, UNSURE_NAME } from "./checkpoint.js";
 import type { LogScan, LogScanOptions } from "./log-scan.js";
-import { indexName, segmentName } from "./segment.js";
+import { indexName, segmentName, strayIndexesOf } from "./segment.js";
 
 /**
  * The size of a write in `rewrite`, in bytes. It must be small enough to go through the page cache. A direct write would drop the cached pages around it. After
@@ -31,6 +31,8 @@ interface RepairOptions extends LogScanOptions {
 export async function repairLog(options: RepairOptions): Promise<boolean> {
   const { files, folder, names, scan, doubt, isCheckpointDue } = options;
   if (scan.isTailUnsynced) await syncTail(options);
+  // A crash during the removal of a segment can leave its offset index. No sync is needed, because the next recovery would remove the file again.
+  for (const name of strayIndexesOf(names)) await files.remove(`${folder}/${name}`);
   const hasGarbage = scan.isTailCut || scan.removed.size > 0 || MARKS.some((name) => names.includes(name));
   if (!isCheckpointDue && !hasGarbage && scan.doubt === undefined && !scan.isHeadUnnamed) return !scan.isTailUnsynced;
   await replaceFile(files, folder, CHECKPOINT_NAME, encodeCheckpoint(checkpointOf(options, doubt)));

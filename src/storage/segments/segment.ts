@@ -87,6 +87,7 @@ export const beginSegment = (start: SegmentStart): Segment => ({
 
 const DIGITS = 20;
 const NAME = /^\d{20}\.log$/;
+const INDEX_NAME = /^\d{20}\.index$/;
 
 export const segmentName = (first: LogIndex): string => `${String(first).padStart(DIGITS, "0")}.log`;
 export const indexName = (first: LogIndex): string => `${String(first).padStart(DIGITS, "0")}.index`;
@@ -97,6 +98,12 @@ export const firstIndexesOf = (names: readonly string[]): LogIndex[] =>
     .filter((name) => NAME.test(name))
     .map((name) => logIndex(Number(name.slice(0, DIGITS))))
     .sort((a, b) => a - b);
+
+/** Returns the names of the offset indexes whose segment is not among these file names. */
+export function strayIndexesOf(names: readonly string[]): string[] {
+  const used = new Set(firstIndexesOf(names).map(indexName));
+  return names.filter((name) => INDEX_NAME.test(name) && !used.has(name));
+}
 
 export function encodeSegmentHeader(start: SegmentStart, group: number): Buffer {
   const bytes = Buffer.alloc(SEGMENT_HEADER_BYTES);

@@ -6,6 +6,7 @@ import { logIndex } from "../../../src/base/ids.js";
 import { CHECKPOINT_NAME, decodeCheckpoint } from "../../../src/storage/segments/checkpoint.js";
 import { FaultyFiles } from "../../support/faulty-files.js";
 import { frames } from "../../support/frames.js";
+import { turnsUntil } from "../../support/journal-disk.js";
 import { openTestLog, type TestLog } from "../../support/storage-log.js";
 
 const FOLDER = "/data/log";
@@ -168,4 +169,21 @@ test("a segment that recovery takes over is named in a checkpoint before it coun
   const last = next.restart();
   last.lose(segmentsOf(last).at(-1) ?? "");
   assert.deepEqual((await reopen(last)).log.doubt, { kind: "damaged", from: 4 });
+});
+
+test("recovery removes the offset index of a segment whose drop a crash interrupted", async () => {
+  const files = new FaultyFiles();
+  const { log, settled } = await openTestLog({ files, settings });
+  log.append(frames(1, 12, { bodyBytes: 100 }));
+  await settled();
+  const indexesOf = (disk: FaultyFiles): string[] => disk.paths().filter((path) => path.endsWith(".index"));
+  await turnsUntil(() => indexesOf(files).length === log.segments().length);
+  const [dropped = assert.fail(), ...kept] = indexesOf(files);
+  assert.ok(kept.length > 0);
+  files.hangs = (operation, path) => operation === "remove" && path === dropped;
+  void log.dropThrough(log.segments()[0]?.last.index ?? assert.fail());
+  await turnsUntil(() => !segmentsOf(files).includes(dropped.replace(".index", ".log")));
+  const restarted = files.restart();
+  await (await reopen(restarted)).log.close();
+  assert.deepEqual(indexesOf(restarted), kept);
 });
