@@ -126,10 +126,26 @@ export async function withFile<T>(files: Files, path: string, mode: OpenMode, us
   }
 }
 
-/** Creates a folder. Resolves when its name is on disk. The name of its parent folder must already be on disk. */
+/**
+ * Creates a folder. Resolves when its name is on disk. The name of its parent folder must already be on disk.
+ *
+ * If the sync fails, the new folder is removed, so that the next attempt creates it again: a second sync alone would succeed without writing the name (safety
+ * rule 11). A folder that existed before stays, because it may be a link or a mount point. So does one that another process has begun to use.
+ */
 export async function makeLastingFolder(files: Files, path: string): Promise<void> {
+  const isNew = (await files.list(path)) === undefined;
   await files.makeFolder(path);
-  await files.syncFolder(dirname(path));
+  try {
+    await files.syncFolder(dirname(path));
+  } catch (error) {
+    // If this fails too, the error of the sync is still the one that names the cause.
+    if (isNew) await removeIfEmpty(files, path).catch(() => undefined);
+    throw error;
+  }
+}
+
+async function removeIfEmpty(files: Files, folder: string): Promise<void> {
+  if ((await files.list(folder))?.length === 0) await files.removeFolder(folder);
 }
 
 /** Like `makeLastingFolder`, for a folder whose parent folders may be missing too. */

@@ -14,6 +14,7 @@ import { openLevelStore } from "../../src/storage/database/level-store.js";
 import { nodeFiles } from "../../src/storage/disk/node-files.js";
 import { makeLastingPath } from "../../src/storage/files.js";
 import { FaultyFiles } from "../support/faulty-files.js";
+import { MemoryStore } from "../support/memory-store.js";
 
 const folder = await mkdtemp(join(tmpdir(), "quire-data-"));
 after(() => rm(folder, { recursive: true }));
@@ -156,4 +157,27 @@ test("a new folder survives a power cut together with its new parent folders", a
   const files = new FaultyFiles();
   await makeLastingPath(files, "/data/quire/brokers/1");
   assert.deepEqual(await files.crash((count) => count - 1).list("/data/quire/brokers"), ["1"]);
+});
+
+for (const [created, parent] of [
+  ["/data/broker", "/data"],
+  ["/data/broker/logs", "/data/broker"],
+] as const) {
+  test(`${created} survives a power cut if the sync of its name failed at the first start`, async () => {
+    const files = new FaultyFiles();
+    const openStore = async (): Promise<MemoryStore> => new MemoryStore();
+    const options = { files, openStore, folder: "/data/broker", nodeId: nodeId(1), pid: 1, random: systemRandom, logger: silentLogger };
+    files.fault = (operation, path) => (operation === "sync-folder" && path === parent ? { code: "EIO" } : undefined);
+    await assert.rejects(openDataFolder(options), { code: "EIO" });
+    files.fault = () => undefined;
+    await openDataFolder(options);
+    assert.notEqual(await files.crash((bound) => bound - 1).list(created), undefined);
+  });
+}
+
+test("a failed sync removes no folder that existed before, because it may be a link or a mount point", async () => {
+  const files = new FaultyFiles();
+  files.fault = (operation) => (operation === "sync-folder" ? { code: "EIO" } : undefined);
+  await assert.rejects(makeLastingPath(files, "/data/logs"), { code: "EIO" });
+  assert.deepEqual(await files.list("/data/logs"), []);
 });
