@@ -1,7 +1,7 @@
 import type { Clock, ClusterTime, Histogram, Metrics } from "../base/ports.js";
 import { TailCache } from "./cache/tail-cache.js";
 import { RetryingFiles } from "./disk/retrying-files.js";
-import type { Files } from "./files.js";
+import { type Files, makeLastingFolder } from "./files.js";
 import { JOURNAL_LIMITS, type Journal, openJournal } from "./journal/journal.js";
 import type { Log, LogCallbacks, LogSettings } from "./log.js";
 import type { ReplicaRecord, ReplicaStore } from "./replica-store.js";
@@ -46,6 +46,7 @@ export class SegmentedLogs {
   readonly #openSegments: OpenSegments;
   readonly #syncSeconds: Histogram;
   #bootId: Promise<string> | undefined;
+  #folderMade: Promise<void> | undefined;
   #journal: Promise<Journal> | undefined;
   #ends: Promise<LogEnds | undefined> | undefined;
 
@@ -72,6 +73,7 @@ export class SegmentedLogs {
     const files = this.#files;
     this.#bootId ??= readBootId(files);
     this.#ends ??= this.#openEnds();
+    await this.#makeFolder();
     const { term } = await store.hardState(record.replicaSetId);
     const [tailCache, openSegments, folder, bootId] = [this.#tailCache, this.#openSegments, this.#folderOf(record), await this.#bootId];
     const journal = await this.#openJournal();
@@ -118,6 +120,20 @@ export class SegmentedLogs {
     await (await this.#ends)?.forget(record);
   }
 
+  /** Creates the folder of all logs if it is missing, and resolves when its name is on disk. After a rejection, the next call tries again. */
+  #makeFolder(): Promise<void> {
+    const { folder } = this.#options;
+    const make = async (): Promise<void> => {
+      // Nothing is put into the folder before its name is on disk. An empty one may be from a process that ended before the sync.
+      if (((await this.#files.list(folder)) ?? []).length === 0) await makeLastingFolder(this.#files, folder);
+    };
+    this.#folderMade ??= make().catch((error: unknown) => {
+      this.#folderMade = undefined;
+      throw error;
+    });
+    return this.#folderMade;
+  }
+
   /**
    * Opens the file with the end of each log. Resolves with undefined after a disk error, because the file is needed only to detect a log that was cut off
    * between two entries.
@@ -125,7 +141,7 @@ export class SegmentedLogs {
   async #openEnds(): Promise<LogEnds | undefined> {
     const { folder, clock } = this.#options;
     try {
-      await this.#files.makeFolder(folder);
+      await this.#makeFolder();
       return await LogEnds.open(this.#files, clock, `${folder}/${ENDS}`);
     } catch {
       return undefined;

@@ -135,10 +135,10 @@ test("no journal file is left after all logs and then the journal are closed", a
   await logsOn(disk).close();
 });
 
-/** Makes the next sync of the folder of all logs fail. */
-function failNextFolderSync({ files }: JournalDisk): void {
+/** Makes the next sync of a folder fail. */
+function failNextFolderSync({ files }: JournalDisk, folder = "/data/logs"): void {
   files.fault = (operation, path) => {
-    if (operation !== "sync-folder" || path !== "/data/logs") return undefined;
+    if (operation !== "sync-folder" || path !== folder) return undefined;
     files.fault = () => undefined;
     return { code: "EIO" };
   };
@@ -178,4 +178,42 @@ for (const [name, change] of Object.entries({ created: open, ...removals })) {
       assert.deepEqual(await entriesOf(await open(logsOn(disk), record)), frames(1, 3), `the other change began ${lead} turns earlier`);
     }
   });
+}
+
+/** A disk that a broker has used, and from which a folder was then removed. */
+async function diskWithout(folder: string): Promise<JournalDisk> {
+  const disk = new JournalDisk();
+  const logs = logsOn(disk);
+  await (await open(logs, disk.records[1] ?? assert.fail())).close();
+  await logs.close();
+  await disk.files.removeFolder(folder);
+  await disk.files.syncFolder("/data");
+  return disk;
+}
+
+test("a log survives a power cut if the folder of all logs was missing", async () => {
+  const disk = await diskWithout("/data/logs");
+  const [record = assert.fail()] = disk.records;
+  await append(await open(logsOn(disk), record), 1, 3);
+  disk.cutPower();
+  assert.deepEqual(await entriesOf(await open(logsOn(disk), record)), frames(1, 3));
+});
+
+for (const folder of [JOURNAL_FOLDER, "/data/logs"]) {
+  for (const opener of ["the same process", "the next process"]) {
+    test(`a log survives a power cut if the sync of the name ${folder} failed and ${opener} tried again`, async () => {
+      const disk = await diskWithout(folder);
+      const [record = assert.fail()] = disk.records;
+      let logs = logsOn(disk);
+      failNextFolderSync(disk, "/data");
+      await assert.rejects(open(logs, record), { code: "EIO" });
+      if (opener === "the next process") {
+        disk.kill();
+        logs = logsOn(disk);
+      }
+      await append(await open(logs, record), 1, 3);
+      disk.cutPower();
+      assert.deepEqual(await entriesOf(await open(logsOn(disk), record)), frames(1, 3));
+    });
+  }
 }
