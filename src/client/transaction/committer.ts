@@ -132,7 +132,11 @@ export class Committer {
       else if (state !== "ready") this.#waiting.push(waiting);
       else if (taken.push(waiting)) bytes += waiting.request.bytes;
     }
-    if (taken.length > 0) void this.#attempt(kind, taken, bytes);
+    if (taken.length > 0) {
+      void this.#attempt(kind, taken, bytes);
+      // Requests for which this attempt had no room may begin another one.
+      if (this.#waiting.length > 0) this.#schedule();
+    }
     return { lacksLeader };
   }
 
