@@ -23,6 +23,7 @@ export interface JobProgress {
 
 /** Records and progress that must take effect together. One transaction of the cluster commits many such requests. */
 export interface CommitRequest {
+  /** The committer releases them before it calls `done`. */
   readonly records: readonly StagedRecord[];
   readonly bytes: number;
   readonly offset?: OffsetProgress;

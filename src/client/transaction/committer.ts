@@ -223,6 +223,7 @@ export class Committer {
 
   #settle({ request }: Waiting, error: QuireError | undefined): void {
     this.#unsettled -= 1;
+    for (const record of request.records) record.release();
     request.done(error);
     if (this.#unsettled === 0) for (const resolve of this.#whenIdle.splice(0)) resolve();
   }

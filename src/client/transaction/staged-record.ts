@@ -1,18 +1,15 @@
+import { assert } from "../../base/assert.js";
 import type { JobOptions } from "../../base/job-options.js";
-import { KIB } from "../../base/limits.js";
 import type { Content, HeaderContent } from "../../wire/records-codec.js";
 import type { OutgoingRecord } from "../produce/outgoing-batch.js";
 import { recordSize } from "../produce/record-size.js";
 import type { WriteRequest } from "../produce/topic-writer.js";
+import { STAGING_BLOCK_BYTES, StagingBlock } from "./staging-block.js";
 
-/** Values share blocks of this size, because allocating a buffer costs more than copying some kilobytes. */
-const BLOCK_BYTES = 64 * KIB;
-const SHARED_BYTES_MAX = BLOCK_BYTES / 8;
+/** A larger value gets memory of its own. */
+const SHARED_BYTES_MAX = STAGING_BLOCK_BYTES / 8;
 const NO_HEADERS: readonly HeaderContent[] = [];
-
-/** The block that is being filled. Its bytes never change once they are written. */
-let block = Buffer.alloc(0);
-let blockEnd = 0;
+const RELEASED = Symbol("released");
 
 const ownBytes = <Given>(content: Given): Given | Buffer => (content instanceof Uint8Array ? Buffer.from(content) : content);
 
@@ -39,7 +36,7 @@ export class StagedRecord implements OutgoingRecord {
   /** The number of headers before those that tracing has added. */
   readonly #ownHeaders: number;
   /** The value, or the block that has it from `#start` to `#end`. */
-  readonly #content: Content;
+  #content: Content | StagingBlock | typeof RELEASED;
   readonly #start: number = 0;
   readonly #end: number = 0;
 
@@ -55,17 +52,11 @@ export class StagedRecord implements OutgoingRecord {
     this.chosenPartition = partition;
     this.partition = -1;
     this.offset = -1;
-    if (typeof value !== "object") this.#content = value;
-    else if (value.length > SHARED_BYTES_MAX) {
-      this.#content = Buffer.from(value);
-      this.#end = value.length;
-    } else {
-      if (blockEnd + value.length > block.length) [block, blockEnd] = [Buffer.allocUnsafeSlow(BLOCK_BYTES), 0];
-      block.set(value, blockEnd);
-      this.#content = block;
-      this.#start = blockEnd;
-      blockEnd += value.length;
-      this.#end = blockEnd;
+    if (typeof value !== "object" || value.length > SHARED_BYTES_MAX) this.#content = ownBytes(value);
+    else {
+      this.#content = StagingBlock.add(value);
+      this.#end = this.#content.end;
+      this.#start = this.#end - value.length;
     }
   }
 
@@ -76,12 +67,20 @@ export class StagedRecord implements OutgoingRecord {
   }
 
   get value(): Content {
-    return typeof this.#content === "object" ? this.#content.subarray(this.#start, this.#end) : this.#content;
+    const content = this.#content;
+    assert(content !== RELEASED, "the value of a released record is not read");
+    return content instanceof StagingBlock ? content.memory.subarray(this.#start, this.#end) : content;
   }
 
   get request(): WriteRequest {
     const { key, value, headers, timestampMs, chosenPartition, job } = this;
     const request = { key, value, headers, timestampMs, partition: chosenPartition, job };
     return headers.length === this.#ownHeaders ? request : { ...request, untraced: { ...request, headers: headers.slice(0, this.#ownHeaders) } };
+  }
+
+  /** Gives up the value, whose memory other records may then use. */
+  release(): void {
+    if (this.#content instanceof StagingBlock) this.#content.release();
+    this.#content = RELEASED;
   }
 }

@@ -32,3 +32,27 @@ test("an empty list of headers stays empty when the program adds to its own", ()
   headers.push({ key: "trace", value: "second" });
   assert.deepEqual(record.headers, []);
 });
+
+test("released memory is used again, and values that are not released stay as they were", () => {
+  const stage = (fill: number) => new StagedRecord("orders", { ...PLAIN, value: Buffer.alloc(1_000, fill) }, 0);
+  const kept: [StagedRecord, number][] = [];
+  const memories = new Set<ArrayBufferLike>();
+  for (let round = 0; round < 20; round++) {
+    const records = Array.from({ length: 1_000 }, () => stage(round));
+    for (const { value } of records) memories.add((value as Buffer).buffer);
+    for (const record of records.splice(round * 37, 1)) kept.push([record, round]);
+    for (const record of records) record.release();
+  }
+  for (const [{ value }, round] of kept) assert.deepEqual(value, Buffer.alloc(1_000, round));
+  // A round fills 16 blocks, and each kept record holds one.
+  assert.ok(memories.size <= 17 + kept.length, `${memories.size} blocks`);
+});
+
+test("the value of a released record cannot be read, and a second release frees no other value", () => {
+  const [released, kept] = ["first", "other"].map((text) => new StagedRecord("orders", { ...PLAIN, value: Buffer.from(text) }, 0));
+  released?.release();
+  released?.release();
+  assert.throws(() => released?.value, /released record/);
+  assert.equal(new StagedRecord("orders", { ...PLAIN, value: Buffer.from("third, longer") }, 0).value?.toString(), "third, longer");
+  assert.equal(kept?.value?.toString(), "other");
+});
