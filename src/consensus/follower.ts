@@ -19,6 +19,7 @@ function follow<P>(state: State<P>, from: Member, message: Append<P> | Heartbeat
     send(state, from, { kind: "heartbeat-reply", term, round: 0 });
     return false;
   }
+  state.campaign.blocksCandidate = false;
   if (message.term > term || state.leader === null) {
     assert(message.term > term || state.role !== "leader", "a term has one leader");
     becomeFollower(state, { term: message.term, leader: from, cause: from.replicaId });

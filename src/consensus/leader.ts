@@ -21,6 +21,7 @@ export function becomeLeader<P>(state: State<P>): void {
   state.role = "leader";
   state.leader = self;
   state.campaign.votes = undefined;
+  state.campaign.blocksCandidate = false;
   const leadership: Leadership = {
     progress: new Map(),
     termStart: nextIndex(state),

@@ -51,6 +51,16 @@ export interface Campaign {
    * wait longer before they start an election.
    */
   preferredLeader: ReplicaId | undefined;
+  /**
+   * This replica's log is ahead of that of a candidate that has asked for its vote, and no leader has sent a message
+   * since. It may then campaign, even as a learner. The candidate may count it as a voter because of a joint
+   * configuration that never committed. Such a candidate cannot win without this vote if one voter is down, and refuses
+   * the voters with shorter logs, so no voter could be elected.
+   *
+   * This is safe because an election is decided by the voters of the configuration in the candidate's log. No argument
+   * needs the candidate to be one of them (Ongaro's dissertation, 4.2.2), and its own vote counts only if it is.
+   */
+  blocksCandidate: boolean;
 }
 
 export interface Reads {
@@ -159,7 +169,15 @@ export function createState<P>(initial: InitialState, options: CoreOptions): Sta
       isSuspect: false,
       installing: undefined,
     },
-    campaign: { elapsedTicks: 0, timeoutTicks: 1, attempts: 0, votes: undefined, ownVotePending: undefined, preferredLeader: initial.preferredLeader },
+    campaign: {
+      elapsedTicks: 0,
+      timeoutTicks: 1,
+      attempts: 0,
+      votes: undefined,
+      ownVotePending: undefined,
+      preferredLeader: initial.preferredLeader,
+      blocksCandidate: false,
+    },
     voteDue: undefined,
     leadership: undefined,
     doubt: initial.doubt && createDoubt(initial.doubt, isTermBehind ? log.lastTerm : initial.hardState.term),
@@ -196,9 +214,12 @@ export function setTicking<P>(state: State<P>, needed: boolean): void {
   state.effects.push({ kind: "ticking", needed });
 }
 
-/** Whether this replica may start an election: the configuration allows it, and the log is whole and not being replaced. */
-export const isPromotable = <P>(state: State<P>): boolean =>
-  state.membership.mayCampaign(state.self, state.commit) && state.doubt === undefined && state.following.installing === undefined;
+/** Whether this replica may start an election: the configuration allows it or it is a member that blocks a candidate, and the log is whole and not being replaced. */
+export function isPromotable<P>(state: State<P>): boolean {
+  const { membership, self, commit, campaign } = state;
+  const mayCampaign = membership.mayCampaign(self, commit) || (campaign.blocksCandidate && membership.member(self) !== undefined);
+  return mayCampaign && state.doubt === undefined && state.following.installing === undefined;
+}
 
 /** Whether this replica leads and has committed an entry of its own term (safety rule 3). */
 export const isServing = <P>(state: State<P>): boolean => state.leadership !== undefined && state.commit >= state.leadership.termStart;

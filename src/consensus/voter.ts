@@ -16,7 +16,8 @@ export function onPreVote<P>(state: State<P>, from: Member, { term: proposed, la
   if (granted && state.role === "pre-candidate" && hasPrecedence(state, from, last)) {
     becomeFollower(state, { term: termOf(state), leader: null });
   }
-  if (state.ticking || !state.membership.isVoter(from.replicaId)) return;
+  if (!shieldsLeader(state) && compareLogs(last, state.log.last) < 0) state.campaign.blocksCandidate = true;
+  if (state.ticking || !(state.membership.isVoter(from.replicaId) || state.campaign.blocksCandidate)) return;
   // The leader of a sleeping replica set may have failed. This replica needs ticks to notice that. A working leader must wake too, because its silence would
   // look like a failure, and the candidate may be unable to reach it.
   setTicking(state, true);

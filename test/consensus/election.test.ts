@@ -218,7 +218,7 @@ test("a transfer ends without success after one election timeout, and at once if
     propose 1 "b"
     > n1 acknowledge "b"`));
 
-test("a learner receives entries, counts in no quorum and never starts an election", () =>
+test("a learner receives entries, counts in no quorum and starts no election by itself", () =>
   scenario(`
     nodes 4 voters=1,2,3 learners=4
     elect 1

@@ -171,3 +171,74 @@ test("a removed replica that does not know of its removal does not depose the le
     ! n1 follows
     ! n2 starts a pre-vote
     = n1 leader 3/1 term 1`));
+
+/** Only n3 gets the joint configuration, and only the learner gets an entry of the next leader, which then fails. */
+const LEARNER_IS_AHEAD = `
+    nodes 4 voters=1,2,3 learners=4
+    elect 3
+    cut 3
+    reconfigure 3 voters=1,3,4
+    hold
+    tick 19 1
+    tick 10 2
+    deliver 2
+    deliver 1
+    deliver 2
+    deliver 1
+    > n1 leads term 2
+    cut 2
+    flow
+    > n4 append 2/2 no-op
+    crash 1
+    heal`;
+
+for (const [fault, command] of [
+  ["is down", ""],
+  ["has a damaged log", "restart 1 damaged=2"],
+]) {
+  test(`a learner that must refuse the only possible candidate campaigns itself and hands over, while one voter ${fault}`, () =>
+    scenario(`${LEARNER_IS_AHEAD}
+    ${command}
+    tick 100
+    > n4 would not vote for n3  # n3 needs this vote, and n2 needs that of n3
+    > n4 commit 3
+    > n2 commit 4               # the no-op of the next leader
+    = n4 learner`));
+}
+
+test("a learner that has refused a candidate does not campaign after it has followed another leader", () =>
+  scenario(`${LEARNER_IS_AHEAD}
+    down 4 1
+    tick 40 3
+    > n4 would not vote for n3
+    restart 1
+    tick 40 1
+    > n4 learns from n1 in term 3
+    crash 1 2 3
+    down 4 1
+    tick 60
+    ! n4 starts a pre-vote`));
+
+test("a sleeping learner wakes to campaign when the candidate that it must refuse is another learner in its configuration", () =>
+  scenario(`
+    nodes 5 voters=1,2,3 learners=4,5
+    elect 3
+    part 3 5
+    reconfigure 3 voters=1,4,5  # only n3 and n5 have the joint configuration
+    hold
+    tick 19 1
+    tick 10 2
+    deliver 2
+    deliver 1
+    deliver 2
+    deliver 1
+    cut 2
+    flow
+    > n4 append 2/2 no-op
+    crash 1
+    tick 30 4
+    = n4 learner 2/2 asleep
+    heal
+    tick 40 4 5
+    > n4 would not vote for n5
+    > n4 commit 3`));

@@ -83,8 +83,13 @@ CommitQuorum(config, who) == \A s \in SetsOf(config) : Cardinality(who \cap Comm
 
 ElectionQuorum(config, who) == \A s \in SetsOf(config) : Cardinality(who \cap Electing(s)) >= Sets[s].r
 
-(* A voter that the newest change removes may start elections, because it may be the only one that can complete the change. *)
+(*
+ * A voter that the newest change removes may start elections, because it may be the only one that can complete the change.
+ * In the code, a learner may do so after it has refused a candidate with a less up-to-date log. Here it needs no such request,
+ * but only an entry, and a set in which it votes.
+ *)
 MayCampaign(i) ==
+  \/ log[i] # <<>> /\ \E s \in DOMAIN Sets : i \in Sets[s].voters
   \/ i \in Voters(Config(log[i]))
   \/ ConfigIndex(log[i]) > 0 /\ i \in Voters(Config(Front(log[i], ConfigIndex(log[i]) - 1)))
 
