@@ -73,6 +73,17 @@ test("a value that would mislead, an unknown name and a malformed value are refu
   assert.deepEqual([set("message.timestamp.type", "CreateTime"), set("min.cleanable.dirty.ratio", "0.01")], [{}, {}]);
 });
 
+test("a tool can copy the defaults that Kafka 4.4 describes, but not a limit that Quire does not check", () => {
+  const described = {
+    "errors.deadletterqueue.group.enable": "false",
+    "max.decompressed.message.bytes": "2147483639",
+    "remote.copy.lag.bytes": "-1",
+    "remote.copy.lag.ms": "0",
+  };
+  for (const [name, value] of Object.entries(described)) assert.deepEqual(set(name, value), {}, name);
+  assert.throws(() => set("max.decompressed.message.bytes", "1000"), refusedWith(ErrorCode.INVALID_CONFIG, /does not unpack/));
+});
+
 test("lists are appended to and subtracted from, and a deleted value is the default again", () => {
   const both = after(defaults, changeOf([edit("cleanup.policy", "compact", ConfigOperation.append), edit("retention.ms", "5000")], defaults, defaults));
   assert.equal(both.settings.cleanup, "compact-delete");
