@@ -40,8 +40,10 @@ export async function listOffsets(routing: Routing, request: ListOffsetsRequest,
       const { highWatermark, readableOffset, term } = await dataPlane.confirmedRange(at);
       return { offset: uncommitted ? highWatermark : readableOffset, leaderEpoch: term };
     }
+    // Later versions ask for offsets of tiered storage with these values. Some clients send them in any version.
+    if (timestamp < LARGEST_TIMESTAMP) return { errorCode: ErrorCode.UNSUPPORTED_VERSION };
     const search = (timestampMs: number): Promise<Found> => firstRecordFrom(routing, at, timestampMs, call);
-    return await (timestamp === LARGEST_TIMESTAMP ? recordWithLargestTimestamp(search) : search(Math.max(0, timestamp)));
+    return await (timestamp === LARGEST_TIMESTAMP ? recordWithLargestTimestamp(search) : search(timestamp));
   });
   return {
     topics: topics.map(({ name, partitions }) => ({

@@ -183,6 +183,15 @@ test("an offset by time names the exact record, also after a trim within its bat
   assert.deepEqual(topics[0]?.partitions, [{ errorCode: 0, partition: 0, leaderEpoch: 0, endOffset: 7 }]);
 });
 
+test("a special timestamp of a later version of ListOffsets is refused, and not taken for a time", async () => {
+  const connection = await newTopic("special");
+  await produce(connection, "special", batchAt(100));
+  for (const timestamp of [-4, -5, -6]) {
+    const { errorCode, offset } = await offsetAt(connection, "special", timestamp);
+    assert.deepEqual([errorCode, offset], [ErrorCode.UNSUPPORTED_VERSION, -1]);
+  }
+});
+
 test("a consumer of committed records waits for an open transaction, and a marker takes it over the aborted records", async (context) => {
   const connection = await newTopic("aborted");
   const producer = new Kafka({ brokers: cluster.addresses, logLevel: logLevel.NOTHING }).producer({ transactionalId: "aborter" });
