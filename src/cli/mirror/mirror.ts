@@ -71,8 +71,12 @@ export class Mirror {
 
   /** Copies the positions of groups. */
   async followGroups(): Promise<void> {
-    const [, queues] = await Promise.all([this.#groups.round(this.topics), mirrorQueues(this.context, this.topics, this.#queues)]);
-    this.#queues = queues ?? this.#queues;
+    await Promise.all([this.#groups.round(this.topics), this.followQueues()]);
+  }
+
+  /** Copies only the queue groups. */
+  async followQueues(): Promise<void> {
+    this.#queues = (await mirrorQueues(this.context, this.topics, this.#queues)) ?? this.#queues;
   }
 
   /** Updates the lag of partitions that wait for the target or for a slot, and therefore do not read. Their own problems tell of a source that fails. */

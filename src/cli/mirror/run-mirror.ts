@@ -44,6 +44,8 @@ async function copyOnce(mirror: Mirror, signal: AbortSignal): Promise<void> {
   if (mirror.topics.size === 0 && mirror.context.findings.problems.length === 0) {
     throw new QuireError("TOPIC_NOT_FOUND", "the source has no topic to copy; quire topic list shows the topics that the user may see");
   }
+  // Until a copy has its queue groups, compaction and retention remove the records of unfinished jobs.
+  await mirror.followQueues();
   await mirror.untilCaughtUp(signal);
   await mirror.followGroups();
 }

@@ -3,6 +3,7 @@ import { type TestContext, test } from "node:test";
 import { Findings } from "../../../src/cli/mirror/findings.js";
 import { Mirror } from "../../../src/cli/mirror/mirror.js";
 import { quireSource } from "../../../src/cli/mirror/quire-source.js";
+import { runMirror } from "../../../src/cli/mirror/run-mirror.js";
 import { topicChoice } from "../../../src/cli/mirror/topic-choice.js";
 import { FakeClock } from "../../support/fake-clock.js";
 import { clusterWithTopic } from "../../testing/support.js";
@@ -119,4 +120,20 @@ test("a mirror reports a queue group that was deleted in the source, and none of
   assert.equal((await copy.queue("a").describe()).waiting, 1);
   await topic.delete();
   assert.doesNotMatch(await round(), /queue group b/);
+});
+
+test("a single run keeps an unfinished job whose record compaction replaces in the copy before the run ends", async (context) => {
+  const { clock, mirror, topic, copy } = await setUp(context);
+  await topic.update({ settings: { cleanup: "compact", compactionLagMs: 60_000 } });
+  await topic.queue("a").create();
+  for (const value of [1, 2]) await topic.send(value, { key: "k" });
+  context.mock.method(mirror, "untilCaughtUp", () => clock.advance("10 minutes"));
+  const write = process.stdout.write.bind(process.stdout);
+  // The report is a text. The test runner writes bytes, which must reach its parent process.
+  context.mock.method(process.stdout, "write", (chunk: string | Uint8Array) => typeof chunk === "string" || write(chunk));
+  await runMirror(mirror, { once: true, json: true, intervalMs: 1_000, signal: new AbortController().signal });
+  const values: number[] = [];
+  await copy.work("a", (value) => void values.push(value as number));
+  await clock.advance("1 second");
+  assert.deepEqual(values, [1, 2]);
 });
