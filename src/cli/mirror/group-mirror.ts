@@ -1,6 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { at, attempt, hasReason, type MirrorContext } from "./mirror-context.js";
 import type { MirroredPosition } from "./mirror-source.js";
+import type { PartitionMirror } from "./partition-mirror.js";
 import type { TopicMirror } from "./topic-mirror.js";
 
 /** A group has no members in the target, so it expires there (`groups.expireMs`) unless its positions are set again. */
@@ -11,6 +12,7 @@ const DELETED_MAX = 1_000;
 interface Wanted extends MirroredPosition {
   /** Names the partition of the copy, and differs for a copy that was created again. */
   readonly key: string;
+  readonly mirror: PartitionMirror;
 }
 
 interface CopiedGroup {
@@ -26,6 +28,20 @@ interface CopiedGroup {
  */
 export const shouldMove = ({ wanted, present, copied }: { wanted: number; present: number | undefined; copied: number | undefined }): boolean =>
   present === undefined || present < wanted || (present > wanted && present === copied);
+
+/**
+ * A group names its topics without their ids, so its positions may belong to a topic that was created again after the round began.
+ *
+ * @throws QuireError TOPIC_NOT_FOUND
+ */
+async function checkSameTopics(positions: readonly Wanted[]): Promise<void> {
+  for (const mirror of new Map(positions.map(({ topic, mirror }) => [topic, mirror])).values()) {
+    await mirror.look().catch((thrown: unknown) => {
+      // The partition reports its other errors itself, and they must not hold up the positions in other topics.
+      if (!(thrown instanceof QuireError) || thrown.reason === "TOPIC_NOT_FOUND") throw thrown;
+    });
+  }
+}
 
 /** Copies the committed offsets of consumer groups. */
 export class GroupMirror {
@@ -71,6 +87,7 @@ export class GroupMirror {
     const nowMs = this.#context.clock.monotonicMs();
     const renews = copied === undefined || nowMs - copied.renewedMs >= RENEW_MS;
     const due = renews ? wanted : wanted.filter(({ key, offset }) => copied.offsets.get(key) !== offset);
+    await checkSameTopics(due);
     if (due.length > 0 && !(await this.#set(group, due, renews))) return;
     // A group that was created again commits in one partition after the other, so a position stays known while the source has none.
     const offsets = new Map([...(copied?.offsets ?? [])].filter(([key]) => copyIds.has(key.slice(0, key.lastIndexOf("/")))));
@@ -89,12 +106,13 @@ export class GroupMirror {
     let failure: QuireError | undefined;
     for (const { topic, partition, committed, metadata, error } of described) {
       const mirror = topics.get(topic);
-      const writer = mirror?.partitions[partition]?.writer;
-      if (mirror === undefined || writer === undefined || !mirror.isRunning) continue;
+      const partitionMirror = mirror?.partitions[partition];
+      if (mirror === undefined || partitionMirror === undefined || !mirror.isRunning) continue;
       failure ??= error;
       if (committed === undefined) continue;
+      const { writer } = partitionMirror;
       const offset = Math.min(Math.max(committed, writer.logStartOffset), writer.endOffset);
-      wanted.push({ topic: mirror.copy.name, partition, offset, metadata, key: `${mirror.copy.topicId}/${partition}` });
+      wanted.push({ topic: mirror.copy.name, partition, offset, metadata, key: `${mirror.copy.topicId}/${partition}`, mirror: partitionMirror });
     }
     return { wanted, failure };
   }

@@ -58,3 +58,25 @@ test("the positions of a group that was deleted and created again move back with
   }
   assert.deepEqual(rounds, ["groups 1, offsets 2 2", "groups 0, offsets 2 2", "groups 1, offsets 1 2", "groups 1, offsets 1 1"]);
 });
+
+test("a position in a topic that was created again during a round does not reach the copy of the former topic", async (context) => {
+  const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1 });
+  const fillAndCommit = async (offset: number): Promise<void> => {
+    await topic.sendAll([1, 2, 3]);
+    await quire.groups().reset("readers", { topics: [topic.name], to: { offset } });
+  };
+  await fillAndCommit(1);
+  const choice = topicChoice({ topics: [topic.name], exclude: [], groups: ["*"], prefix: "copy." });
+  const options = { target: quire, choice, followsSettings: true, clock: new FakeClock(), findings: new Findings(() => {}) };
+  const mirror = new Mirror({ ...options, source: quireSource({ source: quire, target: quire }) });
+  context.after(() => mirror.stop());
+  await mirror.followTopics(true);
+  await cluster.clock.advance(0);
+  await mirror.followGroups();
+  await topic.delete();
+  await topic.create({ partitions: 1 });
+  await fillAndCommit(3);
+  await mirror.followGroups();
+  const copy = { topic: "copy.numbers", partition: 0 };
+  assert.deepEqual(await quire.copier().groupPositions("readers", [copy]), [{ ...copy, offset: 1 }]);
+});
