@@ -26,7 +26,7 @@ export async function restorePartition(run: RestoreRun, chain: string, partition
   const carriedEnd = (first && (await destination.batches(chunkKey(chain, first), first)).find(isInLog)?.batch.baseOffset) ?? logStartOffset;
   for (const chunk of wanted) {
     signal.throwIfAborted();
-    const [from, to] = [writer.endOffset, carried.includes(chunk) ? carriedEnd : endOffset];
+    const [from, to] = [writer.endOffset, carried.includes(chunk) ? carriedEnd : (chunk.usedTo ?? endOffset)];
     const stored = await destination.batches(chunkKey(chain, chunk), chunk);
     const batches = stored
       .filter((each) => belongsTo(point, partition, each) && (carried.includes(chunk) || isInLog(each)))

@@ -8,9 +8,9 @@ import type { Destination } from "./destination.js";
 import { sha256 } from "./document.js";
 import { forEachLimited } from "./for-each-limited.js";
 import { kafkaGroupsOf, kafkaGroupText } from "./kafka-offsets.js";
-import { type AccessBackup, type Chunk, chainName, chunkKey, sumOf } from "./manifest.js";
+import { type AccessBackup, chainName, chunkKey, sumOf } from "./manifest.js";
 import { namePatterns } from "./name-patterns.js";
-import type { PartitionPoint, RestorePoint, TopicPoint } from "./restore-point.js";
+import type { PartitionPoint, PointChunk, RestorePoint, TopicPoint } from "./restore-point.js";
 
 export interface RestoreChoices {
   /** Names in the backup, in which `*` matches any text. Empty for all topics. */
@@ -45,7 +45,7 @@ export interface RestorePlan {
 const CALLS_AT_ONCE = 16;
 
 /** Returns the chunks that a partition needs if it already ends at `offset`. */
-export const chunksFrom = ({ carried, chunks, endOffset }: PartitionPoint, offset: number): Chunk[] =>
+export const chunksFrom = ({ carried, chunks, endOffset }: PartitionPoint, offset: number): PointChunk[] =>
   offset >= endOffset ? [] : [...carried, ...chunks].filter(({ from, to }) => to > offset && from < endOffset);
 
 export const consumerGroupsOf = ({ partitions }: TopicPoint): string[] => [...new Set(partitions.flatMap(({ groups }) => groups.map(({ group }) => group)))];

@@ -14,9 +14,14 @@ import {
   timeOf,
 } from "./manifest.js";
 
+export interface PointChunk extends Chunk {
+  /** If set, the batches from this offset on come from later chunks. */
+  readonly usedTo?: number;
+}
+
 export interface PartitionPoint extends Pick<PartitionBackup, "startOffset" | "endOffset" | "carried" | "groups" | "kafkaGroups"> {
   /** They may overlap, and reach beyond `endOffset`. */
-  readonly chunks: readonly Chunk[];
+  readonly chunks: readonly PointChunk[];
   readonly omitted: readonly Range[];
 }
 
@@ -97,11 +102,12 @@ function joined(earlier: PartitionBackup | undefined, later: PartitionBackup, en
     const startOffset = Math.min(later.startOffset, endOffset);
     return { startOffset, endOffset, carried, chunks, omitted, groups, kafkaGroups };
   }
-  const hasExpired = later.startOffset > earlier.chain.to;
-  const first = hasExpired ? wholePartition(earlier) : { ...wholePartition(earlier), chunks: earlier.chain.chunks, omitted: [] };
-  const known = hasExpired ? earlier.endOffset : earlier.chain.to;
+  // Only the later backup knows which open transactions have committed, so the earlier tail supplies only the records that were deleted since.
+  const known = Math.min(Math.max(later.startOffset, earlier.chain.to), earlier.endOffset);
+  const tail = earlier.tail.filter(({ from }) => from < known).map((chunk) => ({ ...chunk, usedTo: known }));
+  const open = earlier.open.filter(({ from }) => from < known).map(({ from, to }) => ({ from, to: Math.min(to, known) }));
   const rest = [...carried, ...chunks].filter(({ to }) => to > known);
-  return { ...first, endOffset, groups, kafkaGroups, chunks: [...first.chunks, ...rest], omitted: [...first.omitted, ...omitted] };
+  return { ...wholePartition(earlier), endOffset, groups, kafkaGroups, chunks: [...earlier.chain.chunks, ...tail, ...rest], omitted: [...open, ...omitted] };
 }
 
 /** A group that only the later backup has begins at the first record. Without an offset, its consumers could begin at the end and skip the added records. */

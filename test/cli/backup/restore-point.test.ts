@@ -30,3 +30,24 @@ test("a consumer group that began at the end between two backups skips nothing a
   await runRestore(quire, destination, await planRestore(quire, destination, await pointAt(destination, manifest.timeMs - 1_000), choices), { signal });
   assert.deepEqual([await consume(topic.name), await consume("restored")], [[1], [1]]);
 });
+
+test("a point in time has a transaction that was open in the earlier backup, although the records before it were deleted since", async (context) => {
+  const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1 });
+  const destination = new Destination(new MemoryStore());
+  const backUp = () => createBackup(quire, destination, { topics: [topic.name], full: false, signal });
+  for (const value of [0, 1, 2, 3]) await topic.send(value);
+  const calls = await quire.backupCalls();
+  const capture = calls.capture.bind(calls);
+  const open = [0, 2].map((from) => ({ from, to: from + 1 }));
+  calls.capture = (places) => capture(places).then((found) => ({ ...found, partitions: found.partitions.map((partition) => ({ ...partition, open })) }));
+  context.mock.method(quire, "backupCalls", async () => calls, { times: 1 });
+  await backUp();
+  await topic.trim(0, 2);
+  await cluster.clock.advance("10 seconds");
+  const { manifest } = await backUp();
+  const choices = { topics: [], renames: new Map([[topic.name, "restored"]]), replicasMax: 1, groups: true, access: false };
+  await runRestore(quire, destination, await planRestore(quire, destination, await pointAt(destination, manifest.timeMs - 1_000), choices), { signal });
+  const values: unknown[] = [];
+  for await (const { value } of quire.topic("restored").read({ from: "earliest", to: "latest" })) values.push(value);
+  assert.deepEqual(values, [1, 2, 3]);
+});
