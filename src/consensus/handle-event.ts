@@ -184,8 +184,8 @@ function onPeerUp<P>(state: State<P>, nodeId: NodeId): void {
 }
 
 /**
- * Lets a learner that has lost its leader ask the voter on the given broker for a heartbeat. A learner sends no pre-votes, and a leader that has not noticed
- * the broken link would sleep until the next write.
+ * Lets a learner that has lost its leader ask the voter on the given broker for a heartbeat. A learner usually sends no pre-votes, and a leader that has not
+ * noticed the broken link would sleep until the next write.
  */
 function seekLeader<P>(state: State<P>, nodeId: NodeId): void {
   const { leader, following, membership } = state;

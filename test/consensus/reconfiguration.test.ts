@@ -242,3 +242,25 @@ test("a sleeping learner wakes to campaign when the candidate that it must refus
     tick 40 4 5
     > n4 would not vote for n5
     > n4 commit 3`));
+
+test("a learner that is elected in a joint configuration completes the change before it hands over", () =>
+  scenario(`
+    nodes 5 voters=1,2,3 learners=4,5
+    elect 3
+    cut 3
+    reconfigure 3 voters=1,3,5
+    elect 1
+    cut 2 4
+    reconfigure 1 voters=1,2,4 learners=5  # only n1 and n5 have this joint configuration
+    crash 1
+    heal
+    down 2 1
+    down 4 1
+    down 5 1
+    tick 40 3 5
+    > n5 leads term 3
+    > n5 commit 4
+    > n5 append 5/3 voters 1,2,4 (2,2) learners 5
+    > n5 commit 5
+    > n5 tell n2 to start an election
+    = n2 leader 6/4 serving`));
