@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { logIndex, nodeId, offset, replicaId, replicaSetId, term } from "../../src/base/ids.js";
+import { majority } from "../../src/base/quorum-settings.js";
 import { lossText } from "../../src/cli/doctor/loss-text.js";
 import { makeFoundingRecord } from "../../src/cluster/formation/cluster-membership.js";
 import { MetadataState } from "../../src/cluster/metadata/metadata-state.js";
 import { planConfiguration } from "../../src/cluster/reconcile-plan.js";
 import { resolve } from "../../src/config/resolve.js";
-import type { Configuration } from "../../src/consensus/types.js";
+import type { Configuration, Doubt } from "../../src/consensus/types.js";
 import type { Copy, PartitionFacts } from "../../src/doctor/folder-contents.js";
 import { stepsOf } from "../../src/doctor/recovery/broker-steps.js";
 import { lossReport } from "../../src/doctor/recovery/loss-report.js";
@@ -29,7 +30,7 @@ interface Log {
   /** The term of each entry. Each entry has one record. */
   readonly terms: readonly number[];
   readonly committed?: number;
-  readonly doubt?: "torn";
+  readonly doubt?: Doubt["kind"];
   readonly configuration?: Partial<Configuration>;
   readonly facts?: Partial<PartitionFacts>;
 }
@@ -201,4 +202,45 @@ test("a sole voter returns to its quorums under load, when a learner counts as c
 test("the report names the founding feature level to which a cluster without surviving metadata returns", () => {
   const survey = { ...surveyOf(1, { terms: [1] }), copies: [copyOf(ORDERS, 1, { terms: [1] })] };
   assert.match(lossText(lossReport(planRecovery([survey], NODES.slice(1)))), /feature\s+level\s+6\b/);
+});
+
+/** The voters on these brokers, with majorities as quorums. */
+function votersOn(nodes: readonly number[], set: number = ORDERS) {
+  const voters = metadata.targetOf(replicaSetId(set))?.voters.filter((voter) => nodes.includes(voter.nodeId)) ?? [];
+  return { voters, w: majority(voters.length), r: majority(voters.length) };
+}
+
+/** The voters grow from broker 1 to all brokers. Only broker 1 has the final configuration. */
+function growingLogs(set: number, doubt?: Doubt["kind"]): Log[] {
+  const joint = { terms: [1, 1], configuration: { ...votersOn([1], set), incoming: votersOn(NODES, set) } };
+  return [{ terms: [1, 1, 1], ...(doubt && { doubt }) }, joint, joint, joint, joint];
+}
+
+const isNeeded = (...logs: Log[]): boolean => lossReport(planOf(...logs)).isNeeded;
+
+test("a partition is forced if its whole logs end in a joint configuration that needs the vote of a log in doubt", () => {
+  assert.equal(outcomeOf(...growingLogs(ORDERS, "torn")), "forced from 1 to 3, loss none");
+  assert.equal(isNeeded(...growingLogs(ORDERS, "torn")), true);
+  assert.equal(outcomeOf(...growingLogs(ORDERS)), "unchanged from 1 to 3, loss none");
+});
+
+test("the metadata needs a recovery if its whole logs end in a joint configuration that needs the vote of a log in doubt", () => {
+  const reportWith = (doubt?: "torn") => {
+    const surveys = growingLogs(0, doubt).map((log, at) => ({
+      ...surveyOf(at + 1, log),
+      copies: [copyOf(0, at + 1, log), copyOf(ORDERS, at + 1, { terms: [1] })],
+    }));
+    return lossReport(planRecovery(surveys, []));
+  };
+  assert.deepEqual([reportWith().isNeeded, reportWith("torn").isNeeded, reportWith("torn").metadata.loss], [false, true, "none"]);
+});
+
+test("no recovery is needed for doubts that the replicas end by themselves", () => {
+  const whole = { terms: [1, 1] };
+  const torn = { ...whole, doubt: "torn" } as const;
+  const damaged = { terms: [1], doubt: "damaged" } as const;
+  assert.equal(isNeeded(torn, torn, torn, torn, torn), false);
+  assert.equal(isNeeded(damaged, damaged, torn, torn, whole), false);
+  assert.equal(isNeeded(damaged, damaged, damaged, whole, whole), true);
+  assert.equal(isNeeded(torn, torn, whole, whole), true);
 });

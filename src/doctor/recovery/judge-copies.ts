@@ -2,6 +2,7 @@
 import type { LogPosition, Member } from "../../consensus/types.js";
 import { maxOf } from "../folder-contents.js";
 import type { LogExtent } from "../replica-copy.js";
+import { electsLeader } from "./elects-leader.js";
 import { hasEveryCommit, hasQuorum } from "./quorum.js";
 import type { PlacedCopy } from "./survey.js";
 
@@ -12,7 +13,9 @@ export interface Source extends PlacedCopy {
 export interface Verdict {
   /** Undefined if no survivor has a usable log. */
   readonly source: Source | undefined;
-  /** Whether the survivors can elect a leader and commit without help. */
+  /** Whether the survivors elect no leader without a recovery, even after they have ended all the doubts that they can end. */
+  readonly isHalted: boolean;
+  /** Whether the survivors elect a leader, and their whole logs are a quorum of the source's configuration. */
   readonly hasQuorum: boolean;
   /** Whether the source is certain to have every committed entry. */
   readonly isComplete: boolean;
@@ -30,9 +33,13 @@ export function judgeCopies(copies: readonly PlacedCopy[]): Verdict {
   const isWhole = ({ replicaId, nodeId }: Member): boolean =>
     usable.some((copy) => copy.replicaId === replicaId && copy.nodeId === nodeId && copy.log.doubt === undefined);
   const chosen = source ?? usable.sort(mostCompleteFirst)[0];
+  // A broker sets a log with unreadable entries aside, so that log does not take part as it is now.
+  const starting = usable.filter(({ log, damage }) => damage === undefined || log.doubt === undefined);
+  const isHalted = source === undefined || !electsLeader(new Map(starting.map(({ replicaId, log }) => [replicaId, log])));
   return {
     source: chosen,
-    hasQuorum: source !== undefined && hasQuorum(source.log.configuration, isWhole),
+    isHalted,
+    hasQuorum: !isHalted && hasQuorum(source.log.configuration, isWhole),
     isComplete: source !== undefined && hasEveryCommit(source.log.configuration, isWhole),
     committedOffset: maxOf(copies.map(({ committedOffset }) => committedOffset)),
     nextTerm: maxOf(copies.flatMap(({ term, log }) => [term, log?.last.term ?? 0])) + 1,

@@ -36,7 +36,7 @@ export interface LossReport {
   readonly newClusterId: string;
   readonly survivors: readonly number[];
   readonly lost: readonly number[];
-  /** False if the survivors have all quorums. */
+  /** False if every replica set elects a leader by itself. */
   readonly isNeeded: boolean;
   readonly metadata: { readonly loss: Loss; readonly sourceNodeId: number | undefined; readonly lastEntryMs: number | undefined };
   /** The feature level of the recovered cluster. It is lower than before if a raise was in the lost end of the metadata. */
@@ -74,7 +74,7 @@ export function lossReport(plan: RecoveryPlan): LossReport {
     newClusterId: plan.founding.clusterId,
     survivors: plan.surveys.map(({ broker }) => broker.nodeId),
     lost: plan.lost,
-    isNeeded: !verdict.hasQuorum || partitions.some(({ hasQuorum }) => !hasQuorum),
+    isNeeded: verdict.isHalted || partitions.some(({ isHalted }) => isHalted),
     metadata: {
       loss: verdict.source === undefined ? "all" : verdict.isComplete ? "none" : "possible",
       sourceNodeId: verdict.source?.nodeId,
