@@ -12,6 +12,7 @@ import { JournalList } from "../storage/journal/journal-list.js";
 import { recoverJournal } from "../storage/journal/recover-journal.js";
 import { logKeyOf } from "../storage/replica-store.js";
 import { moveAwayCommand } from "./check-folder.js";
+import { IF_DOUBT_HALTS } from "./check-quorums.js";
 import { type DiskCopy, withDiskCopy } from "./disk-copy.js";
 import { type Finding, listed, ok, problem, refusal, warning } from "./finding.js";
 import { type Copy, type FolderContents, readContents, replicaSetName } from "./folder-contents.js";
@@ -22,6 +23,11 @@ export interface ContentsOptions {
   /** Returns the command line of `quire doctor` with these words and the settings of this broker. */
   readonly doctorCommand: (words: string) => string;
 }
+
+const AWAIT_REPAIR = {
+  remedy: `Start the broker, and stop no other broker until every replica is complete. ${IF_DOUBT_HALTS}`,
+  command: "quire cluster status --wait",
+};
 
 export async function checkContents(options: ContentsOptions): Promise<{ readonly findings: readonly Finding[]; readonly contents?: FolderContents }> {
   const { config, isDeep, doctorCommand } = options;
@@ -74,33 +80,38 @@ async function checkJournal({ disk: { folder }, files }: DiskCopy): Promise<Find
   if (!isDamaged) return ok("journal", `${plural(numbers.length, "file")}, intact`);
   return warning("journal", `a file in ${folder.journal} is missing or damaged`, {
     meaning: "Any log of this broker may lack its newest entries. Its replicas do not count until other brokers have completed them.",
-    remedy: "Start the broker, and stop no other broker until every replica is complete.",
-    command: "quire cluster status --wait",
+    ...AWAIT_REPAIR,
   });
 }
 
-const hasOtherVoters = ({ log, replicaId, replicaSetId }: Copy, { metadata }: FolderContents): boolean =>
-  (log?.configuration ?? metadata.targetOf(replicaSetId))?.voters.some((voter) => voter.replicaId !== replicaId) ?? true;
+function hasOtherVoters({ log, damage, replicaId, replicaSetId }: Copy, { metadata }: FolderContents): boolean {
+  const target = metadata.targetOf(replicaSetId);
+  if (log === undefined && target === undefined) return true;
+  // The lost end of a log may have completed a change of voters, and the new voters then repair the log.
+  const mayLackVoters = log === undefined || (log.doubt === "damaged" && damage === undefined);
+  const sets = [log?.configuration, ...(mayLackVoters ? [log?.configuration.incoming, target] : [])];
+  return sets.some((set) => set?.voters.some((voter) => voter.replicaId !== replicaId));
+}
 
-function checkLogs(contents: FolderContents, { config, isDeep, doctorCommand }: ContentsOptions): Finding[] {
+export function checkLogs(contents: FolderContents, { config, isDeep, doctorCommand }: ContentsOptions): Finding[] {
   const { metadata } = contents;
   const copies = contents.copies.filter(({ replicaSetId }) => !metadata.isDeleted(replicaSetId));
   const names = (some: readonly Copy[]): string => listed(some.map(({ replicaSetId }) => replicaSetName(metadata, replicaSetId)));
   const isDamaged = ({ damage, log }: Copy): boolean => damage !== undefined || log?.doubt === "damaged";
   const shared = copies.filter((copy) => hasOtherVoters(copy, contents));
   const findings = copies.filter((copy) => isDamaged(copy) && !hasOtherVoters(copy, contents)).map((copy) => soleDamage(copy, contents, doctorCommand));
-  const next = { remedy: "Start the broker, and stop no other broker until every replica is complete.", command: "quire cluster status --wait" };
   const hidden = shared.filter(({ log }) => log?.damagedBefore !== undefined && log.doubt !== "damaged");
   for (const copy of hidden) findings.push(hiddenDamage(copy, contents, config));
   const damaged = shared.filter((copy) => isDamaged(copy) && !hidden.includes(copy));
   if (damaged.length > 0) {
-    const meaning = "Acknowledged entries are missing on this disk. The broker gets them from the other replicas; until then these replicas do not count.";
-    findings.push(problem("logs", `damaged: ${names(damaged)}`, { meaning, ...next }));
+    const meaning =
+      "Acknowledged entries are missing on this disk. The broker usually gets them from the other replicas; until then these replicas do not count.";
+    findings.push(problem("logs", `damaged: ${names(damaged)}`, { meaning, ...AWAIT_REPAIR }));
   }
   const torn = shared.filter((copy) => copy.log?.doubt === "torn" && !isDamaged(copy));
   if (torn.length > 0) {
-    const meaning = "This is normal after a crash or a loss of power. The other replicas complete these logs.";
-    findings.push(warning("logs", `the last write was interrupted: ${names(torn)}`, { meaning, ...next }));
+    const meaning = "This is normal after a crash or a loss of power. The other replicas usually complete these logs.";
+    findings.push(warning("logs", `the last write was interrupted: ${names(torn)}`, { meaning, ...AWAIT_REPAIR }));
   }
   if (findings.length > 0) return findings;
   const size = formatBytes(copies.reduce((sum, { log }) => sum + (log?.bytes ?? 0), 0));

@@ -4,6 +4,10 @@ import { brokersText, type Finding, problem } from "./finding.js";
 import { hasQuorum } from "./recovery/quorum.js";
 import type { LogExtent, ReplicaCopy } from "./replica-copy.js";
 
+/** One broker cannot tell whether a doubt ends by itself, because that depends on the logs of all replicas. The plan of a recovery can. */
+export const IF_DOUBT_HALTS =
+  "If a partition or the cluster metadata still has no leader after all brokers have run for a minute, stop them all: quire doctor recover --lost none then says whether a recovery is needed. See docs/disasters.md.";
+
 export interface Quorums {
   /** The brokers that do not answer, or have lost their data. */
   readonly missing: readonly number[];

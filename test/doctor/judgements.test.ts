@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nodeId, replicaId, replicaSetId } from "../../src/base/ids.js";
+import { remedyFor } from "../../src/cli/doctor/ask-cluster.js";
 import { checkClock } from "../../src/doctor/check-clock.js";
 import { judgeMount, judgeOpenFiles, judgeSpace, judgeSync } from "../../src/doctor/check-disk.js";
 import { checkQuorums } from "../../src/doctor/check-quorums.js";
@@ -54,4 +55,12 @@ test("a broker that an earlier recovery has declared lost counts in no quorum", 
   const copies = [{ replicaSetId: replicaSetId(1), log: { configuration: { voters, w: 2, r: 2, learners: [] } } }];
   const commandWith = (lost: number[]) => checkQuorums({ missing: [2], lost, copies, cluster: undefined }, (words) => words)[0]?.command;
   assert.deepEqual([commandWith([]), commandWith([3])], [undefined, "recover --lost 2"]);
+});
+
+test("the advice for a running cluster names the recovery only if a leader is missing and a log is in doubt", () => {
+  const inDoubt = { alive: true, conditions: ["doubt"] } as const;
+  assert.match(remedyFor([inDoubt], true), /^Stop no broker.* still has no leader .* recover --lost none/);
+  assert.match(remedyFor([inDoubt, { alive: false, conditions: ["down"] }], true), /^Start all brokers/);
+  assert.doesNotMatch(remedyFor([inDoubt], false), /recover/);
+  assert.doesNotMatch(remedyFor([{ alive: true, conditions: ["leaderless"] }], true), /recover/);
 });

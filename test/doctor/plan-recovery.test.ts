@@ -8,6 +8,7 @@ import { MetadataState } from "../../src/cluster/metadata/metadata-state.js";
 import { planConfiguration } from "../../src/cluster/reconcile-plan.js";
 import { resolve } from "../../src/config/resolve.js";
 import type { Configuration, Doubt } from "../../src/consensus/types.js";
+import { checkLogs } from "../../src/doctor/check-contents.js";
 import type { Copy, PartitionFacts } from "../../src/doctor/folder-contents.js";
 import { stepsOf } from "../../src/doctor/recovery/broker-steps.js";
 import { lossReport } from "../../src/doctor/recovery/loss-report.js";
@@ -243,4 +244,26 @@ test("no recovery is needed for doubts that the replicas end by themselves", () 
   assert.equal(isNeeded(damaged, damaged, torn, torn, whole), false);
   assert.equal(isNeeded(damaged, damaged, damaged, whole, whole), true);
   assert.equal(isNeeded(torn, torn, whole, whole), true);
+});
+
+function adviceFor(log: Log): string {
+  const membership = { founding, nodeId: nodeId(1), incarnation: "disk-1", metadataReplicaId: replicaId(1) };
+  const options = { config: resolve({}).config, isDeep: false, doctorCommand: (words: string) => words };
+  const [finding] = checkLogs({ membership, metadata, copies: [copyOf(ORDERS, 1, log)] }, options);
+  return `${finding?.remedy} $ ${finding?.command}`;
+}
+
+test("the advice for a log in doubt is to wait, and names the recovery only for a halt that lasts", () => {
+  for (const doubt of ["torn", "damaged"] as const) {
+    assert.match(adviceFor({ terms: [1], doubt }), /^Start the broker.* still has no leader .* recover --lost none .* \$ quire cluster status --wait$/);
+  }
+});
+
+test("no recovery is proposed for the damaged log of a former sole voter, which the new voters repair", () => {
+  const whole = { terms: [1, 1, 1] };
+  for (const configuration of [votersOn([1]), { ...votersOn([1]), incoming: votersOn(NODES) }]) {
+    const damaged = { terms: [1], doubt: "damaged", configuration } as const;
+    assert.equal(isNeeded(damaged, whole, whole, whole, whole), false);
+    assert.match(adviceFor(damaged), /\$ quire cluster status --wait$/);
+  }
 });

@@ -1,8 +1,9 @@
 /** Asks a running broker, as a client, what its cluster reports. */
 import { toQuireError } from "../../base/errors.js";
 import { plural } from "../../base/format.js";
-import type { Problem, Quire } from "../../client/index.js";
+import type { ClusterDescription, Problem, Quire } from "../../client/index.js";
 import type { Config } from "../../config/settings.js";
+import { IF_DOUBT_HALTS } from "../../doctor/check-quorums.js";
 import type { ClusterReport } from "../../doctor/examine.js";
 import { type Finding, ok, problem, warning } from "../../doctor/finding.js";
 import { isProfileFor } from "../access/choose-cluster.js";
@@ -33,7 +34,10 @@ export async function askCluster(config: Config, args: ConnectionArgs, first: Co
       };
       return { findings: [warning("cluster", summary, advice)], isHalted: false };
     }
-    const advice = { meaning: "Clients cannot use this broker.", remedy: "Mend the other problems first. If there are none, read the broker's log." };
+    const remedy = "Mend the other problems first. If there are none, read the broker's log.";
+    // A broker serves no client before the metadata has had a leader, so it cannot report a doubt in that log.
+    const lacksMetadata = message.includes("has not read the cluster metadata");
+    const advice = { meaning: "Clients cannot use this broker.", remedy: lacksMetadata ? `${remedy} ${IF_DOUBT_HALTS}` : remedy };
     return { findings: [problem("cluster", summary, advice)], isHalted: true };
   }
 }
@@ -52,10 +56,17 @@ async function report(quire: Quire): Promise<ClusterReport> {
     findings.unshift(ok("cluster", `${plural(brokers.length, "broker")}, ${plural(partitions, "partition")}, every replica is complete`));
   else {
     const meaning = isHalted ? "Without a leader, a partition cannot be written or read." : "The cluster tolerates fewer failures than it should.";
-    const advice = { meaning, remedy: "Start all brokers, and stop none until every replica is complete.", command: "quire cluster status --wait" };
+    const advice = { meaning, remedy: remedyFor(cluster.brokers, isHalted), command: "quire cluster status --wait" };
     findings.unshift((isHalted ? problem : warning)("cluster", missingInCluster(cluster).join("\n"), advice));
   }
   return { findings, brokers, isHalted };
+}
+
+export function remedyFor(brokers: readonly Pick<ClusterDescription["brokers"][number], "alive" | "conditions">[], isHalted: boolean): string {
+  const first = brokers.every(({ alive }) => alive)
+    ? "Stop no broker until every replica is complete."
+    : "Start all brokers, and stop none until every replica is complete.";
+  return isHalted && brokers.some(({ conditions }) => conditions.includes("doubt")) ? `${first} ${IF_DOUBT_HALTS}` : first;
 }
 
 const findingOf = ({ kind, severity, summary, remedy }: Problem): Finding =>
