@@ -267,3 +267,10 @@ test("no recovery is proposed for the damaged log of a former sole voter, which 
     assert.match(adviceFor(damaged), /\$ quire cluster status --wait$/);
   }
 });
+
+test("a learner that could win an election ends no halt, because it does not campaign", () => {
+  const final = { terms: [1, 1], configuration: { ...votersOn([2]), learners: votersOn([3]).voters } };
+  const joint = { terms: [1], configuration: { ...votersOn([1]), incoming: votersOn([2]) } };
+  assert.equal(isNeeded({ ...final, doubt: "torn" }, joint, final), true);
+  assert.equal(isNeeded(final, joint, final), false);
+});

@@ -17,7 +17,10 @@ export function electsLeader(given: Logs): boolean {
     if (voter === undefined || compareLogs(candidate.last, voter.last) < 0) return false;
     return voter.doubt === undefined || reaches(candidate, floorOf(id, voter, logs));
   };
-  return [...logs.values()].some((log) => log.doubt === undefined && hasQuorum(log.configuration, "pre-vote", (id) => votesFor(log, id)));
+  const whole = [...logs].filter(([, log]) => log.doubt === undefined);
+  // A replica that is no voter in its own log campaigns only while another one still needs its vote (`isPromotable`).
+  const candidates = whole.filter(([id]) => whole.some(([, { configuration }]) => isVoterOf(configuration, id)));
+  return candidates.some(([, log]) => hasQuorum(log.configuration, "pre-vote", (id) => votesFor(log, id)));
 }
 
 /** Ends the doubts of the logs that reach their floors. Each log that becomes whole may give another one its floor. */
