@@ -44,7 +44,7 @@
  */
 import { logIndex, type ReplicaId, term } from "../base/ids.js";
 import { adoptTerm } from "./become-follower.js";
-import { hasSameQuorums, hasSameVoters } from "./configuration.js";
+import { hasSameQuorums, hasSameVoters, isVoterOf } from "./configuration.js";
 import { shieldsLeader } from "./election-timer.js";
 import { compareLogs } from "./log-view.js";
 import { countVoters, everySet } from "./quorum.js";
@@ -126,7 +126,7 @@ export function onTailReply<P>(state: State<P>, from: Member, reply: TailReply):
   if (doubt === undefined || reply.nonce !== doubt.nonce) return;
   if (reply.term > doubt.bootTerm) {
     doubt.answers.set(from.replicaId, reply);
-    doubt.floor = floorOf(state, doubt);
+    doubt.floor = ownFloor(state, doubt);
   }
   // Checks both `leads` and the known leader: `leads` is always true in replies from release 0.1.0, and the known leader may have restarted.
   if (reply.leads && from.replicaId === state.leader?.replicaId && reply.term === termOf(state) && doubt.goal?.term !== reply.term) {
@@ -139,7 +139,7 @@ export function onTailReply<P>(state: State<P>, from: Member, reply: TailReply):
 export function tryToEndDoubt<P>(state: State<P>): void {
   const { doubt, log, following } = state;
   if (doubt === undefined || following.installing !== undefined) return;
-  doubt.floor ??= floorOf(state, doubt);
+  doubt.floor ??= ownFloor(state, doubt);
   const { goal, floor } = doubt;
   const isRepaired = goal !== undefined && goal.term === termOf(state) && goal.index <= following.verified && goal.index <= log.syncedIndex;
   if (!isRepaired && (floor === undefined || compareLogs(log.synced, floor) < 0)) return;
@@ -147,22 +147,27 @@ export function tryToEndDoubt<P>(state: State<P>): void {
   state.effects.push({ kind: "doubt-lifted" });
 }
 
+const ownFloor = <P>({ self, membership }: State<P>, { kind, answers }: DoubtState): LogPosition | undefined =>
+  floorOf({ self, configuration: membership.current, log: kind }, answers);
+
+/** The end of a voter's log, the configuration in that log, and whether the log is whole. */
+export type Tail = Pick<TailReply, "last" | "configuration" | "log">;
+
 /** Returns the floor: the most up-to-date log end among the replies. Undefined if the replies do not suffice, or if this replica is not a voter. */
-function floorOf<P>(state: State<P>, doubt: DoubtState): LogPosition | undefined {
-  const { membership, self } = state;
-  if (!membership.isVoter(self)) return undefined;
+export function floorOf(own: Omit<Tail, "last"> & { readonly self: ReplicaId }, replies: ReadonlyMap<ReplicaId, Tail>): LogPosition | undefined {
+  if (!isVoterOf(own.configuration, own.self)) return undefined;
   let floor: LogPosition = { index: logIndex(0), term: term(0) };
   const differing: Configuration[] = [];
-  for (const { last, configuration } of doubt.answers.values()) {
-    if (!hasSameQuorums(configuration, membership.current)) differing.push(configuration);
+  for (const { last, configuration } of replies.values()) {
+    if (!hasSameQuorums(configuration, own.configuration)) differing.push(configuration);
     if (compareLogs(last, floor) > 0) floor = last;
   }
-  if (!differing.every((configuration) => hasSameVoters(configuration, membership.current))) return undefined;
-  const conditionOf = (id: ReplicaId): TailReply["log"] | undefined => (id === self ? doubt.kind : doubt.answers.get(id)?.log);
+  if (!differing.every((configuration) => hasSameVoters(configuration, own.configuration))) return undefined;
+  const conditionOf = (id: ReplicaId): Tail["log"] | undefined => (id === own.self ? own.log : replies.get(id)?.log);
   const isEnough = (set: QuorumSet): boolean => {
     if (differing.length === 0 && countVoters(set, (id) => conditionOf(id) === "whole") >= set.voters.length - set.w + 1) return true;
     const haveAllReplied = countVoters(set, (id) => conditionOf(id) !== undefined) === set.voters.length;
     return haveAllReplied && countVoters(set, (id) => conditionOf(id) === "damaged") < set.w;
   };
-  return [membership.current, ...differing].every((configuration) => everySet(configuration, isEnough)) ? floor : undefined;
+  return [own.configuration, ...differing].every((configuration) => everySet(configuration, isEnough)) ? floor : undefined;
 }

@@ -48,8 +48,8 @@ export const consensusMutants: readonly Mutant[] = [
     "test/consensus/doubt.test.ts",
     mutant("rule 10: a doubt ends by the replica's own W while others use a lower one", [
       "consensus/doubt.js",
-      "[membership.current, ...differing].every(",
-      "[membership.current].every(",
+      "[own.configuration, ...differing].every(",
+      "[own.configuration].every(",
     ]),
   ),
 ];
