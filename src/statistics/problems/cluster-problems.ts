@@ -80,7 +80,7 @@ export function* controllerMissing({ now, seen }: Findings): Iterable<Problem> {
   yield {
     kind: "CONTROLLER_MISSING",
     summary: "The cluster has no controller, so topics cannot be changed and consumers cannot join their groups",
-    remedy: "Run `quire cluster status` on several brokers, and look for errors in the logs of the brokers",
+    remedy: "Run `quire cluster status` on several brokers and `quire doctor` on their machines, and look for errors in the logs of the brokers",
     sinceMs,
   };
 }
@@ -98,7 +98,7 @@ export function* coordinatorsLeaderless({ now, seen }: Findings): Iterable<Probl
   yield {
     kind: "PARTITIONS_LEADERLESS",
     summary: `${names} ${verb} no leader, although all brokers are up; ${kinds.map(({ effect }) => effect).join("; ")}`,
-    remedy: "Run `quire cluster status`, and look for errors in the logs of the brokers that it names",
+    remedy: "Run `quire cluster status`; on the brokers that it names, run `quire doctor` and look for errors in the logs",
     sinceMs,
   };
 }
@@ -122,7 +122,7 @@ export function* partitionsLeaderless({ now, seen }: Findings): Iterable<Problem
   yield {
     kind: "PARTITIONS_LEADERLESS",
     summary: `${plural(partitions, "partition")} of ${topics.length === 1 ? "topic" : "topics"} ${names} ${partitions === 1 ? "has" : "have"} no leader and ${partitions === 1 ? "accepts" : "accept"} no records, although all brokers are up`,
-    remedy: `Run \`quire topic describe ${topic}\`, and look for errors in the logs of the brokers that it names`,
+    remedy: `Run \`quire topic describe ${topic}\`; on the brokers that it names, run \`quire doctor\` and look for errors in the logs`,
     sinceMs: firstMs,
     ...(topics.length === 1 && { topic }),
   };
