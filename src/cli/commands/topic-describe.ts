@@ -54,7 +54,7 @@ function textOf({ topic, partitions }: Described): string {
         leader ?? "none",
         term,
         `${replicas.join(",")}${target === undefined ? "" : ` -> ${target.join(",")}`}`,
-        replicaStates === undefined ? "?" : completeOf(replicaStates).join(",") || "none",
+        completeText(replicaStates),
         earliest ?? "?",
         latest ?? "?",
       ]),
@@ -64,4 +64,9 @@ function textOf({ topic, partitions }: Described): string {
   ].join("\n\n");
 }
 
-const completeOf = (states: readonly ReplicaDescription[]): number[] => states.filter(({ condition }) => condition === "complete").map(({ nodeId }) => nodeId);
+/** Lists the brokers with a complete replica. */
+export function completeText(states: readonly Pick<ReplicaDescription, "nodeId" | "condition">[] | undefined): string {
+  if (states === undefined) return "?";
+  const complete = states.filter(({ condition }) => condition === "complete").map(({ nodeId }) => nodeId);
+  return complete.join(",") || (states.some(({ condition }) => condition === "unknown") ? "?" : "none");
+}
