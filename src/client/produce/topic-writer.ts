@@ -75,11 +75,16 @@ export class TopicWriter {
    * Whether a record can be added now, without a wait for room or for a lookup of the topic. The record may still have to wait for a lookup of its partition.
    */
   get hasRoom(): boolean {
-    return this.#isOpen && this.#lookups.hasRoom && this.#validations.isEmpty;
+    return this.#isOpen && this.#hasRoomInLookups && this.#validations.isEmpty;
   }
 
   get #isOpen(): boolean {
     return !this.#producer.isStopped && this.#isRouted && this.#producer.buffer.hasRoom;
+  }
+
+  /** The records of a topic lookup that has just ended do not count. They would overtake a `sendAll` that was called before them. */
+  get #hasRoomInLookups(): boolean {
+    return !this.#lookups.hasPartitions || this.#lookups.hasRoom;
   }
 
   get #isRouted(): boolean {
@@ -132,7 +137,7 @@ export class TopicWriter {
   }
 
   #roomInBuffer(): Promise<void> {
-    if (this.#isOpen && this.#lookups.hasRoom) return Promise.resolve();
+    if (this.#isOpen && this.#hasRoomInLookups) return Promise.resolve();
     // The memory is full of records whose partitions are being looked up.
     if (this.#isOpen) return this.#lookups.settled().then(() => this.room());
     return new Promise((resolve, reject) => this.#wait({ sentMs: this.#ports.clock.monotonicMs(), admit: resolve, refuse: reject }));

@@ -89,3 +89,14 @@ test("sendAll needs no topic for no values, and ends its iterator if it is abort
   assert.equal(ended, 2);
   assert.equal((await quire.topic("u").send(3)).offset, 0);
 });
+
+test("sendAll keeps its place although later sends fill the memory of the topic's lookup", async (context) => {
+  const { cluster, quire } = await connected(context, { bufferBytesMax: 2 ** 20 }, 1);
+  cluster.createTopic("t");
+  const topic = quire.topic<string>("t");
+  await Promise.all([topic.sendAll(["a", "b"]), ...[..."cde"].map((letter) => topic.send(letter.repeat(400_000)))]);
+  assert.deepEqual(
+    cluster.values("t").map((value) => value?.[0]),
+    [..."abcde"],
+  );
+});
