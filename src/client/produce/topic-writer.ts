@@ -211,6 +211,8 @@ export class TopicWriter {
   }
 
   #enqueue(send: WaitingSend, request: WriteRequest | undefined): void {
+    // The cache forgets a topic that the client has only created or changed. After the wait, it would then count as deleted.
+    this.#metadata.follow(this.#topic);
     if (this.#isRouted) this.#producer.buffer.wait(send);
     else this.#lookups.waitForTopic(send, request === undefined ? RECORD_ENVELOPE_BYTES : recordSize(request));
   }
