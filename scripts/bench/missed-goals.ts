@@ -57,8 +57,9 @@ quarter of the processor time stays idle. Sending records before their commit wo
 
 The baseline moves the same bytes without terms, offsets, transactions or reads from a log, and is nearly as fast as the disk. The goal would need more than four fifths of its rate.
 
-On the EPYC, the disk is busy for three fifths of a run, and the cores for four fifths. Receiving through HTTP/2 in frames of 16 KiB takes about a seventh of all processor time, V8's compiler a twentieth, and
-the client's garbage collection another. Longer runs, in which Kafka must write to the disk too, do not close the gap: with 2.4 GB, Quire reached 0.70 to 1.07 times Kafka without fsync (four pairs,
-the highest beside a Kafka that was still warming up). These changes brought nothing: five batches of a transaction in flight from its beginning, and other settings of malloc.`,
+On the EPYC, the disk is busy for three fifths of a run, and the cores for four fifths. Receiving through HTTP/2 in frames of 16 KiB takes about a seventh of all processor time, and V8's compiler a twentieth.
+Longer runs, in which Kafka must write to the disk too, do not close the gap: with 2.4 GB, Quire reached 0.70 to 1.07 times Kafka without fsync (four pairs,
+the highest beside a Kafka that was still warming up). These changes brought nothing: five batches of a transaction in flight from its beginning, and other settings of malloc.
+An unsafe client that neither copied received values nor kept staged ones was 1.15 to 1.2 times as fast, also with unpaced reads, six concurrent commits and an eighth of the checkpoints.`,
   "transactions-held": `Readers wait for two rounds of replication and the delivery of the decision. Five processes share two cores, so the speed of the machine decides.`,
 };
