@@ -27,7 +27,7 @@ type Lookup = "not-asked" | "answered" | QuireError;
 /** Asks the controller for new topics and partitions before a request for them is refused. */
 export class TopicLookup {
   readonly #options: TopicLookupOptions;
-  /** The lookups of each call, by topic names. During a call, the controller is asked only once for the same topics. */
+  /** The lookups of each call, by topic names. During a call, the controller answers only once for the same topics. */
   readonly #lookups = new WeakMap<CallContext, Map<string, Promise<Lookup>>>();
 
   constructor(options: TopicLookupOptions) {
@@ -68,13 +68,16 @@ export class TopicLookup {
     return lookup === "answered";
   }
 
-  #lookUpOnce(topics: readonly string[], context: CallContext): Promise<Lookup> {
+  async #lookUpOnce(topics: readonly string[], context: CallContext): Promise<Lookup> {
     const lookups = this.#lookups.get(context) ?? new Map<string, Promise<Lookup>>();
     this.#lookups.set(context, lookups);
     const key = topics.join(" ");
     const lookup = lookups.get(key) ?? this.#lookUp(topics, context);
     lookups.set(key, lookup);
-    return lookup;
+    const outcome = await lookup;
+    // The forwarder repeats a request after NOT_READY. With a kept failure, every attempt would fail, even after the controller is back.
+    if (outcome instanceof QuireError && lookups.get(key) === lookup) lookups.delete(key);
+    return outcome;
   }
 
   async #lookUp(topics: readonly string[], context: CallContext): Promise<Lookup> {

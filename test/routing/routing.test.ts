@@ -165,3 +165,20 @@ test("a broker whose controller does not answer calls no topic or partition miss
     [0, "NOT_READY", "NOT_READY"],
   );
 });
+
+test("a request that waits because the controller did not answer asks it again", async (testContext) => {
+  const { asked, unanswered } = linkBrokers(testContext);
+  unanswered.add("topics");
+  const queries = [at, { topic: "deleted", partition: 0 }].map((each) => ({ ...each, position: { kind: "latest" } as const }));
+  let isAnswered = false;
+  const listing = listOffsets(asked.routing, queries, context()).finally(() => {
+    isAnswered = true;
+  });
+  await settle();
+  unanswered.delete("topics");
+  await until(() => isAnswered);
+  assert.deepEqual(
+    (await listing).map((outcome) => (outcome instanceof QuireError ? outcome.reason : outcome.offset)),
+    [0, "TOPIC_NOT_FOUND"],
+  );
+});
