@@ -17,6 +17,7 @@ export const compactionMutants: readonly Mutant[] = [
   mutant("a tombstone is removed together with the earlier records of its key", [PASS, "&& offset < this.#options.tombstonesTo", ""]),
   mutant("compaction keeps older records that were replaced", [PASS, "?? -1) > offset;", "?? -1) > offset + 1e9;"]),
   mutant("compaction keeps aborted records", ["broker/compaction/pass-log.js", "frame.isTransactional && aborted", "false && aborted"]),
+  mutant("compaction ignores compactionLagMs", ["broker/compaction/compactor.js", "return compactionLagMs === 0 ||", "return true ||"]),
   leftTo(
     "test/client/table/table.test.ts",
     mutant("a table that may have missed a tombstone does not read again", [

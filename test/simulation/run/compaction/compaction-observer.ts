@@ -32,8 +32,11 @@ export class CompactionObserver {
   readonly #plan: Plan;
   readonly #names: PartitionNames;
   readonly #logs = new Map<number, ObservedLog>();
-  /** The proposed batches by their checksum, because replicas apply batches without their bodies. */
-  readonly #bodies = new Map<number | undefined, Buffer>();
+  /**
+   * The proposed batches by their checksum, because replicas apply batches without their bodies. The age of a batch counts from its first proposal, which may
+   * be long before its commit.
+   */
+  readonly #proposals = new Map<number | undefined, { readonly body: Buffer; readonly atMs: number }>();
   readonly #acknowledged: KeyedHistory["acknowledged"][number][] = [];
   /** By partition, the offset after the last acknowledged record. */
   readonly #acknowledgedEnds: number[];
@@ -74,7 +77,9 @@ export class CompactionObserver {
   }
 
   proposed({ kind, body }: Proposal): void {
-    if (kind === EntryKind.records) this.#bodies.set(crc32(body), body);
+    if (kind !== EntryKind.records) return;
+    const checksum = crc32(body);
+    if (!this.#proposals.has(checksum)) this.#proposals.set(checksum, { body, atMs: this.#world.nowMs });
   }
 
   observePartition(id: ReplicaSetId, machine: PartitionState): void {
@@ -122,11 +127,12 @@ export class CompactionObserver {
     const { ledger } = log;
     const { nowMs } = this.#world;
     if (kind === EntryKind.records) {
-      const cursor = new RecordsCursor(this.#bodies.get(batch.crc32) ?? body);
+      const proposal = this.#proposals.get(batch.crc32) ?? { body, atMs: nowMs };
+      const cursor = new RecordsCursor(proposal.body);
       const entries: string[] = [];
       while (cursor.next()) entries.push(entryOf(cursor.key?.toString(), cursor.value?.toString()));
       ledger.append(entries, isTransactional ? transactionName({ producerId: batch.producerId, epoch: batch.producerEpoch }) : undefined, nowMs);
-      log.appendedAt.push(...entries.map(() => nowMs));
+      log.appendedAt.push(...entries.map(() => proposal.atMs));
     }
     for (const step of kind === EntryKind.transaction ? decodeSteps<ParticipantStep>(body) : []) {
       if (step.kind === "marker") ledger.mark(transactionName(step), step.commit ? "committed" : "aborted", nowMs);
