@@ -172,19 +172,23 @@ test("a removed replica that does not know of its removal does not depose the le
     ! n2 starts a pre-vote
     = n1 leader 3/1 term 1`));
 
-/** Only n3 gets the joint configuration, and only the learner gets an entry of the next leader, which then fails. */
-const LEARNER_IS_AHEAD = `
-    nodes 4 voters=1,2,3 learners=4
-    elect 3
-    cut 3
-    reconfigure 3 voters=1,3,4
+/** Elects n1 with the vote of n2, and holds back its no-op. */
+const ELECT_N1_AND_HOLD = `
     hold
     tick 19 1
     tick 10 2
     deliver 2
     deliver 1
     deliver 2
-    deliver 1
+    deliver 1`;
+
+/** Only n3 gets the joint configuration, and only the learner gets an entry of the next leader, which then fails. */
+const LEARNER_IS_AHEAD = `
+    nodes 4 voters=1,2,3 learners=4
+    elect 3
+    cut 3
+    reconfigure 3 voters=1,3,4
+    ${ELECT_N1_AND_HOLD}
     > n1 leads term 2
     cut 2
     flow
@@ -225,13 +229,7 @@ test("a sleeping learner wakes to campaign when the candidate that it must refus
     elect 3
     part 3 5
     reconfigure 3 voters=1,4,5  # only n3 and n5 have the joint configuration
-    hold
-    tick 19 1
-    tick 10 2
-    deliver 2
-    deliver 1
-    deliver 2
-    deliver 1
+    ${ELECT_N1_AND_HOLD}
     cut 2
     flow
     > n4 append 2/2 no-op

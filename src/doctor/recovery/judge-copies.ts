@@ -33,7 +33,7 @@ export function judgeCopies(copies: readonly PlacedCopy[]): Verdict {
   const isWhole = ({ replicaId, nodeId }: Member): boolean =>
     usable.some((copy) => copy.replicaId === replicaId && copy.nodeId === nodeId && copy.log.doubt === undefined);
   const chosen = source ?? usable.sort(mostCompleteFirst)[0];
-  // A broker sets a log with unreadable entries aside, so that log does not take part as it is now.
+  // A broker sets a log aside that is in doubt because of unreadable entries, so that log does not take part as it is now.
   const starting = usable.filter(({ log, damage }) => damage === undefined || log.doubt === undefined);
   const isHalted = source === undefined || !electsLeader(new Map(starting.map(({ replicaId, log }) => [replicaId, log])));
   return {
