@@ -107,6 +107,17 @@ export interface GroupsView {
   watchGroups(changed: (names: readonly string[]) => void): () => void;
 }
 
+/** Identifies a state of a consumer group, also across its deletion. */
+export type GroupVersion = Pick<GroupInfo, "name" | "begunAfter" | "version">;
+
+export interface GroupVersionAdmin {
+  /**
+   * Returns the version of a group that includes every acknowledged change. A missing group has version 0, and `begunAfter` is the newest generation.
+   * @throws QuireError NOT_LEADER, LEADER_UNKNOWN or NOT_READY unless this broker is the controller
+   */
+  newestGroupVersion(name: string): Promise<GroupVersion>;
+}
+
 /**
  * Changes consumer groups through the controller. Both methods can throw NOT_LEADER, LEADER_UNKNOWN or NOT_READY while the controller changes, and
  * WRITE_OUTCOME_UNKNOWN.

@@ -1,6 +1,7 @@
 import type { CallContext } from "../base/call-context.js";
 import { chooseCoordinator } from "../broker/groups/choose-coordinator.js";
 import type { GroupChange, GroupInfo } from "../cluster/group-info.js";
+import { awaitGroups, showsVersion } from "./newest-group.js";
 import type { Routing } from "./routing.js";
 
 /** The maximum time that an answer waits for this broker's cluster view to show the change. */
@@ -28,13 +29,7 @@ export async function changeGroup(
     ...wanted,
   };
   const after = await atController(routing, context, () => groupsAdmin.changeGroup(change, before));
-  await awaitGroups(routing, () => {
-    const shown = groups.group(name);
-    // If the group is missing, the cluster view is older than the change, or the group was deleted later. All groups share one counter for generations, and a
-    // deletion raises it too. A view with a newer generation than the group's has already contained the group, so the group was deleted.
-    if (shown === undefined) return groups.newestGeneration > after.generation;
-    return shown.begunAfter > after.begunAfter || shown.version >= after.version;
-  });
+  await awaitGroups(routing, VISIBLE_MS_MAX, () => showsVersion(groups, after));
   return after;
 }
 
@@ -47,7 +42,7 @@ export async function deleteGroup(routing: Routing, name: string, context: CallC
   const { groups, groupsAdmin, forwarder } = routing;
   const before = groups.group(name);
   await forwarder.run(context, { to: "controller", writes: true, local: () => groupsAdmin.deleteGroup(name), remote: (broker) => broker.deleteGroup(name) });
-  await awaitGroups(routing, () => groups.group(name) === undefined || groups.group(name)?.begunAfter !== before?.begunAfter);
+  await awaitGroups(routing, VISIBLE_MS_MAX, () => groups.group(name) === undefined || groups.group(name)?.begunAfter !== before?.begunAfter);
 }
 
 /**
@@ -56,19 +51,3 @@ export async function deleteGroup(routing: Routing, name: string, context: CallC
  */
 const atController = <T>({ forwarder }: Routing, context: CallContext, run: () => Promise<T>): Promise<T> =>
   forwarder.run(context, { to: "controller", writes: true, local: run, remote: run });
-
-/** Resolves when `shows` returns true, or after `VISIBLE_MS_MAX`. The change that the caller waits for is committed in both cases. */
-function awaitGroups({ groups, clock }: Routing, shows: () => boolean): Promise<void> {
-  return new Promise((resolve) => {
-    if (shows()) return resolve();
-    const end = (): void => {
-      unwatch();
-      timer.cancel();
-      resolve();
-    };
-    const unwatch = groups.watchGroups(() => {
-      if (shows()) end();
-    });
-    const timer = clock.after(VISIBLE_MS_MAX, end);
-  });
-}

@@ -9,6 +9,7 @@ import type { AssignmentStrategy, GroupInfo, GroupMemberInfo, GroupOwner } from 
 import { groupNotFound } from "../cluster/metadata/group-change.js";
 import type { TopicPartition } from "../cluster/view.js";
 import { committedOffsets, type GroupOffset } from "./group-offsets.js";
+import { newestGroup } from "./newest-group.js";
 import type { Routing } from "./routing.js";
 
 /** A `reconciling` consumer group has not reached its target assignment yet. */
@@ -76,7 +77,7 @@ const UNAVAILABLE: ReadonlySet<Reason> = new Set(["BROKER_UNREACHABLE", "SHUTTIN
  */
 export async function describeGroup(routing: Routing, name: string, after: GroupPlace, context: CallContext): Promise<GroupDescription> {
   const { view, groups, forwarder, coordinator } = routing;
-  const known = groups.group(name);
+  const known = groups.group(name) ?? (context.forwarded ? undefined : await newestGroup(routing, name, context));
   const coordinatorId = known === undefined || known.members.size === 0 ? view.self : chooseCoordinator(view, name, known);
   const broker = context.forwarded || coordinatorId === undefined ? undefined : forwarder.broker(coordinatorId, context);
   if (broker !== undefined) {

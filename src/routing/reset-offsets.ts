@@ -8,6 +8,7 @@ import type { TopicPartition } from "../cluster/view.js";
 import { changeGroup } from "./change-group.js";
 import { commitOffsets, committedOffsets } from "./group-offsets.js";
 import { listOffsets } from "./list-offsets.js";
+import { newestGroup } from "./newest-group.js";
 import type { Routing } from "./routing.js";
 
 export interface OffsetReset {
@@ -38,7 +39,7 @@ export async function resetOffsets(
   { group: name, partitions, positionOf, validateOnly }: OffsetReset,
   context: CallContext,
 ): Promise<ResetResult[]> {
-  const group = routing.groups.group(name);
+  const group = await newestGroup(routing, name, context);
   if (group !== undefined && group.members.size > 0) throw groupNotEmpty(name, group.members.size);
   const queries = partitions.map((at) => ({ ...at, group: name, owner: undefined }));
   const before = await committedOffsets(routing, queries, context);

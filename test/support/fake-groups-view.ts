@@ -1,5 +1,5 @@
 import { nodeId, type ReplicaSetId } from "../../src/base/ids.js";
-import type { GroupChange, GroupInfo, GroupMemberInfo, GroupOwner, GroupsAdmin, GroupsView } from "../../src/cluster/group-info.js";
+import type { GroupChange, GroupInfo, GroupMemberInfo, GroupOwner, GroupsAdmin, GroupsView, GroupVersion } from "../../src/cluster/group-info.js";
 import { applyGroupChange } from "../../src/cluster/metadata/group-change.js";
 
 const memberOf = (memberId: string): GroupMemberInfo => ({
@@ -52,6 +52,11 @@ export class FakeGroupsView implements GroupsView, GroupsAdmin {
 
   async deleteGroup(name: string): Promise<void> {
     this.delete(name);
+  }
+
+  async newestGroupVersion(name: string): Promise<GroupVersion> {
+    const { begunAfter = this.newestGeneration, version = 0 } = this.#groups.get(name) ?? {};
+    return { name, begunAfter, version };
   }
 
   delete(name: string): void {

@@ -1,4 +1,5 @@
 import type { TestContext } from "node:test";
+import { QuireError } from "../../src/base/errors.js";
 import type { ReplicaSetId } from "../../src/base/ids.js";
 import { KIB, MIB } from "../../src/base/limits.js";
 import { noOpMetrics, silentLogger } from "../../src/base/ports.js";
@@ -96,6 +97,8 @@ export function createLocalBroker(context: TestContext, { nodeId = 1, inflightBy
     view.setLeader(at, nodeId, 3);
     return replica;
   };
+  const newestGroupVersion = (name: string) =>
+    view.controller === view.self ? groups.newestGroupVersion(name) : Promise.reject(new QuireError("NOT_LEADER", "this broker is not the controller"));
   const broker = {
     view,
     admin: new FakeAdmin(),
@@ -106,7 +109,7 @@ export function createLocalBroker(context: TestContext, { nodeId = 1, inflightBy
     transactions: dataPlane.transactions,
     queuesAdmin: noQueuesAdmin,
     accessAdmin: view.access,
-    operationsAdmin: noOperationsAdmin,
+    operationsAdmin: { ...noOperationsAdmin, newestGroupVersion },
     coordinator,
     clock: systemClock,
     time,

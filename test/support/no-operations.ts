@@ -14,4 +14,5 @@ export const noOperationsAdmin: OperationsAdmin = {
   setBrokerState: refuse,
   balanceNotes: refuse,
   changeBalanceNotes: refuse,
+  newestGroupVersion: refuse,
 };

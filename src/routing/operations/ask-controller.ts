@@ -52,6 +52,8 @@ export async function answerAsController(routing: Pick<Routing, "view" | "operat
     case "throttle-moves":
       await admin.throttleMoves(request.bytesPerSecond);
       return null;
+    case "group-version":
+      return await admin.newestGroupVersion(request.name);
     default:
       return unreachable(request);
   }

@@ -1,6 +1,7 @@
-/** The requests about moves and the states of brokers, which only the controller answers. Between brokers they travel as JSON. */
+/** The requests about moves, the states of brokers and the versions of groups, which only the controller answers. Between brokers they travel as JSON. */
 import type { NodeId } from "../../base/ids.js";
 import type { BrokerState } from "../../cluster/broker-info.js";
+import type { GroupVersion } from "../../cluster/group-info.js";
 import type { MoveRequest } from "../../cluster/move-info.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import type { BrokerProgress } from "./broker-progress.js";
@@ -12,7 +13,8 @@ export type ControllerRequest =
   | { readonly kind: "start-moves"; readonly moves: readonly MoveRequest[]; readonly pin: boolean }
   | ({ readonly kind: "list-moves"; readonly after: TopicPartition | undefined; readonly count: number } & MoveSelection)
   | ({ readonly kind: "cancel-moves" } & MoveSelection)
-  | { readonly kind: "throttle-moves"; readonly bytesPerSecond: number };
+  | { readonly kind: "throttle-moves"; readonly bytesPerSecond: number }
+  | { readonly kind: "group-version"; readonly name: string };
 
 export interface Answers {
   readonly "set-broker-state": null;
@@ -21,6 +23,7 @@ export interface Answers {
   readonly "list-moves": MovePage;
   readonly "cancel-moves": { readonly cancelled: number; readonly continuing: number };
   readonly "throttle-moves": null;
+  readonly "group-version": GroupVersion;
 }
 
-export const isRead = ({ kind }: ControllerRequest): boolean => kind === "broker-progress" || kind === "list-moves";
+export const isRead = ({ kind }: ControllerRequest): boolean => kind === "broker-progress" || kind === "list-moves" || kind === "group-version";

@@ -6,6 +6,7 @@ import type { GroupInfo } from "../../cluster/group-info.js";
 import { groupNotEmpty } from "../../cluster/metadata/group-change.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import { changeGroup } from "../change-group.js";
+import { newestGroup } from "../newest-group.js";
 import type { Routing } from "../routing.js";
 import { checkReady, findTopic } from "../topics.js";
 import { askLeader, askLeaders } from "./peer-requests.js";
@@ -67,14 +68,16 @@ function holdOfJobs({ queues }: Routing, { producerId, epoch }: TransactionId, j
 async function generationWithoutMember(routing: Routing, { group: name, topic }: Progress["offsets"][number], context: CallContext): Promise<number> {
   checkReady(routing.view);
   await findTopic(routing, topic, context);
-  const before = routing.groups.group(name);
+  const known = routing.groups.group(name);
+  if (known !== undefined && isUsable(known, topic, routing.time.now().earliestMs)) return known.generation;
+  const before = await newestGroup(routing, name, context);
   if (before !== undefined && before.members.size > 0) throw groupNotEmpty(name, before.members.size);
   if (before !== undefined && isUsable(before, topic, routing.time.now().earliestMs)) return before.generation;
   return (await changeGroup(routing, { name, before }, { topics: [topic], newGeneration: true }, context)).generation;
 }
 
-const isUsable = ({ generation, begunAfter, topics, emptySinceMs }: GroupInfo, topic: string, nowMs: number): boolean =>
-  generation > begunAfter && topics.includes(topic) && emptySinceMs + REFRESH_MS > nowMs;
+const isUsable = ({ members, generation, begunAfter, topics, emptySinceMs }: GroupInfo, topic: string, nowMs: number): boolean =>
+  members.size === 0 && generation > begunAfter && topics.includes(topic) && emptySinceMs + REFRESH_MS > nowMs;
 
 /** Returns the error for jobs that their lease does not have. */
 export const jobsLost = ({ partition, lease }: Progress["jobs"][number], lost: readonly number[]): QuireError =>

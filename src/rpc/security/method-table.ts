@@ -217,11 +217,13 @@ const AccessPeerService = {
 } satisfies ServiceRows<services.AccessPeerService>;
 
 const OperationsPeerService = {
-  Operate: { needs: ({ json }) => [toOperate(JSON.parse(json))] },
+  Operate: { needs: ({ json }) => toOperate(JSON.parse(json)) },
 } satisfies ServiceRows<services.OperationsPeerService>;
 
-function toOperate(request: ControllerRequest): Permission {
-  return request.kind === "list-moves" ? toListMoves(request.topic) : onCluster(isRead(request) ? "describe" : "alter");
+function toOperate(request: ControllerRequest): Permission[] {
+  // The asking broker only compares the version with its cluster view. The caller never sees it.
+  if (request.kind === "group-version") return [];
+  return [request.kind === "list-moves" ? toListMoves(request.topic) : onCluster(isRead(request) ? "describe" : "alter")];
 }
 
 /** A pattern also matches topics that are created later, so it needs the permission for all names that begin like it. */

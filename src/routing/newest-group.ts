@@ -1,0 +1,44 @@
+import { type CallContext, countdown } from "../base/call-context.js";
+import type { GroupInfo, GroupsView, GroupVersion } from "../cluster/group-info.js";
+import { askController } from "./operations/ask-controller.js";
+import type { Routing } from "./routing.js";
+
+/** The maximum time for the answer of the controller and for the missing changes together. */
+const CATCH_UP_MS_MAX = 2_000;
+
+/**
+ * Returns a consumer group after this broker's cluster view has caught up with its acknowledged changes. Without this, a request that follows the stop of the
+ * last consumer could be refused by a broker that still lists the consumer. Returns the group as the view has it if the controller does not answer in time, and
+ * below feature level 6.
+ */
+export async function newestGroup(routing: Routing, name: string, context: CallContext): Promise<GroupInfo | undefined> {
+  const { groups, clock } = routing;
+  const soon: CallContext = { ...context, remainingMs: countdown(clock, Math.min(CATCH_UP_MS_MAX, context.remainingMs() * 0.5)) };
+  const newest = await askController(routing, { kind: "group-version", name }, soon).catch(() => undefined);
+  if (newest !== undefined) await awaitGroups(routing, soon.remainingMs(), () => showsVersion(groups, newest));
+  return groups.group(name);
+}
+
+/** Whether the view has a group in this version or in a later state, which may be its deletion. */
+export function showsVersion(groups: GroupsView, { name, begunAfter, version }: GroupVersion): boolean {
+  const shown = groups.group(name);
+  // A deletion uses up a generation. A view that lacks the group and has a generation after its creation has therefore applied its deletion.
+  if (shown === undefined) return version === 0 || groups.newestGeneration > begunAfter;
+  return shown.begunAfter > begunAfter || (shown.begunAfter === begunAfter && shown.version >= version);
+}
+
+/** Resolves when `shows` returns true, or after `waitMs`. */
+export function awaitGroups({ groups, clock }: Routing, waitMs: number, shows: () => boolean): Promise<void> {
+  return new Promise((resolve) => {
+    if (shows()) return resolve();
+    const end = (): void => {
+      unwatch();
+      timer.cancel();
+      resolve();
+    };
+    const unwatch = groups.watchGroups(() => {
+      if (shows()) end();
+    });
+    const timer = clock.after(waitMs, end);
+  });
+}

@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { ownCall } from "../../src/base/call-context.js";
+import { OPERATIONS_LEVEL } from "../../src/base/feature-level.js";
+import { replicaSetId } from "../../src/base/ids.js";
+import { describeGroup, firstPlace } from "../../src/routing/describe-group.js";
+import { showsVersion } from "../../src/routing/newest-group.js";
+import { resetOffsets } from "../../src/routing/reset-offsets.js";
+import { FakeGroupsView } from "../support/fake-groups-view.js";
+import { until } from "../support/until.js";
+import { linkBrokers } from "./linked-brokers.js";
+
+const context = () => ownCall(() => 60_000);
+const reset = { group: "billing", partitions: [{ topic: "orders", partition: 0 }], positionOf: () => ({ kind: "latest" }) as const, validateOnly: true };
+
+function brokers(testContext: TestContext) {
+  const linked = linkBrokers(testContext);
+  const { groups } = linked.asked;
+  for (const { view } of [linked.asked, linked.leader]) view.featureLevel = OPERATIONS_LEVEL;
+  const watchers = new Set(groups.watchers);
+  return { ...linked, isWaiting: () => [...groups.watchers].some((watcher) => !watchers.has(watcher)) };
+}
+
+test("a reset waits until the broker has seen the last member leave", async (testContext) => {
+  const { asked, leader, isWaiting } = brokers(testContext);
+  // A group coordinator would change the group in the view of its broker alone.
+  for (const { coordinator } of [asked, leader]) await coordinator.close();
+  for (const { groups } of [asked, leader]) groups.own("billing", replicaSetId(1), "m");
+  await assert.rejects(resetOffsets(asked.routing, reset, context()), { reason: "GROUP_NOT_EMPTY" });
+
+  leader.groups.empty("billing");
+  const catchUp = until(isWaiting).then(() => asked.groups.empty("billing"));
+  const [[result]] = await Promise.all([resetOffsets(asked.routing, reset, context()), catchUp]);
+  assert.deepEqual([result?.offset, result?.error], [0, undefined]);
+});
+
+test("a description waits until the broker has seen a new group", async (testContext) => {
+  const { asked, leader, isWaiting } = brokers(testContext);
+  await assert.rejects(describeGroup(asked.routing, "billing", firstPlace, context()), { reason: "GROUP_NOT_FOUND" });
+
+  leader.groups.empty("billing");
+  const catchUp = until(isWaiting).then(() => asked.groups.empty("billing"));
+  const [{ summary }] = await Promise.all([describeGroup(asked.routing, "billing", firstPlace, context()), catchUp]);
+  assert.equal(summary.state, "empty");
+});
+
+test("without an answer of the controller, the cluster view decides", async (testContext) => {
+  const { asked, unanswered } = brokers(testContext);
+  // The pauses between the attempts do not keep the process alive.
+  const timer = setInterval(() => undefined, 1_000);
+  testContext.after(() => clearInterval(timer));
+  unanswered.add("askController");
+  asked.groups.own("billing", replicaSetId(1), "m");
+  await assert.rejects(resetOffsets(asked.routing, reset, context()), { reason: "GROUP_NOT_EMPTY" });
+});
+
+test("a high version of a deleted group counts neither for its successor nor for its deletion", () => {
+  const groups = new FakeGroupsView();
+  for (let i = 0; i < 3; i++) groups.empty("billing");
+  const shows = (begunAfter: number, version: number): boolean => showsVersion(groups, { name: "billing", begunAfter, version });
+  assert.deepEqual([shows(0, 3), shows(0, 4), shows(4, 1), shows(4, 0)], [true, false, false, false]);
+  groups.delete("billing");
+  groups.newestGeneration += 1;
+  assert.deepEqual([shows(0, 4), shows(4, 1), shows(4, 0)], [true, false, true]);
+});
