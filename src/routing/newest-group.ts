@@ -1,4 +1,5 @@
 import { type CallContext, countdown } from "../base/call-context.js";
+import { QuireError } from "../base/errors.js";
 import type { GroupInfo, GroupsView, GroupVersion } from "../cluster/group-info.js";
 import { askController } from "./operations/ask-controller.js";
 import type { Routing } from "./routing.js";
@@ -10,13 +11,18 @@ const CATCH_UP_MS_MAX = 2_000;
  * Returns a consumer group after this broker's cluster view has caught up with its acknowledged changes. Without this, a request that follows the stop of the
  * last consumer could be refused by a broker that still lists the consumer. Returns the group as the view has it if the controller does not answer in time, and
  * below feature level 6.
+ *
+ * @throws QuireError NOT_READY if the view does not catch up in time
  */
 export async function newestGroup(routing: Routing, name: string, context: CallContext): Promise<GroupInfo | undefined> {
-  const { groups, clock } = routing;
+  const { view, groups, clock } = routing;
   const soon: CallContext = { ...context, remainingMs: countdown(clock, Math.min(CATCH_UP_MS_MAX, context.remainingMs() * 0.5)) };
   const newest = await askController(routing, { kind: "group-version", name }, soon).catch(() => undefined);
-  if (newest !== undefined) await awaitGroups(routing, soon.remainingMs(), () => showsVersion(groups, newest));
-  return groups.group(name);
+  const isCurrent = (): boolean => newest === undefined || showsVersion(groups, newest);
+  await awaitGroups(routing, soon.remainingMs(), isCurrent);
+  if (isCurrent()) return groups.group(name);
+  const message = `broker ${view.self} has not applied the newest change to group ${name} yet; try again in a moment, or ask another broker`;
+  throw new QuireError("NOT_READY", message, { retryAfterMs: 100 });
 }
 
 /** Whether the view has a group in this version or in a later state, which may be its deletion. */

@@ -63,3 +63,20 @@ test("a high version of a deleted group counts neither for its successor nor for
   groups.newestGeneration += 1;
   assert.deepEqual([shows(0, 4), shows(4, 1), shows(4, 0)], [true, false, true]);
 });
+
+test("a broker that knows that it is behind asks for a retry", async (testContext) => {
+  const { asked, leader } = brokers(testContext);
+  const timer = setInterval(() => undefined, 1_000);
+  testContext.after(() => clearInterval(timer));
+  for (const { coordinator } of [asked, leader]) await coordinator.close();
+  for (const { groups } of [asked, leader]) groups.own("billing", replicaSetId(1), "m");
+  leader.groups.empty("billing");
+  await assert.rejects(
+    resetOffsets(
+      asked.routing,
+      reset,
+      ownCall(() => 100),
+    ),
+    { reason: "NOT_READY" },
+  );
+});
