@@ -64,6 +64,8 @@ export async function resetOffsets(edge: Edge, request: ResetOffsetsRequest, con
   const positionOf = parsePositions(request);
   checkReady(edge.view);
   const topics = request.topics.map(({ topic }, i) => topicName(topic, `topics[${i}].topic`));
+  // A topic without partition numbers also selects the partitions that were just added.
+  await edge.topicLookup.catchUp(topics, context);
   const partitions = await edge.topicLookup.withNewest(topics, context, () => partitionsOf(edge.view, request));
   const reset = request.kafkaGroup === undefined ? resetEach : resetKafkaOffsets;
   return { answers: answersOf(edge, await reset(edge, { group, partitions, positionOf, validateOnly: request.validateOnly }, context)) };

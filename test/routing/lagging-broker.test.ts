@@ -1,0 +1,14 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { adminService, groupService } from "../../src/wire/services.js";
+import { startLaggingBroker } from "./lagging-broker.js";
+
+const grow = { topic: { name: "orders", partitions: 2 }, updateMask: { paths: ["partitions"] } };
+
+test("a reset of a whole topic includes the partitions that were just added", async (t) => {
+  const { atController, atLagging, caughtUp } = await startLaggingBroker(t);
+  const reset = (group: object) => atLagging(groupService.ResetOffsets, { ...group, topics: [{ topic: "orders" }], position: { named: 1 } });
+  await caughtUp();
+  await atController(adminService.UpdateTopic, grow);
+  assert.equal((await reset({ group: "billing" })).answers.length, 2);
+});
