@@ -8,6 +8,7 @@ import { JOINING_PER_BROKER_MAX } from "../../src/cluster/moves/plan-steps.js";
 import type { TopicRequest } from "../../src/cluster/view.js";
 import { answerAsController } from "../../src/routing/operations/ask-controller.js";
 import type { BrokerProgress } from "../../src/routing/operations/broker-progress.js";
+import type { Routing } from "../../src/routing/routing.js";
 import { broker, founding, id, node } from "./examples.js";
 import { clusterOfThree, type FakeBroker, type FakeCluster } from "./fake-cluster.js";
 
@@ -46,6 +47,10 @@ const settle = async (cluster: FakeCluster, at: FakeBroker): Promise<void> => {
   await cluster.clock.until(() => at.machine.state.sections.topics.moving.size === 0);
   await cluster.clock.advance(3_000);
 };
+
+/** The requests about moves and brokers use only these parts of a broker. */
+const asRouting = ({ view, controller }: { view: Routing["view"]; controller: Routing["operationsAdmin"] }) =>
+  ({ view, operationsAdmin: controller }) as Routing;
 
 test("a moved replica votes only after it has caught up, and the former one is deleted only after that", async () => {
   const { cluster, one } = await sixBrokers();
@@ -255,7 +260,7 @@ test("a removal names a topic that was created at the same moment and needs the 
   await Promise.all([controller.setBrokerState(node(6), "leaving"), controller.createTopic({ name: "wide", replicas: 6 })]);
   await cluster.clock.advance(2_000);
   await cluster.elect(id(2), node(1));
-  const progress = await answerAsController({ view, operationsAdmin: controller }, { kind: "broker-progress", nodeId: node(6) });
+  const progress = await answerAsController(asRouting({ view, controller }), { kind: "broker-progress", nodeId: node(6) });
   assert.match((progress as BrokerProgress).moves.obstacles.join(), /quire topic update wide --replicas 5/);
   await controller.updateTopic("wide", { replicas: 5 });
   await cluster.clock.until(() => !brokerOf(cluster, 6).disk.replicas.has(id(2)));
@@ -288,7 +293,7 @@ test("a resumed broker keeps its replica of a partition that another leaving bro
   await cluster.clock.until(() => holders(cluster).length === 5);
   await cluster.stop(node(4));
   const request = { kind: "set-broker-state", nodeId: node(2), state: "active", successor: undefined } as const;
-  await answerAsController({ view: one.view, operationsAdmin: one.controller }, request);
+  await answerAsController(asRouting(one), request);
   cluster.set(id(1)).stalled.clear();
   await cluster.clock.advance(10_000);
   assert.deepEqual(voters(cluster), [1, 2, 5]);
@@ -304,7 +309,7 @@ test("a resumed broker keeps its replicas even if the controller fails right aft
   metadata.propose = (proposal, done, options) =>
     one.view.broker(node(2))?.state === "leaving" ? propose(proposal, done, options) : done(new Error("the controller has failed"));
   const request = { kind: "set-broker-state", nodeId: node(2), state: "active", successor: undefined } as const;
-  const resume = () => answerAsController({ view: one.view, operationsAdmin: one.controller }, request);
+  const resume = () => answerAsController(asRouting(one), request);
   await Promise.allSettled([resume()]);
   metadata.propose = propose;
   await resume();

@@ -97,8 +97,14 @@ export function createLocalBroker(context: TestContext, { nodeId = 1, inflightBy
     view.setLeader(at, nodeId, 3);
     return replica;
   };
-  const newestGroupVersion = (name: string) =>
-    view.controller === view.self ? groups.newestGroupVersion(name) : Promise.reject(new QuireError("NOT_LEADER", "this broker is not the controller"));
+  const controllerTerm = (): number => {
+    if (view.controller !== view.self) throw new QuireError("NOT_LEADER", "this broker is not the controller");
+    return 1;
+  };
+  const newestGroupVersion = async (name: string) => {
+    controllerTerm();
+    return await groups.newestGroupVersion(name);
+  };
   const broker = {
     view,
     admin: new FakeAdmin(),
@@ -107,7 +113,7 @@ export function createLocalBroker(context: TestContext, { nodeId = 1, inflightBy
     groupsAdmin: groups,
     queues: dataPlane.queues,
     transactions: dataPlane.transactions,
-    queuesAdmin: noQueuesAdmin,
+    queuesAdmin: { ...noQueuesAdmin, controllerTerm },
     accessAdmin: view.access,
     operationsAdmin: { ...noOperationsAdmin, newestGroupVersion },
     coordinator,

@@ -6,7 +6,7 @@ import type { ClusterView } from "../../cluster/view.js";
 import type { Routing } from "../routing.js";
 import { checkReady } from "../topics.js";
 import { brokerProgress } from "./broker-progress.js";
-import { type Answers, type ControllerRequest, isRead } from "./controller-request.js";
+import { type Answers, type ControllerRequest, isRead, type TopicVersion } from "./controller-request.js";
 import { cancelMoves, movePage, startMoves } from "./moves.js";
 import { setBrokerState } from "./set-broker-state.js";
 
@@ -34,7 +34,7 @@ export async function askController<Request extends ControllerRequest>(
 }
 
 /** @throws QuireError NOT_LEADER, LEADER_UNKNOWN or NOT_READY unless this broker is the controller */
-export async function answerAsController(routing: Pick<Routing, "view" | "operationsAdmin">, request: ControllerRequest): Promise<Answers[keyof Answers]> {
+export async function answerAsController(routing: Routing, request: ControllerRequest): Promise<Answers[keyof Answers]> {
   const { view, operationsAdmin: admin } = routing;
   switch (request.kind) {
     case "set-broker-state":
@@ -54,7 +54,16 @@ export async function answerAsController(routing: Pick<Routing, "view" | "operat
       return null;
     case "group-version":
       return await admin.newestGroupVersion(request.name);
+    case "topic-version":
+      return topicVersion(routing, request.name);
     default:
       return unreachable(request);
   }
+}
+
+function topicVersion({ view, queues, queuesAdmin }: Routing, name: string): TopicVersion | null {
+  // Throws unless this broker is the controller and has applied the changes of its predecessors.
+  queuesAdmin.controllerTerm();
+  const topic = view.topic(name);
+  return topic === undefined ? null : { topicId: topic.topicId, version: topic.version, queuesVersion: queues.view.version };
 }

@@ -1,4 +1,4 @@
-/** The requests about moves, the states of brokers and the versions of groups, which only the controller answers. Between brokers they travel as JSON. */
+/** The requests about moves, the states of brokers and the versions of groups and topics, which only the controller answers. Between brokers they travel as JSON. */
 import type { NodeId } from "../../base/ids.js";
 import type { BrokerState } from "../../cluster/broker-info.js";
 import type { GroupVersion } from "../../cluster/group-info.js";
@@ -14,7 +14,15 @@ export type ControllerRequest =
   | ({ readonly kind: "list-moves"; readonly after: TopicPartition | undefined; readonly count: number } & MoveSelection)
   | ({ readonly kind: "cancel-moves" } & MoveSelection)
   | { readonly kind: "throttle-moves"; readonly bytesPerSecond: number }
-  | { readonly kind: "group-version"; readonly name: string };
+  | { readonly kind: "group-version"; readonly name: string }
+  | { readonly kind: "topic-version"; readonly name: string };
+
+/** Identifies a state of a topic and of its queue groups. */
+export interface TopicVersion {
+  readonly topicId: string;
+  readonly version: number;
+  readonly queuesVersion: number;
+}
 
 export interface Answers {
   readonly "set-broker-state": null;
@@ -24,6 +32,9 @@ export interface Answers {
   readonly "cancel-moves": { readonly cancelled: number; readonly continuing: number };
   readonly "throttle-moves": null;
   readonly "group-version": GroupVersion;
+  /** Null if the topic does not exist. */
+  readonly "topic-version": TopicVersion | null;
 }
 
-export const isRead = ({ kind }: ControllerRequest): boolean => kind === "broker-progress" || kind === "list-moves" || kind === "group-version";
+export const isRead = ({ kind }: ControllerRequest): boolean =>
+  kind === "broker-progress" || kind === "list-moves" || kind === "group-version" || kind === "topic-version";

@@ -7,6 +7,7 @@ import { partitionNotFound } from "../../base/refusals.js";
 import { allTopics } from "../../cluster/all-topics.js";
 import { estimateDurationMs } from "../../cluster/balance/estimate-duration.js";
 import { checkEnoughStay, checkSuccessor } from "../../cluster/metadata/check-leaving.js";
+import { newestTopic } from "../../routing/newest-topic.js";
 import { askController, checkOperationsEnabled } from "../../routing/operations/ask-controller.js";
 import { findTopic } from "../../routing/topics.js";
 import { type PreviewGoal, previewMoves } from "../../statistics/plans/preview-moves.js";
@@ -50,7 +51,7 @@ async function goalOf(edge: Edge, request: PlanMovesRequest, context: CallContex
     }
     case "move": {
       const move = moveField(request.move, "move");
-      const { partitions, replicas } = await findTopic(edge, move.topic, context);
+      const { partitions, replicas } = await newestTopic(edge, move.topic, context);
       if (move.partition >= partitions) throw partitionNotFound(move.topic, move.partition, partitions);
       checkTarget(edge, move, replicas);
       return { kind: "move", move };

@@ -222,7 +222,7 @@ const OperationsPeerService = {
 
 function toOperate(request: ControllerRequest): Permission[] {
   // The asking broker only compares the version with its cluster view. The caller never sees it.
-  if (request.kind === "group-version") return [];
+  if (request.kind === "group-version" || request.kind === "topic-version") return [];
   return [request.kind === "list-moves" ? toListMoves(request.topic) : onCluster(isRead(request) ? "describe" : "alter")];
 }
 
