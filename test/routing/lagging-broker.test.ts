@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { adminService, groupService, operationsService } from "../../src/wire/services.js";
+import { adminService, groupService, operationsService, produceService, queueService } from "../../src/wire/services.js";
 import { startLaggingBroker } from "./lagging-broker.js";
 
 const grow = { topic: { name: "orders", partitions: 2 }, updateMask: { paths: ["partitions"] } };
+const queue = { topic: "orders", group: "mail" };
 
 test("a reset of a whole topic includes the partitions that were just added", async (t) => {
   const { atController, atLagging, caughtUp } = await startLaggingBroker(t);
@@ -25,4 +26,24 @@ test("a plan counts the replicas that a topic has just got", async (t) => {
   await caughtUp();
   await atController(adminService.UpdateTopic, { topic: { name: "orders", replicas: 2 }, updateMask: { paths: ["replicas"] } });
   await atLagging(operationsService.PlanMoves, { move: { topic: "orders", partition: 0, targetNodeIds: [1, 2] } });
+});
+
+test("a job in a partition that was just added is cancelled", async (t) => {
+  const { atController, atLagging, caughtUp } = await startLaggingBroker(t);
+  await atController(queueService.ConfigureQueue, queue);
+  await caughtUp();
+  await atController(adminService.UpdateTopic, grow);
+  await atController(produceService.Append, { topic: "orders", partition: 1, records: [{ job: { jobId: "a" } }] });
+  assert.equal((await atLagging(queueService.CancelJob, { ...queue, jobId: "a" })).cancelled, true);
+});
+
+test("a queue group that was just created again is listed and drained", async (t) => {
+  const { orders, atController, atLagging, caughtUp } = await startLaggingBroker(t);
+  await orders.send(1);
+  await atController(queueService.ConfigureQueue, queue);
+  await caughtUp();
+  await atController(queueService.DeleteQueue, queue);
+  await atController(queueService.ConfigureQueue, queue);
+  await Promise.all([atLagging(queueService.ListJobs, queue), atLagging(queueService.DrainQueue, queue)]);
+  assert.equal((await orders.queue("mail").describe()).waiting, 0);
 });

@@ -12,7 +12,7 @@ import { JOB_STATE_NAMES } from "../../wire/queue-messages.js";
 import type { Edge } from "../edge.js";
 import { decodePageToken, encodePageToken } from "../page-token.js";
 import { count, integerOr, offsetField, partitionNumber, refuseField } from "../validate.js";
-import { queueNamed } from "./queue-fields.js";
+import { newestQueueNamed } from "./queue-fields.js";
 
 const PAGE_SIZE = 100;
 /** A page ends after this many partitions even if it is not full, because they are asked one after the other. */
@@ -55,7 +55,7 @@ class PlaceCursor {
 export async function listJobs(edge: Edge, request: messages.ListJobsRequest, context: CallContext): Promise<Init<messages.ListJobsResponse>> {
   const state = JOB_STATE_NAMES[request.state] ?? refuseField("state", `is ${request.state}`, `use a value from 0 to ${JOB_STATE_NAMES.length - 1}`);
   const size = integerOr(request.pageSize, "page_size", 1, queueLimits.jobsAtOnce, PAGE_SIZE);
-  const group = await queueNamed(edge, request, context);
+  const group = await newestQueueNamed(edge, request, context);
   const cursor = new PlaceCursor(edge, group, state, request.pageToken);
   const jobs: ListedJob[] = [];
   while (cursor.hasMore && jobs.length < size) {
@@ -72,7 +72,7 @@ export async function listJobs(edge: Edge, request: messages.ListJobsRequest, co
 export async function cancelJob(edge: Edge, request: messages.CancelJobRequest, context: CallContext): Promise<Init<messages.CancelJobResponse>> {
   if (request.job === undefined || (request.job === "jobId" && request.jobId === "")) refuseField("job", "is missing", "set job_id or place");
   const place = request.job === "place" ? placeField(request.place, "place") : undefined;
-  const group = await queueNamed(edge, request, context);
+  const group = await newestQueueNamed(edge, request, context);
   const asked =
     request.job === "jobId"
       ? forPartitions(edge, group, { kind: "cancel", jobId: request.jobId.slice(0, queueLimits.nameBytes + 1) })
@@ -92,7 +92,7 @@ export async function resolveDeadLetters(
   if (request.all && request.places.length > 0) refuseField("places", "and all are both set", "set one of them");
   if (!request.all) count(request.places, "places", 1, queueLimits.jobsAtOnce);
   const places = request.places.map((place, at) => placeField(place, `places[${at}]`));
-  const group = await queueNamed(edge, request, context);
+  const group = await newestQueueNamed(edge, request, context);
   const common = { kind: "resolve", topic: group.topic, group: group.id, action: request.discard ? "discard" : "retry" } as const;
   if (!request.all) {
     const offsetsIn = (partition: number): number[] => places.filter((place) => place.partition === partition).map(({ offset }) => offset);

@@ -13,7 +13,7 @@ import { ListPage } from "../list-page.js";
 import { stepRefusal } from "../security/authorize-step.js";
 import { streamSteps } from "../security/method-table.js";
 import { count, groupName, integer, topicName } from "../validate.js";
-import { queueNamed } from "./queue-fields.js";
+import { newestQueueNamed, queueNamed } from "./queue-fields.js";
 
 const GROUPS_PER_PAGE = 100;
 const RENEWALS_MAX = 10_000;
@@ -68,7 +68,7 @@ export async function deleteQueue(edge: Edge, { topic, group }: messages.DeleteQ
 }
 
 export async function drainQueue(edge: Edge, request: messages.DrainQueueRequest, context: CallContext): Promise<Init<messages.DrainQueueResponse>> {
-  const group = await queueNamed(edge, request, context);
+  const group = await newestQueueNamed(edge, request, context);
   // An empty request first, so that a partition without a leader refuses the call before anything is discarded.
   allAnswered(await askPartitions(edge, routing.forPartitions(edge, group, { kind: "begin" }), context));
   const counts = allAnswered(await askPartitions(edge, routing.forPartitions(edge, group, { kind: "drain" }), context));

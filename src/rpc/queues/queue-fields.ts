@@ -4,6 +4,7 @@ import type { CallContext } from "../../base/call-context.js";
 import { queueLimits } from "../../base/limits.js";
 import type { Settlement } from "../../broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
+import { catchUpWithTopic } from "../../routing/newest-topic.js";
 import { findQueue } from "../../routing/queues/queue-groups.js";
 import { type JobResult, OUTCOMES } from "../../wire/queue-messages.js";
 import type { Edge } from "../edge.js";
@@ -16,6 +17,13 @@ export interface QueueName {
 
 export const queueNamed = (edge: Edge, { topic, group }: QueueName, context: CallContext, create?: "earliest"): Promise<QueueGroupInfo> =>
   findQueue(edge, topicName(topic, "topic"), groupName(group, "group"), context, create);
+
+/** Like `queueNamed`, for requests about jobs, which must reach the present group of that name and all of its partitions. */
+export async function newestQueueNamed(edge: Edge, name: QueueName, context: CallContext): Promise<QueueGroupInfo> {
+  groupName(name.group, "group");
+  await catchUpWithTopic(edge, topicName(name.topic, "topic"), context);
+  return await queueNamed(edge, name, context);
+}
 
 export const queueIdField = (value: number, field: string): number => integer(value, field, 1, Number.MAX_SAFE_INTEGER);
 
