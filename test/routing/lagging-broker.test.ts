@@ -47,3 +47,13 @@ test("a queue group that was just created again is listed and drained", async (t
   await Promise.all([atLagging(queueService.ListJobs, queue), atLagging(queueService.DrainQueue, queue)]);
   assert.equal((await orders.queue("mail").describe()).waiting, 0);
 });
+
+test("Take gets the jobs of a queue group that was just created again", async (t) => {
+  const { orders, atController, atLagging, caughtUp } = await startLaggingBroker(t);
+  await orders.send(1);
+  await atController(queueService.ConfigureQueue, queue);
+  await caughtUp();
+  await atController(queueService.DeleteQueue, queue);
+  await atController(queueService.ConfigureQueue, queue);
+  assert.equal((await atLagging(queueService.Take, { ...queue, maxWaitMs: 1_000 })).jobs.length, 1);
+});

@@ -1,8 +1,10 @@
 /** Take and Settle, for workers without a stream. */
-import type { CallContext } from "../../base/call-context.js";
+
+import { type CallContext, countdown } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import { limits, queueLimits } from "../../base/limits.js";
 import type { LeaseDelivery, PartitionRequest, Verdict } from "../../broker/queues/queues-port.js";
+import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import { askPartitions } from "../../routing/queues/peer-requests.js";
 import { take as takeLeases } from "../../routing/queues/take.js";
 import type { Init } from "../../wire/messages.js";
@@ -24,9 +26,19 @@ export async function take(edge: Edge, request: TakeRequest, context: CallContex
   const countMax = integerOr(request.maxJobs, "max_jobs", 1, queueLimits.jobsAtOnce, 1);
   const leaseMs = leaseMsField(request.leaseMs, "lease_ms", LEASE_MS);
   const waitMs = integer(request.maxWaitMs, "max_wait_ms", 0, WAIT_MS_MAX);
-  const group = await queueNamed(edge, request, context, "earliest");
-  const leases = await takeLeases(edge, group, { countMax, leaseMs, waitMs }, context);
-  return { jobs: leases.flatMap((lease) => jobsOf(group.id, lease)) };
+  const known = await queueNamed(edge, request, context, "earliest");
+  const waitMsLeft = countdown(edge.clock, waitMs);
+  const takeFrom = async (group: QueueGroupInfo): Promise<Init<TakeResponse>> => {
+    const leases = await takeLeases(edge, group, { countMax, leaseMs, waitMs: waitMsLeft() }, context);
+    return { jobs: leases.flatMap((lease) => jobsOf(group.id, lease)) };
+  };
+  try {
+    return await takeFrom(known);
+  } catch (thrown) {
+    if (!(thrown instanceof QuireError && thrown.reason === "GROUP_NOT_FOUND")) throw thrown;
+    // The group may have been created again before the request. It is not created here, because that would undo a deletion during the wait.
+    return await takeFrom(await queueNamed(edge, request, context));
+  }
 }
 
 function jobsOf(group: number, lease: LeaseDelivery): Init<JobMessage>[] {
