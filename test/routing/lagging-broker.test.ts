@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { adminService, groupService, operationsService, produceService, queueService } from "../../src/wire/services.js";
+import { adminService, groupService, operationsService, produceService, queueService, transactionService } from "../../src/wire/services.js";
 import { startLaggingBroker } from "./lagging-broker.js";
 
 const grow = { topic: { name: "orders", partitions: 2 }, updateMask: { paths: ["partitions"] } };
@@ -56,4 +56,22 @@ test("Take gets the jobs of a queue group that was just created again", async (t
   await atController(queueService.DeleteQueue, queue);
   await atController(queueService.ConfigureQueue, queue);
   assert.equal((await atLagging(queueService.Take, { ...queue, maxWaitMs: 1_000 })).jobs.length, 1);
+});
+
+test("a transaction commits an offset without a member right after a reset or a deletion of the group", async (t) => {
+  const { quire, orders, atController, atLagging, caughtUp } = await startLaggingBroker(t);
+  const group = "billing";
+  await orders.sendAll([1, 2, 3]);
+  const commit = (offset: number) => atLagging(transactionService.Transact, { progress: { offsets: [{ group, topic: "orders", offset }] } });
+  const committed = async () => (await quire.groups().describe(group)).partitions[0]?.committed;
+  await commit(1);
+  await caughtUp();
+
+  await atController(groupService.ResetOffsets, { group, topics: [{ topic: "orders" }], position: { named: 1 } });
+  await commit(2);
+  assert.equal(await committed(), 2);
+
+  await atController(groupService.DeleteGroup, { group });
+  await commit(3);
+  assert.equal(await committed(), 3);
 });

@@ -22,7 +22,25 @@ type Hold = TransactionRequest<"hold-offset" | "hold-jobs">;
 const REFRESH_MS = 600_000;
 
 /** Adds offsets and jobs to a transaction. Returns one outcome for each, the offsets first. */
-export async function addProgress(routing: Routing, id: TransactionId, { offsets, jobs }: Progress, context: CallContext): Promise<(Held | QuireError)[]> {
+export async function addProgress(routing: Routing, id: TransactionId, progress: Progress, context: CallContext): Promise<(Held | QuireError)[]> {
+  const outcomes = await holdAll(routing, id, progress, context);
+  // The generation of an offset without a member comes from the cluster view, which may lack a reset or a deletion of the group.
+  const outdated = new Set(progress.offsets.filter(({ memberId }, at) => memberId === "" && isOutdated(outcomes[at])).map(({ group }) => group));
+  for (const name of outdated) {
+    // All offsets of the group are added again, because a leader that is behind too has accepted the old generation.
+    const places = progress.offsets.flatMap(({ group, memberId }, at) => (group === name && memberId === "" ? at : []));
+    const offsets = places.map((at) => progress.offsets[at] as Progress["offsets"][number]);
+    const newest = await newestGroup(routing, name, context).catch(toQuireError);
+    const again = newest instanceof QuireError ? offsets.map(() => newest) : await holdAll(routing, id, { offsets, jobs: [] }, context);
+    for (const [i, at] of places.entries()) outcomes[at] = again[i] as Held | QuireError;
+  }
+  return outcomes;
+}
+
+const isOutdated = (outcome: unknown): boolean =>
+  outcome instanceof QuireError && (outcome.reason === "STALE_GENERATION" || outcome.reason === "GROUP_NOT_FOUND");
+
+async function holdAll(routing: Routing, id: TransactionId, { offsets, jobs }: Progress, context: CallContext): Promise<(Held | QuireError)[]> {
   const holds = [...(await holdsOfOffsets(routing, id, offsets, context)), ...jobs.map((item) => holdOfJobs(routing, id, item))];
   const asked = holds.filter((hold): hold is Hold => !(hold instanceof QuireError));
   const answers = askLeaders<Hold["kind"]>(routing, asked, context).map(async (answer, at) => {
