@@ -75,3 +75,11 @@ test("a transaction commits an offset without a member right after a reset or a 
   await commit(3);
   assert.equal(await committed(), 3);
 });
+
+test("the first Kafka group of a cluster is described at once", async (t) => {
+  const { atController, atLagging, caughtUp } = await startLaggingBroker(t);
+  const group = { kafkaGroup: "billing" };
+  await caughtUp();
+  await atController(groupService.ResetOffsets, { ...group, topics: [{ topic: "orders" }], position: { named: 1 } });
+  assert.equal((await atLagging(groupService.DescribeGroup, group)).partitions.length, 1);
+});

@@ -1,4 +1,5 @@
 /** Lists, describes, resets and deletes Kafka's groups for Quire's own clients. */
+
 import { type CallContext, maySee } from "../../base/call-context.js";
 import { KAFKA_GROUPS_TOPIC } from "../../base/coordinator-topic.js";
 import { QuireError } from "../../base/errors.js";
@@ -10,6 +11,7 @@ import type { GroupOffset } from "../group-offsets.js";
 import { ensureInternalTopic } from "../internal-topics.js";
 import type { GroupSelection } from "../list-groups.js";
 import { listOffsets } from "../list-offsets.js";
+import { catchUpWithTopic } from "../newest-topic.js";
 import type { OffsetReset, ResetResult } from "../reset-offsets.js";
 import type { Routing } from "../routing.js";
 import { ask, askEach } from "./group-requests.js";
@@ -42,7 +44,7 @@ function merge(outcomes: readonly (ListedGroups | QuireError)[]): ListedGroups {
 }
 
 export async function describeKafkaGroup(routing: Routing, group: string, after: GroupPlace, context: CallContext): Promise<GroupDescription> {
-  checkAnyGroup(routing, group);
+  await checkAnyGroup(routing, group, context);
   const part = await ask<"describe">(routing, { kind: "describe", ...kafkaCoordinatorOf(group), group, after }, context);
   const isVisible = (topic: string): boolean => maySee(context, "topic", topic);
   const visible = part.partitions.filter(({ topic }) => isVisible(topic));
@@ -67,7 +69,7 @@ export async function describeKafkaGroup(routing: Routing, group: string, after:
 
 /** @throws QuireError GROUP_NOT_FOUND, GROUP_NOT_EMPTY */
 export async function deleteKafkaGroup(routing: Routing, group: string, context: CallContext): Promise<void> {
-  checkAnyGroup(routing, group);
+  await checkAnyGroup(routing, group, context);
   await ask<"delete">(routing, { kind: "delete", ...kafkaCoordinatorOf(group), group }, context);
 }
 
@@ -95,6 +97,9 @@ export async function resetKafkaOffsets(routing: Routing, reset: OffsetReset, co
 }
 
 /** The topic of the coordinators exists only from feature level 7 on, so no older broker gets a request. */
-function checkAnyGroup({ view }: Routing, group: string): void {
-  if (view.topic(KAFKA_GROUPS_TOPIC) === undefined) throw kafkaGroupNotFound(group);
+async function checkAnyGroup(routing: Routing, group: string, context: CallContext): Promise<void> {
+  const exists = (): boolean => routing.view.topic(KAFKA_GROUPS_TOPIC) !== undefined;
+  // The first group may just have created the topic.
+  if (!exists()) await catchUpWithTopic(routing, KAFKA_GROUPS_TOPIC, context);
+  if (!exists()) throw kafkaGroupNotFound(group);
 }
