@@ -4,7 +4,7 @@ import type { CallContext } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import type { Offset } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
-import { partitionNotFound } from "../../base/refusals.js";
+import { metadataBehind } from "../../base/refusals.js";
 import type { OffsetToCommit } from "../../broker/kafka-groups/kafka-groups-port.js";
 import { groupNotEmpty } from "../../cluster/metadata/group-change.js";
 import type { TopicPartition } from "../../cluster/view.js";
@@ -102,7 +102,8 @@ async function resetLocally({ dataPlane, view }: Routing, { group, offsets, vali
   if (members > 0) throw groupNotEmpty(group, members);
   const commits = offsets.map((at): OffsetToCommit => {
     const replicaSetId = view.partition(at)?.replicaSetId;
-    if (replicaSetId === undefined) throw partitionNotFound(at.topic, at.partition, view.topic(at.topic)?.partitions ?? 0);
+    // The broker that the client asked has found the partition. If it was deleted since, that broker refuses the retry.
+    if (replicaSetId === undefined) throw metadataBehind(view.self, at.topic);
     return { replicaSetId, offset: at.offset, leaderEpoch: -1, metadata: "" };
   });
   const before = commits.map(({ replicaSetId }) => coordinator.stored.groups.get(group)?.offsets.get(replicaSetId)?.offset ?? null);

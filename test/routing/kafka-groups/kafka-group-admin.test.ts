@@ -1,13 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type CallContext, ownCall } from "../../../src/base/call-context.js";
+import type { QuireError } from "../../../src/base/errors.js";
 import { limits } from "../../../src/base/limits.js";
+import { kafkaCoordinatorOf } from "../../../src/broker/kafka-groups/kafka-groups-port.js";
 import type { TopicPartition } from "../../../src/cluster/view.js";
 import { firstPlace, lastPlace } from "../../../src/routing/describe-group.js";
+import { answerKafkaGroupPeer } from "../../../src/routing/kafka-groups/group-requests.js";
 import { listKafkaGroups } from "../../../src/routing/kafka-groups/kafka-group-admin.js";
 import { describeLocally } from "../../../src/routing/kafka-groups/local-descriptions.js";
+import { fromOutcome } from "../../../src/routing/peer-outcome.js";
 import type { Routing } from "../../../src/routing/routing.js";
 import { FakeClock } from "../../support/fake-clock.js";
+import { FakeView } from "../../support/fake-view.js";
 
 /** The names are so long that the list of each coordinator has several parts. */
 const NAMES = Array.from({ length: 400 }, (_, at) => String(at).padStart(3, "0").padEnd(1_000, "."));
@@ -60,4 +65,12 @@ test("the members of a group whose pattern matches many topics are described in 
     described,
     members.map(({ memberId }) => memberId),
   );
+});
+
+test("a coordinator that does not know a partition of a reset yet asks for a retry", async () => {
+  const kafkaGroups = { of: () => ({ describe: () => undefined }) };
+  const behind = { view: new FakeView(1), dataPlane: { kafkaGroups } } as unknown as Routing;
+  const reset = { kind: "reset", ...kafkaCoordinatorOf("g"), group: "g", offsets: [{ topic: "new", partition: 0, offset: 0 }], validateOnly: false } as const;
+  const [outcome] = (await answerKafkaGroupPeer(behind, [reset])).map(fromOutcome);
+  assert.equal((outcome as QuireError).reason, "NOT_READY");
 });
