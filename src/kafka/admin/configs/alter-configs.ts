@@ -1,10 +1,11 @@
+import { checkTopicName } from "../../../base/names.js";
+import { newestTopic } from "../../../routing/newest-topic.js";
 import { updateTopic } from "../../../routing/topics.js";
 import type { AlterConfigsRequest, AlterConfigsResponse } from "../../protocol/generated/alter-configs.js";
 import type { IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse } from "../../protocol/generated/incremental-alter-configs.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { answerEach, audited, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
 import { outcomeOf, refuse, SUCCESS, shortened } from "../refusal.js";
-import { userTopic } from "../topics/user-topic.js";
 import { auditedConfigs, type ConfigEdit, changeOf, replacingEdits } from "./config-change.js";
 import { type ConfigResource, keyOfResource, kindOf } from "./config-resource.js";
 import { defaultState } from "./topic-configs.js";
@@ -34,7 +35,9 @@ async function alter<Config extends Omit<ConfigEdit, "configOperation">>(
       if (kindOf(resource) === "broker") refuse("INVALID_REQUEST", "a broker reads its settings when it starts; change its settings file, and restart it");
       await need(call, "alter", "topic", name);
       await audited(call, validateOnly ? undefined : { topic: { name: shortened(name), configs: auditedConfigs(configs) } }, async () => {
-        const topic = await userTopic(routing, name, call);
+        checkTopicName(name);
+        // Some edits depend on the present settings, such as an append to a list.
+        const topic = await newestTopic(routing, name, call);
         const change = changeOf(editsOf(configs), topic, defaultState({ replicas: topic.replicas, settings: settings.topicDefaults }));
         if (!validateOnly && Object.keys(change).length > 0) await updateTopic(routing, name, change, call);
       });

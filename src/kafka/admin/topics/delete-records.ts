@@ -3,6 +3,7 @@ import { QuireError } from "../../../base/errors.js";
 import { type Offset, offset as toOffset } from "../../../base/ids.js";
 import type { TopicPartition } from "../../../cluster/view.js";
 import { listOffsets } from "../../../routing/list-offsets.js";
+import { newestTopic } from "../../../routing/newest-topic.js";
 import type { Routing } from "../../../routing/routing.js";
 import { trim } from "../../../routing/topics.js";
 import type { DeleteRecordsRequest, DeleteRecordsResponse } from "../../protocol/generated/delete-records.js";
@@ -30,7 +31,8 @@ export async function deleteRecords({ routing }: KafkaEdge, { topics }: DeleteRe
 }
 
 async function deleteBefore(routing: Routing, at: TopicPartition, offset: number, call: KafkaCall): Promise<Offset> {
-  const { settings } = await userTopic(routing, at.topic, call);
+  const known = await userTopic(routing, at.topic, call);
+  const { settings } = hasRetention(known.settings) ? known : await newestTopic(routing, at.topic, call);
   // Quire could trim it, but users of Kafka rely on this refusal to protect the only value of a key.
   if (!hasRetention(settings)) refuse("POLICY_VIOLATION", `topic ${at.topic} has cleanup.policy=compact`);
   if (at.partition < 0) refuse("UNKNOWN_TOPIC_OR_PARTITION", `the partition is ${at.partition}`);
