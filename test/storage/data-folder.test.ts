@@ -181,3 +181,23 @@ test("a failed sync removes no folder that existed before, because it may be a l
   await assert.rejects(makeLastingPath(files, "/data/logs"), { code: "EIO" });
   assert.deepEqual(await files.list("/data/logs"), []);
 });
+
+test("the first start leaves no database whose name could not be synced, because a later sync would not write that name", async (context) => {
+  const path = fresh();
+  const { syncFolder } = nodeFiles;
+  context.mock.method(nodeFiles, "syncFolder", (synced: string) => (synced === path ? Promise.reject(new Error("EIO")) : syncFolder(synced)));
+  await assert.rejects(open(path), { message: "EIO" });
+  assert.deepEqual(await nodeFiles.list(path), []);
+});
+
+test("the name of a database that is restored from its other copy is synced", async (context) => {
+  const path = fresh();
+  await (await open(path)).close();
+  await rm(join(path, "db"), { recursive: true });
+  let lasting: readonly string[] | undefined;
+  context.mock.method(nodeFiles, "syncFolder", async (synced: string) => {
+    if (synced === path) lasting = await nodeFiles.list(path);
+  });
+  await (await open(path)).close();
+  assert.ok(lasting?.includes("db"));
+});

@@ -2,6 +2,8 @@ import { readdir, rm } from "node:fs/promises";
 import type { Level } from "level";
 import { QuireError } from "../../base/errors.js";
 import { MIB } from "../../base/limits.js";
+import { nodeFiles } from "../disk/node-files.js";
+import { makeLastingFolder } from "../files.js";
 import type { Change, Database, Databases } from "./database.js";
 
 /**
@@ -26,6 +28,8 @@ export const levelDatabases: Databases = {
     if (!names.includes("CURRENT") && names.some((name) => TABLE_OR_LOG.test(name))) {
       throw damaged(folder, "its file CURRENT is missing");
     }
+    // LevelDB would create the folder without syncing its name.
+    if (names.length === 0) await makeLastingFolder(nodeFiles, folder);
     // It is a native module, which a test cluster must not load.
     const { Level: Opened } = await import("level");
     const level = new Opened<string, Buffer>(folder, { keyEncoding: "utf8", valueEncoding: "buffer", writeBufferSize: BUFFER_BYTES, cacheSize: BUFFER_BYTES });
