@@ -69,8 +69,9 @@ export async function pointAt(destination: Destination, timeMs: number): Promise
     const partitions: PartitionPoint[] = [];
     // A topic that was created later is scanned too, because a transaction that began in time may have written to it.
     for (const [at, partition] of topic.partitions.entries()) {
-      const endOffset = await scan.endOf(chainName(topic.topicId, at), partition, before?.partitions[at]?.endOffset ?? 0);
-      partitions.push(joined(before?.partitions[at], partition, endOffset));
+      const [chain, saved] = [chainName(topic.topicId, at), before?.partitions[at]];
+      const endOffset = await scan.endOf(chain, partition, saved?.endOffset ?? 0);
+      partitions.push(joined(saved && { ...saved, open: await withoutCarried(destination, chain, saved.open, partition) }, partition, endOffset));
     }
     if (before !== undefined || topic.createdMs <= timeMs) topics.set(topic.name, topicAt(before, topic, partitions));
   }
@@ -84,6 +85,17 @@ export async function pointAt(destination: Destination, timeMs: number): Promise
     access: (earlier ?? later).access,
     lateEpochs,
   };
+}
+
+/** Leaves out the ranges of open transactions from which the later backup has a carried record. Only a committed record becomes a job. */
+async function withoutCarried(destination: Destination, chain: string, open: readonly Range[], later: PartitionBackup): Promise<readonly Range[]> {
+  let rest = open;
+  for (const chunk of later.carried) {
+    if (!rest.some(({ from, to }) => from < chunk.to && chunk.from < to)) continue;
+    const stored = await destination.batches(chunkKey(chain, chunk), chunk);
+    rest = rest.filter((range) => !stored.some(({ batch }) => isIn([range], batch.baseOffset)));
+  }
+  return rest;
 }
 
 /** The progress in the later backup may be ahead of the time, so groups without an earlier backup begin at the start. */

@@ -51,3 +51,30 @@ test("a point in time has a transaction that was open in the earlier backup, alt
   for await (const { value } of quire.topic("restored").read({ from: "earliest", to: "latest" })) values.push(value);
   assert.deepEqual(values, [1, 2, 3]);
 });
+
+test("a point in time has the unfinished job of a transaction that was open in the earlier backup, although retention has passed it", async (context) => {
+  const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1 });
+  await topic.update({ settings: { retentionMs: 60_000, segmentAgeMs: 60_000 } });
+  await topic.queue("run").create();
+  const destination = new Destination(new MemoryStore());
+  const backUp = () => createBackup(quire, destination, { topics: [topic.name], full: false, signal });
+  for (const value of [0, 1, 2, 3]) await topic.send(value);
+  const calls = await quire.backupCalls();
+  const capture = calls.capture.bind(calls);
+  const open = [0, 2].map((from) => ({ from, to: from + 1 }));
+  calls.capture = (places) => capture(places).then((found) => ({ ...found, partitions: found.partitions.map((partition) => ({ ...partition, open })) }));
+  context.mock.method(quire, "backupCalls", async () => calls, { times: 1 });
+  await backUp();
+  // Nothing shows any more whether the first transaction has committed.
+  await topic.trim(0, 1);
+  await cluster.clock.advance("5 minutes");
+  assert.equal((await topic.offsets("earliest")).get(0), 4);
+  const { manifest } = await backUp();
+  const choices = { topics: [], renames: new Map([[topic.name, "restored"]]), replicasMax: 1, groups: true, access: false };
+  await runRestore(quire, destination, await planRestore(quire, destination, await pointAt(destination, manifest.timeMs - 1_000), choices), { signal });
+  const values: unknown[] = [];
+  const worker = await quire.topic("restored").work("run", (value) => void values.push(value));
+  await cluster.clock.advance("1 second");
+  await worker.close();
+  assert.deepEqual(values, [1, 2, 3]);
+});
