@@ -49,7 +49,7 @@ import { ReadPace } from "./read-pace.js";
 import { ServedPartitions } from "./served-partitions.js";
 import { LocalTransactions } from "./transactions/local-transactions.js";
 import type { TransactionOptions } from "./transactions/transaction-services.js";
-import { proposeTrim, trim } from "./trim.js";
+import { proposeTrim, trim, untilMarked } from "./trim.js";
 
 export interface DataPlaneOptions extends ModuleServices, QueueOptions, TransactionOptions {
   readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
@@ -172,8 +172,9 @@ export class LocalDataPlane implements DataPlane {
     return withConfirmedRange(this.#confirm, at, () => listOffset(this.#confirm, at, position, signal));
   }
 
-  trim(at: TopicPartition, before: Offset): Promise<Offset> {
-    return withConfirmedRange(this.#confirm, at, () => trim({ ...this.#confirm, queues: this.queues, timeoutMs: CONFIRM_MS_MAX }, at, before));
+  async trim(at: TopicPartition, before: Offset): Promise<Offset> {
+    await untilMarked(this.#confirm, at, before);
+    return await withConfirmedRange(this.#confirm, at, () => trim({ ...this.#confirm, queues: this.queues, timeoutMs: CONFIRM_MS_MAX }, at, before));
   }
 
   /** Deletes the records of expired segments, except those that queue groups still need. Resolves with the resulting log start offset. */

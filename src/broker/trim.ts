@@ -18,6 +18,30 @@ export interface TrimOptions {
   readonly queues?: Pick<LocalQueues, "beforeTrim">;
 }
 
+/** The time for which a trim waits for open transactions. The marker of a commit is written about 100 ms after its answer. */
+const MARKER_WAIT_MS = 500;
+
+/**
+ * Waits for a short time until no transaction with records before `before` is open. A client learns of its commit before the marker is written, so its
+ * next trim would otherwise stop at its own transaction.
+ */
+export async function untilMarked({ partitions, deadlines }: Omit<TrimOptions, "timeoutMs">, at: TopicPartition, before: Offset): Promise<void> {
+  const { replica } = partitions.serving(at);
+  const isMarked = (): boolean => (findState(replica, OpenTransactions)?.firstNeededOffset() ?? before) >= before;
+  if (before > replica.highWatermark || isMarked()) return;
+  await new Promise<void>((resolve) => {
+    const waiter = {
+      expire(): void {
+        slot.delete(waiter);
+        unwatch();
+        resolve();
+      },
+    };
+    const slot = deadlines.add(waiter, MARKER_WAIT_MS);
+    const unwatch = replica.watch(() => isMarked() && waiter.expire());
+  });
+}
+
 /** Moves the log start offset forward to `before`, unless it is already at or after `before`. Returns the resulting log start offset. */
 export async function trim(options: TrimOptions, at: TopicPartition, before: Offset): Promise<Offset> {
   const { partitions, deadlines, timeoutMs, queues } = options;

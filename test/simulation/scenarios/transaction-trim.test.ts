@@ -23,3 +23,9 @@ test("a trim that stops at an open transaction discards no job from there on", (
     await scenario.until(() => jobs.length === 2, 5 * SECOND_MS);
     assert.deepEqual(jobs, [1, 2]);
   }));
+
+test("a trim right after a commit deletes the records of that transaction", () =>
+  Scenario.run(async (_, { quire, topic }) => {
+    await quire.transaction((tx) => void tx.send(topic, 0));
+    assert.equal(await topic.trim(0, 1), 1);
+  }));
