@@ -1,6 +1,6 @@
 // `npm run build`: installs dependencies if necessary, compiles src, test, scripts and examples to dist, and generates
 // further files there. Prints only errors.
-import { existsSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { consoleAssets, writeConsolePage } from "./lib/console-page.mjs";
 import { writeBundles, writeCommonJs, writeDescriptors, writeGoogleFiles, writeMemberThread, writeMessageTypes } from "./lib/generate.mjs";
@@ -10,6 +10,7 @@ ensureInstalled();
 removeLeftovers();
 writeMessageTypes();
 runTool("tsc", ["-p", "."], { quiet: true });
+stripInternal();
 runTool("buf", ["build", "--path=proto/quire/v1", "--path=proto/google/rpc", "--output=dist/src/rpc/protocol.binpb"], { quiet: true });
 runTool("buf", ["build", "node_modules/grpc-health-check/proto", "--output=dist/src/rpc/health.binpb"], { quiet: true });
 await writeDescriptors();
@@ -18,6 +19,17 @@ await writeBundles();
 await writeMemberThread();
 await writeCommonJs();
 await writeConsolePage();
+
+/**
+ * Removes the internal parts from the declarations that tsc has just written. The incremental run cannot do that: it checks the users of a file again only if
+ * the declarations of that file change, and would miss a change to an internal part.
+ */
+function stripInternal() {
+  const compiled = join(root, "dist", "src");
+  const declarations = readdirSync(compiled, { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".d.ts"));
+  if (declarations.some((file) => readFileSync(join(compiled, file), "utf8").includes("@internal")))
+    runTool("tsc", ["-p", "tsconfig.package.json"], { quiet: true });
+}
 
 /** Removes compiled files without a source. Otherwise a deleted test would still run. */
 function removeLeftovers() {
