@@ -1,9 +1,12 @@
 // `npm run check`: runs every check that is not a test: types, format, lint, import rules, protocol, dead code.
 import { spawnSync } from "node:child_process";
-import "./build.mjs";
+import { readCommandLine } from "./lib/command-line.mjs";
 import { root, runTool } from "./lib/project.mjs";
 
 const RELEASED = "3cdeabf";
+
+readCommandLine("npm run check\n\nRuns every check that is not a test. Has no options.");
+await import("./build.mjs");
 
 step("types of the console's page", () => runTool("tsc", ["-p", "src/console/web"], { quiet: true }));
 step("format, lint, import rules", () =>

@@ -3,6 +3,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { chmodSync, copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
+import { readCommandLine } from "./lib/command-line.mjs";
 import { installTarball } from "./lib/install-tarball.mjs";
 import { run } from "./lib/project.mjs";
 
@@ -16,8 +17,10 @@ const FILES = [
   ...["postinst", "prerm", "postrm"].map((name) => [`deploy/debian/${name}`, `DEBIAN/${name}`, 0o755]),
 ];
 
-const [tarball, output = "."] = process.argv.slice(2);
-if (tarball === undefined) refuse("usage: npm run deb -- TARBALL [FOLDER]; npm pack makes the tarball");
+const USAGE = "usage: npm run deb -- TARBALL [FOLDER]; npm pack makes the tarball";
+
+const [tarball, output = "."] = readCommandLine(USAGE, { allowPositionals: true }).positionals;
+if (tarball === undefined) refuse(USAGE);
 if (!existsSync(tarball)) refuse(`${tarball} does not exist; npm pack makes it`);
 if (spawnSync("dpkg-deb", ["--version"]).status !== 0) refuse("dpkg-deb is missing; build the package on Debian or Ubuntu");
 

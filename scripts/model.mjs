@@ -3,12 +3,14 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
+import { readCommandLine } from "./lib/command-line.mjs";
 import { defaultRuns, largeRuns } from "./model/runs.mjs";
 import { findTlc, runTlc } from "./model/tlc.mjs";
 import { transactionRuns } from "./model/transaction-runs.mjs";
 
-const { values: options } = parseArgs({
+const USAGE = "npm run model -- [--large] [--only TEXT] [--trace] [--workers 2]\n\nChecks the models in test/model with TLC.";
+
+const { values: options } = readCommandLine(USAGE, {
   options: {
     large: { type: "boolean", default: false },
     only: { type: "string", default: "" },

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import "./build.mjs";
+import { readCommandLine } from "./lib/command-line.mjs";
 import { root, run } from "./lib/project.mjs";
 
 /** Long enough for a busy machine. */
@@ -16,6 +16,9 @@ const RUNNERS = {
   "Jest with CommonJS": [...JEST, "jest-commonjs"],
   "Jest with ES modules": ["--experimental-vm-modules", ...JEST, "jest-module"],
 };
+
+readCommandLine("npm run test:runners\n\nRuns a test with the packed package in node:test, Vitest and Jest. Has no options.");
+await import("./build.mjs");
 
 const project = mkdtempSync(join(tmpdir(), "quire-runners-"));
 process.on("exit", () => rmSync(project, { recursive: true, force: true }));

@@ -6,21 +6,23 @@ import { join } from "node:path";
 import { compose } from "node:stream";
 import { run } from "node:test";
 import { spec } from "node:test/reporters";
-import "./build.mjs";
+import { readCommandLine } from "./lib/command-line.mjs";
 import { root } from "./lib/project.mjs";
 
 const MINUTE_MS = 60_000;
 const SUMMARY = /^(tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) ([\d.]+)$/;
+const USAGE = "npm test -- [--all | PART_OF_A_PATH …]\n\nRuns the tests. Without arguments, leaves out test/system.";
 
-const args = process.argv.slice(2);
-const parts = args.filter((argument) => argument !== "--all");
+const { values, positionals: parts } = readCommandLine(USAGE, { allowPositionals: true, options: { all: { type: "boolean" } } });
+const hasSystem = values.all || parts.length > 0;
+await import("./build.mjs");
 const isSystem = (file) => file.startsWith("system/");
 /** The path of the source file, which a user types. */
 const sourceOf = (file) => `test/${file.replaceAll("\\", "/").replace(/\.js$/, ".ts")}`;
 const compiled = join(root, "dist", "test");
 const files = readdirSync(compiled, { recursive: true, encoding: "utf8" })
   .filter((file) => file.endsWith(".test.js") && (parts.length === 0 || parts.some((part) => sourceOf(file).includes(part))))
-  .filter((file) => args.length > 0 || !isSystem(file))
+  .filter((file) => hasSystem || !isSystem(file))
   .sort();
 if (files.length === 0) {
   console.error(parts.length === 0 ? "there are no tests" : `no path of a test contains ${parts.join(" or ")}`);
@@ -51,7 +53,7 @@ async function* events() {
       else sums.set(summary[1], (sums.get(summary[1]) ?? 0) + Number(summary[2]));
     }
   }
-  if (args.length === 0) yield diagnostic("test/system was left out; `npm test -- --all` includes it, as CI does");
+  if (!hasSystem) yield diagnostic("test/system was left out; `npm test -- --all` includes it, as CI does");
   for (const [name, sum] of sums) yield diagnostic(`${name} ${sum}`);
 }
 

@@ -4,7 +4,6 @@
  * `word-count` check their results, and set the exit code.
  */
 
-import { parseArgs } from "node:util";
 import { measureCommits } from "./commits.js";
 import { measureCompaction } from "./compaction.js";
 import { measureConnectionFlood } from "./connection-flood.js";
@@ -19,6 +18,7 @@ import { measureManyUsers } from "./many-users.js";
 import { measureMemory, measureMemoryOfPartitions } from "./memory.js";
 import { measureMonitoringCost } from "./monitoring-cost.js";
 import { measureOffLoop } from "./off-loop.js";
+import { readOptions } from "./options.js";
 import { measureQueueFaults } from "./queue-faults.js";
 import { measureRolling } from "./rolling.js";
 import { measureScrapes } from "./scrapes.js";
@@ -53,7 +53,7 @@ const MEASUREMENTS: Readonly<Record<string, () => Promise<void>>> = {
     await measureScrapes({ partitions: 10_000, groups: 1_000 });
   },
   compaction: () => measureCompaction(gigabytes),
-  monitoring: () => measureMonitoringCost(options.against),
+  monitoring: () => measureMonitoringCost(against),
   "security-throughput": measureSecurityThroughput,
   "security-latency": measureSecurityLatency,
   users: measureManyUsers,
@@ -69,31 +69,7 @@ const MEASUREMENTS: Readonly<Record<string, () => Promise<void>>> = {
 /** They run only if they are named, because they take as long as `--minutes` or `--kills` says. */
 const FAULT_LOOPS = { consumers: measureConsumerFaults, queues: measureQueueFaults, transfers: measureTransfers, "word-count": measureWordCount };
 
-const { values: options, positionals: names } = parseArgs({
-  allowPositionals: true,
-  options: {
-    minutes: { type: "string", default: "5" },
-    kills: { type: "string", default: "50" },
-    gigabytes: { type: "string", default: "1" },
-    tests: { type: "string", default: "500" },
-    against: { type: "string" },
-    partitions: { type: "string" },
-  },
-});
-const minutes = Number(options.minutes);
-if (!(minutes > 0)) throw new Error(`--minutes is ${options.minutes}; use a number above 0`);
-const kills = Number(options.kills);
-if (!Number.isInteger(kills) || kills < 1) throw new Error(`--kills is ${options.kills}; use a whole number above 0`);
-const partitions = options.partitions === undefined ? undefined : Number(options.partitions);
-if (partitions !== undefined && (!Number.isInteger(partitions) || partitions < 1))
-  throw new Error(`--partitions is ${options.partitions}; use a whole number above 0`);
-const tests = Number(options.tests);
-if (!Number.isInteger(tests) || tests < 2) throw new Error(`--tests is ${options.tests}; use a whole number above 1`);
-const gigabytes = Number(options.gigabytes);
-if (!(gigabytes > 0)) throw new Error(`--gigabytes is ${options.gigabytes}; use a number above 0`);
-const known = Object.keys({ ...MEASUREMENTS, ...FAULT_LOOPS });
-const unknown = names.find((name) => !known.includes(name));
-if (unknown !== undefined) throw new Error(`there is no measurement ${unknown}; use ${known.join(", ")}`);
+const { names, minutes, kills, partitions, tests, gigabytes, against } = readOptions(Object.keys({ ...MEASUREMENTS, ...FAULT_LOOPS }));
 for (const [, measure] of Object.entries(FAULT_LOOPS).filter(([name]) => names.includes(name))) {
   await withCluster(async ({ cluster, quire }) => {
     if (!(await measure(cluster, quire, { minutes, kills, printFigure }))) process.exitCode = 1;

@@ -20,11 +20,15 @@ function numberOf(flag: string, given: string | undefined, preset: number): numb
 
 async function main(signal: AbortSignal): Promise<void> {
   const [text, flag] = [{ type: "string" }, { type: "boolean" }] as const;
-  const { values, positionals } = parseArgs({ allowPositionals: true, options: { seconds: text, top: text, average: flag, json: flag, quick: flag } });
+  const { values, positionals } = parseArgs({
+    allowPositionals: true,
+    options: { seconds: text, top: text, average: flag, json: flag, quick: flag, help: flag },
+  });
+  const list = prose(profiledRows.map(({ name, title }) => [name, title]));
+  if (values.help) return print(`${USAGE}\n\n${list}`);
   const wanted = positionals.join(" ");
   const row = profiledRows.find(({ name }) => name === wanted);
   if (row === undefined) {
-    const list = prose(profiledRows.map(({ name, title }) => [name, title]));
     throw new Error(`${wanted === "" ? "name a row" : `there is no row ${wanted} to profile`}: ${USAGE}\n\n${list}`);
   }
   const scale = values.quick ? QUICK : FULL;
