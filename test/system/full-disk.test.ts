@@ -86,6 +86,10 @@ async function start(): Promise<{ cluster: TestCluster; topic: Topic<Uint8Array>
   const quire = await cluster.connect({ deliveryTimeoutMs: DELIVERY_MS });
   const topic = quire.topic<Uint8Array>("filling");
   await topic.create({ partitions: PARTITIONS, replicas: 3, settings: { segmentBytes: MIB } });
+  // The first replica is the preferred leader. A leadership that is only transferred returns there after some seconds.
+  const moves = [0, 1, 2].map((partition) => ({ topic: topic.name, partition, target: [0, 1, 2].map((at) => ((partition + at) % 3) + 1) }));
+  await quire.admin.startMoves(moves, { pin: true });
+  await quire.admin.waitForMoves();
   for (const partition of [0, 1, 2]) {
     await until(`broker ${partition + 1} leads partition ${partition}`, async () => {
       await topic.transferLeader(partition, partition + 1).catch(() => undefined);
