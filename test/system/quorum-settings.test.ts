@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { QuireError, type Topic } from "../../src/client/index.js";
 import { CheckedLoad } from "./checked-load.js";
 import { TestCluster, until } from "./test-cluster.js";
@@ -39,11 +40,18 @@ test("with W=3, no record is acknowledged or read while one of three brokers is 
   await cluster.kill(down);
   for (const outcome of await Promise.allSettled(["one", "two", "three"].map((value) => topic.send(value)))) {
     assert.equal(outcome.status, "rejected", "there is no acknowledgement without W replicas");
-    assert.ok(outcome.reason instanceof QuireError && ["WRITE_OUTCOME_UNKNOWN", "LEADER_UNKNOWN"].includes(outcome.reason.reason), String(outcome.reason));
+    // On a busy machine, the time may end before the client has a connection, the topic or a producer id.
+    const reasons = ["WRITE_OUTCOME_UNKNOWN", "LEADER_UNKNOWN", "BROKER_UNREACHABLE", "DEADLINE"];
+    assert.ok(outcome.reason instanceof QuireError && reasons.includes(outcome.reason.reason), String(outcome.reason));
   }
   // A leader that does not reach W replicas steps down, and none that could not commit is elected. So no broker knows
   // the latest offset. A broker waits for a leader until just before the deadline, so its refusal can arrive too late.
-  await assert.rejects(valuesOf(topic), (error: QuireError) => ["LEADER_UNKNOWN", "QUORUM_UNAVAILABLE", "DEADLINE"].includes(error.reason));
+  await until("the leader has stepped down", async () => {
+    const read = await valuesOf(topic).catch((error: QuireError) => error);
+    if (read instanceof Error) assert.ok(["LEADER_UNKNOWN", "QUORUM_UNAVAILABLE", "DEADLINE"].includes(read.reason), String(read));
+    else assert.deepEqual(read, ["before"]);
+    return read instanceof Error;
+  });
   await cluster.broker(down).start();
   await patient.send("after");
   const values = await valuesOf(patient);
@@ -85,19 +93,26 @@ test("acks=leader waits only for the leader's disk, acks=none for no disk, and a
     (await cluster.connect({ acks, deliveryTimeoutMs: 30_000 })).topic<string>("weaker");
   const [quorum, leader, none] = [await topicWith("quorum"), await topicWith("leader"), await topicWith("none")];
   for (const topic of [quorum, leader, none]) await topic.send("first");
-  const followers = others(await leaderOf(create));
-  for (const nodeId of followers) cluster.broker(nodeId).signal("SIGSTOP");
-  const answered: string[] = [];
-  const quorumAnswer = quorum.send("by a quorum").then(({ offset }) => {
-    answered.push("quorum");
-    return offset;
+  // Without its followers, the leader steps down after about a second. If a busy machine takes longer for the sends, they are repeated.
+  await until("the leader answers while its followers are paused", async () => {
+    const followers = others(await leaderOf(create));
+    for (const nodeId of followers) cluster.broker(nodeId).signal("SIGSTOP");
+    const answered: string[] = [];
+    const send = async (topic: Topic<string>, value: string): Promise<number> => {
+      const { offset } = await topic.send(value);
+      answered.push(value);
+      return offset;
+    };
+    const byQuorum = send(quorum, "by a quorum");
+    const byNobody = send(none, "by nobody");
+    const byLeader = byNobody.then(() => send(leader, "by the leader"));
+    await Promise.race([byLeader, sleep(2_000, undefined, { ref: false })]);
+    assert.ok(!answered.includes("by a quorum"), "there is no acknowledgement without a quorum");
+    const isAnswered = answered.includes("by the leader");
+    for (const nodeId of followers) cluster.broker(nodeId).signal("SIGCONT");
+    assert.deepEqual([await byNobody, (await byLeader) > 0, (await byQuorum) > 0], [-1, true, true]);
+    return isAnswered;
   });
-  assert.equal((await none.send("by nobody")).offset, -1);
-  assert.ok((await leader.send("by the leader")).offset > 0);
-  answered.push("leader");
-  for (const nodeId of followers) cluster.broker(nodeId).signal("SIGCONT");
-  assert.ok((await quorumAnswer) > 0);
-  assert.deepEqual(answered, ["leader", "quorum"]);
   const values = await valuesOf(create);
   // A record may be repeated, because clients retry after an unknown outcome.
   assert.ok(values.includes("by a quorum"), String(values));
