@@ -62,7 +62,11 @@ test("a result after the end of its lease is late if nobody has got the job sinc
   const handler = async (_: number, job: Job<number>): Promise<void> => {
     jobs.push(job);
     await queue.pause();
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_000);
+    // A broker that was paused at the same time may get the next renewal before it notices the end of the lease.
+    await until("the lease is lost", async () => {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_000);
+      return (await queue.describe()).totals.lostLeases >= 1;
+    });
     await lost.opened;
   };
   await topic.send(0);
