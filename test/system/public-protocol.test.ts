@@ -29,6 +29,13 @@ async function createTopic(name: string, partitions = 1): Promise<number[]> {
   assert.deepEqual([topic.replicas, topic.write_quorum, topic.read_quorum], [3, 2, 2]);
   return topic.partition_states.map((state: Message) => state.leader_node_id);
 }
+
+/** Creates a topic with one replica, and returns its broker. A stream needs the leader, and with more replicas, a pause of this broker would move the leadership. */
+async function createUnmovingTopic(name: string): Promise<number> {
+  const { topic } = await at(2).ask("quire.v1.AdminService.CreateTopic", { topic: { name, partitions: 1, replicas: 1 } });
+  return topic.partition_states[0].leader_node_id;
+}
+
 const followerOf = (leader: number): number => (leader % 3) + 1;
 const record = (value: string, key?: string): object => ({ value: Buffer.from(value), ...(key !== undefined && { key: Buffer.from(key) }) });
 const recordsOf = ({ records, compression }: Message): Message[] =>
@@ -65,7 +72,7 @@ test("records can be appended through one follower and fetched through another, 
 });
 
 test("a produce stream answers each batch, also compressed ones, and a fetch returns the same bytes", async () => {
-  const [leader = 0] = await createTopic("produced");
+  const leader = await createUnmovingTopic("produced");
   const stream = at(leader).open("quire.v1.ProduceService.Produce");
   const body = encode("quire.v1.Records", { records: [record("a"), record("b")] });
   const packed = gzipSync(body);
@@ -157,7 +164,7 @@ test("a produce stream to a follower answers with the address of the leader", as
 });
 
 test("a subscription sends within its credit, reports when it has caught up, and ends on request", async () => {
-  const [leader = 0] = await createTopic("subscribed");
+  const leader = await createUnmovingTopic("subscribed");
   const values = Array.from({ length: 40 }, (_, number) => `${number}-${"x".repeat(1_000)}`);
   for (const value of values) await at(leader).ask("quire.v1.ProduceService.Append", { topic: "subscribed", partition: 0, records: [record(value)] });
   const stream = at(leader).open("quire.v1.FetchService.Subscribe");
