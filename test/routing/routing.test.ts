@@ -169,6 +169,9 @@ test("a broker whose controller does not answer calls no topic or partition miss
 test("a request that waits because the controller did not answer asks it again", async (testContext) => {
   const { asked, unanswered } = linkBrokers(testContext);
   unanswered.add("topics");
+  // The request's wait of 200 ms must not end before the controller answers.
+  const nowMs = asked.routing.clock.monotonicMs();
+  const stoppedClock = testContext.mock.method(asked.routing.clock, "monotonicMs", () => nowMs);
   const queries = [at, { topic: "deleted", partition: 0 }].map((each) => ({ ...each, position: { kind: "latest" } as const }));
   let isAnswered = false;
   const listing = listOffsets(asked.routing, queries, context()).finally(() => {
@@ -176,6 +179,7 @@ test("a request that waits because the controller did not answer asks it again",
   });
   await settle();
   unanswered.delete("topics");
+  stoppedClock.mock.restore();
   await until(() => isAnswered);
   assert.deepEqual(
     (await listing).map((outcome) => (outcome instanceof QuireError ? outcome.reason : outcome.offset)),
