@@ -5,6 +5,7 @@ import { usersNotEnabled } from "../base/refusals.js";
 import { checkRuleNamesAtLevel } from "../base/rule-names.js";
 import type { AccessChange, AccessCommand, IdentityView } from "../cluster/access-info.js";
 import type { ClusterView } from "../cluster/view.js";
+import { awaitBrokers } from "./await-brokers.js";
 import { awaitView } from "./await-view.js";
 import type { Routing } from "./routing.js";
 import { checkReady } from "./topics.js";
@@ -18,7 +19,7 @@ export function checkUsersEnabled(view: ClusterView): void {
   if (view.featureLevel < SECURITY_LEVEL) throw usersNotEnabled(view.featureLevel);
 }
 
-/** Sends the command to the controller, and waits until this broker has applied it. @throws QuireError see `AccessAdmin.changeAccess` */
+/** Sends the command to the controller, and waits until the brokers have applied it. @throws QuireError see `AccessAdmin.changeAccess` */
 export async function changeAccess(routing: Routing, command: AccessCommand, context: CallContext): Promise<AccessChange> {
   const { view, accessAdmin, forwarder } = routing;
   checkUsersEnabled(view);
@@ -31,6 +32,7 @@ export async function changeAccess(routing: Routing, command: AccessCommand, con
   });
   const isVisible = (): boolean => view.access.version >= change.version;
   if (!isVisible()) await awaitView(routing, Math.min(VISIBLE_MS_MAX, context.remainingMs() * 0.9), context.signal, isVisible);
+  await awaitBrokers(routing, { accessVersion: change.version }, context);
   return change;
 }
 

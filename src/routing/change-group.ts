@@ -1,6 +1,7 @@
 import type { CallContext } from "../base/call-context.js";
 import { chooseCoordinator } from "../broker/groups/choose-coordinator.js";
 import type { GroupChange, GroupInfo } from "../cluster/group-info.js";
+import { awaitBrokers } from "./await-brokers.js";
 import { awaitGroups, showsVersion } from "./newest-group.js";
 import type { Routing } from "./routing.js";
 
@@ -43,6 +44,8 @@ export async function deleteGroup(routing: Routing, name: string, context: CallC
   const before = groups.group(name);
   await forwarder.run(context, { to: "controller", writes: true, local: () => groupsAdmin.deleteGroup(name), remote: (broker) => broker.deleteGroup(name) });
   await awaitGroups(routing, VISIBLE_MS_MAX, () => groups.group(name) === undefined || groups.group(name)?.begunAfter !== before?.begunAfter);
+  // A broker that still has the group would accept a transaction's offset for it, and then delete that offset with the group.
+  await awaitBrokers(routing, { generation: groups.newestGeneration }, context);
 }
 
 /**

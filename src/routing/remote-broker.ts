@@ -7,6 +7,7 @@ import type { CommittedOffsetQuery, OffsetCommit } from "../broker/group-offsets
 import type { AccessChange, AccessCommand } from "../cluster/access-info.js";
 import type { BrokerInfo, ClusterView, ProducerInfo, TopicChange, TopicInfo, TopicPartition, TopicRequest } from "../cluster/view.js";
 import type { PartitionAppend, WrittenRecords } from "./append.js";
+import type { ViewVersions } from "./await-brokers.js";
 import type { GroupDescription, GroupPlace, GroupState } from "./describe-group.js";
 import type { FetchedRecords } from "./fetch.js";
 import type { CommitResult, GroupOffset } from "./group-offsets.js";
@@ -66,6 +67,8 @@ export interface RemoteBroker {
 
   /** Returns the controller's answer for the kind of the request. Requires feature level 6. */
   askController(request: ControllerRequest): Promise<unknown>;
+  /** Resolves when the other broker has these versions, or has waited long enough. Requires feature level 4. */
+  awaitVersions(versions: ViewVersions): Promise<void>;
 }
 
 /** Prepares requests to another broker on behalf of one call. Sends nothing yet. */

@@ -9,6 +9,7 @@ import type { CommittedOffsetQuery, OffsetCommit } from "../broker/group-offsets
 import type { AccessChange, AccessCommand } from "../cluster/access-info.js";
 import type { BrokerInfo, ProducerInfo, TopicChange, TopicInfo, TopicPartition, TopicRequest } from "../cluster/view.js";
 import type { PartitionAppend, PlainRecord, WrittenRecords } from "../routing/append.js";
+import type { ViewVersions } from "../routing/await-brokers.js";
 import type { GroupDescription, GroupPlace, GroupState } from "../routing/describe-group.js";
 import type { FetchedRecords } from "../routing/fetch.js";
 import type { CommitResult, GroupOffset } from "../routing/group-offsets.js";
@@ -125,6 +126,10 @@ export class GrpcRemoteBroker implements RemoteBroker {
 
   async askController(request: ControllerRequest): Promise<unknown> {
     return JSON.parse((await this.#call(operationsPeerService.Operate, { json: JSON.stringify(request) })).json);
+  }
+
+  async awaitVersions(versions: ViewVersions): Promise<void> {
+    await this.#call(operationsPeerService.AwaitVersions, versions);
   }
 
   initProducer(name: string): Promise<ProducerInfo> {

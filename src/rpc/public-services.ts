@@ -1,5 +1,6 @@
 import type { ServiceDefinition, UntypedServiceImplementation } from "@grpc/grpc-js";
 import type { CallContext } from "../base/call-context.js";
+import { awaitVersions } from "../routing/await-brokers.js";
 import { answerAsController } from "../routing/operations/ask-controller.js";
 import { ProducerIds } from "../routing/producer-ids.js";
 import { answerPeer } from "../routing/queues/peer-requests.js";
@@ -94,6 +95,7 @@ export function addPeerServices(server: Pick<RpcServer, "addService">, edge: Edg
   });
   add(operationsPeerService, {
     Operate: writes(ADMIN_MS, async (_edge, { json }) => ({ json: JSON.stringify(await answerAsController(edge, JSON.parse(json))) })),
+    AwaitVersions: reads(ADMIN_MS, (_edge, versions, context) => awaitVersions(edge, versions, context).then(() => ({}))),
   });
   add(accessPeerService, {
     ChangeAccess: writes(ADMIN_MS, async (_edge, { json }) => ({ json: JSON.stringify(await edge.accessAdmin.changeAccess(JSON.parse(json))) })),

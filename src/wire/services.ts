@@ -169,5 +169,8 @@ export type AccessPeerService = {
 };
 export const accessPeerService = service<AccessPeerService>("quire.internal.v1.AccessPeerService");
 
-export type OperationsPeerService = { readonly Operate: QueuePeerService["Ask"] };
+export type OperationsPeerService = {
+  readonly Operate: QueuePeerService["Ask"];
+  readonly AwaitVersions: UnaryMethod<{ readonly accessVersion: number; readonly generation: number }, messages.Empty>;
+};
 export const operationsPeerService = service<OperationsPeerService>("quire.internal.v1.OperationsPeerService");

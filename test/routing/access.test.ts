@@ -73,3 +73,10 @@ test("below feature level 5, a controller of an older release gets no request th
   await refusal("FEATURE_LEVEL_UNSUPPORTED", () => changeAccess(asked.routing, command, call));
   assert.equal(await asked.routing.accessCatchUp.run(), true);
 });
+
+test("a change at the controller waits for the other brokers, but not for one that gives no answer", async (context) => {
+  const { leader, unanswered, replicate } = start(context);
+  await replicate(changeAccess(leader.routing, command, call));
+  unanswered.add("awaitVersions");
+  assert.equal((await changeAccess(leader.routing, command, call)).version, 2);
+});

@@ -83,3 +83,13 @@ test("the first Kafka group of a cluster is described at once", async (t) => {
   await atController(groupService.ResetOffsets, { ...group, topics: [{ topic: "orders" }], position: { named: 1 } });
   assert.equal((await atLagging(groupService.DescribeGroup, group)).partitions.length, 1);
 });
+
+test("the deletion of a group is answered when every broker has applied it", async (t) => {
+  const { atController, atLagging, caughtUp } = await startLaggingBroker(t);
+  await atController(groupService.ResetOffsets, { group: "billing", topics: [{ topic: "orders" }], position: { named: 1 } });
+  await caughtUp();
+  const groups = async () => (await atLagging(groupService.ListGroups, {})).groups.length;
+  assert.equal(await groups(), 1);
+  await atController(groupService.DeleteGroup, { group: "billing" });
+  assert.equal(await groups(), 0);
+});

@@ -5,6 +5,7 @@ import { MIB } from "../../src/base/limits.js";
 import { NoAnswerError } from "../../src/base/no-answer-error.js";
 import type { BrokerInfo } from "../../src/cluster/view.js";
 import { append } from "../../src/routing/append.js";
+import { awaitVersions } from "../../src/routing/await-brokers.js";
 import { deleteGroup } from "../../src/routing/change-group.js";
 import { readCopy, writeCopy } from "../../src/routing/copies.js";
 import { describeGroup } from "../../src/routing/describe-group.js";
@@ -56,6 +57,7 @@ function remoteBroker(routing: Routing, { caller, signal, remainingMs }: CallCon
     askQueues: (request) => answerPeer(routing, request, context),
     askTransactions: (request) => answerTransactionPeer(routing, request),
     askController: (request) => answerAsController(routing, request),
+    awaitVersions: (versions) => awaitVersions(routing, versions, context),
     changeAccess: (command) => routing.accessAdmin.changeAccess(command),
     newestAccessVersion: () => routing.accessAdmin.newestAccessVersion(),
   };

@@ -218,6 +218,7 @@ const AccessPeerService = {
 
 const OperationsPeerService = {
   Operate: { needs: ({ json }) => toOperate(JSON.parse(json)) },
+  AwaitVersions: anyUser,
 } satisfies ServiceRows<services.OperationsPeerService>;
 
 function toOperate(request: ControllerRequest): Permission[] {
