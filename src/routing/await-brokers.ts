@@ -11,7 +11,10 @@ export interface ViewVersions {
   readonly accessVersion: number;
   /** See `GroupsView.newestGeneration`. */
   readonly generation: number;
+  readonly featureLevel: number;
 }
+
+const ANY: ViewVersions = { accessVersion: 0, generation: 0, featureLevel: 0 };
 
 /** A broker that hangs delays a change by this time. */
 const WAIT_MS_MAX = 1_000;
@@ -22,14 +25,14 @@ export async function awaitBrokers({ view, clock, forwarder }: Routing, versions
   if (view.featureLevel < TRANSACTIONS_LEVEL) return;
   // The change may have deleted the caller.
   const own = ownCall(countdown(clock, Math.min(WAIT_MS_MAX, context.remainingMs() * 0.5)), context.signal);
-  await Promise.allSettled(view.brokers().map(({ nodeId }) => forwarder.broker(nodeId, own)?.awaitVersions({ accessVersion: 0, generation: 0, ...versions })));
+  await Promise.allSettled(view.brokers().map(({ nodeId }) => forwarder.broker(nodeId, own)?.awaitVersions({ ...ANY, ...versions })));
 }
 
 /** Answers `awaitBrokers` of another broker. */
-export async function awaitVersions(routing: Routing, { accessVersion, generation }: ViewVersions, context: CallContext): Promise<void> {
+export async function awaitVersions(routing: Routing, { accessVersion, generation, featureLevel }: ViewVersions, context: CallContext): Promise<void> {
   const { view, groups, clock } = routing;
   const remainingMs = countdown(clock, WAIT_MS_MAX);
-  const hasAccess = (): boolean => view.access.version >= accessVersion;
-  if (!hasAccess()) await awaitView(routing, remainingMs(), context.signal, hasAccess);
+  const isShown = (): boolean => view.access.version >= accessVersion && view.featureLevel >= featureLevel;
+  if (!isShown()) await awaitView(routing, remainingMs(), context.signal, isShown);
   await awaitGroups(routing, remainingMs(), () => groups.newestGeneration >= generation);
 }

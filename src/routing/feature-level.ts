@@ -1,6 +1,7 @@
 import type { CallContext } from "../base/call-context.js";
 import { NEWEST_FEATURE_LEVEL } from "../base/feature-level.js";
 import { checkFeatureLevelSupport } from "../cluster/controller/brokers-admin.js";
+import { awaitBrokers } from "./await-brokers.js";
 import { awaitView } from "./await-view.js";
 import type { Routing } from "./routing.js";
 
@@ -21,5 +22,6 @@ export async function raiseClusterFeatureLevel(routing: Routing, context: CallCo
   });
   const isVisible = (): boolean => view.featureLevel >= level;
   if (!isVisible()) await awaitView(routing, Math.min(VISIBLE_MS_MAX, context.remainingMs() * 0.9), context.signal, isVisible);
+  if (!context.forwarded) await awaitBrokers(routing, { featureLevel: level }, context);
   return level;
 }

@@ -171,6 +171,6 @@ export const accessPeerService = service<AccessPeerService>("quire.internal.v1.A
 
 export type OperationsPeerService = {
   readonly Operate: QueuePeerService["Ask"];
-  readonly AwaitVersions: UnaryMethod<{ readonly accessVersion: number; readonly generation: number }, messages.Empty>;
+  readonly AwaitVersions: UnaryMethod<Readonly<Record<"accessVersion" | "generation" | "featureLevel", number>>, messages.Empty>;
 };
 export const operationsPeerService = service<OperationsPeerService>("quire.internal.v1.OperationsPeerService");

@@ -58,6 +58,17 @@ test("while a group coordinator gives no answer, the state of its groups is unkn
   assert.deepEqual([members.map(({ memberId }) => memberId), partitions.length], [["m"], 2]);
 });
 
+test("a new feature level is answered when the other brokers have it too", async (testContext) => {
+  const { asked, leader } = linkBrokers(testContext);
+  leader.admin.answer = () => OPERATIONS_LEVEL;
+  leader.view.featureLevel = OPERATIONS_LEVEL;
+  const raising = raiseClusterFeatureLevel(leader.routing, context());
+  assert.equal(await Promise.race([raising, settle().then(() => "waits")]), "waits");
+  asked.view.featureLevel = OPERATIONS_LEVEL;
+  asked.view.addTopic("wakes-the-watchers");
+  assert.equal(await raising, OPERATIONS_LEVEL);
+});
+
 test("the controller raises the feature level, whichever broker is asked", async (testContext) => {
   const { asked, leader } = linkBrokers(testContext);
   asked.admin.answer = () => Promise.reject(new QuireError("NOT_LEADER", "broker 2 is the controller"));
