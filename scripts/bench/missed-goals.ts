@@ -49,17 +49,14 @@ A collection of a broker's whole heap, about once a minute, delays the jobs arou
 decode each batch several times.`,
   "jobs-delayed": `Brokers, sender and worker share two cores, and a job that is due waits for the turns of its broker and its worker.`,
   "jobs-million": `The failover without jobs takes most of the limit on this machine. With running jobs, the new leaders also list a third of a million of them to their workers, in slices between other work.`,
-  "transactions-transform": `Quire syncs every batch, and three brokers and the client share two cores and one disk. The disk of the Xeon syncs about 160 MB/s (\`dd oflag=direct,dsync bs=1M\`),
-which three replicas reach at 52,000 records/s. Kafka without fsync leaves the 300 MB of a run in the page cache. The loop is little faster without transactions. The brokers
-take two thirds of the processor time, with the profile of end-to-end-1k. The client copies each byte four times, once because a transaction keeps its records until the commit. More or larger
-concurrent commits, twice the memory for them, and unpaced reads brought less than a tenth, also together. Commits come in bursts, so processor and disk take turns, and a
-quarter of the processor time stays idle. Sending records before their commit would at best reach the rate of the loop without transactions.
+  "transactions-transform": `Quire syncs every batch, and its three replicas share one disk, while Kafka without fsync leaves the 300 MB of a run in the page cache. The disk of the EPYC syncs
+220 to 310 MB/s (\`dd oflag=direct,dsync\` with 1 to 4 MiB), which three replicas reach at 72,000 to 101,000 records/s. The baseline only moves and syncs the same bytes, without terms, offsets,
+transactions or reads from a log, and even it is slower than Kafka without fsync. This goal therefore needs a faster disk, or one for each broker. Kafka needs about two minutes to warm up; after
+45 s it has little more than half of its rate. Runs of 2.4 GB, in which Kafka must write to the disk too, gave 0.70 to 1.07 (four pairs, with that shorter warm-up).
 
-The baseline moves the same bytes without terms, offsets, transactions or reads from a log, and is nearly as fast as the disk. The goal would need more than four fifths of its rate.
-
-On the EPYC, the disk is busy for three fifths of a run, and the cores for four fifths. Receiving through HTTP/2 in frames of 16 KiB takes about a seventh of all processor time, and V8's compiler a twentieth.
-Longer runs, in which Kafka must write to the disk too, do not close the gap: with 2.4 GB, Quire reached 0.70 to 1.07 times Kafka without fsync (four pairs,
-the highest beside a Kafka that was still warming up). These changes brought nothing: five batches of a transaction in flight from its beginning, and other settings of malloc.
-An unsafe client that neither copied received values nor kept staged ones was 1.15 to 1.2 times as fast, also with unpaced reads, six concurrent commits and an eighth of the checkpoints.`,
+The disk is busy for three fifths of a run, and the cores for four fifths. The brokers take two thirds of the processor time, with the flat profile of end-to-end-1k. These changes brought less than a tenth,
+also together: more or larger concurrent commits, twice the memory for them, unpaced reads, more read-ahead, an eighth of the checkpoints, and passing the frames of HTTP/2 by Node's streams (4 % less processor time).
+Other settings of malloc brought nothing. An unsafe client that neither copied received values nor kept staged ones was 1.15 to 1.2 times as fast. Sending records before their commit would at best
+reach the rate of the loop without transactions.`,
   "transactions-held": `Readers wait for two rounds of replication and the delivery of the decision. Five processes share two cores, so the speed of the machine decides.`,
 };

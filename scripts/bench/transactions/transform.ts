@@ -14,8 +14,8 @@ import { repeatFor, type Session } from "./session.js";
 const PARTITIONS = 6;
 const RECORD_BYTES = 1_024;
 const RECORDS_PER_PARTITION = 50_000;
-const WARM_UP_MS = 30_000;
-const KAFKA_WARM_UP_MS = 45_000;
+/** For each system. Most code runs only once for each large batch, so V8 and the JVM go on compiling it for about a minute. */
+const WARM_UP_MS = 120_000;
 /** Without transactions, a partition has one to two times this many records in flight. Those of all partitions fit into the send buffer. */
 const WINDOW_RECORDS = 2_000;
 /** The brokers remove the files of a deleted topic within this time. */
@@ -87,7 +87,7 @@ export async function measureTransform(session: Session): Promise<Figures[]> {
   const kafka = await session.kafka();
   if (kafka !== undefined) {
     await kafka.run(`fill ${records}`);
-    await repeatFor(KAFKA_WARM_UP_MS * share, () => kafka.run(`transform ${records}`));
+    await repeatFor(WARM_UP_MS * share, () => kafka.run(`transform ${records}`));
   }
   return await withCluster(async ({ quire }) => {
     const input = quire.topic("input", { serializer: bytes });
