@@ -41,7 +41,8 @@ compose(events(), new spec()).pipe(process.stdout);
 async function* events() {
   const sums = new Map();
   const phases = [
-    { chosen: files.filter((file) => !isSystem(file)), concurrency: 2, timeout: 5 * MINUTE_MS },
+    // Many of these tests wait for timers, so two files at a time would leave the cores partly idle.
+    { chosen: files.filter((file) => !isSystem(file)), concurrency: 3, timeout: 5 * MINUTE_MS },
     { chosen: files.filter(isSystem), concurrency: 2, timeout: 20 * MINUTE_MS },
   ];
   for (const { chosen, concurrency, timeout } of phases) {
