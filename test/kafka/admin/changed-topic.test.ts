@@ -7,6 +7,7 @@ import type { TopicInfo, TopicSettings } from "../../../src/cluster/view.js";
 import { incrementalAlterConfigs } from "../../../src/kafka/admin/configs/alter-configs.js";
 import { ConfigOperation } from "../../../src/kafka/admin/configs/config-change.js";
 import { deleteRecords } from "../../../src/kafka/admin/topics/delete-records.js";
+import { ErrorCode } from "../../../src/kafka/protocol/error-codes.js";
 import type { KafkaCall, KafkaEdge } from "../../../src/kafka/server/api.js";
 import { linkBrokers } from "../../routing/linked-brokers.js";
 
@@ -44,4 +45,16 @@ test("records can be deleted right after compaction was switched off through ano
   t.mock.method(leader.dataPlane, "trim", async () => 0);
   const { topics } = await deleteRecords(edge, { topics: [{ name: "orders", partitions: [{ partitionIndex: 0, offset: 0 }] }], timeoutMs: 0 }, call);
   assert.deepEqual(topics?.[0]?.partitions, [{ partitionIndex: 0, lowWatermark: 0 }]);
+});
+
+test("the partitions of a compacted topic share one question to the controller", async (t) => {
+  const { edge } = behind(t, { cleanup: "compact" }, { cleanup: "compact" });
+  const questions = t.mock.method(edge.routing.forwarder, "run");
+  const partitions = [0, 1].map((partitionIndex) => ({ partitionIndex, offset: 0 }));
+  const { topics } = await deleteRecords(edge, { topics: [{ name: "orders", partitions }], timeoutMs: 0 }, call);
+  assert.deepEqual(
+    topics?.[0]?.partitions?.map(({ errorCode }) => errorCode),
+    [ErrorCode.POLICY_VIOLATION, ErrorCode.POLICY_VIOLATION],
+  );
+  assert.equal(questions.mock.callCount(), 1);
 });
