@@ -9,15 +9,15 @@ const CATCH_UP_MS_MAX = 2_000;
 
 /**
  * Returns a consumer group after this broker's cluster view has caught up with its acknowledged changes. Without this, a request that follows the stop of the
- * last consumer could be refused by a broker that still lists the consumer. Returns the group as the view has it if the controller does not answer in time, and
- * below feature level 6.
+ * last consumer could be refused by a broker that still lists the consumer. Returns the group as the view has it if the controller is unknown or does not answer
+ * in time, and below feature level 6.
  *
  * @throws QuireError NOT_READY if the view does not catch up in time
  */
 export async function newestGroup(routing: Routing, name: string, context: CallContext): Promise<GroupInfo | undefined> {
   const { view, groups, clock } = routing;
   const soon: CallContext = { ...context, remainingMs: countdown(clock, Math.min(CATCH_UP_MS_MAX, context.remainingMs() * 0.5)) };
-  const newest = await askController(routing, { kind: "group-version", name }, soon).catch(() => undefined);
+  const newest = view.controller === undefined ? undefined : await askController(routing, { kind: "group-version", name }, soon).catch(() => undefined);
   const isCurrent = (): boolean => newest === undefined || showsVersion(groups, newest);
   await awaitGroups(routing, soon.remainingMs(), isCurrent);
   if (isCurrent()) return groups.group(name);

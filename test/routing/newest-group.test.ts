@@ -80,3 +80,11 @@ test("a broker that knows that it is behind asks for a retry", async (testContex
     { reason: "NOT_READY" },
   );
 });
+
+test("a broker that knows no controller does not wait for one", async (testContext) => {
+  const { asked } = brokers(testContext);
+  asked.view.controller = undefined;
+  const attempts = testContext.mock.method(asked.routing.forwarder, "run", () => Promise.reject(new Error("no controller")));
+  await assert.rejects(describeGroup(asked.routing, "billing", firstPlace, context()), { reason: "GROUP_NOT_FOUND" });
+  assert.equal(attempts.mock.callCount(), 0);
+});
