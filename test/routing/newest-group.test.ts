@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { ownCall } from "../../src/base/call-context.js";
+import { QuireError } from "../../src/base/errors.js";
 import { OPERATIONS_LEVEL } from "../../src/base/feature-level.js";
-import { replicaSetId } from "../../src/base/ids.js";
+import { offset, replicaSetId } from "../../src/base/ids.js";
 import { describeGroup, firstPlace } from "../../src/routing/describe-group.js";
 import { showsVersion } from "../../src/routing/newest-group.js";
 import { resetOffsets } from "../../src/routing/reset-offsets.js";
+import { addProgress } from "../../src/routing/transactions/add-progress.js";
 import { FakeGroupsView } from "../support/fake-groups-view.js";
 import { until } from "../support/until.js";
 import { linkBrokers } from "./linked-brokers.js";
@@ -87,4 +89,18 @@ test("a broker that knows no controller does not wait for one", async (testConte
   const attempts = testContext.mock.method(asked.routing.forwarder, "run", () => Promise.reject(new Error("no controller")));
   await assert.rejects(describeGroup(asked.routing, "billing", firstPlace, context()), { reason: "GROUP_NOT_FOUND" });
   assert.equal(attempts.mock.callCount(), 0);
+});
+
+test("the offsets of a transaction share one question about their group", async (testContext) => {
+  const { asked, leader } = brokers(testContext);
+  for (const { coordinator } of [asked, leader]) await coordinator.close();
+  for (const { groups } of [asked, leader]) groups.own("billing", replicaSetId(1), "m");
+  const questions = testContext.mock.method(leader.routing.operationsAdmin, "newestGroupVersion");
+  const offsets = [0, 1].map((partition) => ({ group: "billing", topic: "orders", partition, offset: offset(0), memberId: "", generation: 0 }));
+  const outcomes = await addProgress(asked.routing, { producerId: 1, epoch: 0 }, { offsets, jobs: [] }, context());
+  assert.deepEqual(
+    outcomes.map((outcome) => outcome instanceof QuireError && outcome.reason),
+    ["GROUP_NOT_EMPTY", "GROUP_NOT_EMPTY"],
+  );
+  assert.equal(questions.mock.callCount(), 1);
 });

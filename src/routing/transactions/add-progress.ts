@@ -62,9 +62,10 @@ async function holdsOfOffsets(
 ): Promise<(Hold | QuireError)[]> {
   const generations = new Map<string, number>();
   const refusals = new Map<OffsetProgress, QuireError>();
+  const catchUps = new Map<string, Promise<unknown>>();
   // One after the other, because several offsets may create the same group.
   for (const item of offsets.filter(({ memberId }) => memberId === "")) {
-    const generation = await generationWithoutMember(routing, item, context).catch(toQuireError);
+    const generation = await generationWithoutMember(routing, item, catchUps, context).catch(toQuireError);
     if (generation instanceof QuireError) refusals.set(item, generation);
     else generations.set(item.group, generation);
   }
@@ -82,13 +83,25 @@ function holdOfJobs({ queues }: Routing, { producerId, epoch }: TransactionId, j
   }
 }
 
-/** Returns the generation in which a program commits offsets without joining the group. Creates the group if necessary. @throws QuireError GROUP_NOT_EMPTY */
-async function generationWithoutMember(routing: Routing, { group: name, topic }: Progress["offsets"][number], context: CallContext): Promise<number> {
+/**
+ * Returns the generation in which a program commits offsets without joining the group. Creates the group if necessary.
+ *
+ * @param catchUps by group, so that a request asks the controller once for all of its offsets
+ * @throws QuireError GROUP_NOT_EMPTY
+ */
+async function generationWithoutMember(
+  routing: Routing,
+  { group: name, topic }: Progress["offsets"][number],
+  catchUps: Map<string, Promise<unknown>>,
+  context: CallContext,
+): Promise<number> {
   checkReady(routing.view);
   await findTopic(routing, topic, context);
   const known = routing.groups.group(name);
   if (known !== undefined && isUsable(known, topic, routing.time.now().earliestMs)) return known.generation;
-  const before = await newestGroup(routing, name, context);
+  if (!catchUps.has(name)) catchUps.set(name, newestGroup(routing, name, context));
+  await catchUps.get(name);
+  const before = routing.groups.group(name);
   if (before !== undefined && before.members.size > 0) throw groupNotEmpty(name, before.members.size);
   if (before !== undefined && isUsable(before, topic, routing.time.now().earliestMs)) return before.generation;
   return (await changeGroup(routing, { name, before }, { topics: [topic], newGeneration: true }, context)).generation;
