@@ -45,7 +45,7 @@ export async function deleteGroup(routing: Routing, name: string, context: CallC
   await forwarder.run(context, { to: "controller", writes: true, local: () => groupsAdmin.deleteGroup(name), remote: (broker) => broker.deleteGroup(name) });
   await awaitGroups(routing, VISIBLE_MS_MAX, () => groups.group(name) === undefined || groups.group(name)?.begunAfter !== before?.begunAfter);
   // A broker that still has the group would accept a transaction's offset for it, and then delete that offset with the group.
-  await awaitBrokers(routing, { generation: groups.newestGeneration }, context);
+  if (!context.forwarded) await awaitBrokers(routing, { generation: groups.newestGeneration }, context);
 }
 
 /**
