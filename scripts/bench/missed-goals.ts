@@ -51,10 +51,10 @@ decode each batch several times.`,
   "jobs-million": `The failover without jobs takes most of the limit on this machine. With running jobs, the new leaders also list a third of a million of them to their workers, in slices between other work.`,
   "transactions-transform": `Quire syncs every batch, and its three replicas share one disk, while Kafka without fsync leaves the 300 MB of a run in the page cache. The disk of the EPYC syncs
 220 to 310 MB/s (\`dd oflag=direct,dsync\` with 1 to 4 MiB), which three replicas reach at 72,000 to 101,000 records/s. The baseline only moves and syncs the same bytes, without terms, offsets,
-transactions or reads from a log, and even it is slower than Kafka without fsync. This goal therefore needs a faster disk, or one for each broker. Kafka needs about two minutes to warm up; after
-45 s it has little more than half of its rate. Runs of 2.4 GB, in which Kafka must write to the disk too, gave 0.70 to 1.07 (four pairs, with that shorter warm-up).
+transactions or reads from a log, and even it is slower than Kafka without fsync. That goal is therefore out of reach on this machine. The warm-up matters: after 45 s in place of
+120 s, Kafka reaches only four fifths of the baseline. Runs of 2.4 GB, in which Kafka must write to the disk too, gave 0.70 to 1.07 (four pairs, with that shorter warm-up).
 
-The disk is busy for three fifths of a run, and the cores for four fifths. The brokers take two thirds of the processor time, with the flat profile of end-to-end-1k. These changes brought less than a tenth,
+Against Kafka with fsync, the result depends on the speed of the machine, and a repetition can differ by a quarter. The disk is busy for three fifths of a run, and the cores for four fifths. The brokers take two thirds of the processor time, with the flat profile of end-to-end-1k. These changes brought less than a tenth,
 also together: more or larger concurrent commits, twice the memory for them, unpaced reads, more read-ahead, an eighth of the checkpoints, and passing the frames of HTTP/2 by Node's streams (4 % less processor time).
 Other settings of malloc brought nothing. An unsafe client that neither copied received values nor kept staged ones was 1.15 to 1.2 times as fast. Sending records before their commit would at best
 reach the rate of the loop without transactions.`,
