@@ -1,8 +1,7 @@
 /** Lets a change wait until every broker has applied it. This is for changes that streams and commits rely on, because those cannot ask the controller first. */
 import { type CallContext, countdown, ownCall } from "../base/call-context.js";
 import { TRANSACTIONS_LEVEL } from "../base/feature-level.js";
-import { awaitView } from "./await-view.js";
-import { awaitGroups } from "./newest-group.js";
+import { awaitGroups, awaitView } from "./await-view.js";
 import type { Routing } from "./routing.js";
 
 /** The lowest versions that a cluster view must have. */

@@ -1,4 +1,5 @@
 import type { Clock } from "../base/ports.js";
+import type { GroupsView } from "../cluster/group-info.js";
 import type { ClusterView } from "../cluster/view.js";
 
 /** Waits until the cluster view changes and `shows` then returns true. Also resolves after `waitMs`, and when `signal` is aborted. */
@@ -21,5 +22,21 @@ export function awaitView(
     });
     const timer = clock.after(waitMs, end);
     signal.addEventListener("abort", end, { once: true });
+  });
+}
+
+/** Resolves when `shows` returns true, now or after a change of the consumer groups. Also resolves after `waitMs`. */
+export function awaitGroups({ groups, clock }: { readonly groups: GroupsView; readonly clock: Clock }, waitMs: number, shows: () => boolean): Promise<void> {
+  return new Promise((resolve) => {
+    if (shows()) return resolve();
+    const end = (): void => {
+      unwatch();
+      timer.cancel();
+      resolve();
+    };
+    const unwatch = groups.watchGroups(() => {
+      if (shows()) end();
+    });
+    const timer = clock.after(waitMs, end);
   });
 }

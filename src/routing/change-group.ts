@@ -2,7 +2,8 @@ import type { CallContext } from "../base/call-context.js";
 import { chooseCoordinator } from "../broker/groups/choose-coordinator.js";
 import type { GroupChange, GroupInfo } from "../cluster/group-info.js";
 import { awaitBrokers } from "./await-brokers.js";
-import { awaitGroups, showsVersion } from "./newest-group.js";
+import { awaitGroups } from "./await-view.js";
+import { showsVersion } from "./newest-group.js";
 import type { Routing } from "./routing.js";
 
 /** The maximum time that an answer waits for this broker's cluster view to show the change. */

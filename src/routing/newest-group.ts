@@ -1,11 +1,9 @@
-import { type CallContext, countdown } from "../base/call-context.js";
+import type { CallContext } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
 import type { GroupInfo, GroupsView, GroupVersion } from "../cluster/group-info.js";
-import { askController } from "./operations/ask-controller.js";
+import { awaitGroups } from "./await-view.js";
+import { askVersion } from "./operations/ask-controller.js";
 import type { Routing } from "./routing.js";
-
-/** The maximum time for the answer of the controller and for the missing changes together. */
-const CATCH_UP_MS_MAX = 2_000;
 
 /**
  * Returns a consumer group after this broker's cluster view has caught up with its acknowledged changes. Without this, a request that follows the stop of the
@@ -15,11 +13,10 @@ const CATCH_UP_MS_MAX = 2_000;
  * @throws QuireError NOT_READY if the view does not catch up in time
  */
 export async function newestGroup(routing: Routing, name: string, context: CallContext): Promise<GroupInfo | undefined> {
-  const { view, groups, clock } = routing;
-  const soon: CallContext = { ...context, remainingMs: countdown(clock, Math.min(CATCH_UP_MS_MAX, context.remainingMs() * 0.5)) };
-  const newest = view.controller === undefined ? undefined : await askController(routing, { kind: "group-version", name }, soon).catch(() => undefined);
+  const { view, groups } = routing;
+  const { newest, remainingMs } = await askVersion(routing, { kind: "group-version", name }, context);
   const isCurrent = (): boolean => newest === undefined || showsVersion(groups, newest);
-  await awaitGroups(routing, soon.remainingMs(), isCurrent);
+  await awaitGroups(routing, remainingMs(), isCurrent);
   if (isCurrent()) return groups.group(name);
   const message = `broker ${view.self} has not applied the newest change to group ${name} yet; try again in a moment, or ask another broker`;
   throw new QuireError("NOT_READY", message, { retryAfterMs: 100 });
@@ -31,20 +28,4 @@ export function showsVersion(groups: GroupsView, { name, begunAfter, version }: 
   // A deletion uses up a generation. A view that lacks the group and has a generation after its creation has therefore applied its deletion.
   if (shown === undefined) return version === 0 || groups.newestGeneration > begunAfter;
   return shown.begunAfter > begunAfter || (shown.begunAfter === begunAfter && shown.version >= version);
-}
-
-/** Resolves when `shows` returns true, or after `waitMs`. */
-export function awaitGroups({ groups, clock }: Routing, waitMs: number, shows: () => boolean): Promise<void> {
-  return new Promise((resolve) => {
-    if (shows()) return resolve();
-    const end = (): void => {
-      unwatch();
-      timer.cancel();
-      resolve();
-    };
-    const unwatch = groups.watchGroups(() => {
-      if (shows()) end();
-    });
-    const timer = clock.after(waitMs, end);
-  });
 }

@@ -1,14 +1,11 @@
-import { type CallContext, countdown } from "../base/call-context.js";
+import type { CallContext } from "../base/call-context.js";
 import { metadataBehind } from "../base/refusals.js";
 import type { TopicInfo } from "../cluster/view.js";
 import { awaitView } from "./await-view.js";
-import { askController } from "./operations/ask-controller.js";
+import { askVersion } from "./operations/ask-controller.js";
 import type { TopicVersion } from "./operations/controller-request.js";
 import type { Routing } from "./routing.js";
 import { findTopic } from "./topics.js";
-
-/** The maximum time for the answer of the controller and for the missing changes together. */
-const CATCH_UP_MS_MAX = 2_000;
 
 /** Like `findTopic`, after `catchUpWithTopic`. It always asks the controller, so it is only for administrative requests. */
 export async function newestTopic(routing: Routing, name: string, context: CallContext): Promise<TopicInfo> {
@@ -23,11 +20,10 @@ export async function newestTopic(routing: Routing, name: string, context: CallC
  * @throws QuireError NOT_READY if the view does not catch up in time
  */
 export async function catchUpWithTopic(routing: Routing, name: string, context: CallContext): Promise<void> {
-  const { view, clock } = routing;
-  const soon: CallContext = { ...context, remainingMs: countdown(clock, Math.min(CATCH_UP_MS_MAX, context.remainingMs() * 0.5)) };
-  const newest = view.controller === undefined ? undefined : await askController(routing, { kind: "topic-version", name }, soon).catch(() => undefined);
+  const { view } = routing;
+  const { newest, remainingMs } = await askVersion(routing, { kind: "topic-version", name }, context);
   const isCurrent = (): boolean => newest == null || showsVersion(routing, name, newest);
-  if (!isCurrent()) await awaitView(routing, soon.remainingMs(), context.signal, isCurrent);
+  if (!isCurrent()) await awaitView(routing, remainingMs(), context.signal, isCurrent);
   if (!isCurrent()) throw metadataBehind(view.self, name);
 }
 

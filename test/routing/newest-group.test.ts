@@ -4,6 +4,7 @@ import { ownCall } from "../../src/base/call-context.js";
 import { QuireError } from "../../src/base/errors.js";
 import { OPERATIONS_LEVEL } from "../../src/base/feature-level.js";
 import { offset, replicaSetId } from "../../src/base/ids.js";
+import { holdProcess } from "../../src/base/system-ports.js";
 import { describeGroup, firstPlace } from "../../src/routing/describe-group.js";
 import { showsVersion } from "../../src/routing/newest-group.js";
 import { resetOffsets } from "../../src/routing/reset-offsets.js";
@@ -49,8 +50,7 @@ test("a description waits until the broker has seen a new group", async (testCon
 test("without an answer of the controller, the cluster view decides", async (testContext) => {
   const { asked, unanswered } = brokers(testContext);
   // The pauses between the attempts do not keep the process alive.
-  const timer = setInterval(() => undefined, 1_000);
-  testContext.after(() => clearInterval(timer));
+  testContext.after(holdProcess());
   unanswered.add("askController");
   asked.groups.own("billing", replicaSetId(1), "m");
   await assert.rejects(resetOffsets(asked.routing, reset, context()), { reason: "GROUP_NOT_EMPTY" });
@@ -68,8 +68,7 @@ test("a high version of a deleted group counts neither for its successor nor for
 
 test("a broker that knows that it is behind asks for a retry", async (testContext) => {
   const { asked, leader } = brokers(testContext);
-  const timer = setInterval(() => undefined, 1_000);
-  testContext.after(() => clearInterval(timer));
+  testContext.after(holdProcess());
   for (const { coordinator } of [asked, leader]) await coordinator.close();
   for (const { groups } of [asked, leader]) groups.own("billing", replicaSetId(1), "m");
   leader.groups.empty("billing");

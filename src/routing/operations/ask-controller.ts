@@ -1,5 +1,5 @@
 import { unreachable } from "../../base/assert.js";
-import type { CallContext } from "../../base/call-context.js";
+import { type CallContext, countdown } from "../../base/call-context.js";
 import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import { operationsNotEnabled } from "../../base/refusals.js";
 import type { ClusterView } from "../../cluster/view.js";
@@ -9,6 +9,9 @@ import { brokerProgress } from "./broker-progress.js";
 import { type Answers, type ControllerRequest, isRead, type TopicVersion } from "./controller-request.js";
 import { cancelMoves, movePage, startMoves } from "./moves.js";
 import { setBrokerState } from "./set-broker-state.js";
+
+/** The maximum time for the answer of the controller and for the missing changes together. */
+const CATCH_UP_MS_MAX = 2_000;
 
 /** @throws QuireError NOT_READY, FEATURE_LEVEL_UNSUPPORTED */
 export function checkOperationsEnabled(view: ClusterView): void {
@@ -31,6 +34,20 @@ export async function askController<Request extends ControllerRequest>(
   });
   // The cast is safe, because `answerAsController` has answered a request of this kind.
   return answer as Answers[Request["kind"]];
+}
+
+/**
+ * Asks for a version with which the cluster view is to catch up within `remainingMs`. `newest` is undefined if the controller is unknown or does not answer in
+ * time, and below feature level 6.
+ */
+export async function askVersion<Request extends Extract<ControllerRequest, { kind: "group-version" | "topic-version" }>>(
+  routing: Routing,
+  request: Request,
+  context: CallContext,
+): Promise<{ readonly newest: Answers[Request["kind"]] | undefined; readonly remainingMs: () => number }> {
+  const remainingMs = countdown(routing.clock, Math.min(CATCH_UP_MS_MAX, context.remainingMs() * 0.5));
+  if (routing.view.controller === undefined) return { newest: undefined, remainingMs };
+  return { newest: await askController(routing, request, { ...context, remainingMs }).catch(() => undefined), remainingMs };
 }
 
 /** @throws QuireError NOT_LEADER, LEADER_UNKNOWN or NOT_READY unless this broker is the controller */
