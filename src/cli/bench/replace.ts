@@ -1,3 +1,4 @@
+import { rm } from "node:fs/promises";
 import { machineMonotonicMs } from "../../base/system-ports.js";
 import { folderBytes } from "./bench-folder.js";
 import type { FillingArgs, ProducingArgs, TestbedArgs, TimingArgs, TopicArgs } from "./bench-options.js";
@@ -8,6 +9,9 @@ import { measurePhase, watchLoad } from "./watch-load.js";
 import { checkedTestbedOptions, parseSize, parseTiming, produceJobs, topicOptions } from "./workload.js";
 
 type ReplaceArgs = TestbedArgs & TopicArgs & ProducingArgs & FillingArgs & TimingArgs & { readonly throttle: string };
+
+/** The factor by which the logs grow while the new broker is filled three times as fast as producers write. */
+const GROWTH_WHILE_REPLACING = 1.5;
 
 /** Measures how fast a new broker gets the replicas of a lost one, and how that affects producers. */
 export const benchReplace = (args: ReplaceArgs): Promise<void> =>
@@ -25,7 +29,8 @@ export const benchReplace = (args: ReplaceArgs): Promise<void> =>
     run: async (testbed, { timing, bytes, bytesPerSecond, filling, producing }): Promise<Measured> => {
       const { cluster, quire, signal } = testbed;
       const { admin } = quire;
-      testbed.checkFreeSpace(2 * bytes, args.replicas);
+      const producedBytesPerMs = producing.reduce((sum, { rate, recordBytes }) => sum + (rate * recordBytes) / 1e3, 0);
+      testbed.checkFreeSpace((bytes + producedBytesPerMs * (2 * timing.warmUpMs + timing.measuredMs)) * GROWTH_WHILE_REPLACING, args.replicas);
       await admin.throttleMoves(bytesPerSecond, { signal });
       await testbed.createTopic(topicOptions(args));
       const filled = await fillTopic(testbed, filling, bytes);
@@ -36,6 +41,7 @@ export const benchReplace = (args: ReplaceArgs): Promise<void> =>
       lost.signal("SIGKILL");
       await lost.gone();
       const logBytes = folderBytes(testbed.dataFolder(lost.nodeId));
+      await rm(testbed.dataFolder(lost.nodeId), { recursive: true });
       const added = await cluster.join();
       // The elections after the kill are over before the measurement begins. `bench failover` measures them.
       await watchLoad(testbed, load, { what: `broker ${lost.nodeId} is lost`, timeoutMs: timing.warmUpMs });
