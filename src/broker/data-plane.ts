@@ -56,6 +56,7 @@ export interface DataPlaneOptions extends ModuleServices, QueueOptions, Transact
   /** Returns whether this broker's disk has room for this many more bytes, and reserves them if so. Called for every new batch, so it must be cheap. */
   readonly hasRoom: (bytes: number) => boolean;
   readonly hasRoomAt: (broker: NodeId) => boolean;
+  readonly onCommitted?: ProduceOptions["onCommitted"];
   readonly recordBytesMax: number;
   readonly batchBytesMax: number;
   /** The limit for the total size of the batches that are being written. At this size, new batches are refused. */
@@ -116,7 +117,12 @@ export class LocalDataPlane implements DataPlane {
     const modules = { queues: this.queues, transactions: this.transactions, refusedBatches: new RefusedBatches(clock), mergers: new BatchMergers() };
     const room = { hasRoom, hasRoomAt, isAlive: (broker: NodeId) => view.isAlive(broker) };
     const commitSeconds = metrics.histogram("quire_commit_duration_seconds", {});
-    this.#produce = { ...shared, ...room, ...modules, view, inflight: this.#inflight, recordBytesMax, batchBytesMax, commitSeconds, records: options.records };
+    const onCommitted = (bytes: number, tookMs: number): void => {
+      commitSeconds.record(tookMs / 1_000);
+      this.pace.committed(bytes, tookMs);
+      options.onCommitted?.(bytes, tookMs);
+    };
+    this.#produce = { ...shared, ...room, ...modules, view, inflight: this.#inflight, recordBytesMax, batchBytesMax, onCommitted, records: options.records };
     const caches = { chunks, conversions: new KafkaConversions(options.records, clock) };
     this.#fetch = { ...shared, ...caches, reads: new ReadMetrics(options), waitersMax: fetchWaitersMax, waiters: 0 };
     this.#readCopy = { view, fetch: this.#fetch, records: options.records, queues: this.queues };

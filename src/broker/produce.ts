@@ -5,7 +5,7 @@ import { MERGED_BATCHES_LEVEL } from "../base/feature-level.js";
 import { BodyFormat } from "../base/frame.js";
 import { type NodeId, offset, type Term } from "../base/ids.js";
 import type { Duplicate } from "../base/job-options.js";
-import type { Clock, Histogram } from "../base/ports.js";
+import type { Clock } from "../base/ports.js";
 import type { RecordBatchHeader } from "../base/record-batch.js";
 import { metadataNotRead } from "../base/refusals.js";
 import type { ClusterView, TopicPartition } from "../cluster/view.js";
@@ -24,7 +24,6 @@ import { type Admission, type PendingBatch, SequenceCheck } from "./producers/se
 import type { IndexedBatch, JobIntake } from "./queues/leader/job-intake.js";
 import type { LocalQueues } from "./queues/local-queues.js";
 import type { RecordCodec } from "./queues/record-codec.js";
-import type { ReadPace } from "./read-pace.js";
 import { checkTransactional } from "./transactions/check-transactional.js";
 import type { LocalTransactions } from "./transactions/local-transactions.js";
 import type { AdmittedTransaction } from "./transactions/transactions-port.js";
@@ -34,14 +33,14 @@ export interface ProduceOptions extends ConfirmOptions {
   readonly mergers: BatchMergers;
   readonly inflight: InflightBytes;
   readonly clock: Clock;
-  readonly pace: ReadPace;
   readonly traffic: TrafficCounters;
   readonly leaderships: ModuleLeaderships;
   readonly queues: Pick<LocalQueues, "hasGroups" | "intake" | "batchProposed">;
   readonly transactions: Pick<LocalTransactions, "participant">;
   readonly refusedBatches: RefusedBatches;
   readonly records: Pick<RecordCodec, "cursor">;
-  readonly commitSeconds: Histogram;
+  /** Called for each committed batch, with the time from its admission to its commit. */
+  readonly onCommitted: (bytes: number, tookMs: number) => void;
   readonly recordBytesMax: number;
   readonly batchBytesMax: number;
   /** Returns whether this broker's disk has room for this many more bytes, and reserves them if so. */
@@ -291,17 +290,15 @@ class PendingProduce implements Expiring {
     const bodyFormat = kafka && BodyFormat.kafkaBatch;
     const proposal = { kind: EntryKind.records, batch, recordIndex: indexed?.recordIndex, isTransactional, bodyFormat, body };
     const begun = sequences?.begin(batch);
-    const { clock, pace, commitSeconds, traffic } = this.#options;
+    const { clock, onCommitted, traffic } = this.#options;
     const admittedMs = clock.monotonicMs();
     const settle = (outcome: Committed | Error): void => {
       if (begun !== undefined) sequences?.settle(begun, outcome);
       if (outcome instanceof Error) noteRefusal(this.#options, this.#request, outcome);
       else {
         this.#options.refusedBatches.committed(this.#request);
-        const tookMs = clock.monotonicMs() - admittedMs;
         const bytes = this.#request.batch.body.length;
-        pace.committed(bytes, tookMs);
-        commitSeconds.record(tookMs / 1_000);
+        onCommitted(bytes, clock.monotonicMs() - admittedMs);
         traffic.written(replica.replicaSetId, batch.recordCount, bytes);
       }
       indexed?.settled();

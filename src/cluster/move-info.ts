@@ -36,6 +36,6 @@ export interface MovesAdmin {
   listMoves(): Promise<{ readonly moves: readonly MoveProgress[]; readonly bytesPerSecond: number }>;
   /** Returns why a replica of a leaving broker gets no move, with the remedy. Undefined if nothing prevents that. */
   evacuationObstacle(leaving: NodeId): string | undefined;
-  /** Limits the bytes per second with which each broker fills new replicas, besides the records that producers write meanwhile. 0 means no limit. */
+  /** Limits the bytes per second with which each broker fills new replicas, besides the records that producers write meanwhile. 0 means no throttle. */
   throttleMoves(bytesPerSecond: number): Promise<void>;
 }

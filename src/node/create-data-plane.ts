@@ -24,6 +24,7 @@ export function createDataPlane({ config, disk, ports, metrics, logger }: Broker
   return new LocalDataPlane({
     view,
     replicaOf: (id) => replicas.get(id),
+    onCommitted: (bytes, tookMs) => replicas.committed(bytes, tookMs),
     clock: ports.clock,
     time: disk.time,
     hasRoom: (bytes) => disk.space.admits(bytes),

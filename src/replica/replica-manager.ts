@@ -29,7 +29,7 @@ export interface ReplicaManagerOptions extends FrameOptions {
   readonly metrics: Metrics;
   /** Returns whether this broker's disk has room for this many bytes of records from leaders. If so, the bytes count as used. */
   readonly takesRecords: (bytes: number) => boolean;
-  /** Returns the throttle for filling the learners of partitions; 0 for no limit. */
+  /** Returns the throttle for filling the learners of partitions; 0 if there is none. */
   readonly fillBytesPerSecond?: () => number;
   readonly tickMs: number;
   readonly core: Omit<CoreOptions, "random">;
@@ -81,6 +81,11 @@ export class LocalReplicaManager implements ReplicaManager {
 
   all(): Iterable<LocalReplica> {
     return this.#replicas.values();
+  }
+
+  /** See `FillPace.committed`. */
+  committed(bytes: number, tookMs: number): void {
+    this.#budget.fill?.committed(bytes, tookMs);
   }
 
   /** The number of replicas that need ticks. */

@@ -68,7 +68,7 @@ interface Sent {
   entries?: Transfer & { readonly after: LogIndex; readonly through: LogIndex };
   snapshot?: Transfer;
   /** For a throttled learner: the size of the log at the last read, and the bytes by which the log has grown and that were not read yet. */
-  growth?: { logBytes: number; unreadBytes: number };
+  growth?: { logBytes: number; unreadBytes: number } | undefined;
 }
 
 /**
@@ -144,9 +144,12 @@ export class Replicator {
   #payerFor({ to }: Replicate, isPaced: boolean): ((bytes: number) => void) | undefined {
     const { budget, log, isLearner } = this.#options;
     const { fill } = budget;
-    if (fill?.isLimited !== true || !isLearner(to.replicaId)) return () => undefined;
-    if (isPaced) return (bytes) => fill.count(bytes);
     const sent = this.#sentTo(to);
+    if (fill?.isLimited !== true || !isLearner(to.replicaId)) {
+      sent.growth = undefined;
+      return () => undefined;
+    }
+    if (isPaced) return (bytes) => fill.count(bytes);
     sent.growth ??= { logBytes: log.bytes, unreadBytes: 0 };
     const { growth } = sent;
     growth.unreadBytes = Math.min(growth.unreadBytes + Math.max(0, log.bytes - growth.logBytes), GROWTH_BYTES_MAX);

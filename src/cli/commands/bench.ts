@@ -88,7 +88,7 @@ const replaceCommand = command({
     ...filling,
     ...producing,
     rate: totalRate(5_000),
-    throttle: { type: "string", default: "0", describe: "Bytes per second that each broker sends to the new one; 0 for no limit" },
+    throttle: { type: "string", default: "0", describe: "Bytes per second that each broker sends to the new one; 0 for no throttle" },
     ...topic,
     ...timing,
     ...testbed,

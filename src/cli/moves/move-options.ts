@@ -10,7 +10,7 @@ export const brokerArgument = { broker: { type: "string", demandOption: true, de
 export const waitOption = { "no-wait": { type: "boolean", default: false, describe: "Return after the start. The cluster continues by itself" } } as const;
 
 export const waitOptions = {
-  throttle: { type: "string", requiresArg: true, describe: "Limit all moves, also later ones, to this rate for each broker, such as 50MB/s. 0: no limit" },
+  throttle: { type: "string", requiresArg: true, describe: "Limit all moves, also later ones, to this rate for each broker, such as 50MB/s. 0: no throttle" },
   ...waitOption,
 } as const;
 

@@ -42,7 +42,7 @@ export interface MovePlan {
   /** The approximate number of bytes to copy. */
   readonly bytes: number;
   readonly estimatedMs: number;
-  /** The throttle for which the time is estimated. 0 means no limit. */
+  /** The throttle for which the time is estimated. 0 means none. */
   readonly bytesPerSecond: number;
   /** In a plan to rebalance, the load of each broker without and with the plan. */
   readonly brokers: readonly { readonly nodeId: number; readonly before: BrokerLoad; readonly after: BrokerLoad }[];
@@ -77,7 +77,7 @@ export interface MoveList {
   readonly moves: readonly MoveDescription[];
   /** All selected moves together, including those beyond the limit. */
   readonly totals: MoveTotals;
-  /** The throttle of moves. 0 means no limit. */
+  /** The throttle of moves. 0 means none. */
   readonly bytesPerSecond: number;
 }
 

@@ -184,7 +184,10 @@ export class Operations {
     return { cancelled, continuing };
   }
 
-  /** Limits the bytes per second that each broker sends to new replicas, for present and future moves. 0 means no limit. */
+  /**
+   * Limits the bytes per second that each broker sends to new replicas, for present and future moves. 0 means no throttle: moves then slow down only while
+   * producers' batches are late.
+   */
   async throttleMoves(bytesPerSecond: number, limits: CallLimits = {}): Promise<void> {
     await this.#call(operationsService.ThrottleMoves, { bytesPerSecond: whole("bytesPerSecond", bytesPerSecond, 0, Number.MAX_SAFE_INTEGER) }, limits);
   }

@@ -11,7 +11,7 @@ export interface Work {
   readonly receivedBytesMax: number;
 }
 
-/** @param bytesPerSecond the throttle, which applies to the senders; 0 means no limit */
+/** @param bytesPerSecond the throttle, which applies to the senders; 0 means none */
 export function estimateDurationMs({ moves, sentBytesMax, receivedBytesMax }: Work, bytesPerSecond: number): number {
   if (moves === 0) return 0;
   const throttledSeconds = bytesPerSecond === 0 ? 0 : sentBytesMax / bytesPerSecond;

@@ -104,6 +104,6 @@ function targetOf(view: Options["view"], { target, topicId: plannedId, ...at }: 
 
 function checkThrottle(bytesPerSecond: number): void {
   if (bytesPerSecond === 0 || (Number.isSafeInteger(bytesPerSecond) && bytesPerSecond >= BYTES_PER_SECOND_MIN)) return;
-  const description = `the throttle is ${bytesPerSecond} bytes per second; it must be a whole number of at least ${BYTES_PER_SECOND_MIN}, or 0 for no limit`;
+  const description = `the throttle is ${bytesPerSecond} bytes per second; it must be a whole number of at least ${BYTES_PER_SECOND_MIN}, or 0 for no throttle`;
   throw new QuireError("INVALID_FIELD", description, { fields: [{ field: "bytes_per_second", description }] });
 }
