@@ -20,9 +20,26 @@ const options = {
   start: (given: Parameters<typeof LocalCluster.start>[0]) => LocalCluster.start({ ...given, flags: ["--retention-check-ms", String(POLL_MS)] }),
 };
 
+/** Ten times as many keys as one pass has memory for. The values are small, so that the records fit on a small disk. */
+export const measureCompactionOfManyKeys = (): Promise<void> => measureOnIdleBroker({ keys: 100_000_000, replaced: 10_000_000, valueBytes: 8 });
+
 export async function measureCompaction(gigabytes: number): Promise<void> {
+  await measureOnIdleBroker(contentOf(gigabytes));
   await withCluster(async ({ cluster, quire }) => {
-    const filled = await fill(quire, gigabytes, 1);
+    const filled = await fill(quire, contentOf(gigabytes * REPLICATED_SHARE), 3);
+    const other = quire.topic("other", { serializer: text });
+    await other.create({ partitions: 3, replicas: 3 });
+    await latencyDuring(other, sleep(BASELINE_MS / 5));
+    printFigure("a producer without compaction", await latencyDuring(other, sleep(BASELINE_MS)));
+    const compacting = compact(cluster, filled);
+    printFigure("the same producer during compaction", await latencyDuring(other, compacting));
+    printFigure(`compaction of ${describe(filled)}, 3 replicas, beside it`, await compacting);
+  }, options);
+}
+
+function measureOnIdleBroker(content: Content): Promise<void> {
+  return withCluster(async ({ cluster, quire }) => {
+    const filled = await fill(quire, content, 1);
     // The peak of a new process does not include the memory of producing.
     for (const broker of cluster.brokers) {
       await broker.stop();
@@ -34,37 +51,38 @@ export async function measureCompaction(gigabytes: number): Promise<void> {
     printFigure("peak memory after it; one of the brokers has the partition", peakMemory(cluster));
     await checkRemaining(filled);
   }, options);
-  await withCluster(async ({ cluster, quire }) => {
-    const filled = await fill(quire, gigabytes * REPLICATED_SHARE, 3);
-    const other = quire.topic("other", { serializer: text });
-    await other.create({ partitions: 3, replicas: 3 });
-    await latencyDuring(other, sleep(BASELINE_MS / 5));
-    printFigure("a producer without compaction", await latencyDuring(other, sleep(BASELINE_MS)));
-    const compacting = compact(cluster, filled);
-    printFigure("the same producer during compaction", await latencyDuring(other, compacting));
-    printFigure(`compaction of ${describe(filled)}, 3 replicas, beside it`, await compacting);
-  }, options);
 }
 
-interface Filled {
-  readonly topic: Topic<string>;
+interface Content {
   readonly keys: number;
+  /** The number of records beyond one for each key. */
+  readonly replaced: number;
+  readonly valueBytes: number;
 }
 
-const bytesOf = ({ keys }: Filled): number => 2 * keys * VALUE_BYTES;
-const describe = (filled: Filled): string => `${(bytesOf(filled) / 1e9).toFixed(2)} GB with ${filled.keys.toLocaleString("en")} keys`;
+interface Filled extends Content {
+  readonly topic: Topic<string>;
+}
 
-/** Writes each key once, and then as many records with random keys. The remaining records are thus scattered over the batches. */
-async function fill(quire: Quire, gigabytes: number, replicas: number): Promise<Filled> {
-  const filled = { topic: quire.topic("compacted", { serializer: text }), keys: Math.max(1, Math.round(gigabytes * KEYS_PER_GB)) };
-  const { topic, keys } = filled;
+function contentOf(gigabytes: number): Content {
+  const keys = Math.max(1, Math.round(gigabytes * KEYS_PER_GB));
+  return { keys, replaced: keys, valueBytes: VALUE_BYTES };
+}
+
+const bytesOf = ({ keys, replaced, valueBytes }: Content): number => (keys + replaced) * valueBytes;
+const describe = (content: Content): string => `${(bytesOf(content) / 1e9).toFixed(2)} GB of values with ${content.keys.toLocaleString("en")} keys`;
+
+/** Writes each key once, and then the further records with random keys. The remaining records are thus scattered over the batches. */
+async function fill(quire: Quire, content: Content, replicas: number): Promise<Filled> {
+  const topic = quire.topic("compacted", { serializer: text });
+  const { keys, valueBytes } = content;
   await topic.create({ replicas });
   let sent = 0;
-  await topic.sendAll(values(bytesOf(filled), VALUE_BYTES), { key: () => `key-${sent < keys ? sent++ : Math.floor(Math.random() * keys)}` });
-  return filled;
+  await topic.sendAll(values(bytesOf(content), valueBytes), { key: () => `key-${sent < keys ? sent++ : Math.floor(Math.random() * keys)}` });
+  return { ...content, topic };
 }
 
-/** Turns compaction on, and waits until it has removed every second record. */
+/** Turns compaction on, and waits until it has removed every replaced record. */
 async function compact(cluster: LocalCluster, filled: Filled): Promise<string> {
   const startMs = performance.now();
   await filled.topic.update({ settings: { cleanup: "compact" } });
@@ -73,8 +91,8 @@ async function compact(cluster: LocalCluster, filled: Filled): Promise<string> {
     const total = (name: string): number => pages.reduce((sum, page) => sum + Number(new RegExp(`^${name}\\S* (\\S+)`, "m").exec(page)?.[1] ?? 0), 0);
     const [removed, readBytes, nowMs] = [total("quire_compaction_removed_records_total"), total("quire_compaction_read_bytes_total"), performance.now()];
     if (readBytes > last.readBytes) last = { readBytes, atMs: nowMs };
-    if (nowMs - last.atMs > STUCK_MS) throw new Error(`compaction has stopped after removing ${removed} of ${filled.keys} records`);
-    if (removed < filled.keys) continue;
+    if (nowMs - last.atMs > STUCK_MS) throw new Error(`compaction has stopped after removing ${removed} of ${filled.replaced} records`);
+    if (removed < filled.replaced) continue;
     const seconds = (nowMs - startMs) / 1_000;
     const moved = `${(readBytes / 1e9).toFixed(2)} GB read, ${(total("quire_compaction_written_bytes_total") / 1e9).toFixed(2)} GB written`;
     return `${(bytesOf(filled) / 1e6 / seconds).toFixed(0)} MB/s (${seconds.toFixed(1)} s, ${moved})`;

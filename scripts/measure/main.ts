@@ -5,7 +5,7 @@
  */
 
 import { measureCommits } from "./commits.js";
-import { measureCompaction } from "./compaction.js";
+import { measureCompaction, measureCompactionOfManyKeys } from "./compaction.js";
 import { measureConnectionFlood } from "./connection-flood.js";
 import { measureConsumerFaults } from "./consumer-faults.js";
 import { measureFailover, measureFirstRecord, measureRestart } from "./failover.js";
@@ -53,6 +53,7 @@ const MEASUREMENTS: Readonly<Record<string, () => Promise<void>>> = {
     await measureScrapes({ partitions: 10_000, groups: 1_000 });
   },
   compaction: () => measureCompaction(gigabytes),
+  "compaction-keys": measureCompactionOfManyKeys,
   monitoring: () => measureMonitoringCost(against),
   "security-throughput": measureSecurityThroughput,
   "security-latency": measureSecurityLatency,
