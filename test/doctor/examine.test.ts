@@ -117,8 +117,10 @@ test("a further broker is asked with the profile of its machine's first broker, 
     return textOf((await askCluster(further, { profile, timeout: "60s" }, first)).findings);
   };
   await withBroker(folder, async () => {
-    for (const { listen } of [first, further]) assert.doesNotMatch(await answerWith(listen), /does not report/);
-    assert.match(await answerWith("127.0.0.1:2"), /its credential is not sent/);
+    for (const { listen } of [first, further]) assert.doesNotMatch(await answerWith(listen), /does not report|not asked/);
+    const refused = await answerWith("127.0.0.1:2");
+    assert.match(refused, /not asked: .*its credential is not sent.*add the address/);
+    assert.doesNotMatch(refused, /Clients cannot use this broker/);
   });
 });
 

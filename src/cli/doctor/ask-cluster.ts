@@ -25,8 +25,13 @@ export async function askCluster(config: Config, args: ConnectionArgs, first: Co
     const { cluster, profile } = await connectionOf({ ...args, brokers: named, ...(usesTls && { "ca-file": args["ca-file"] ?? tls.caFile }) });
     return await withConnection({ cluster: { ...cluster, brokers }, profile }, args.timeout, report);
   } catch (thrown) {
-    const { status, message } = toQuireError(thrown);
+    const { status, reason, message } = toQuireError(thrown);
     const summary = `the broker does not report on its cluster: ${message.split(/; |\n/)[0]}`;
+    // The command refused its own options or profile, which says nothing about the broker.
+    if (reason === "INVALID_SETTING") {
+      const advice = { meaning: "The state of the cluster was not checked.", remedy: "Correct the profile or the options of this command." };
+      return { findings: [warning("cluster", `the broker was not asked: ${message}`, advice)], isHalted: false };
+    }
     if (status === "UNAUTHENTICATED" || status === "PERMISSION_DENIED") {
       const advice = {
         meaning: "The state of the cluster was not checked.",
