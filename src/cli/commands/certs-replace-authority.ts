@@ -17,7 +17,7 @@ export const certsReplaceAuthorityCommand = command({
   ],
   async run({ step, folder, days, json, "new-key": hasNewKey }) {
     if (step === "add") {
-      const next = `Copy ca.crt to all brokers and all clients. Restart the clients that read it only once; Quire's own rereads a caFile. Then: ${certsCommand("replace-authority switch", { folder })}`;
+      const next = `Copy ca.crt to all brokers and all clients. Restart the clients that read it only once; Quire's own rereads a caFile. Then: ${certsCommand("replace-authority switch --new-key", { folder })}`;
       return printWritten(await addAuthority(folder, validFor(AUTHORITY_DAYS)), { json, next: [next] });
     }
     if (step === "switch") {

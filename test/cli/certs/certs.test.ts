@@ -159,6 +159,6 @@ test("the commands that are proposed as the next step name the given folder", as
   check(await space.succeed("certs", "issue", "--user", "ada"), "renew --authority");
   check(await space.refusal("certs", "issue", "--user", "ada"), "renew --user ada");
   check(await space.refusal("certs", "replace-authority", "switch"), "replace-authority add");
-  check(await space.succeed("certs", "replace-authority", "add"), "replace-authority switch");
+  check(await space.succeed("certs", "replace-authority", "add"), "replace-authority switch --new-key");
   check(await space.succeed("certs", "replace-authority", "switch"), "replace-authority retire");
 });
