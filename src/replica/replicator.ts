@@ -67,6 +67,8 @@ interface Sent {
   readonly delay: ReplicationDelay;
   entries?: Transfer & { readonly after: LogIndex; readonly through: LogIndex };
   snapshot?: Transfer;
+  /** The last request whose first entry was a record batch for which the follower's disk had no room. */
+  heldUp?: Replicate;
   /** For a throttled learner: the size of the log at the last read, and the bytes by which the log has grown and that were not read yet. */
   growth?: { logBytes: number; unreadBytes: number } | undefined;
 }
@@ -114,7 +116,7 @@ export class Replicator {
     const { nodeId } = effect.to;
     const from = indexPlus(effect.previous.index, 1);
     // The log may already begin after `from`. The core learns this after the new log start is on disk, and then requests a snapshot.
-    if (!leads(effect.term) || from <= log.logStart.index || peers.queuedBytes(nodeId) >= LINK_BYTES_MAX) {
+    if (!leads(effect.term) || from <= log.logStart.index || peers.queuedBytes(nodeId) >= LINK_BYTES_MAX || this.#isStillHeldUp(effect)) {
       this.#sendNothing(effect);
       return;
     }
@@ -208,8 +210,15 @@ export class Replicator {
   /** Sends the frames. A follower whose disk is full gets only those before the first record batch, for example trims, which free space. */
   #sendFrames(effect: Replicate, frames: readonly Frame[]): void {
     const records = this.#options.peers.takesRecords(effect.to.nodeId) ? -1 : frames.findIndex((frame) => frame.kind === EntryKind.records);
-    if (records === 0) this.#sendNothing(effect);
-    else this.#sendAppend(effect, records < 0 ? frames : frames.slice(0, records));
+    if (records !== 0) return this.#sendAppend(effect, records < 0 ? frames : frames.slice(0, records));
+    this.#sentTo(effect.to).heldUp = effect;
+    this.#sendNothing(effect);
+  }
+
+  /** Whether the next entry is known to be a record batch for a full disk. The core repeats its request with every heartbeat, and each would read the batch. */
+  #isStillHeldUp({ to, term, previous }: Replicate): boolean {
+    const heldUp = this.#sent?.get(to.replicaId)?.heldUp;
+    return heldUp?.term === term && heldUp.previous.index === previous.index && !this.#options.peers.takesRecords(to.nodeId);
   }
 
   #sendAppend(effect: Replicate, frames: readonly Frame[]): void {

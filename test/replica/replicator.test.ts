@@ -1,99 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../src/base/errors.js";
-import { type LogIndex, logIndex, nodeId, replicaId, term } from "../../src/base/ids.js";
-import type { Effect, Event, LogPosition, Message } from "../../src/consensus/types.js";
+import { logIndex, term } from "../../src/base/ids.js";
 import { FillPace } from "../../src/replica/fill-pace.js";
-import { EntryKind, type Payload } from "../../src/replica/replica-ports.js";
+import { EntryKind } from "../../src/replica/replica-ports.js";
 import { ReplicationBudget } from "../../src/replica/replication-budget.js";
-import { ReplicationDelays } from "../../src/replica/replication-delays.js";
-import { Replicator } from "../../src/replica/replicator.js";
 import type { Frame } from "../../src/storage/log.js";
 import type { Snapshot } from "../../src/storage/replica-store.js";
 import { FakeClock, settle } from "../support/fake-clock.js";
 import { frames } from "../support/frames.js";
-import { MemoryMetrics } from "../support/memory-metrics.js";
-
-const to = { replicaId: replicaId(2), nodeId: nodeId(2) };
-const at = (index: number, inTerm = 1): LogPosition => ({ index: logIndex(index), term: term(inTerm) });
-const replicateFrom = (previous: number, through: number, onNode = 2): Extract<Effect<Payload>, { kind: "replicate" }> => ({
-  kind: "replicate",
-  to: { ...to, nodeId: nodeId(onNode) },
-  term: term(1),
-  previous: at(previous),
-  through: logIndex(through),
-  commit: logIndex(0),
-  round: 0,
-});
-
-/** A leader of term 1. Its log begins after `logStart`, and its entries must be read from disk unless `cached` is set. */
-class Fixture {
-  readonly sent: Message<Payload>[] = [];
-  readonly events: Event<Payload>[] = [];
-  readonly failures: Error[] = [];
-  logStart = at(0);
-  logBytes = 0;
-  isLearner = true;
-  leads = true;
-  hasRoom = true;
-  isInTransit = false;
-  takesRecords = true;
-  read: Promise<Frame[]> = Promise.resolve([]);
-  cached: Frame[] | undefined;
-  snapshot: Snapshot | undefined;
-  /** What the core counts as in flight. */
-  inflightBytes = 0;
-  match: LogIndex | undefined = logIndex(0);
-  readonly clock = new FakeClock();
-  readonly metrics = new MemoryMetrics();
-  readonly budget: ReplicationBudget;
-  readonly replicator: Replicator;
-
-  constructor(budget = new ReplicationBudget(4 * 1024 * 1024)) {
-    this.budget = budget;
-    this.replicator = new Replicator({
-      isLearner: () => this.isLearner,
-      log: this.#log(),
-      budget,
-      inflightBytes: () => this.inflightBytes,
-      matchOf: () => this.match,
-      delays: new ReplicationDelays(this),
-      leads: () => this.leads,
-      send: (_, message) => this.sent.push(message) > 0,
-      peers: {
-        queuedBytes: () => (this.hasRoom ? 0 : Number.POSITIVE_INFINITY),
-        takesRecords: () => this.takesRecords,
-        trackTransit: () => () => this.isInTransit,
-      },
-      snapshotForFollower: async () => this.snapshot,
-      step: (event) => this.events.push(event),
-      failed: (error) => this.failures.push(error),
-    });
-  }
-
-  /** The core got one report: that nothing was sent. It will repeat its request. */
-  get hasSentNothing(): boolean {
-    const [event] = this.events;
-    return this.sent.length === 0 && this.events.length === 1 && event?.kind === "replicated" && event.through === undefined;
-  }
-
-  #log(): ConstructorParameters<typeof Replicator>[0]["log"] {
-    const fixture = this;
-    return {
-      get logStart() {
-        return fixture.logStart;
-      },
-      get bytes() {
-        return fixture.logBytes;
-      },
-      readCached: (from) => {
-        if (from <= fixture.logStart.index) throw new QuireError("OFFSET_OUT_OF_RANGE", "dropped");
-        return fixture.cached;
-      },
-      read: () => fixture.read,
-    };
-  }
-}
+import { at, Fixture, replicateFrom, to } from "./replicator-fixture.js";
 
 test("entries that the log has dropped, though the core does not know it yet, are not read", () => {
   const fixture = new Fixture();
@@ -354,4 +270,19 @@ test("a large snapshot is repeated only when it is no longer in transit", async 
 
   assert.deepEqual(sentCounts, [1, 1, 2]);
   assert.equal(fixture.events.length, 3);
+});
+
+test("the record batch that a full disk holds up is read only once", async () => {
+  const fixture = new Fixture();
+  const repeat = async (): Promise<void> => {
+    fixture.replicator.replicate(replicateFrom(3, 9));
+    await settle();
+  };
+  fixture.takesRecords = false;
+  fixture.read = Promise.resolve(frames(4, 4));
+  for (let i = 0; i < 3; i++) await repeat();
+  assert.deepEqual([fixture.reads, fixture.sent.length, fixture.events.length], [1, 0, 3]);
+  fixture.takesRecords = true;
+  await repeat();
+  assert.equal(fixture.sent.length, 1);
 });
