@@ -42,6 +42,11 @@ export class Inflight {
     else destination.waiting.push(send);
   }
 
+  hasRoom(to: NodeId): boolean {
+    const destination = this.#destinations.get(to);
+    return destination === undefined || this.#hasRoom(destination);
+  }
+
   /** Adds bytes, or removes them if `bytes` is negative. Runs waiting sends while there is room. */
   count(to: NodeId, bytes: number): void {
     let destination = this.#destinations.get(to);

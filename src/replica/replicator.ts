@@ -128,9 +128,10 @@ export class Replicator {
       this.#sendFrames(effect, frames);
       return;
     }
-    if (this.#inflightTo(effect.to) !== budget.catchUp) {
+    // Other reads may have used up the room while this one waited for the throttle. It then waits for both again, so that it exceeds neither.
+    if (this.#inflightTo(effect.to) !== budget.catchUp || (isPaced && !budget.catchUp.hasRoom(nodeId))) {
       this.#countIn(effect.to, budget.catchUp);
-      budget.catchUp.whenRoom(nodeId, () => this.#sendEntries(effect, isPaced));
+      budget.catchUp.whenRoom(nodeId, () => this.#sendEntries(effect));
       return;
     }
     const pay = this.#payerFor(effect, isPaced);

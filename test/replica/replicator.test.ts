@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../src/base/errors.js";
 import { logIndex, term } from "../../src/base/ids.js";
+import { MIB } from "../../src/base/limits.js";
 import { FillPace } from "../../src/replica/fill-pace.js";
 import { EntryKind } from "../../src/replica/replica-ports.js";
 import { ReplicationBudget } from "../../src/replica/replication-budget.js";
@@ -285,4 +286,31 @@ test("the record batch that a full disk holds up is read only once", async () =>
   fixture.takesRecords = true;
   await repeat();
   assert.equal(fixture.sent.length, 1);
+});
+
+/** Starts to fill `count` learners on one broker, each with one frame. None of them acknowledges anything. */
+function fillMany(count: number, bodyBytes: number, budget: ReplicationBudget): { learners: Fixture[]; filled: () => number } {
+  const read = Promise.resolve(frames(4, 4, { bodyBytes }));
+  const learners = Array.from({ length: count }, () => Object.assign(new Fixture(budget), { read }));
+  for (const { replicator } of learners) replicator.replicate(replicateFrom(3, 4));
+  return { learners, filled: () => learners.filter(({ sent }) => sent.length > 0).length };
+}
+
+async function pass(clock: FakeClock, ms: number): Promise<void> {
+  for (let passed = 0; passed < ms; passed += 10) {
+    clock.advance(10);
+    await settle();
+  }
+}
+
+test("learners that have waited for the throttle keep to the budget of their broker, and then to the throttle again", async () => {
+  const clock = new FakeClock();
+  const { learners, filled } = fillMany(40, MIB / 2, new ReplicationBudget(4 * MIB, new FillPace(clock, () => 10 * MIB)));
+  await pass(clock, 3_000);
+  assert.equal(filled(), 4);
+  for (let step = 0; step < 50; step++) {
+    for (const { replicator } of learners) replicator.updateBudget();
+    await pass(clock, 10);
+  }
+  assert.ok(Math.abs(filled() - 15) <= 1, `${filled()} learners`);
 });
