@@ -55,6 +55,11 @@ export class FillPace {
   count(bytes: number): void {
     this.#debtBytes += bytes;
     this.#yielding.read(bytes);
+    if (bytes >= 0 || this.#timer === undefined) return;
+    // The wait was computed with the returned bytes. If it continued, a small partition would take as long as a full read.
+    this.#timer.cancel();
+    this.#timer = undefined;
+    this.#serve();
   }
 
   stop(): void {

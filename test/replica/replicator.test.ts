@@ -314,3 +314,10 @@ test("learners that have waited for the throttle keep to the budget of their bro
   }
   assert.ok(Math.abs(filled() - 15) <= 1, `${filled()} learners`);
 });
+
+test("small partitions use only as much of the throttle as they have bytes", async () => {
+  const clock = new FakeClock();
+  const { filled } = fillMany(100, 1_000, new ReplicationBudget(4 * MIB, new FillPace(clock, () => MIB)));
+  await pass(clock, 200);
+  assert.equal(filled(), 100);
+});
