@@ -93,3 +93,14 @@ test("the deletion of a group is answered when every broker has applied it", asy
   await atController(groupService.DeleteGroup, { group: "billing" });
   assert.equal(await groups(), 0);
 });
+
+test("a removal can be planned as soon as the topics have few enough replicas, and no longer", async (t) => {
+  const { atController, atLagging, caughtUp } = await startLaggingBroker(t);
+  const plan = () => atLagging(operationsService.PlanMoves, { removal: { nodeId: 3 } });
+  await caughtUp();
+  await atController(adminService.UpdateTopic, { topic: { name: "orders", replicas: 2 }, updateMask: { paths: ["replicas"] } });
+  await plan();
+  await caughtUp();
+  await atController(adminService.UpdateTopic, { topic: { name: "orders", replicas: 3 }, updateMask: { paths: ["replicas"] } });
+  await assert.rejects(plan(), { reason: "NOT_ENOUGH_BROKERS" });
+});

@@ -9,6 +9,7 @@ import type { MovePage, MoveSelection } from "./moves.js";
 
 export type ControllerRequest =
   | { readonly kind: "set-broker-state"; readonly nodeId: NodeId; readonly state: BrokerState; readonly successor: NodeId | undefined }
+  | { readonly kind: "check-removal"; readonly nodeId: NodeId; readonly successor: NodeId | undefined }
   | { readonly kind: "broker-progress"; readonly nodeId: NodeId }
   | { readonly kind: "start-moves"; readonly moves: readonly MoveRequest[]; readonly pin: boolean }
   | ({ readonly kind: "list-moves"; readonly after: TopicPartition | undefined; readonly count: number } & MoveSelection)
@@ -26,6 +27,7 @@ export interface TopicVersion {
 
 export interface Answers {
   readonly "set-broker-state": null;
+  readonly "check-removal": null;
   readonly "broker-progress": BrokerProgress;
   readonly "start-moves": null;
   readonly "list-moves": MovePage;
@@ -37,4 +39,4 @@ export interface Answers {
 }
 
 export const isRead = ({ kind }: ControllerRequest): boolean =>
-  kind === "broker-progress" || kind === "list-moves" || kind === "group-version" || kind === "topic-version";
+  kind === "check-removal" || kind === "broker-progress" || kind === "list-moves" || kind === "group-version" || kind === "topic-version";

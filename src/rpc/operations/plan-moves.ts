@@ -1,12 +1,10 @@
 import type { CallContext } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import { plural } from "../../base/format.js";
-import type { NodeId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import { partitionNotFound } from "../../base/refusals.js";
 import { allTopics } from "../../cluster/all-topics.js";
 import { estimateDurationMs } from "../../cluster/balance/estimate-duration.js";
-import { checkEnoughStay, checkSuccessor } from "../../cluster/metadata/check-leaving.js";
 import { newestTopic } from "../../routing/newest-topic.js";
 import { askController, checkOperationsEnabled } from "../../routing/operations/ask-controller.js";
 import { findTopic } from "../../routing/topics.js";
@@ -46,7 +44,7 @@ async function goalOf(edge: Edge, request: PlanMovesRequest, context: CallContex
     case "removal": {
       const nodeId = nodeIdField(request.removal.nodeId, "removal.node_id");
       const successor = successorField(request.removal.successorNodeId, "removal.successor_node_id");
-      checkRemoval(edge, nodeId, successor);
+      await askController(edge, { kind: "check-removal", nodeId, successor }, context);
       return { kind: "removal", nodeId, successor };
     }
     case "move": {
@@ -79,13 +77,6 @@ function checkTarget({ view }: Edge, { topic, partition, target }: ReturnType<ty
     if (view.broker(nodeId) === undefined)
       refuse(`the list names broker ${nodeId}, which does not belong to the cluster; quire cluster status lists the brokers`);
   }
-}
-
-/** Refuses a removal that SetBrokerState would refuse. */
-function checkRemoval({ view }: Edge, nodeId: NodeId, successor: NodeId | undefined): void {
-  if (view.broker(nodeId) === undefined) return;
-  if (successor !== undefined) checkSuccessor({ nodeId, successor }, new Map(view.brokers().map((broker) => [broker.nodeId, broker])));
-  checkEnoughStay(nodeId, view.brokers(), allTopics(view));
 }
 
 function checkEnoughBrokers({ view }: Edge, replicas: number): void {
