@@ -4,6 +4,7 @@ import { QuireError, type Reason, toQuireError } from "../base/errors.js";
 import type { NodeId } from "../base/ids.js";
 import { NoAnswerError } from "../base/no-answer-error.js";
 import type { Clock } from "../base/ports.js";
+import { metadataBehind } from "../base/refusals.js";
 import type { BrokerInfo, ClusterView, TopicPartition } from "../cluster/view.js";
 import { awaitView } from "./await-view.js";
 import { mapSome } from "./map-some.js";
@@ -117,13 +118,33 @@ export class Forwarder {
     }
     const broker = this.#brokerInCharge(to);
     if (broker === undefined) return { refusal };
+    const topicId = to === "controller" ? undefined : this.#topicIdOf(to);
     try {
       return { answer: await request.remote(this.#options.connect(broker, context)) };
     } catch (thrown) {
       const { error, isOpen } = judgeFailure(thrown, request);
       if (isOpen) return { refusal: error };
+      const outdated = to !== "controller" && isMissing(error) ? await this.#outdated(to, topicId, context) : undefined;
+      if (outdated !== undefined) return { refusal: outdated };
       throw error;
     }
+  }
+
+  /**
+   * Checks a leader's answer that a topic or partition is missing. The leader of a deleted topic may not know yet that the topic was created again, and does not
+   * ask the controller for a forwarded request. Returns undefined if the answer holds, and otherwise the error after which this broker may try again.
+   *
+   * @param topicId the topic whose leader was asked
+   */
+  async #outdated(at: TopicPartition, topicId: string | undefined, context: CallContext): Promise<QuireError | undefined> {
+    const lookup = await this.#options.topicLookup.checkMissing([at.topic], context).catch(toQuireError);
+    if (lookup instanceof QuireError) return lookup;
+    const newestId = this.#topicIdOf(at);
+    return newestId === undefined || newestId === topicId ? undefined : metadataBehind(this.#options.view.self, at.topic);
+  }
+
+  #topicIdOf({ topic }: TopicPartition): string | undefined {
+    return this.#options.view.topic(topic)?.topicId;
   }
 
   /** Tries once to answer the items at the positions `open`, and stores their outcomes. Returns the positions of the items to try again. */
@@ -140,13 +161,17 @@ export class Forwarder {
     await Promise.all(
       this.#calls(request, others, stillOpen).map(async ({ broker, positions }) => {
         const asked = positions.map((position) => items[position] as Item);
+        const topicIds = asked.map((item) => this.#topicIdOf(item));
         const answers = await request.remote(this.#options.connect(broker, context), asked).catch((thrown: unknown) => judgeFailure(thrown, request));
-        for (const [i, position] of positions.entries()) {
+        const judged = positions.map(async (position, i) => {
           const isAnswered = !("isOpen" in answers);
-          const outcome = isAnswered ? answers[i] : answers.error;
+          const answer = isAnswered ? answers[i] : answers.error;
+          const outdated = isMissing(answer) ? await this.#outdated(asked[i] as Item, topicIds[i], context) : undefined;
+          const outcome = outdated ?? answer;
           outcomes[position] = outcome !== undefined ? outcome : new QuireError("INTERNAL", `broker ${broker.nodeId} did not answer for this partition`);
           if (isAnswered ? hasReason(REMOTE_NOT_IN_CHARGE, outcome) : answers.isOpen) stillOpen.push(position);
-        }
+        });
+        await Promise.all(judged);
       }),
     );
     return stillOpen;

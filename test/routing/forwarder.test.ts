@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ownCall } from "../../src/base/call-context.js";
 import { QuireError } from "../../src/base/errors.js";
+import { nodeId } from "../../src/base/ids.js";
 import { NoAnswerError } from "../../src/base/no-answer-error.js";
 import type { TopicPartition } from "../../src/cluster/view.js";
 import { Forwarder } from "../../src/routing/forwarder.js";
@@ -97,3 +98,43 @@ test("an item that a broker leaves out of its answer fails", async () => {
   const outcomes = await asked().run(async (some) => (await answerAll(some)).slice(0, 1));
   assert.equal((outcomes[7] as QuireError).reason, "INTERNAL");
 });
+
+/** Broker 1 still shows a deleted topic. Its leader, broker 2, has applied the deletion. The controller, broker 3, knows the topic's successor, if there is one. */
+function askedAfterDeletion({ isCreatedAgain }: { readonly isCreatedAgain: boolean }) {
+  const [view, clock] = [new FakeView(1), new FakeClock()];
+  const at = { topic: "orders", partition: 0 };
+  view.addTopic("orders", 1);
+  view.setLeader(at, 2, 1);
+  view.controller = nodeId(3);
+  const deletedId = view.topic("orders")?.topicId;
+  const topics = async () => {
+    if (!isCreatedAgain) return [];
+    view.removeTopic("orders");
+    view.addTopic("orders", 1, { topicId: "successor" });
+    return view.topics();
+  };
+  const connect: ConnectBroker = () => ({ topics }) as unknown as RemoteBroker;
+  const forwarder = new Forwarder({ view, clock, connect, topicLookup: new TopicLookup({ view, clock, connect }), leaderWaitMsMax: 1_000 });
+  const context = ownCall(() => 10_000, new AbortController().signal);
+  const local = async () => (view.topic("orders")?.topicId === deletedId ? Promise.reject(new QuireError("NOT_LEADER", "not here")) : "written");
+  const missing = new QuireError("TOPIC_NOT_FOUND", "deleted");
+  const outcome = async (answer: Promise<string | QuireError | undefined>) => {
+    const settled = answer.catch((error: QuireError) => error);
+    await settle();
+    clock.advance(10);
+    const value = await settled;
+    return value instanceof QuireError ? value.reason : value;
+  };
+  return {
+    run: () => outcome(forwarder.run(context, { to: at, writes: true, local, remote: () => Promise.reject(missing) })),
+    runEach: () =>
+      outcome(forwarder.runEach(context, { items: [at], itemsPerCall: 1, writes: true, local, remote: async () => [missing] }).then(([first]) => first)),
+  };
+}
+
+for (const method of ["run", "runEach"] as const) {
+  test(`${method} does not take the word of a deleted topic's leader that the topic is missing`, async () => {
+    assert.equal(await askedAfterDeletion({ isCreatedAgain: true })[method](), "written");
+    assert.equal(await askedAfterDeletion({ isCreatedAgain: false })[method](), "TOPIC_NOT_FOUND");
+  });
+}
