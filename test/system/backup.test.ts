@@ -10,6 +10,8 @@ import { pruneBackups } from "../../src/cli/backup/prune-backups.js";
 import { planRestore, type RestoreChoices } from "../../src/cli/backup/restore-plan.js";
 import { pointAt, pointOf, type RestorePoint } from "../../src/cli/backup/restore-point.js";
 import { type RestoreOptions, runRestore } from "../../src/cli/backup/run-restore.js";
+import { FolderStore } from "../../src/cli/backup/stores/folder-store.js";
+import type { Store } from "../../src/cli/backup/stores/store.js";
 import { verifyBackups } from "../../src/cli/backup/verify-backups.js";
 import type { Quire } from "../../src/client/index.js";
 import { MemoryStore } from "../cli/backup/memory-store.js";
@@ -39,9 +41,9 @@ after(async () => {
 class Backups extends Destination {
   readonly #topics: string[];
 
-  constructor(...topics: string[]) {
-    super(new MemoryStore());
-    this.#topics = topics;
+  constructor(topic: string, store: Store = new MemoryStore()) {
+    super(store);
+    this.#topics = [topic];
   }
 
   make(options: Partial<BackupOptions> = {}, from = source) {
@@ -103,7 +105,7 @@ async function moment(topic: string): Promise<number> {
 const quire = (cluster: 0 | 1 | undefined, args: string[], environment = {}) =>
   runQuire([...args, ...(cluster === undefined ? [] : ["--brokers", clusters[cluster].addresses.join()])], { environment });
 
-test("the command line brings back a whole cluster: records, settings, offsets, users, rules and quotas", async () => {
+test("the command line brings back one topic alone, or a whole cluster: records, settings, offsets, users, rules and quotas", async () => {
   const folder = path.join(clusters[0].folder, "whole");
   const { settings } = await source
     .topic("shop")
@@ -112,10 +114,12 @@ test("the command line brings back a whole cluster: records, settings, offsets, 
   await Promise.all(Array.from({ length: 200 }, (_, n) => zipping.topic("shop").send({ n }, { key: `k${n}`, partition: n % 2 })));
   await source.topic("shop").trim(1, 30);
   await source.groups().reset("billing", { topics: ["shop"], to: { offset: 40 } });
+  await source.topic("chosen").create({ replicas: 1 });
+  await source.topic("chosen").send("only");
   await source.security.createUser("ada", { roles: ["ops"] });
   await source.security.changeRules({ add: [{ principal: "role:ops", operation: "read", resource: "topic", name: "shop" }] });
   await source.security.setQuota({ user: "ada", connections: 5 });
-  assert.match((await quire(0, ["backup", "create", folder])).stdout, /^Backup \S+ is complete: 1 topic, \d+ records/);
+  assert.match((await quire(0, ["backup", "create", folder])).stdout, /^Backup \S+ is complete: 2 topics, \d+ records/);
 
   const refused = await quire(1, ["restore", folder]);
   assert.match(refused.stderr, /has 3 replicas.*use --replicas 1/);
@@ -124,10 +128,13 @@ test("the command line brings back a whole cluster: records, settings, offsets, 
     /shop +create +2 +1 +1 .*1 user, 1 rule and 1 quota.*Nothing was changed/s,
   );
   assert.deepEqual(await target.topics(), []);
+  const accessOf = ({ security }: Quire) => Promise.all([security.users(), security.rules(), security.quotas()]);
+  assert.equal((await quire(1, ["restore", folder, "--topic", "chosen"])).code, 0);
+  assert.deepEqual([(await target.topics()).map(({ name }) => name), await valuesOf("chosen")], [["chosen"], ["only"]]);
+  assert.deepEqual([await target.groups().list(), await accessOf(target)], [[], [[], [], []]]);
   assert.equal((await quire(1, ["restore", folder, "--replicas", "1"])).code, 0);
   assert.deepEqual(await recordsOf(target, "shop"), await recordsOf(source, "shop"));
   assert.deepEqual([(await target.topic("shop").describe()).settings, await offsetsOf("billing", "shop")], [settings, [40, 40]]);
-  const accessOf = ({ security }: Quire) => Promise.all([security.users(), security.rules(), security.quotas()]);
   assert.deepEqual(await accessOf(target), await accessOf(source));
   assert.equal((await target.topic("shop").send({}, { key: "k", partition: 0 })).offset, 100);
 
@@ -256,12 +263,13 @@ test("an open transaction holds up no backup, and is in the first one after its 
   assert.deepEqual([await valuesOf("after.open"), (await target.topic("after.open").offsets("latest")).get(0)], [["committed", "plain"], 3]);
 });
 
-test("a point in time has the records until then, no part of a later transaction, and the offsets of the backup before", async () => {
+test("a point in time has the records until then, no part of a later transaction, and the offsets of the backup before, which can also be chosen", async () => {
   await Promise.all(["time.a", "time.b"].map((name) => source.topic(name).create()));
-  const backups = new Backups("time.*");
+  const folder = path.join(clusters[0].folder, "time");
+  const backups = new Backups("time.*", new FolderStore(folder));
   await source.topic("time.a").send("old");
   await source.groups().reset("timed", { topics: ["time.a"], to: "latest" });
-  await backups.make();
+  const { manifest } = await backups.make();
   const [early, straddling] = [await begin(), await begin()];
   for (const topic of ["time.a", "time.b"]) await early.write(topic, "early");
   await early.end(true);
@@ -273,9 +281,12 @@ test("a point in time has the records until then, no part of a later transaction
   await Promise.all([source.topic("time.a").send("late"), source.topic("time.c").create()]);
   await source.groups().reset("timed", { topics: ["time.a"], to: "latest" });
   await backups.make();
-  const { topics } = await backups.restore("", await pointAt(backups, timeMs));
+  const restore = async (...flags: string[]) => JSON.parse((await quire(1, ["restore", folder, "--replicas", "1", "--json", ...flags])).stdout);
+  const { topics } = await restore("--time", new Date(timeMs).toISOString());
   assert.deepEqual([topics.length, await valuesOf("time.a"), await valuesOf("time.b")], [2, ["old", "early", "in time"], ["early"]]);
   assert.deepEqual(await offsetsOf("timed", "time.a"), [1]);
+  const { backup } = await restore("--backup", manifest.id, "--topic", "time.a", "--rename", "time.a=older");
+  assert.deepEqual([backup, await valuesOf("older")], [manifest.id, ["old"]]);
 });
 
 test("a queue group comes back with its settings, dead letters, schedules, and the delayed jobs that retention has passed", async () => {
