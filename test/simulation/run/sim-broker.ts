@@ -1,4 +1,5 @@
 import { KIB } from "../../../src/base/limits.js";
+import type { ProcessUsage } from "../../../src/base/ports.js";
 import { resolve } from "../../../src/config/resolve.js";
 import type { Config } from "../../../src/config/settings.js";
 import { type RunningBroker, startBroker } from "../../../src/node/broker.js";
@@ -18,6 +19,7 @@ const DISK_BYTES = 64 * 1024 * 1024;
 const FOLDER = "/data";
 /** Smaller than the setting allows and than the data of a run, so that brokers read much from disk. */
 const CACHE_BYTES = 64 * KIB;
+const NO_USAGE: ProcessUsage = { memoryBytes: () => 0, processorMs: () => 0, watchEventLoop: () => ({ takeDelayMs: () => 0, stop: () => undefined }) };
 
 export interface SimBrokerOptions {
   readonly world: World;
@@ -35,6 +37,8 @@ export interface SimBrokerOptions {
   /** Whether consumer groups without members are kept for the whole run. */
   readonly keepsGroups?: boolean;
   readonly compactionMemoryBytes?: number | undefined;
+  /** Whether the broker takes regular measurements, without which no disk is relieved. */
+  readonly measures?: boolean;
   readonly observer: { observe(...parts: Parameters<ClusterObserver["observe"]>): ReplicaManagerObserver };
   /** Called after the process has died, for any reason. */
   readonly onDeath: (broker: SimBroker) => void;
@@ -81,7 +85,7 @@ export class SimBroker {
 
   start(): void {
     if (this.process !== undefined || this.isOff) return;
-    const { network, observer, onEnd } = this.#options;
+    const { network, observer, onEnd, measures } = this.#options;
     const process = this.machine.start();
     this.process = process;
     const stopping = new AbortController();
@@ -89,7 +93,7 @@ export class SimBroker {
     const { clock, random, pid } = process;
     process.onDeath(() => this.#died(process));
     process.onUncaught = (error) => this.#options.world.fail(error);
-    const ports = { clock, random, pid, ...this.disk.portsOf(process), ...network.portsOf(process) };
+    const ports = { clock, random, pid, ...this.disk.portsOf(process), ...network.portsOf(process), ...(measures === true && { processUsage: NO_USAGE }) };
     const ended = (reason: unknown): void => {
       if (this.process !== process) return;
       onEnd(this, reason);

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MIB } from "../../../src/base/limits.js";
+import { KIB, MIB } from "../../../src/base/limits.js";
 import { checkHigherQuorums } from "../../../src/cli/moves/check-higher-quorums.js";
 import type { SimBroker } from "../run/sim-broker.js";
-import { Scenario, SECOND_MS } from "./scenario.js";
+import { numbers, Scenario, SECOND_MS } from "./scenario.js";
 
 async function loseThird(scenario: Scenario): Promise<SimBroker> {
   const third = scenario.brokers[2] as SimBroker;
@@ -35,15 +35,43 @@ test("a partition keeps serving if W rises to N while a new disk is filled", () 
 
 test("a second successor takes over the moves to a first one that has died", () =>
   Scenario.run(async (scenario, { quire: { admin }, topic }) => {
+    await topic.sendAll(numbers(50));
     const [first] = [4, 5].map((nodeId) => scenario.join(nodeId, { through: 1 }));
     await scenario.sleep(3 * SECOND_MS);
     await admin.removeBroker(3, { successor: 4 });
     first?.machine.losePower();
     await scenario.until(async () => (await admin.moves()).totals.obstacles.length > 0);
+    await topic.sendAll(numbers(100).slice(50));
     await admin.removeBroker(3, { successor: 5 });
     await scenario.until(() => scenario.removed.includes(3));
     assert.deepEqual(new Set((await topic.describe()).partitionStates[0]?.replicas), new Set([1, 2, 5]));
+    await topic.transferLeader(0, 5);
+    const values: number[] = [];
+    for await (const { value } of topic.read({ from: "earliest", to: "latest" })) values.push(value);
+    assert.deepEqual([(await topic.describe()).partitionStates[0]?.leader, values], [5, numbers(100)]);
   }));
+
+test("a disk that fills up is relieved before it refuses a record", () =>
+  Scenario.run(
+    async (scenario, { quire }) => {
+      const topic = quire.topic<string>("jobs");
+      const { disk } = scenario.brokers[0] as SimBroker;
+      const partitionsOnDisk = async (): Promise<number> => (await topic.describe()).partitionStates.filter(({ replicas }) => replicas.includes(1)).length;
+      assert.equal(await partitionsOnDisk(), 2);
+      // The two partitions receive 4.5 MiB, and have room for 4 MiB beside the reserve of 1 MiB.
+      disk.capacityBytes = disk.capacityBytes - disk.freeBytes + 5 * MIB;
+      for (let round = 0; round < 36; round++) {
+        await Promise.all(numbers(3).map((partition) => topic.send("x".repeat(64 * KIB), { partition })));
+        // The client would hide a DISK_FULL by sending again.
+        assert.ok(disk.freeBytes > MIB, `the reserve is free in round ${round}`);
+        await scenario.sleep(15 * SECOND_MS);
+      }
+      assert.equal(await partitionsOnDisk(), 1);
+      assert.deepEqual([...(await topic.offsets("latest")).values()], [36, 36, 36]);
+    },
+    { partitions: 3, replicas: 2 },
+    { measures: true },
+  ));
 
 test("the plan for the removal of a lost broker names the partitions that cannot move without it", () =>
   Scenario.run(

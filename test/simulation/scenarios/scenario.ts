@@ -28,6 +28,8 @@ export interface ScenarioClient {
   readonly process: SimProcess;
 }
 
+type BrokerChoices = Pick<SimBrokerOptions, "measures">;
+
 /** Three simulated brokers, to which nothing happens but what a test does. */
 export class Scenario {
   readonly world = new World({ seed: 1 });
@@ -36,15 +38,21 @@ export class Scenario {
   readonly brokers: readonly SimBroker[];
   /** The node ids of the brokers that have ended because they were removed. */
   readonly removed: number[] = [];
+  readonly #choices: BrokerChoices;
   #clients = 0;
 
-  private constructor() {
+  private constructor(choices: BrokerChoices) {
+    this.#choices = choices;
     this.brokers = [1, 2, 3].map((nodeId) => this.#newBroker({ nodeId }));
   }
 
   /** Runs `script` in simulated time. It gets a client that has created a topic, by default with one partition. */
-  static async run(script: (scenario: Scenario, client: ScenarioClient) => Promise<void>, topic: CreateTopicOptions = {}): Promise<void> {
-    const scenario = new Scenario();
+  static async run(
+    script: (scenario: Scenario, client: ScenarioClient) => Promise<void>,
+    topic: CreateTopicOptions = {},
+    brokers: BrokerChoices = {},
+  ): Promise<void> {
+    const scenario = new Scenario(brokers);
     const { world } = scenario;
     let hasEnded = false;
     const begin = async (): Promise<void> => {
@@ -112,6 +120,7 @@ export class Scenario {
   #newBroker(identity: Pick<SimBrokerOptions, "nodeId" | "joinsThrough">): SimBroker {
     return new SimBroker({
       ...identity,
+      ...this.#choices,
       ...{ world: this.world, network: this.network, founders: 3, racks: 1, pace: 1, journalBytesMax: 0, inflightBytesMax: 4 * MIB },
       observer: { observe: (_process, _disk, created) => ({ decorate: (options) => options, created }) },
       onDeath: () => {},
