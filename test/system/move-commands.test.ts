@@ -1,11 +1,13 @@
 /** One cluster grows, is rebalanced and shrinks by the commands of docs/scaling.md. Each test continues with the cluster that the last one has left. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { KIB, MIB } from "../../src/base/limits.js";
 import type { Quire } from "../../src/client/index.js";
 import { type QuireResult, type RunQuireOptions, runQuire } from "../support/run-quire.js";
 import { TestCluster, until } from "./test-cluster.js";
 
 const RECORDS = 24;
+const HOUR_MS = 3_600_000;
 let cluster: TestCluster;
 let quire: Quire;
 
@@ -93,6 +95,25 @@ test("a drained broker names the partition that only it can lead, and a topic ge
   assert.match(await output("topic update single --replicas 3"), /gets 3 replicas instead of 1, with W=2 and R=2.*N=1 W=1 R=1 +N=3 W=2 R=2/s);
   assert.equal((await quire.admin.waitForBroker(holder)).leaders, 0);
   assert.match(await output(`broker resume ${holder}`), /is active again/);
+});
+
+test("each flag of an update changes its setting, and a later update keeps the others", async () => {
+  const flags = [
+    "--partitions 2 --write-quorum 3 --retention-time 30d --retention-size 10MiB --cleanup compact-delete --compaction-lag 1h",
+    "--tombstone-retention 2h --segment-size 2MiB --segment-age 3h --flush interval --flush-interval 4s --batch-size 64KiB",
+  ];
+  const settings = {
+    ...{ retentionMs: 30 * 24 * HOUR_MS, retentionBytes: 10 * MIB, cleanup: "compact-delete", compactionLagMs: HOUR_MS, tombstoneRetentionMs: 2 * HOUR_MS },
+    ...{ segmentBytes: 2 * MIB, segmentAgeMs: 3 * HOUR_MS, flush: "interval", flushIntervalMs: 4_000, batchBytesMax: 64 * KIB },
+  };
+  const described = async () => {
+    const { partitions, replicas, writeQuorum, readQuorum, settings } = await quire.topic("single").describe();
+    return { partitions, quorums: [replicas, writeQuorum, readQuorum], settings };
+  };
+  await output(`topic update single ${flags.join(" ")}`);
+  assert.deepEqual(await described(), { partitions: 2, quorums: [3, 3, 2], settings });
+  await output("topic update single --write-quorum 2 --read-quorum 3 --retention-time 0");
+  assert.deepEqual(await described(), { partitions: 2, quorums: [3, 2, 3], settings: { ...settings, retentionMs: 0 } });
 });
 
 test("the removal of the controller ends well for a command that knows only that broker, and can be repeated", async () => {
