@@ -20,12 +20,18 @@ const STEP_MS_MAX = 60_000;
 const RECORDS_BETWEEN_STEPS = 200;
 /** 10 MB, which take 100 seconds to move with the throttle. */
 const BALLAST_RECORDS = 100;
+const BALLAST_VALUE = "x".repeat(100_000);
+/** Takes five seconds to move with the throttle. */
+const MISSING_BYTES_MIN = 500_000;
 const PRINTED_PROBLEMS_MAX = 20;
 
 const startMs = performance.now();
 const print = (text: string): void => console.error(`[${((performance.now() - startMs) / 1000).toFixed(1).padStart(6)} s] ${text}`);
 
-/** Replaces a founder that runs, one during whose replacement the controller dies, and one that is dead. The clients know only the founders' addresses. */
+/**
+ * Replaces a founder that runs, one during whose replacement the controller dies, and one that is dead. During the last replacement, the successor dies, and
+ * then a broker from which it copies. The clients know only the founders' addresses.
+ */
 async function replaceAll(cluster: FaultCluster, quire: Quire, load: Load, timeoutMs: number): Promise<void> {
   const command = async (...words: readonly (string | number)[]): Promise<void> => {
     print(`quire ${words.join(" ")}`);
@@ -36,6 +42,22 @@ async function replaceAll(cluster: FaultCluster, quire: Quire, load: Load, timeo
   const moreRecords = async (): Promise<void> => {
     const goal = load.ledger.acknowledgedCount + RECORDS_BETWEEN_STEPS;
     await until(() => load.ledger.acknowledgedCount >= goal, "records are acknowledged");
+  };
+  /** Waits until a move has copied further bytes and is far from its end. Returns the leader from which it copies. */
+  const sourceOfCopy = async (): Promise<number> => {
+    const firstCopied = new Map<string, number>();
+    let source = 0;
+    const isCopying = async (): Promise<boolean> => {
+      for (const { topic, partition, phase, totalBytes, missingBytes = 0 } of (await quire.admin.moves()).moves) {
+        if (phase !== "copying" || totalBytes === undefined || missingBytes < MISSING_BYTES_MIN) continue;
+        const [key, copied] = [`${topic}/${partition}`, totalBytes - missingBytes];
+        if (copied > (firstCopied.get(key) ?? copied)) source = (await quire.topic(topic).describe()).partitionStates[partition]?.leader ?? 0;
+        else firstCopied.set(key, copied);
+      }
+      return source > 0;
+    };
+    await until(isCopying, "the successor copies");
+    return source;
   };
   await Promise.all([cluster.start([4, 5]), moreRecords()]);
   await command("broker", "replace", 1, 4, "--yes");
@@ -56,6 +78,19 @@ async function replaceAll(cluster: FaultCluster, quire: Quire, load: Load, timeo
   print("killing broker 3, the last founder, for good");
   await cluster.kill([3]);
   await cluster.start([6]);
+  await command("broker", "replace", 3, 6, "--yes", "--no-wait", "--throttle", "100kB/s");
+  await sourceOfCopy();
+  print("killing broker 6, the successor");
+  await cluster.kill([6]);
+  await moreRecords();
+  await cluster.start([6]);
+  const source = await sourceOfCopy();
+  print(`killing broker ${source}, from which the successor copies`);
+  // With broker 3 lost, the partitions have no quorum until the source is back.
+  await cluster.kill([source]);
+  await cluster.start([source]);
+  await moreRecords();
+  await command("move", "throttle", 0);
   await command("broker", "replace", 3, 6, "--yes");
   await command("cluster", "status", "--wait");
   await moreRecords();
@@ -96,13 +131,18 @@ async function main({ folder, patience }: RunOptions): Promise<string[]> {
   await quire.topic(TOPIC).create({ partitions: PARTITIONS, replicas: 3 });
   const ballast = quire.topic<string>("ballast");
   await ballast.create({ replicas: 3 });
-  await ballast.sendAll(Array.from({ length: BALLAST_RECORDS }, () => "x".repeat(100_000)));
+  await ballast.sendAll(Array.from({ length: BALLAST_RECORDS }, () => BALLAST_VALUE));
   const load = new Load(clients, TOPIC, PARTITIONS);
   const readers = [ContinuousReader.of(load.topic, PARTITIONS), groupMemberOf(load.topic, patience)];
   await load.slowerDuring(patience, () => replaceAll(cluster, quire, load, timeoutMs));
   await load.stop();
 
+  // Leaders serve the reads, so this checks the copies that were interrupted.
+  await Promise.all([ballast.transferLeader(0, 6), ...Array.from({ length: PARTITIONS }, (_, partition) => load.topic.transferLeader(partition, 6))]);
   const problems = await checkRecords(load, readers, patience);
+  let intact = 0;
+  for await (const { value } of ballast.read({ from: "earliest", to: "latest" })) if (value === BALLAST_VALUE) intact++;
+  if (intact !== BALLAST_RECORDS) problems.push(`the ballast has ${intact} intact records instead of ${BALLAST_RECORDS}`);
   const brokers = (await quire.cluster()).brokers.map(({ nodeId }) => nodeId).join(", ");
   if (brokers !== "4, 5, 6") problems.push(`the cluster has the brokers ${brokers}`);
   const ends = cluster.deaths.map(({ nodeId, how }) => `${nodeId}: ${how}`).join(", ");
