@@ -3,10 +3,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nodeId, replicaId, replicaSetId } from "../../src/base/ids.js";
 import { remedyFor } from "../../src/cli/doctor/ask-cluster.js";
+import { resolve } from "../../src/config/resolve.js";
 import { checkClock } from "../../src/doctor/check-clock.js";
 import { judgeMount, judgeOpenFiles, judgeSpace, judgeSync } from "../../src/doctor/check-disk.js";
 import { checkQuorums } from "../../src/doctor/check-quorums.js";
-import { checkExpiries } from "../../src/doctor/check-settings.js";
+import { checkExpiries, checkSettings } from "../../src/doctor/check-settings.js";
 
 test("free space is a warning below a tenth of the disk, and a problem below the reserve", () => {
   const severities = [500, 99, 9].map((freeBytes) => judgeSpace({ freeBytes, sizeBytes: 1_000 }, 10).severity);
@@ -40,6 +41,18 @@ test("the hard limit of open files must have room for all logs", () => {
 test("a clock that differs from another broker's is a warning, and a problem if the brokers do not count it as agreeing", () => {
   const severities = [900, -30_000, 600_000].map((aheadMs) => checkClock({ nowMs: 0, savedMs: undefined, peers: [{ name: "b", aheadMs }] })[0]?.severity);
   assert.deepEqual(severities, ["ok", "warning", "problem"]);
+});
+
+test("a broker that listens beyond loopback is a warning, which names the missing protection", () => {
+  const { config } = resolve({ flags: { "data-folder": "/data" } });
+  const open = { ...config, listen: "10.0.0.1:9701" };
+  const tls = { ...config.tls, certFile: "broker.crt", mode: "require" } as const;
+  const auth = { ...config.auth, mode: "required" } as const;
+  const warning = "warning: the broker listens at 10.0.0.1:9701 without requiring";
+  assert.deepEqual(
+    [config, open, { ...open, tls }, { ...open, auth }, { ...open, tls, auth }].map(checkSettings).map(({ severity, summary }) => `${severity}: ${summary}`),
+    ["ok: valid", `${warning} TLS and logins`, `${warning} logins`, `${warning} TLS`, "ok: valid"],
+  );
 });
 
 test("a certificate is a warning in its last 30 days", () => {
