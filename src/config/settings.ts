@@ -13,7 +13,10 @@ const GIB = 1024 * MIB;
 const file = (doc: string): Setting<string> => text({ default: "", lengthMax: 4_096, doc });
 
 export const settings = {
-  nodeId: integer({ default: 1, min: 1, max: limits.nodeIdMax, doc: "Number of this broker. It is unique in the cluster and never changes." }),
+  nodeId: {
+    ...integer({ default: 1, min: 1, max: limits.nodeIdMax, doc: "Number of this broker. It is unique in the cluster and never changes." }),
+    show: (nodeId: number): string => String(nodeId),
+  },
   dataFolder: text({
     default: "quire-data",
     lengthMin: 1,

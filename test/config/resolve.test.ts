@@ -42,6 +42,11 @@ test("every setting parses its own formatted value", () => {
   for (const name of settingNames) assert.deepEqual(settings[name].parse(show(config, name)), { value: settings[name].default }, name);
 });
 
+test("a node id is shown as it is typed, and other numbers with separators", () => {
+  assert.equal(settings.nodeId.show(1_004), "1004");
+  assert.equal(settings["streams.perBrokerMax"].show(1_004), "1,004");
+});
+
 test("flags override the environment, the environment overrides the file, and the source of each value is recorded", () => {
   const content = { nodeId: 1, rack: "file", dataFolder: "file" };
   const { config, origins } = resolve({ ...file(content), environment: { QUIRE_NODE_ID: "2", QUIRE_RACK: "environment" }, flags: { "node-id": "3" } });
