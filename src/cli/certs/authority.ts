@@ -63,10 +63,10 @@ export async function switchAuthority(root: string, renewal: Renewal): Promise<W
 export function retireAuthority(root: string): WrittenFile[] {
   const { trusted, signing, next } = readAuthorities(root);
   if (trusted.length === 1) throw wrongStep(root, "there is no old authority", "add");
-  if (next !== undefined) throw wrongStep(root, "the old authority still signs", "switch");
+  if (next !== undefined) throw wrongStep(root, "the old authority still signs", "switch --new-key");
   const { name } = readCertificate(signing.certificate);
   const left = readIssued(root).find(({ issuer }) => issuer !== name);
-  if (left !== undefined) throw wrongStep(root, `the certificate of ${holderName(left.holder)} is still from the old authority`, "switch");
+  if (left !== undefined) throw wrongStep(root, `the certificate of ${holderName(left.holder)} is still from the old authority`, "switch --new-key");
   return trustEverywhere(root, [signing.certificate]);
 }
 
