@@ -1,4 +1,6 @@
+import { existsSync, readdirSync } from "node:fs";
 import { rm } from "node:fs/promises";
+import { constants, setPriority } from "node:os";
 import { machineMonotonicMs } from "../../base/system-ports.js";
 import { folderBytes } from "./bench-folder.js";
 import type { FillingArgs, ProducingArgs, TestbedArgs, TimingArgs, TopicArgs } from "./bench-options.js";
@@ -8,7 +10,7 @@ import { fillTopic } from "./steady-load.js";
 import { measurePhase, watchLoad } from "./watch-load.js";
 import { checkedTestbedOptions, parseSize, parseTiming, produceJobs, topicOptions } from "./workload.js";
 
-type ReplaceArgs = TestbedArgs & TopicArgs & ProducingArgs & FillingArgs & TimingArgs & { readonly throttle: string };
+type ReplaceArgs = TestbedArgs & TopicArgs & ProducingArgs & FillingArgs & TimingArgs & { readonly throttle: string; readonly "low-priority": boolean };
 
 /** The factor by which the logs grow while the new broker is filled three times as fast as producers write. */
 const GROWTH_WHILE_REPLACING = 1.5;
@@ -43,6 +45,7 @@ export const benchReplace = (args: ReplaceArgs): Promise<void> =>
       const logBytes = folderBytes(testbed.dataFolder(lost.nodeId));
       await rm(testbed.dataFolder(lost.nodeId), { recursive: true });
       const added = await cluster.join();
+      if (args["low-priority"]) lowerPriority(added.pid);
       // The elections after the kill are over before the measurement begins. `bench failover` measures them.
       await watchLoad(testbed, load, { what: `broker ${lost.nodeId} is lost`, timeoutMs: timing.warmUpMs });
 
@@ -73,3 +76,9 @@ export const benchReplace = (args: ReplaceArgs): Promise<void> =>
       };
     },
   });
+
+/** On Linux, each thread has a priority of its own, and new threads inherit it. */
+function lowerPriority(pid: number): void {
+  const threads = `/proc/${pid}/task`;
+  for (const id of existsSync(threads) ? readdirSync(threads) : [pid]) setPriority(Number(id), constants.priority.PRIORITY_LOW);
+}

@@ -89,6 +89,7 @@ const replaceCommand = command({
     ...producing,
     rate: totalRate(5_000),
     throttle: { type: "string", default: "0", describe: "Bytes per second that each broker sends to the new one; 0 for no throttle" },
+    "low-priority": { type: "boolean", default: false, describe: "The new broker leaves the cores to the others, as if it had a machine of its own" },
     ...topic,
     ...timing,
     ...testbed,
