@@ -5,7 +5,7 @@ import { backupTargets } from "./backup-targets.js";
 import { kafkaBatchTargets } from "./kafka-batch-targets.js";
 import { kafkaTargets } from "./kafka-targets.js";
 import { logTargets } from "./log-targets.js";
-import { growthDuring } from "./memory.js";
+import { allocatedDuring, keptAfter } from "./memory.js";
 import { drawFrom, mutate } from "./mutator.js";
 import { requestTargets } from "./request-targets.js";
 import { schemaTargets } from "./schema-targets.js";
@@ -20,9 +20,12 @@ const bytesMax = ({ memoryPerByte = 100 }: Target, input: Buffer): number => mem
 
 async function check(target: Target, input: Buffer): Promise<void> {
   const run = (): Promise<unknown> => attempt(target, input);
-  if ((await growthDuring(run, false)) <= bytesMax(target, input)) return;
-  const bytes = await growthDuring(run, true);
-  assert.ok(bytes <= bytesMax(target, input), `${input.length} bytes take ${bytes} bytes of memory`);
+  const keptMax = bytesMax(target, input);
+  if ((await allocatedDuring(run, false)) <= keptMax) return;
+  const allocated = await allocatedDuring(run, true);
+  assert.ok(allocated <= keptMax + (target.garbagePerByte ?? 0) * input.length, `${input.length} bytes allocate ${allocated} bytes of memory`);
+  const kept = await keptAfter(run);
+  assert.ok(kept <= keptMax, `${input.length} bytes take ${kept} bytes of memory`);
 }
 
 for (const target of [

@@ -6,6 +6,12 @@ v8.setFlagsFromString("--expose-gc");
 v8.setFlagsFromString("--semi-space-growth-factor=1");
 const collect = vm.runInNewContext("gc") as () => void;
 
+/** V8 frees the buffers of one collection in the background, at the latest before the next one. */
+function collectAll(): void {
+  collect();
+  collect();
+}
+
 function usedBytes(): number {
   const { used_heap_size: heap, external_memory: external } = v8.getHeapStatistics();
   return heap + external;
@@ -23,4 +29,25 @@ export async function growthDuring(run: () => Promise<unknown>, isExact: boolean
   const bytes = usedBytes() - before;
   kept.pop();
   return bytes;
+}
+
+/**
+ * Like `growthDuring`, but all garbage counts, so the result does not depend on when V8 collects it.
+ *
+ * @param isExact whether to collect garbage first. Older buffers could otherwise be freed during `run`, and hide its growth
+ */
+export async function allocatedDuring(run: () => Promise<unknown>, isExact: boolean): Promise<number> {
+  if (isExact) collectAll();
+  const profiler = new v8.GCProfiler();
+  profiler.start();
+  const growth = await growthDuring(run, false);
+  const used = ({ heapStatistics }: v8.GCProfilerResult["statistics"][number]["afterGC"]): number =>
+    heapStatistics.usedHeapSize + heapStatistics.externalMemory;
+  return profiler.stop().statistics.reduce((bytes, { beforeGC, afterGC }) => bytes + used(beforeGC) - used(afterGC), growth);
+}
+
+/** Like `growthDuring`, but no garbage counts. */
+export function keptAfter(run: () => Promise<unknown>): Promise<number> {
+  collectAll();
+  return growthDuring(() => run().finally(collectAll), false);
 }

@@ -19,4 +19,8 @@ const target = (name: string, format: SchemaSource["format"], definition: string
   memoryPerByte: 10_000,
 });
 
-export const schemaTargets: readonly Target[] = [target("a JSON Schema", "json-schema", JSON_SCHEMA), target("a Protobuf file", "protobuf", PROTO)];
+export const schemaTargets: readonly Target[] = [
+  // The comparison of a recursive schema allocates up to 20,000 bytes for each byte.
+  { ...target("a JSON Schema", "json-schema", JSON_SCHEMA), garbagePerByte: 20_000 },
+  target("a Protobuf file", "protobuf", PROTO),
+];

@@ -12,6 +12,8 @@ export interface Target {
   readonly refusals: readonly (Reason | "malformed")[];
   /** The memory that one byte of input may take, if the format allows more than the default. */
   readonly memoryPerByte?: number;
+  /** The short-lived objects that one byte of input may cause in addition. Default: none. */
+  readonly garbagePerByte?: number;
   /** Corrects the checksums in damaged bytes, so that the code behind the checksums is reached too. */
   readonly reseal?: (bytes: Buffer) => void;
 }
