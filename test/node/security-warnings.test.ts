@@ -8,7 +8,7 @@ import { startBroker } from "../../src/node/broker.js";
 import { makeCertificates } from "../support/certificates.js";
 import { MemoryMetrics } from "../support/memory-metrics.js";
 import { recordingLogger } from "../support/recording-logger.js";
-import { runQuire } from "../support/run-quire.js";
+import { ReusedQuire } from "../support/reused-quire.js";
 import { until } from "../support/until.js";
 
 const DAY_MS = 86_400_000;
@@ -35,7 +35,9 @@ test("an open broker with an expiring certificate warns in its log, metrics and 
   ]);
 
   await until(() => broker.notReady === undefined, "the broker is ready");
-  const status = (...flags: readonly string[]) => runQuire(["cluster", "status", "--brokers", broker.address, ...flags]);
+  const reused = new ReusedQuire();
+  t.after(() => reused.close());
+  const status = (...flags: readonly string[]) => reused.run(["cluster", "status", "--brokers", broker.address, ...flags]);
   const warnings = /Warning: The certificate of broker 1 expires on .*, in 10 d\. Run `quire certs renew`.*\nWarning: Broker 1 .* not require TLS or logins\./;
   const waited = await status("--wait");
   assert.match(waited.stdout, warnings);

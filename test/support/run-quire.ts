@@ -7,6 +7,12 @@ const MAIN = fileURLToPath(new URL("../../src/cli/quire.js", import.meta.url));
 /** Hides the profiles of the person who runs the tests, which may name a real cluster. The folder does not exist. */
 export const NO_PROFILES = { XDG_CONFIG_HOME: fileURLToPath(new URL("no-profiles", import.meta.url)) };
 
+/** The environment of this process, without settings and profiles of Quire. */
+export const quireEnvironment = (): NodeJS.ProcessEnv => ({
+  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("QUIRE_"))),
+  ...NO_PROFILES,
+});
+
 export interface QuireResult {
   /** Exit code, or the signal's name. */
   readonly code: number | string;
@@ -30,10 +36,9 @@ export function runQuire(
   args: readonly string[],
   { input, environment = {}, folder, timeoutMs, onStart, onOutput }: RunQuireOptions = {},
 ): Promise<QuireResult> {
-  const inherited = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("QUIRE_")));
   const child = spawn(process.execPath, [MAIN, ...args], {
     cwd: folder,
-    env: { ...inherited, ...NO_PROFILES, ...environment },
+    env: { ...quireEnvironment(), ...environment },
     timeout: timeoutMs,
     killSignal: "SIGKILL",
   });

@@ -3,18 +3,23 @@ import { after, before, test } from "node:test";
 import { catchUpText } from "../../../src/cli/status/group-lag.js";
 import { startFakeCluster } from "../../support/fake-broker.js";
 import type { FakeCluster } from "../../support/fake-cluster.js";
-import { type QuireResult, type RunQuireOptions, runQuire } from "../../support/run-quire.js";
+import { ReusedQuire, type ReusedQuireOptions } from "../../support/reused-quire.js";
+import type { QuireResult } from "../../support/run-quire.js";
 
+const reused = new ReusedQuire();
 let cluster: FakeCluster;
 let stop: () => Promise<void>;
 before(async () => {
   ({ cluster, stop } = await startFakeCluster(3));
   cluster.createTopic("orders", 2);
 });
-after(() => stop());
+after(async () => {
+  await reused.close();
+  await stop();
+});
 
-const quire = (args: readonly string[], options: RunQuireOptions = {}): Promise<QuireResult> =>
-  runQuire([...args, "--brokers", cluster.addresses.join(",")], options);
+const quire = (args: readonly string[], options: ReusedQuireOptions = {}): Promise<QuireResult> =>
+  reused.run([...args, "--brokers", cluster.addresses.join(",")], options);
 
 test("the time to catch up is unknown at a rate of 0, until records have waited for half a minute", () => {
   const owned = { owner: "m", lagMs: 1, lag: 100 };

@@ -9,9 +9,11 @@ import { after, before, test } from "node:test";
 import { connect, text } from "../../../src/client/index.js";
 import { startFakeCluster } from "../../support/fake-broker.js";
 import type { FakeCluster } from "../../support/fake-cluster.js";
+import { ReusedQuire, type ReusedQuireOptions } from "../../support/reused-quire.js";
 import { type QuireResult, type RunQuireOptions, runQuire } from "../../support/run-quire.js";
 import { until, WAIT_MS_MAX } from "../../support/until.js";
 
+const reused = new ReusedQuire();
 let cluster: FakeCluster;
 let stop: () => Promise<void>;
 const folder = mkdtempSync(join(tmpdir(), "quire-cli-"));
@@ -19,11 +21,14 @@ before(async () => {
   ({ cluster, stop } = await startFakeCluster(3));
 });
 after(async () => {
+  await reused.close();
   await stop();
   rmSync(folder, { recursive: true, force: true });
 });
 
-const quire = (args: readonly string[], options: RunQuireOptions = {}): Promise<QuireResult> =>
+const quire = (args: readonly string[], options: ReusedQuireOptions = {}): Promise<QuireResult> =>
+  reused.run([...args, "--brokers", cluster.addresses.join(",")], options);
+const inOwnProcess = (args: readonly string[], options: RunQuireOptions = {}): Promise<QuireResult> =>
   runQuire([...args, "--brokers", cluster.addresses.join(",")], options);
 const json = (text: string): unknown => JSON.parse(text);
 
@@ -37,7 +42,7 @@ async function seed(topic: string, values: readonly string[]): Promise<void> {
 
 test("consume prints the keys and values that produce has sent", async () => {
   cluster.createTopic("lines", 1);
-  const produced = await quire(["produce", "lines", "--key-separator", ":"], { input: "k1:one\nk2:\nk1:zwei:ö\n" });
+  const produced = await inOwnProcess(["produce", "lines", "--key-separator", ":"], { input: "k1:one\nk2:\nk1:zwei:ö\n" });
   assert.deepEqual([produced.code, produced.stdout], [0, ""], produced.stderr);
   assert.match(produced.stderr, /^3 records acknowledged in /);
   assert.deepEqual(
@@ -48,7 +53,7 @@ test("consume prints the keys and values that produce has sent", async () => {
       ["k1", "zwei:ö"],
     ],
   );
-  const consumed = await quire(["consume", "lines", "--count", "3", "--key-separator", ":"]);
+  const consumed = await inOwnProcess(["consume", "lines", "--count", "3", "--key-separator", ":"]);
   assert.deepEqual([consumed.code, consumed.stdout, consumed.stderr], [0, "k1:one\nk2:\nk1:zwei:ö\n", ""]);
   const from = await quire(["consume", "lines", "--from", "1", "--to-end", "--json"]);
   const records = from.stdout.trim().split("\n").map(json) as { offset: number; key: string; value: string }[];
@@ -90,7 +95,7 @@ test("produce reports the number of each failed line, sends the others, and ends
 });
 
 test("produce stops early if the topic does not exist", async () => {
-  const { code, stderr } = await quire(["produce", "nowhere"], { input: "line\n".repeat(20_000) });
+  const { code, stderr } = await inOwnProcess(["produce", "nowhere"], { input: "line\n".repeat(20_000) });
   assert.equal(code, 4, stderr);
   assert.match(stderr, /^0 records acknowledged .*failed\nquire: there is no topic "nowhere"[^\n]*\n$/);
   const alsoNoText = await quire(["produce", "nowhere"], { input: Buffer.from("line\nM\xfcller\n", "latin1") });
@@ -141,7 +146,7 @@ test("produce --records copies the records that consume --json prints, with thei
 
 test("a line that is too long ends produce, after a report of the records that were sent", async () => {
   cluster.createTopic("endless-line", 1);
-  const { code, stderr } = await quire(["produce", "endless-line"], { input: `first\n${"x".repeat(4_000_000)}` });
+  const { code, stderr } = await inOwnProcess(["produce", "endless-line"], { input: `first\n${"x".repeat(4_000_000)}` });
   assert.equal(code, 2);
   assert.match(stderr, /^1 record acknowledged [^\n]*\nquire: line 2 is longer than 3 MiB; only line 1 was sent\.[^\n]*\n$/);
 });
@@ -171,7 +176,7 @@ test("after Ctrl-C, produce waits for the records in flight", async () => {
       child.kill("SIGINT");
     }, 20);
   };
-  const { code, stderr } = await quire(["produce", "interrupted"], { onStart });
+  const { code, stderr } = await inOwnProcess(["produce", "interrupted"], { onStart });
   assert.equal(code, 130, stderr);
   assert.match(stderr, /^1 record acknowledged in /);
 });
@@ -181,11 +186,11 @@ test("produce reads a named pipe to its end, and Ctrl-C ends it while the writer
   const path = join(folder, "fifo");
   execFileSync("mkfifo", [path]);
   const produce = ["produce", "fifo", "--file", path];
-  const [whole] = await Promise.all([quire(produce), writeFile(path, "first\n")]);
+  const [whole] = await Promise.all([inOwnProcess(produce), writeFile(path, "first\n")]);
   assert.deepEqual([whole.code, cluster.values("fifo")], [0, ["first"]], whole.stderr);
 
   let child: ChildProcess | undefined;
-  const running = quire(produce, { timeoutMs: WAIT_MS_MAX, onStart: (started) => (child = started) });
+  const running = inOwnProcess(produce, { timeoutMs: WAIT_MS_MAX, onStart: (started) => (child = started) });
   const writer = await open(path, "w");
   context.after(() => writer.close());
   await writer.write("second\n");
@@ -203,7 +208,7 @@ test("produce refuses a folder in place of a file", async () => {
 
 test("Ctrl-C ends consume with exit code 0", async () => {
   await seed("endless", ["first"]);
-  const { code, stdout, stderr } = await quire(["consume", "endless"], { onOutput: (child) => child.kill("SIGINT") });
+  const { code, stdout, stderr } = await inOwnProcess(["consume", "endless"], { onOutput: (child) => child.kill("SIGINT") });
   assert.deepEqual([code, stdout, stderr], [0, "first\n", ""]);
 });
 
@@ -233,7 +238,7 @@ test("consume ends without a message when its output is closed", async () => {
     "piped",
     Array.from({ length: 20_000 }, () => "line"),
   );
-  const { code, stderr } = await quire(["consume", "piped"], { onOutput: (child) => child.stdout?.destroy() });
+  const { code, stderr } = await inOwnProcess(["consume", "piped"], { onOutput: (child) => child.stdout?.destroy() });
   assert.deepEqual([code, stderr], [0, ""]);
 });
 
@@ -241,15 +246,15 @@ test("a closed pipe neither hides a failure nor stops produce", async () => {
   cluster.createTopic("unheard", 1);
   const produce = ["produce", "unheard", "--key-separator", ":", "--json"];
   for (const stream of ["stdout", "stderr"] as const) {
-    const { code } = await quire(produce, { input: `no key\nk:${stream}\n`, onStart: (child) => child[stream]?.destroy() });
+    const { code } = await inOwnProcess(produce, { input: `no key\nk:${stream}\n`, onStart: (child) => child[stream]?.destroy() });
     assert.deepEqual([code, cluster.records("unheard").at(-1)?.value], [1, stream]);
   }
 });
 
 test("topic explain works without a topic, and refuses unsafe settings", async () => {
-  const without = await runQuire(["topic", "explain", "--replicas", "5", "--write-quorum", "4", "--read-quorum", "3", "--json"]);
+  const without = await reused.run(["topic", "explain", "--replicas", "5", "--write-quorum", "4", "--read-quorum", "3", "--json"]);
   assert.deepEqual((json(without.stdout) as { tolerance: unknown }).tolerance, { downForWrites: 1, downForElections: 1, disksLost: 3, powerLost: 5 });
-  const unsafe = await runQuire(["topic", "explain", "--replicas", "3", "--write-quorum", "1", "--read-quorum", "2"]);
+  const unsafe = await reused.run(["topic", "explain", "--replicas", "3", "--write-quorum", "1", "--read-quorum", "2"]);
   assert.equal(unsafe.code, 2);
   assert.match(unsafe.stderr, /^quire: W \+ R = 3 is not above N = 3, .*a safe choice for N=3 is W=2 R=2$/m);
 });
@@ -268,10 +273,10 @@ test("each kind of error has its exit code, and one line on standard error", asy
 test("after --, a topic name may begin with a dash", async () => {
   cluster.createTopic("-dash", 1);
   const brokers = ["--brokers", cluster.addresses.join(",")];
-  const produced = await runQuire(["produce", ...brokers, "--key-separator", ":", "--", "-dash"], { input: "k:one\n" });
+  const produced = await reused.run(["produce", ...brokers, "--key-separator", ":", "--", "-dash"], { input: "k:one\n" });
   assert.equal(produced.code, 0, produced.stderr);
-  assert.deepEqual(await runQuire([...brokers, "consume", "--to-end", "--partition", "0", "--", "-dash"]), { code: 0, stdout: "one\n", stderr: "" });
-  const unknown = await runQuire(["topic", "describe", "--", "a", "--json"]);
+  assert.deepEqual(await reused.run([...brokers, "consume", "--to-end", "--partition", "0", "--", "-dash"]), { code: 0, stdout: "one\n", stderr: "" });
+  const unknown = await reused.run(["topic", "describe", "--", "a", "--json"]);
   assert.match(unknown.stderr, /^quire: unknown argument: --json\n/);
 });
 

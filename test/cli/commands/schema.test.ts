@@ -3,11 +3,13 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { runQuire } from "../../support/run-quire.js";
+import { ReusedQuire } from "../../support/reused-quire.js";
 import { TestCluster } from "../../system/test-cluster.js";
 
 let folder: string;
-const run = (...args: string[]) => runQuire(["schema", ...args], { folder });
+const reused = new ReusedQuire();
+after(() => reused.close());
+const run = (...args: string[]) => reused.run(["schema", ...args], { folder });
 const proto = (type: string): string => `syntax = "proto3";\nmessage Other {}\nmessage Order { ${type} id = 1; }\n`;
 
 before(async () => {

@@ -2,17 +2,22 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { startFakeCluster } from "../../support/fake-broker.js";
 import type { FakeCluster } from "../../support/fake-cluster.js";
-import { type QuireResult, type RunQuireOptions, runQuire } from "../../support/run-quire.js";
+import { ReusedQuire, type ReusedQuireOptions } from "../../support/reused-quire.js";
+import type { QuireResult } from "../../support/run-quire.js";
 
+const reused = new ReusedQuire();
 let cluster: FakeCluster;
 let stop: () => Promise<void>;
 before(async () => {
   ({ cluster, stop } = await startFakeCluster(3));
 });
-after(() => stop());
+after(async () => {
+  await reused.close();
+  await stop();
+});
 
-const quire = (args: readonly string[], options: RunQuireOptions = {}): Promise<QuireResult> =>
-  runQuire([...args, "--brokers", cluster.addresses.join(",")], options);
+const quire = (args: readonly string[], options: ReusedQuireOptions = {}): Promise<QuireResult> =>
+  reused.run([...args, "--brokers", cluster.addresses.join(",")], options);
 
 test("an update shows the settings before and after it, and warns that keys change partitions", async () => {
   cluster.createTopic("grows", 2);

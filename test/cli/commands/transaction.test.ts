@@ -1,16 +1,22 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type RunQuireOptions, runQuire } from "../../support/run-quire.js";
+import { ReusedQuire } from "../../support/reused-quire.js";
+import { runQuire } from "../../support/run-quire.js";
 import { until } from "../../support/stubs.js";
 import { startTransactionBroker } from "../../support/transaction-broker.js";
 
 test("an open transaction is listed and holds up consume, which names it and ends after the abort", async (t) => {
   const { address, orders, open } = await startTransactionBroker(t);
-  const quire = (args: readonly string[], options: RunQuireOptions = {}) => runQuire([...args, "--brokers", address], { timeoutMs: 60_000, ...options });
+  const reused = new ReusedQuire();
+  t.after(() => reused.close());
+  const quire = (args: readonly string[]) => reused.run([...args, "--brokers", address]);
   await orders.send("plain");
   const id = await open(["a", "b"], "billing\u001b[2J");
   let notice = "";
-  const consuming = quire(["consume", "orders", "--to-end"], { onStart: (child) => child.stderr?.on("data", (chunk) => (notice += chunk)) });
+  const consuming = runQuire(["consume", "orders", "--to-end", "--brokers", address], {
+    timeoutMs: 60_000,
+    onStart: (child) => child.stderr?.on("data", (chunk) => (notice += chunk)),
+  });
 
   const listed = await quire(["transaction", "list"]);
   assert.match(listed.stdout, new RegExp(`^TRANSACTION .*\n${id} +[\\d.]+ m?s +10 min +2 +billing\u{FFFD}\\[2J +orders/0\n$`));
