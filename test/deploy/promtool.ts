@@ -7,9 +7,12 @@ import { join } from "node:path";
 export const withoutPrometheus: false | string =
   spawnSync("promtool", ["--version"]).status !== 0 && "this machine has no Prometheus (apt-get install prometheus)";
 
+/** Rare garbage collections and a single thread save processor time in short runs. */
+const THRIFTY = { GOGC: "400", GOMAXPROCS: "1" };
+
 /** Runs `promtool` with a file. Returns its output if it reports an error, otherwise an empty text. */
 export function complaintsOf(command: readonly string[], file: string): string {
-  const { status, stdout, stderr } = spawnSync("promtool", [...command, file], { encoding: "utf8" });
+  const { status, stdout, stderr } = spawnSync("promtool", [...command, file], { encoding: "utf8", env: { ...process.env, ...THRIFTY } });
   return status === 0 ? "" : `${stdout}\n${stderr}`;
 }
 

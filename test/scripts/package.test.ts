@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, posix } from "node:path";
-import { before, test } from "node:test";
+import { before, type TestContext, test } from "node:test";
 
 /** The oldest release for the client, and for the other entry points. */
 const TYPESCRIPT = "5.0.4";
@@ -18,6 +18,15 @@ const entryPoints = Object.entries(manifest.exports).flatMap(([path, files]) => 
 function run(command: string, args: readonly string[]): { readonly code: number | null; readonly output: string } {
   const { status, stdout } = spawnSync(command, args, { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"], maxBuffer: 16 * 1024 * 1024 });
   return { code: status, output: stdout };
+}
+
+/** Checks that the files compile with this release. The libraries of TypeScript itself need no check. */
+function assertCompiles(context: TestContext, release: string, args: readonly string[]): void {
+  const tsc = ["--yes", `--package=typescript@${release}`, "--", "tsc"];
+  const options = ["--noEmit", "--strict", "--skipDefaultLibCheck", "--module", "nodenext", "--target", "es2022", "--types", "node"];
+  const result = run("npx", [...tsc, "--version"]).output.includes(release) ? run("npx", [...tsc, ...options, ...args]) : undefined;
+  if (result === undefined) context.skip(`npm cannot download TypeScript ${release} here`);
+  else assert.deepEqual(result, { code: 0, output: "" });
 }
 
 let packed: ReadonlySet<string>;
@@ -47,21 +56,7 @@ test("the package contains the files that its package.json names, and no tests",
 });
 
 test(`the client's declarations compile with TypeScript ${TYPESCRIPT}`, (context) => {
-  const tsc = ["--yes", `--package=typescript@${TYPESCRIPT}`, "--", "tsc"];
-  if (!run("npx", [...tsc, "--version"]).output.includes(TYPESCRIPT)) return context.skip(`npm cannot download TypeScript ${TYPESCRIPT} here`);
-  const { output } = run("npx", [
-    ...tsc,
-    "--noEmit",
-    "--strict",
-    "--module",
-    "nodenext",
-    "--target",
-    "es2022",
-    "--types",
-    "node",
-    "dist/src/client/index.d.ts",
-  ]);
-  assert.equal(output, "");
+  assertCompiles(context, TYPESCRIPT, ["dist/src/client/index.d.ts"]);
 });
 
 test("the resolution node10, which ignores exports, finds the types of every entry point", () => {
@@ -78,8 +73,5 @@ test(`the packed declarations of all entry points compile with TypeScript ${TYPE
   writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
   const program = join(folder, "program.ts");
   writeFileSync(program, entryPoints.map(({ path }, at) => `export * as entry${at} from "${posix.join("quiremq", path)}";\n`).join(""));
-  const tsc = ["--yes", `--package=typescript@${TYPESCRIPT_OF_ALL}`, "--", "tsc"];
-  if (!run("npx", [...tsc, "--version"]).output.includes(TYPESCRIPT_OF_ALL)) return context.skip(`npm cannot download TypeScript ${TYPESCRIPT_OF_ALL} here`);
-  const options = ["--noEmit", "--strict", "--module", "nodenext", "--target", "es2022", "--lib", "es2022", "--types", "node"];
-  assert.deepEqual(run("npx", [...tsc, ...options, program]), { code: 0, output: "" });
+  assertCompiles(context, TYPESCRIPT_OF_ALL, ["--lib", "es2022", program]);
 });

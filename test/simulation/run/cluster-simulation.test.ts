@@ -2,12 +2,20 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { promisify } from "node:util";
-import { ClusterSimulation } from "./cluster-simulation.js";
+import { ClusterSimulation, type Outcome } from "./cluster-simulation.js";
 
 const RUN = { seed: 7, mode: "within", minutes: 0.5 } as const;
 
+const outcomes = new Map<number, Promise<Outcome>>();
+/** The outcome of `RUN` with this seed, which the tests share. */
+function outcomeOf(seed: number): Promise<Outcome> {
+  const outcome = outcomes.get(seed) ?? new ClusterSimulation({ ...RUN, seed }).run();
+  outcomes.set(seed, outcome);
+  return outcome;
+}
+
 test("the same seed gives the same trace, also in another process", async () => {
-  const first = await new ClusterSimulation(RUN).run();
+  const first = await outcomeOf(RUN.seed);
   const again = await new ClusterSimulation({ ...RUN, linesMax: 100 }).run();
   const script = `const { ClusterSimulation } = await import(${JSON.stringify(new URL("./cluster-simulation.js", import.meta.url).href)});
     console.log((await new ClusterSimulation(${JSON.stringify(RUN)}).run()).hash);`;
@@ -20,12 +28,12 @@ test("the same seed gives the same trace, also in another process", async () => 
 });
 
 test("another seed gives another trace", async () => {
-  const [one, other] = [await new ClusterSimulation(RUN).run(), await new ClusterSimulation({ ...RUN, seed: 8 }).run()];
+  const [one, other] = [await outcomeOf(RUN.seed), await outcomeOf(1)];
   assert.notEqual(one.hash, other.hash);
 });
 
 test("a run whose producers send bursts has merged batches", async () => {
-  const { violation, tally } = await new ClusterSimulation({ ...RUN, seed: 1, minutes: 0.2 }).run();
+  const { violation, tally } = await outcomeOf(1);
   assert.equal(violation, undefined);
   assert.ok(tally.merged > 0, JSON.stringify(tally));
 });
