@@ -22,7 +22,8 @@ async function check(target: Target, input: Buffer): Promise<void> {
   const run = (): Promise<unknown> => attempt(target, input);
   const keptMax = bytesMax(target, input);
   if ((await allocatedDuring(run, false)) <= keptMax) return;
-  const allocated = await allocatedDuring(run, true);
+  // V8 sometimes compiles for a megabyte during a run. What the input itself costs recurs in every run.
+  const allocated = Math.min(await allocatedDuring(run, true), await allocatedDuring(run, true), await allocatedDuring(run, true));
   assert.ok(allocated <= keptMax + (target.garbagePerByte ?? 0) * input.length, `${input.length} bytes allocate ${allocated} bytes of memory`);
   const kept = await keptAfter(run);
   assert.ok(kept <= keptMax, `${input.length} bytes take ${kept} bytes of memory`);
