@@ -9,7 +9,7 @@ const WAIT_MS_MAX = 500;
 const SAVED_MS_MAX = 50;
 /**
  * Without a throttle, the lowest rate is the higher of `BYTES_PER_SECOND_MIN` and the committed bytes per second × `WRITTEN_TIMES_MIN`. The growth of the logs
- * is sent in addition. The learners that replace a lost broker therefore fill more than three times as fast as producers write, however late their batches are.
+ * is sent in addition. However late batches are, the pace thus lets learners fill more than three times as fast as producers write.
  */
 const BYTES_PER_SECOND_MIN = 40 * MIB;
 const WRITTEN_TIMES_MIN = 2.3;

@@ -32,7 +32,9 @@ export const benchReplace = (args: ReplaceArgs): Promise<void> =>
       const { cluster, quire, signal } = testbed;
       const { admin } = quire;
       const producedBytesPerMs = producing.reduce((sum, { rate, recordBytes }) => sum + (rate * recordBytes) / 1e3, 0);
-      testbed.checkFreeSpace((bytes + producedBytesPerMs * (2 * timing.warmUpMs + timing.measuredMs)) * GROWTH_WHILE_REPLACING, args.replicas);
+      const grownBytes = (bytes + producedBytesPerMs * (2 * timing.warmUpMs + timing.measuredMs)) * GROWTH_WHILE_REPLACING;
+      // With `--rate 0`, the producers' bytes are unknown.
+      testbed.checkFreeSpace(Math.max(2 * bytes, grownBytes), args.replicas);
       await admin.throttleMoves(bytesPerSecond, { signal });
       await testbed.createTopic(topicOptions(args));
       const filled = await fillTopic(testbed, filling, bytes);

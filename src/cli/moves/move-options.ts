@@ -48,7 +48,7 @@ export function nodeIdFrom(text: string): number {
 export function rateFrom(text: string): number {
   const size = text.replace(/\/s$/, "");
   const rate = size === "0" || /b\s*$/i.test(size) ? parseBytes(size) : undefined;
-  if (rate === undefined) throw new QuireError("INVALID_FIELD", `${JSON.stringify(text)} is not a rate; write it like 50MB/s, or 0 for no limit`);
+  if (rate === undefined) throw new QuireError("INVALID_FIELD", `${JSON.stringify(text)} is not a rate; write it like 50MB/s, or 0 for no throttle`);
   return rate;
 }
 
