@@ -4,14 +4,19 @@ import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import kafkajs, { type SASLOptions } from "kafkajs";
 import type { Quire } from "../../src/client/index.js";
+import { DescribeClientQuotasClient } from "../../src/kafka/client/generated/describe-client-quotas.js";
 import { EndTxnClient } from "../../src/kafka/client/generated/end-txn.js";
+import { FetchClient } from "../../src/kafka/client/generated/fetch.js";
 import { InitProducerIdClient } from "../../src/kafka/client/generated/init-producer-id.js";
+import { ListOffsetsClient } from "../../src/kafka/client/generated/list-offsets.js";
 import { MetadataClient } from "../../src/kafka/client/generated/metadata.js";
+import { ProduceClient } from "../../src/kafka/client/generated/produce.js";
 import { SaslAuthenticateClient } from "../../src/kafka/client/generated/sasl-authenticate.js";
 import { SaslHandshakeClient } from "../../src/kafka/client/generated/sasl-handshake.js";
 import { KafkaConnection } from "../../src/kafka/client/kafka-connection.js";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.js";
-import { SecuredCluster } from "../support/secured-cluster.js";
+import { kafkaBatch, kafkaRecord } from "../support/kafka-records.js";
+import { NODE_IDS, SecuredCluster } from "../support/secured-cluster.js";
 import { until, WAIT_MS_MAX } from "../support/until.js";
 
 const PASSWORD = "a long password";
@@ -24,7 +29,7 @@ before(async () => {
   cluster = await SecuredCluster.start(["--kafka-listen", "localhost:0", "--kafka-auto-create-topics=true"]);
   admin = await cluster.connect({ tls: cluster.adminTls });
   await cluster.untilComplete(admin);
-  address = String(cluster.logOf(2).find(({ msg }) => msg === "serving")?.["kafkaAddress"]);
+  address = addressOf(2);
   ca = readFileSync(cluster.caFile);
   for (const name of ["orders", "salaries"]) await admin.topic(name).create({ partitions: 1 });
   await admin.security.changeRules({ add: [{ principal: "user:*", deny: false, operation: "read", resource: "topic", name: "orders*" }] });
@@ -32,6 +37,8 @@ before(async () => {
   await until(async () => (await topicsFor({ mechanism: "plain", username: "ada", password: PASSWORD }).catch(() => [])).length > 0);
 });
 after(() => cluster[Symbol.asyncDispose]());
+
+const addressOf = (nodeId: number): string => String(cluster.logOf(nodeId).find(({ msg }) => msg === "serving")?.["kafkaAddress"]);
 
 async function topicsFor(sasl: SASLOptions): Promise<string[]> {
   const timeouts = { connectionTimeout: WAIT_MS_MAX, authenticationTimeout: WAIT_MS_MAX };
@@ -125,4 +132,47 @@ test("a connection can renew its login but not change its user, and ends when it
   using other = await open();
   await logIn(other, "ada", PASSWORD);
   assert.match((await logIn(other, "bob", PASSWORD)).errorMessage ?? "", /user of a connection cannot change/);
+});
+
+test("Produce needs write on its topic, Fetch by name or by id needs read, and ListOffsets needs describe", async () => {
+  // Each topic is named after the operation that the user may do on it.
+  const operations = ["describe", "read", "write"] as const;
+  const names = ["nothing", ...operations];
+  const ids: string[] = [];
+  for (const name of names) {
+    ids.push((await admin.topic(name).create({ partitions: 1 })).topicId);
+    await admin.topic(name).send("secret");
+  }
+  await admin.security.changeRules({
+    add: operations.map((operation) => ({ principal: "user:bob", deny: false, operation, resource: "topic", name: operation })),
+  });
+  const partitionData = [{ index: 0, records: kafkaBatch([kafkaRecord(null, "1")]) }];
+  const partitions = [{ partition: 0, partitionMaxBytes: 1_000 }];
+  // Every broker checks the rules, and only the leader serves a partition.
+  for (const nodeId of NODE_IDS) {
+    using connection = await KafkaConnection.open(addressOf(nodeId), { tls: { ca }, timeoutMs: WAIT_MS_MAX });
+    await logIn(connection, "bob", PASSWORD);
+    await until(async () => (await connection.send(MetadataClient, 12, { topics: null })).topics.some(({ name }) => name === "write"));
+    const allowed = (results: readonly { errorCode: number }[]): string[] =>
+      names.filter((_, at) => results[at]?.errorCode !== ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+
+    const produced = await connection.send(ProduceClient, 11, { acks: -1, topicData: names.map((name) => ({ name, partitionData })) });
+    assert.deepEqual(allowed(produced.responses.flatMap((topic) => topic.partitionResponses)), ["write"]);
+    for (const version of [12, 13]) {
+      const { responses } = await connection.send(FetchClient, version, { topics: names.map((topic, at) => ({ topic, topicId: ids[at], partitions })) });
+      const fetched = responses.flatMap((topic) => topic.partitions);
+      assert.deepEqual(allowed(fetched), ["read"]);
+      assert.ok(fetched.every(({ records }, at) => names[at] === "read" || !records?.length));
+    }
+    const listed = await connection.send(ListOffsetsClient, 7, { topics: names.map((name) => ({ name, partitions: [{ partitionIndex: 0, timestamp: -1 }] })) });
+    assert.deepEqual(allowed(listed.topics.flatMap((topic) => topic.partitions)), operations);
+  }
+  for (const name of ["nothing", "describe", "read"]) assert.equal((await admin.topic(name).send("second")).offset, 1);
+});
+
+test("quotas are not described to a user who may not describe the cluster", async () => {
+  using connection = await open();
+  await logIn(connection, "bob", PASSWORD);
+  const { errorCode, entries } = await connection.send(DescribeClientQuotasClient, 1, {});
+  assert.deepEqual([errorCode, entries], [ErrorCode.CLUSTER_AUTHORIZATION_FAILED, null]);
 });
