@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import kafkajs from "kafkajs";
 import { KafkaBatchAt as At, KafkaAttribute, readInt64BE } from "../../../src/base/kafka-batch.js";
+import { DescribeClientQuotasClient } from "../../../src/kafka/client/generated/describe-client-quotas.js";
 import { FetchClient } from "../../../src/kafka/client/generated/fetch.js";
 import { ListOffsetsClient } from "../../../src/kafka/client/generated/list-offsets.js";
 import { MetadataClient } from "../../../src/kafka/client/generated/metadata.js";
@@ -217,4 +218,61 @@ test("a search by time looks beyond an open transaction only for a consumer of u
   await produce(connection, "open", batchAt(200));
   const at = async (timestamp: number, isolationLevel: number) => (await offsetAt(connection, "open", timestamp, isolationLevel)).offset;
   assert.deepEqual([await at(50, 0), await at(150, 0), await at(-3, 0), await at(150, 1)], [0, 1, 1, -1]);
+});
+
+/** 200 records of about 10 bytes, which use a rate of 1 per second for minutes. */
+const QUOTA_BATCH = kafkaBatch(Array.from({ length: 200 }, () => kafkaRecord(null, "1")));
+
+test("a response names a pause only if its request has exceeded the quota of bytes or records in its own direction", async () => {
+  await newTopic("metered");
+  const topicData = [{ name: "metered", partitionData: [{ index: 0, records: QUOTA_BATCH }] }];
+  const topics = [{ topic: "metered", partitions: [{ partition: 0, partitionMaxBytes: 1_000_000 }] }];
+  const cases = [
+    ["bytesInPerSecond", QUOTA_BATCH.length, 0],
+    ["recordsInPerSecond", 200, 0],
+    ["bytesOutPerSecond", 0, QUOTA_BATCH.length],
+    ["recordsOutPerSecond", 0, 200],
+  ] as const;
+  for (const [rate, ...expectedSeconds] of cases) {
+    await cluster.quire.security.setQuota({ clientId: rate, [rate]: 1 });
+    using connection = await cluster.connect(1, { clientId: rate });
+    const produced = await connection.send(ProduceClient, 11, { acks: -1, topicData });
+    const fetched = await connection.send(FetchClient, 12, { topics });
+    for (const [at, { throttleTimeMs }] of [produced, fetched].entries()) {
+      const expectedMs = 1_000 * (expectedSeconds[at] ?? 0);
+      assert.ok(throttleTimeMs >= expectedMs / 2 && throttleTimeMs <= expectedMs, `${rate}: ${throttleTimeMs} ms instead of ${expectedMs} ms`);
+    }
+  }
+});
+
+test("a Kafka client sees its quota, and uses it up for Quire's client too", async () => {
+  const clientId = "both";
+  await newTopic("both");
+  await cluster.quire.security.setQuota({ clientId, bytesInPerSecond: 1, bytesOutPerSecond: 500 });
+  const connection = await cluster.connect(1, { clientId });
+  const { entries } = await connection.send(DescribeClientQuotasClient, 1, { components: [{ entityType: "client-id", match: clientId }] });
+  const values = [
+    { key: "producer_byte_rate", value: 1 },
+    { key: "consumer_byte_rate", value: 500 },
+  ];
+  assert.deepEqual(entries, [{ entity: [{ entityType: "client-id", entityName: clientId }], values }]);
+
+  await produce(connection, "both", QUOTA_BATCH);
+  let [delayMs, isSent] = [0, false];
+  await using quire = await cluster.brokers.connect({
+    clientId,
+    onThrottle: (event) => {
+      delayMs = event.delayMs;
+    },
+  });
+  const sent = quire
+    .topic("both")
+    .send(1)
+    .finally(() => {
+      isSent = true;
+    });
+  await until(() => delayMs > 0 || isSent);
+  await cluster.quire.security.deleteQuota({ clientId });
+  assert.equal((await sent).offset, 200);
+  assert.ok(delayMs > 500 * QUOTA_BATCH.length, `the delay is ${delayMs} ms`);
 });
