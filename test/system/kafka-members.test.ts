@@ -1,17 +1,22 @@
 /** Kafka's consumer protocol, and Kafka's groups in Quire's own tools, on real brokers. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import type { GroupDescription } from "../../src/client/index.js";
 import { ConsumerGroupDescribeClient } from "../../src/kafka/client/generated/consumer-group-describe.js";
 import { ConsumerGroupHeartbeatClient } from "../../src/kafka/client/generated/consumer-group-heartbeat.js";
 import { DeleteGroupsClient } from "../../src/kafka/client/generated/delete-groups.js";
 import { FindCoordinatorClient } from "../../src/kafka/client/generated/find-coordinator.js";
 import { JoinGroupClient } from "../../src/kafka/client/generated/join-group.js";
+import { LeaveGroupClient } from "../../src/kafka/client/generated/leave-group.js";
 import { OffsetCommitClient } from "../../src/kafka/client/generated/offset-commit.js";
 import { OffsetFetchClient } from "../../src/kafka/client/generated/offset-fetch.js";
+import { SyncGroupClient } from "../../src/kafka/client/generated/sync-group.js";
 import type { KafkaConnection } from "../../src/kafka/client/kafka-connection.js";
+import { encodeAssignment, encodeSubscription } from "../../src/kafka/protocol/consumer-protocol.js";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.js";
+import { openPage, withoutBrowser } from "../support/browser.js";
 import { KafkaCluster } from "../support/kafka-cluster.js";
-import { runQuire } from "../support/run-quire.js";
+import { ReusedQuire } from "../support/reused-quire.js";
 import { until } from "../support/until.js";
 
 let cluster: KafkaCluster;
@@ -21,18 +26,22 @@ before(async () => {
   await topic.create({ partitions: 2 });
   await Promise.all(Array.from({ length: 10 }, (_, at) => topic.send(`order ${at}`, { partition: 0 })));
 });
-after(() => cluster[Symbol.asyncDispose]());
+const commands = new ReusedQuire();
+after(() => Promise.all([commands.close(), cluster[Symbol.asyncDispose]()]));
+
+const quire = (...args: string[]) => commands.run([...args, `--brokers=${cluster.brokers.addresses.join()}`]);
 
 const PASSING: readonly number[] = [ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS];
 
 /** Sends a request to the running brokers in turn, until the coordinator answers. */
 async function atCoordinator<Answer extends { readonly errorCode: number }>(
   send: (connection: KafkaConnection) => Promise<Answer | undefined>,
+  clientId = "app\u001b[2J",
 ): Promise<Answer & { readonly nodeId: number }> {
   let found: (Answer & { readonly nodeId: number }) | undefined;
   await until(async () => {
     for (const { nodeId } of cluster.brokers.brokers.filter(({ isRunning }) => isRunning)) {
-      using connection = await cluster.connect(nodeId, { clientId: "app\u001b[2J" });
+      using connection = await cluster.connect(nodeId, { clientId });
       await connection.send(FindCoordinatorClient, 4, { coordinatorKeys: ["any"] });
       const answer = await send(connection);
       if (answer === undefined || PASSING.includes(answer.errorCode)) continue;
@@ -74,13 +83,13 @@ test("invalid heartbeats are refused with a reason, and create no member", async
 
 test("a group changes its protocol only while it is empty", async () => {
   const request = { groupId: "mixed", sessionTimeoutMs: 600_000, rebalanceTimeoutMs: 600_000, protocolType: "consumer", protocols: [{ name: "range" }] };
-  const joinClassic = async (): Promise<number> => (await atCoordinator((connection) => connection.send(JoinGroupClient, 3, request))).errorCode;
+  const tryClassic = async (): Promise<number> => (await atCoordinator((connection) => connection.send(JoinGroupClient, 3, request))).errorCode;
   await heartbeat("mixed", "a", JOIN);
-  assert.equal(await joinClassic(), ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
+  assert.equal(await tryClassic(), ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
   const deleted = await atCoordinator(async (connection) => (await connection.send(DeleteGroupsClient, 2, { groupsNames: ["mixed"] })).results[0]);
   assert.equal(deleted.errorCode, ErrorCode.NON_EMPTY_GROUP);
   await heartbeat("mixed", "a", { memberEpoch: -1 });
-  assert.equal(await joinClassic(), ErrorCode.NONE);
+  assert.equal(await tryClassic(), ErrorCode.NONE);
   const { errorCode, errorMessage } = await heartbeat("mixed", "a", JOIN);
   assert.equal(errorCode, ErrorCode.GROUP_ID_NOT_FOUND);
   assert.match(errorMessage ?? "", /group.protocol=classic/);
@@ -120,11 +129,73 @@ test("the members and the lag of a group with any name appear as text in the cli
   assert.equal(memberList[0]?.clientId, "app\u001b[2J");
   await assert.rejects(cluster.quire.groups().delete(name, { kafka: true }), { reason: "GROUP_NOT_EMPTY" });
   await assert.rejects(cluster.quire.groups().reset(name, { topics: ["orders"], to: "earliest", kafka: true }), { reason: "GROUP_NOT_EMPTY" });
-  const { stdout } = await runQuire(["group", "describe", name, `--brokers=${cluster.brokers.addresses.join()}`]);
+  const { stdout } = await quire("group", "describe", name);
   assert.match(stdout, /kind +kafka consumer\n.*lag +7 records/s);
   assert.ok(!stdout.includes("\u001b"));
   const series = 'quire_kafka_group_lag_records{group="Pay/\\"it\\"\\n\u001b[31m",topic="orders",partition="0"} 7';
   await until(async () => (await (await fetch(`http://${cluster.brokers.httpAddresses[nodeId - 1]}/metrics`)).text()).includes(series), "the lag is exported");
+});
+
+/** Makes a stable classic group whose only member, of the client `till`, has partition 1 and has committed offset 3 of partition 0. Returns a function that removes the member. */
+async function joinClassic(groupId: string): Promise<() => Promise<unknown>> {
+  const protocols = [{ name: "range", metadata: encodeSubscription({ topics: ["orders"] }) }];
+  const assignment = encodeAssignment({ assignedPartitions: [{ topic: "orders", partitions: [1] }] });
+  const request = { groupId, sessionTimeoutMs: 600_000, rebalanceTimeoutMs: 600_000, protocolType: "consumer", protocols };
+  const { memberId, generationId } = await atCoordinator((connection) => connection.send(JoinGroupClient, 3, request), "till");
+  await atCoordinator((connection) => connection.send(SyncGroupClient, 3, { groupId, memberId, generationId, assignments: [{ memberId, assignment }] }));
+  assert.equal(await commit(groupId, memberId, generationId), ErrorCode.NONE);
+  return () => atCoordinator((connection) => connection.send(LeaveGroupClient, 2, { groupId, memberId }));
+}
+
+test("with --kafka, the command line shows a classic member, and resets and deletes its group only after it has left", async () => {
+  await cluster.quire.groups().reset("tills", { topics: { orders: [0] }, to: { offset: 1 } });
+  const leave = await joinClassic("tills");
+  const describe = () => quire("group", "describe", "tills", "--kafka");
+  const reset = () => quire("group", "reset", "tills", "--kafka", "--topic", "orders:0", "--to", "8");
+  const remove = () => quire("group", "delete", "tills", "--kafka", "--yes");
+  const { stdout } = await describe();
+  assert.match(stdout, /kind +kafka classic\nstate +stable\nstrategy +range\n/);
+  assert.match(stdout, /^till-\S+ +- +till +\S*127\.0\.0\.1\S* +1 .* orders$/m);
+  assert.match(stdout, /^orders +0 +3 +10 +7 .* -\norders +1 .* till-\S+$/m);
+  for (const change of [reset, remove]) assert.match((await change()).stderr, /group tills has 1 member/);
+
+  await leave();
+  assert.match((await reset()).stdout, /^orders +0 +3 +8/m);
+  assert.match((await describe()).stdout, /^orders +0 +8 +10 +2 /m);
+  assert.equal((await remove()).stdout, "Kafka group tills and its committed offsets are deleted.\n");
+  assert.match((await describe()).stderr, /there is no Kafka group "tills"/);
+  assert.equal((await cluster.quire.groups().describe("tills")).partitions[0]?.committed, 1);
+});
+
+test("the console shows a classic member, and resets and deletes its group only after it has left", async (t) => {
+  const name = "../Shop & till";
+  const leave = await joinClassic(name);
+  const origin = `http://${cluster.brokers.httpAddresses[0]}`;
+  const urlOf = (action: string): string => `${origin}/api/kafka-group${action}?${new URLSearchParams({ name })}`;
+  const post = (action: string, body: object) =>
+    fetch(urlOf(action), { method: "POST", headers: { "content-type": "application/json", origin }, body: JSON.stringify(body) });
+  const describe = async () => (await (await fetch(urlOf(""))).json()) as GroupDescription;
+  const reset = () => post("/reset", { topics: ["orders"], partition: 0, to: { offset: 8 }, preview: false });
+  const remove = () => post("/delete", {});
+  assert.deepEqual(
+    (await describe()).memberList.map(({ clientId, partitions }) => [clientId, partitions]),
+    [["till", 1]],
+  );
+  for (const change of [reset, remove]) assert.match(await (await change()).text(), /GROUP_NOT_EMPTY/);
+
+  await t.test("on the page of the group", { skip: withoutBrowser }, async (inner) => {
+    const page = await openPage(inner);
+    await page.goto(`${origin}/groups?${new URLSearchParams({ kafka: name })}`);
+    await page.getByText("Protocol classic, assignor range").waitFor();
+    const cells = await page.getByRole("table", { name: "Members" }).locator("tbody tr > *").allTextContents();
+    assert.match(cells.join("|"), /^till \S{8}\|127\.0\.0\.1\|1\|/);
+  });
+
+  await leave();
+  assert.deepEqual(await (await reset()).json(), { partitions: [{ topic: "orders", partition: 0, before: 3, after: 8 }], again: 0, skipped: 5 });
+  assert.equal((await describe()).partitions[0]?.committed, 8);
+  assert.equal((await remove()).status, 200);
+  assert.equal((await fetch(urlOf(""))).status, 404);
 });
 
 test("a revocation that began at one coordinator ends at the next, and offsets follow the epochs", async () => {
