@@ -7,6 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { PlaygroundAnswer } from "../../src/console/api/messages.js";
+import { MetadataClient } from "../../src/kafka/client/generated/metadata.js";
+import { KafkaConnection } from "../../src/kafka/client/kafka-connection.js";
+import { ErrorCode } from "../../src/kafka/protocol/error-codes.js";
 import { freePortBase } from "../support/dev-ports.js";
 import { type QuireResult, runQuire } from "../support/run-quire.js";
 import { until, WAIT_MS_MAX } from "../support/until.js";
@@ -61,7 +64,7 @@ function runFirstProgram(folder: string, portBase: number): string {
   return execFileSync(process.execPath, [file], { encoding: "utf8" });
 }
 
-test("a user can start a local cluster, use it, lose a broker, stop the cluster, and find all records after the next start", async (t) => {
+test("a user can start a local cluster, use it, lose a broker, stop the cluster, find all records after the next start, and use Kafka's clients", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-dev-"));
   let dev = await startDev(folder, await freePortBase());
   t.after(async () => {
@@ -102,13 +105,25 @@ test("a user can start a local cluster, use it, lose a broker, stop the cluster,
   // Settings for production in the environment change nothing: the brokers still serve callers without TLS and credentials, on loopback.
   const production = join(folder, "production.yaml");
   writeFileSync(production, JSON.stringify({ tls: { certFile: "a", keyFile: "b", caFile: "c", mode: "require" }, security: { required: true } }));
-  dev = await startDev(folder, portBase, [], { QUIRE_CONFIG: production, QUIRE_AUTH_MODE: "required", QUIRE_ADVERTISE: "127.0.0.1:1" });
+  const kafka = [10, 11, 12].map((at) => `127.0.0.1:${portBase + at}`);
+  dev = await startDev(folder, portBase, ["--kafka-port-base", String(portBase + 10)], {
+    QUIRE_CONFIG: production,
+    QUIRE_AUTH_MODE: "required",
+    QUIRE_ADVERTISE: "127.0.0.1:1",
+  });
   assert.deepEqual((await succeed(["consume", "orders", "--to-end"])).trim().split("\n").sort(), ["four", "one", "three", "two"]);
   assert.equal(await succeed(["topic", "delete", "orders"]), "Topic orders and its records are deleted.\n");
   assert.equal((await quire(["topic", "describe", "orders"])).code, 4);
 
   assert.equal(runFirstProgram(folder, portBase), "customer-7 { id: 1, sum: 90 }\n");
   assert.equal(runFirstProgram(folder, portBase), "customer-7 { id: 1, sum: 90 }\n".repeat(2));
+
+  assert.ok(dev.output.includes(`bootstrap.servers=${kafka.join()}\n`));
+  using connection = await KafkaConnection.open(kafka[0] ?? "", { timeoutMs: WAIT_MS_MAX });
+  const ask = () => connection.send(MetadataClient, 12, { topics: [{ name: "greetings" }], allowAutoTopicCreation: true });
+  assert.notEqual((await ask()).topics[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  assert.match(await succeed(["topic", "list"]), /greetings +1 +3/);
+  await until(async () => (await ask()).brokers.map(({ host, port }) => `${host}:${port}`).join() === kafka.join());
 });
 
 test("the console of quire dev kills a broker and starts it again, and a paused broker ends even if quire dev is killed", async (t) => {
