@@ -1,16 +1,24 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { ApiVersionsClient } from "../../src/kafka/client/generated/api-versions.js";
 import { DescribeClusterClient } from "../../src/kafka/client/generated/describe-cluster.js";
 import { MetadataClient } from "../../src/kafka/client/generated/metadata.js";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.js";
+import { ALL_CODECS } from "../kafka/protocol/generated/all-codecs.js";
 import { KafkaCluster } from "../support/kafka-cluster.js";
 import { runQuire } from "../support/run-quire.js";
 import { until } from "../support/until.js";
 
+/** The `kafka.advertise` of broker 3. No test connects to it. */
+const ADVERTISED = "kafka.invalid:19092";
+
 let cluster: KafkaCluster;
 before(async () => {
-  cluster = await KafkaCluster.start({ flags: ["--kafka-auto-create-topics=true"] });
+  cluster = await KafkaCluster.start({
+    flags: ["--kafka-auto-create-topics=true"],
+    flagsOf: (nodeId) => (nodeId === 3 ? ["--kafka-advertise", ADVERTISED] : []),
+  });
   await cluster.quire.topic("orders").create({ partitions: 3 });
 });
 after(() => cluster[Symbol.asyncDispose]());
@@ -21,18 +29,35 @@ test("a client that is newer than the broker learns the versions of ApiVersions"
   const refused = await connection.send(tooNew, 99, {});
   assert.equal(refused.errorCode, ErrorCode.UNSUPPORTED_VERSION);
   assert.deepEqual(refused.apiKeys, [{ apiKey: 18, minVersion: 0, maxVersion: 4 }]);
-  const { apiKeys } = await connection.send(ApiVersionsClient, 4, {});
-  assert.ok(apiKeys.some(({ apiKey, maxVersion }) => apiKey === MetadataClient.key && maxVersion === 12));
 });
 
-test("each broker names all brokers with their Kafka addresses, as does the command line", async () => {
-  const { brokers } = await (await cluster.connect(2)).send(DescribeClusterClient, 2, {});
-  assert.deepEqual(
-    brokers.map(({ host, port }) => `${host}:${port}`),
-    cluster.addresses,
+test("a broker advertises exactly the requests and versions that docs/kafka.md lists", async () => {
+  const section =
+    readFileSync("docs/kafka.md", "utf8")
+      .split("\n## ")
+      .find((text) => text.startsWith("What is served")) ?? "";
+  const cells = [...section.matchAll(/^\| [a-z]+ \| (.+) \|$/gm)].map(([, cell]) => cell).join(", ");
+  // Several names can share a range. Produce is advertised from version 0, because librdkafka would not compress otherwise.
+  const documented = [...cells.matchAll(/([A-Z]\w+)(?=\D* (\d+)(?:–(\d+))?)/g)].map(
+    ([, name, min, max = min]) => `${name} ${name === "Produce" ? 0 : min}–${max}`,
   );
+  const { apiKeys } = await (await cluster.connect()).send(ApiVersionsClient, 4, {});
+  const nameOf = (key: number) => ALL_CODECS.find(({ client }) => client.key === key)?.client.name;
+  assert.deepEqual(apiKeys.map(({ apiKey, minVersion, maxVersion }) => `${nameOf(apiKey)} ${minVersion}–${maxVersion}`).sort(), documented.sort());
+});
+
+test("each broker names all brokers with their advertised Kafka addresses, as does the command line", async () => {
+  for (const nodeId of [2, 3]) {
+    const connection = await cluster.connect(nodeId);
+    for (const { brokers } of [await connection.send(DescribeClusterClient, 2, {}), await connection.send(MetadataClient, 12, { topics: [] })]) {
+      assert.deepEqual(
+        brokers.map(({ host, port }) => `${host}:${port}`),
+        [cluster.address(1), cluster.address(2), ADVERTISED],
+      );
+    }
+  }
   const { stdout } = await runQuire(["cluster", "status", "--brokers", cluster.brokers.addresses.join(",")]);
-  assert.match(stdout, new RegExp(`KAFKA.*${cluster.address(3)}`, "s"));
+  assert.match(stdout, new RegExp(`KAFKA.*${cluster.address(2)}.*${ADVERTISED}`, "s"));
 });
 
 test("topics are found by name and by id, and missing ones are created only on request", async () => {

@@ -15,6 +15,8 @@ export interface TestClusterOptions {
   readonly brokers?: number;
   /** Additional flags of `quire server` for all brokers. */
   readonly flags?: readonly string[];
+  /** Further flags for one broker. */
+  readonly flagsOf?: (nodeId: number) => readonly string[];
   /** Whether the brokers serve their console, metrics and probes. Default: false. */
   readonly http?: boolean;
   /** Whether the brokers listen for Kafka's clients. Default: false. */
@@ -44,11 +46,11 @@ export class TestCluster implements AsyncDisposable {
     this.#disks = disks;
   }
 
-  static async start({ brokers = 3, flags = [], http = false, kafka = false, diskBytes }: TestClusterOptions = {}): Promise<TestCluster> {
+  static async start({ brokers = 3, flags = [], flagsOf = () => [], http = false, kafka = false, diskBytes }: TestClusterOptions = {}): Promise<TestCluster> {
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), "quire-test-"));
     const disks = diskBytes === undefined ? [] : Array.from({ length: brokers }, (_, at) => new SmallDisk(path.join(folder, `broker-${at + 1}`), diskBytes));
     try {
-      return new TestCluster(folder, await LocalCluster.start({ folder, brokers, flags, http, ...(kafka && { kafkaPortBase: "free" }) }), disks);
+      return new TestCluster(folder, await LocalCluster.start({ folder, brokers, flags, flagsOf, http, ...(kafka && { kafkaPortBase: "free" }) }), disks);
     } catch (error) {
       for (const disk of disks) disk.remove();
       throw error;
