@@ -5,10 +5,11 @@ import { pathToFileURL } from "node:url";
 import kafkajs, { type KafkaMessage, type Producer } from "kafkajs";
 import { MIB } from "../../src/base/limits.js";
 import { bytes, type ReceivedRecord, type Topic, type TopicSettings } from "../../src/client/index.js";
+import { ProduceClient } from "../../src/kafka/client/generated/produce.js";
 import { KafkaCluster } from "../support/kafka-cluster.js";
-import { PACKINGS } from "../support/kafka-records.js";
+import { kafkaBatch, kafkaRecord, PACKINGS } from "../support/kafka-records.js";
 import { releasedVersion } from "../support/released-version.js";
-import { decode, type Message, PlainClient } from "./plain-client.js";
+import { decode, encode, type Message, PlainClient } from "./plain-client.js";
 import { until } from "./test-cluster.js";
 
 const { CompressionCodecs, CompressionTypes, Kafka, Partitioners, logLevel } = kafkajs;
@@ -105,6 +106,32 @@ const samplesFrom = (offset: number): Plain[] => [
   [offset + 2, "", null, -1, MANY_HEADERS],
 ];
 
+/** Null and empty in each place that can have them. */
+const nullsFrom = (offset: number): Plain[] => [
+  [
+    offset,
+    "",
+    null,
+    9,
+    [
+      ["null", null],
+      ["empty", ""],
+    ],
+  ],
+  [offset + 1, null, "", 9, [["", null]]],
+];
+const bytesOf = (text: string | null): Buffer | null => (text === null ? null : Buffer.from(text));
+
+/** Sends a batch without kafkajs. */
+async function sendNulls(name: string, packing: "none" | "lz4"): Promise<void> {
+  const records = nullsFrom(0).map(([, key, value, timestampMs, headers]) => ({
+    ...kafkaRecord(key, value, timestampMs),
+    headers: headers.map(([header, content]) => ({ key: Buffer.from(header), value: bytesOf(content) })),
+  }));
+  using connection = await cluster.connect();
+  await connection.send(ProduceClient, 11, { acks: -1, topicData: [{ name, partitionData: [{ index: 0, records: kafkaBatch(records, { packing }) }] }] });
+}
+
 function sendWithKafka(topic: string, records: readonly Plain[], compression: number): Promise<unknown> {
   const messages = records.map(([, key, value, timestampMs, headers]) => ({
     key,
@@ -118,7 +145,9 @@ function sendWithKafka(topic: string, records: readonly Plain[], compression: nu
 test("the TypeScript client, a gRPC client and a queue group read the records of a Kafka client, in every compression", async () => {
   const topic = await create("from-kafka");
   for (let compression = 0; compression < 5; compression++) await sendWithKafka(topic.name, samplesFrom(0), compression);
-  const expected = [0, 3, 6, 9, 12].flatMap(samplesFrom);
+  // The TypeScript client converts the first batch, and the broker the second.
+  for (const packing of ["none", "lz4"] as const) await sendNulls(topic.name, packing);
+  const expected = [...[0, 3, 6, 9, 12].flatMap(samplesFrom), ...[15, 17].flatMap(nullsFrom)];
   assert.deepEqual(await read(topic), expected);
 
   const plain = new PlainClient(cluster.brokers.broker(1).address);
@@ -126,7 +155,7 @@ test("the TypeScript client, a gRPC client and a queue group read the records of
     const fetch = async (more: object): Promise<Message[]> => (await plain.ask("quire.v1.FetchService.Fetch", { topic: topic.name, ...more })).batches;
     assert.deepEqual((await fetch({})).flatMap(ofGrpc), expected);
     const formats = (await fetch({ kafka_compressions: 1 + 8 })).map(({ is_kafka_batch }) => is_kafka_batch);
-    assert.deepEqual(formats, [true, false, false, true, false]);
+    assert.deepEqual(formats, [true, false, false, true, false, true, true]);
   } finally {
     plain.close();
   }
@@ -155,6 +184,29 @@ test("a Kafka consumer reads the records of both kinds of client, also compresse
   await topic.update({ settings: { cleanup: "delete" } });
   await compressing.topic(topic.name, { serializer: bytes }).send(Buffer.from(value), { timestampMs: 8 });
   assert.deepEqual(await consumeWithKafka(topic.name, 4), [...expected, [5, null, value, 8, []]]);
+});
+
+test("a Kafka consumer tells null from empty in the records of the TypeScript client, a gRPC client and a Kafka client", async (t) => {
+  const topic = await create("nulls");
+  for (const [, key, value, timestampMs, headers] of nullsFrom(0)) {
+    const list = headers.map(([name, content]) => ({ key: name, value: content ?? "", isNull: content === null }));
+    const options = { timestampMs, headers: list };
+    await (value === null ? topic.sendTombstone(key ?? "", options) : topic.send(Buffer.from(value), options));
+  }
+
+  const plain = new PlainClient(cluster.brokers.broker(1).address);
+  t.after(() => plain.close());
+  const records = nullsFrom(2).map(([, key, value, , headers]) => ({
+    key: bytesOf(key),
+    value: bytesOf(value),
+    headers: headers.map(([name, content]) => ({ key: name, value: bytesOf(content), is_null: content === null })),
+  }));
+  const batch = { base_timestamp_ms: 9, record_count: records.length, records: encode("quire.v1.Records", { records }) };
+  const { results } = await plain.firstAnswer("quire.v1.ProduceService.Produce", { batches: [{ topic: topic.name, batch }] });
+  assert.ifError(results[0].error);
+
+  await sendNulls(topic.name, "none");
+  assert.deepEqual(await consumeWithKafka(topic.name, 6), [0, 2, 4].flatMap(nullsFrom));
 });
 
 const released = releasedVersion();
