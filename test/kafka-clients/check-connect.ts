@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { freePorts } from "../../src/cli/local/free-ports.js";
 import { startJava } from "./java.js";
 import { assertSame } from "./pipeline.js";
+import { commitProgress, GroupProgress } from "./progress.js";
 import { type Stage, stageTest } from "./stage.js";
 
 const CONVERTER = "org.apache.kafka.connect.storage.StringConverter";
@@ -32,40 +33,45 @@ async function startWorker(stage: Stage, url: string) {
   return worker;
 }
 
-stageTest("a distributed worker copies a file into a topic exactly once, and into another file, while brokers are killed and it restarts", async (stage) => {
-  const url = `http://127.0.0.1:${(await freePorts(1))[0]}`;
-  const [source, sink] = [join(stage.folder, "source.txt"), join(stage.folder, "sink.txt")];
-  for (const file of [source, sink]) writeFileSync(file, "");
-  await stage.quire.topic("Lines").create({ partitions: 1 });
-  const first = await startWorker(stage, url);
-  const connectors = { Source: { file: source, topic: "Lines", "exactly.once.support": "required" }, Sink: { file: sink, topics: "Lines" } };
-  for (const [name, settings] of Object.entries(connectors)) {
-    const body = JSON.stringify({ "connector.class": `FileStream${name}`, ...settings });
-    const response = await fetch(`${url}/connectors/${name}/config`, { method: "PUT", headers: { "content-type": "application/json" }, body });
-    assert.equal(response.status, 201, await response.text());
-  }
+stageTest(
+  "a distributed worker copies a file into a topic exactly once, and into a file without repeating committed lines, while brokers are killed and it restarts",
+  async (stage) => {
+    const url = `http://127.0.0.1:${(await freePorts(1))[0]}`;
+    const [source, sink] = [join(stage.folder, "source.txt"), join(stage.folder, "sink.txt")];
+    for (const file of [source, sink]) writeFileSync(file, "");
+    await stage.quire.topic("Lines").create({ partitions: 1 });
+    const first = await startWorker(stage, url);
+    const connectors = { Source: { file: source, topic: "Lines", "exactly.once.support": "required" }, Sink: { file: sink, topics: "Lines" } };
+    for (const [name, settings] of Object.entries(connectors)) {
+      const body = JSON.stringify({ "connector.class": `FileStream${name}`, ...settings });
+      const response = await fetch(`${url}/connectors/${name}/config`, { method: "PUT", headers: { "content-type": "application/json" }, body });
+      assert.equal(response.status, 201, await response.text());
+    }
 
-  const written: string[] = [];
-  const copied = (): string[] => [...new Set(readFileSync(sink, "utf8").match(/^.+(?=\n)/gm))];
-  // A line is added whenever the progress is looked at, so the worker always has work.
-  const progress = {
-    sink: () => {
+    const written: string[] = [];
+    const feed = (): void => {
       appendFileSync(source, `${written.length}\n`);
       written.push(String(written.length));
-      return copied().length;
-    },
-  };
-  await stage.killEachBroker(progress);
-  await first.stop();
-  // The second worker finds the connectors and their offsets in the cluster.
-  const second = await startWorker(stage, url);
-  await stage.untilProgress(progress);
-  await stage.until("the sink has all lines", () => copied().length >= written.length);
-  await second.stop();
-  assertSame(
-    "records and lines of the source",
-    (await stage.read("Lines")).map(({ value }) => value),
-    written,
-  );
-  assertSame("lines of the sink and of the source", copied(), written);
-});
+    };
+    const sinkLines = (): string[] => readFileSync(sink, "utf8").match(/^.+(?=\n)/gm) ?? [];
+    const copied = (): string[] => [...new Set(sinkLines())];
+    const records = stage.follow("Lines");
+    // Line N is record N. The sink may be ahead of this reader.
+    const sinkPlaces = () => sinkLines().flatMap((line) => records.slice(Number(line), Number(line) + 1).map(({ offset }) => [0, offset]));
+    const progress = new GroupProgress(commitProgress(stage, "connect-Sink", "Lines"), () => [sinkPlaces()]);
+    await stage.killEachBroker([progress], feed);
+    await first.stop();
+    // The second worker finds the connectors and their offsets in the cluster.
+    const second = await startWorker(stage, url);
+    await stage.untilProgress([progress], feed);
+    await stage.until("the sink has all lines", () => copied().length >= written.length);
+    await second.stop();
+    assertSame(
+      "records and lines of the source",
+      (await stage.read("Lines")).map(({ value }) => value),
+      written,
+    );
+    assertSame("lines of the sink and of the source", copied(), written);
+    progress.assertNeverWentBack();
+  },
+);

@@ -6,6 +6,7 @@ import { CLIENTS } from "./installations.js";
 import { type RunTool, startJava, startTools, TOOLS } from "./java.js";
 import { createUser, javaLogin, MECHANISMS, PASSWORD } from "./logins.js";
 import { checkCopy, type Driver, nameOf, runPipeline } from "./pipeline.js";
+import { outputProgress } from "./progress.js";
 import { CLIENT_FOLDER, type Stage, stageTest } from "./stage.js";
 
 const IS_3_9 = CLIENT_FOLDER === CLIENTS["java-3.9"].folder;
@@ -89,7 +90,7 @@ const verifiable: Driver = (stage, command, task) => {
   const producerFile = () => stage.properties("producer", { "compression.type": compressions[0], "enable.idempotence": true, retries: 1_000_000 });
   const [tool, ...args] =
     command === "produce"
-      ? ["VerifiableProducer", "--throughput", "300", PRODUCER_FILE, producerFile()]
+      ? ["VerifiableProducer", "--throughput", "300", "--repeating-keys", "30", PRODUCER_FILE, producerFile()]
       : ["VerifiableConsumer", "--group-id", group, "--verbose", ...Object.entries(settings).flat()];
   const owned = new Set<number>();
   const translate = (line: string): string[] => {
@@ -103,21 +104,21 @@ const verifiable: Driver = (stage, command, task) => {
   return startJava(stage, nameOf(command, task), [`${TOOLS}.${tool}`, "--bootstrap-server", brokers, "--topic", topic, ...args], { translate });
 };
 
-stageTest("VerifiableProducer and VerifiableConsumer with both group protocols lose and repeat nothing while brokers are killed", (stage) => {
+stageTest("VerifiableProducer and VerifiableConsumer with both group protocols lose nothing and repeat nothing committed while brokers are killed", (stage) => {
   const groups = { Classic: { "--group-protocol": "classic" }, New: { "--group-protocol": "consumer" } };
   return runPipeline(stage, { driver: verifiable, compressions: [IS_3_9 ? "snappy" : "zstd"], groups, copies: false });
 });
 
 stageTest("TransactionalMessageCopier copies each record once while it aborts at random, brokers are killed, and it is killed itself", async (stage) => {
-  await stage.createTopics("Input", "Output");
+  // The copier empties one fetched partition before it turns to the next, so it would not make progress in several.
+  for (const topic of ["Input", "Output"]) await stage.quire.topic(topic).create({ partitions: 1 });
   await stage.quire.topic("Input", { serializer: text }).sendAll(Array.from({ length: 30_000 }, (_, number) => String(number)));
   const args = `--broker-list ${stage.brokers} --input-topic Input --input-partition 0 --output-topic Output --consumer-group Copier --transactional-id Copier`;
   const flags = [...args.split(" "), "--group-mode", "--use-group-metadata", "--enable-random-aborts"];
   const start = (size: number) => startJava(stage, "copier", [`${TOOLS}.TransactionalMessageCopier`, ...flags, "--transaction-size", String(size)]);
   // Small transactions make the work last, and the successor finishes it quickly.
   const first = start(2);
-  const output = stage.follow("Output");
-  await stage.killEachBroker({ copier: () => output.length });
+  await stage.killEachBroker([outputProgress(stage, "Output")]);
   await first.kill();
   await start(2_000).finish();
   await checkCopy(stage, await stage.read("Input"));

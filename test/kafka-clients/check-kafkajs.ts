@@ -5,6 +5,6 @@ import { stageTest } from "./stage.js";
 const PROGRAM = fileURLToPath(new URL("node/kafkajs-driver.js", import.meta.url));
 const driver: Driver = (stage, command, task) => stage.start(nameOf(command, task), [process.execPath, PROGRAM, ...driverArguments(command, task)]);
 
-stageTest("a producer, a group and transactions lose and repeat nothing while brokers are killed", (stage) =>
+stageTest("a producer, a group and transactions lose nothing and repeat nothing committed while brokers are killed", (stage) =>
   runPipeline(stage, { driver, compressions: ["none", "gzip"], groups: { Group: {} } }),
 );

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { text } from "../../src/client/index.js";
 import { createUser, librdkafkaLogin, MECHANISMS } from "./logins.js";
-import { assertSame, COMPRESSIONS, KEY, storedCompressions } from "./pipeline.js";
+import { assertSame, COMPRESSIONS, checkGroup, KEY, storedCompressions, teamOf } from "./pipeline.js";
 import { type Stage, stageTest } from "./stage.js";
 
 const start = (stage: Stage, args: string) => stage.start("kcat", ["kcat", "-b", stage.brokers, ...args.split(" ")]);
@@ -38,26 +38,24 @@ stageTest("kcat and Quire's client read the same keys, values, headers, timestam
   assert.equal(await kcat(stage, `-Q -t Input:0:${timestampMs}`), `Input [0] offset ${sent.length}`);
 });
 
-stageTest("an idempotent producer and a group lose and repeat nothing while brokers are killed", async (stage) => {
+stageTest("an idempotent producer and a group lose nothing and repeat nothing committed while brokers are killed", async (stage) => {
   await stage.createTopics("Input");
   const patient = "-E -X reconnect.backoff.max.ms=500";
   const producer = start(stage, `-P -t Input ${patient} -X enable.idempotence=true -X sticky.partitioning.linger.ms=0`);
-  const member = start(stage, `${patient} -u -X auto.offset.reset=earliest -G Group Input`);
+  const member = start(stage, `${patient} -u -X auto.offset.reset=earliest -X auto.commit.interval.ms=200 -f read,%p,%o,%s\\n -G Group Input`);
+  const team = teamOf(stage, { group: "Group", topic: "Input", members: [member] });
   const sent: string[] = [];
-  await stage.killEachBroker({
-    group: () => {
-      // The producer reads its input in blocks.
-      for (let lines = 0; lines < 20; lines++) {
-        sent.push(String(sent.length).padStart(100, "0"));
-        producer.write(`${sent.at(-1)}\n`);
-      }
-      return member.lines.length;
-    },
+  await stage.killEachBroker([team.progress], () => {
+    // The producer reads its input in blocks.
+    for (let lines = 0; lines < 200; lines++) {
+      sent.push(String(sent.length));
+      producer.write(`${sent.at(-1)}\n`);
+    }
   });
   await producer.finish();
-  assertSame("stored and sent records", (await stage.read("Input")).map(({ value }) => value).sort(), sent);
-  await stage.until("the group has read all records", () => new Set(member.lines).size >= sent.length);
-  assertSame("read and sent records", [...new Set(member.lines)].sort(), sent);
+  const stored = await stage.read("Input");
+  assertSame("stored and sent records", stored.map(({ value }) => value).sort(), sent.sort());
+  await checkGroup(stage, team, stored);
 });
 
 stageTest(

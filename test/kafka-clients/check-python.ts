@@ -10,10 +10,13 @@ const driver: Driver = (stage, command, task) =>
 const CLASSIC = { "heartbeat.interval.ms": 500 };
 const CONSUMER = { "group.protocol": "consumer" };
 
-stageTest("all compressions, eager, cooperative and new groups, and transactions lose and repeat nothing while brokers are killed", (stage) => {
-  const groups = { Eager: CLASSIC, Cooperative: { ...CLASSIC, "partition.assignment.strategy": "cooperative-sticky" }, New: CONSUMER };
-  return runPipeline(stage, { driver, compressions: COMPRESSIONS, groups });
-});
+stageTest(
+  "all compressions, eager, cooperative and new groups, and transactions lose nothing and repeat nothing committed while brokers are killed",
+  (stage) => {
+    const groups = { Eager: CLASSIC, Cooperative: { ...CLASSIC, "partition.assignment.strategy": "cooperative-sticky" }, New: CONSUMER };
+    return runPipeline(stage, { driver, compressions: COMPRESSIONS, groups });
+  },
+);
 
 stageTest("a static member of either protocol gets its partitions back after a restart, and the other member notices nothing", async (stage) => {
   await stage.createTopics("Input");

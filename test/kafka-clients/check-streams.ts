@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { text } from "../../src/client/index.js";
 import { startJava } from "./java.js";
 import { assertSame } from "./pipeline.js";
+import { commitProgress, outputProgress } from "./progress.js";
 import { stageTest } from "./stage.js";
 
 const WORDS = ["one", "two", "three", "four", "five", "six", "seven"];
@@ -11,25 +12,19 @@ stageTest("a program with exactly_once_v2 counts each word once while brokers ar
   await stage.createTopics("lines", "counts");
   const settings = [`bootstrap.servers=${stage.brokers}`, "replication.factor=3", "consumer.session.timeout.ms=6000", "consumer.heartbeat.interval.ms=500"];
   const start = (state: string) => startJava(stage, "streams", ["WordCount", ...settings, `state.dir=${join(stage.folder, state)}`]);
-  const counts = stage.follow("counts");
   const lines = stage.quire.topic("lines", { serializer: text });
   const sent: Promise<unknown>[] = [];
-  // A line is sent whenever the progress is looked at, so the program always has work.
-  const progress = {
-    streams: () => {
-      sent.push(lines.send(WORDS.join(" "), { key: String(sent.length) }));
-      return counts.length;
-    },
-  };
+  const feed = (): void => void sent.push(lines.send(WORDS.join(" "), { key: String(sent.length) }));
+  const progress = [commitProgress(stage, "WordCount", "lines"), outputProgress(stage, "counts")];
 
   const first = start("first-state");
-  await stage.killEachBroker(progress);
+  await stage.killEachBroker(progress, feed);
   await first.kill();
   const second = start("second-state");
-  await stage.untilProgress(progress);
+  await stage.untilProgress(progress, feed);
   await Promise.all([...sent, lines.send(WORDS.join(" "))]);
   const total = sent.length + 1;
-  await stage.until("all words are counted", () => counts.length >= total * WORDS.length);
+  await stage.until("all words are counted", async () => (await stage.read("counts")).length >= total * WORDS.length);
   await second.stop();
 
   const stored = await stage.read("counts");

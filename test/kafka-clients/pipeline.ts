@@ -5,7 +5,7 @@
  * - `produce` writes rising numbers with idempotence, and takes the compressions in turn: `acked PARTITION OFFSET NUMBER`.
  * - `consume` reads committed records in a group, and commits: `assigned PARTITION…`, `read PARTITION OFFSET NUMBER`.
  * - `copy` copies each record to the same partition of `output`, in transactions with the group's offsets, and aborts
- *   some of the transactions: `copied`.
+ *   some of the transactions.
  */
 import assert from "node:assert/strict";
 import type { ReceivedRecord } from "../../src/client/index.js";
@@ -14,6 +14,7 @@ import { OffsetFetchClient } from "../../src/kafka/client/generated/offset-fetch
 import { KafkaConnection } from "../../src/kafka/client/kafka-connection.js";
 import type { ClientCodec } from "../../src/kafka/protocol/api-codec.js";
 import type { Program } from "./program.js";
+import { commitProgress, GroupProgress, recordProgress } from "./progress.js";
 import { PARTITIONS, type Stage } from "./stage.js";
 
 export interface Task {
@@ -38,6 +39,13 @@ export interface Pipeline {
   readonly copies?: boolean;
 }
 
+/** The members of a group, which print the lines `read`. */
+export interface Team {
+  readonly group: string;
+  readonly members: readonly Program[];
+  readonly progress: GroupProgress;
+}
+
 /** In the order of their numbers in the attributes of a batch. */
 export const COMPRESSIONS = ["none", "gzip", "snappy", "lz4", "zstd"];
 /** Some libraries send a batch uncompressed unless compression makes it smaller. */
@@ -52,34 +60,36 @@ const eventsOf = (programs: readonly Program[], word: string): string[] => progr
 export async function runPipeline(stage: Stage, { driver, compressions, groups, copies = true }: Pipeline): Promise<void> {
   await stage.createTopics("Input", "Output");
   const task = { brokers: stage.brokers, topic: "Input" };
-  const teams = Object.entries(groups).map(([group, settings]) => ({
-    group,
-    members: [1, 2].map(() => driver(stage, "consume", { ...task, group, settings })),
-  }));
+  const teams = Object.entries(groups).map(([group, settings]) => {
+    const members = [1, 2].map(() => driver(stage, "consume", { ...task, group, settings }));
+    return teamOf(stage, { group, topic: "Input", members });
+  });
   const copier = copies ? driver(stage, "copy", { ...task, group: "Copier", output: "Output" }) : undefined;
-  const outputReader = copies ? driver(stage, "consume", { ...task, group: "Reader", topic: "Output" }) : undefined;
+  const reading = { group: "Reader", topic: "Output" };
+  const readers = copies ? teamOf(stage, { ...reading, members: [driver(stage, "consume", { ...task, ...reading })] }) : undefined;
   for (const { members } of teams) await untilShared(stage, members);
   const producer = driver(stage, "produce", { ...task, key: KEY, compressions });
 
-  await stage.killEachBroker({
-    producer: () => producer.events("acked").length,
-    ...(copier !== undefined && { copier: () => copier.events("copied").length }),
-    ...Object.fromEntries(teams.map(({ group, members }) => [group, () => eventsOf(members, "read").length])),
-  });
+  const inputClients = [recordProgress("the producer", "Input", () => producer.events("acked")), ...teams.map(({ progress }) => progress)];
+  await stage.killEachBroker([...inputClients, ...(readers === undefined ? [] : [commitProgress(stage, "Copier", "Input"), readers.progress])]);
   // The member that stays takes over at the offsets of the one that leaves.
   await Promise.all(teams.map(({ members }) => members[0]?.stop()));
-  await stage.untilProgress({ producer: () => producer.events("acked").length });
+  await stage.untilProgress(inputClients);
   await producer.stop();
 
   const input = await stage.read("Input");
   assertSame("stored and acknowledged records", input.map(placeOf).sort(), eventsOf([producer], "acked").sort());
   assertRising(input);
   assert.deepEqual(await storedCompressions(stage, "Input"), new Set(compressions));
-  for (const { group, members } of teams) await checkGroup(stage, group, members, input);
-  if (copier === undefined || outputReader === undefined) return;
+  for (const team of teams) await checkGroup(stage, team, input);
+  if (copier === undefined || readers === undefined) return;
   await untilCommitted(stage, "Copier", input);
   await copier.stop();
-  await checkGroup(stage, "Reader", [outputReader], await checkCopy(stage, input));
+  await checkGroup(stage, readers, await checkCopy(stage, input));
+}
+
+export function teamOf(stage: Stage, { group, topic, members }: Omit<Team, "progress"> & { readonly topic: string }): Team {
+  return { group, members, progress: new GroupProgress(commitProgress(stage, group, topic), () => members.map((member) => member.events("read"))) };
 }
 
 /** Waits until each member has a partition, and each partition has one member. */
@@ -101,11 +111,12 @@ export async function checkCopy(stage: Stage, input: readonly ReceivedRecord<str
   return output;
 }
 
-/** Checks that a group reads all these records and no others, and commits them. */
-async function checkGroup(stage: Stage, group: string, members: readonly Program[], records: readonly ReceivedRecord<string>[]): Promise<void> {
+/** Checks that a group reads all these records and no others, commits them, and does not return to those it has committed. */
+export async function checkGroup(stage: Stage, { group, members, progress }: Team, records: readonly ReceivedRecord<string>[]): Promise<void> {
   await untilCommitted(stage, group, records);
   await members.at(-1)?.stop();
   assertSame(`records read by ${group} and stored records`, [...new Set(eventsOf(members, "read"))].sort(), records.map(placeOf).sort());
+  progress.assertNeverWentBack();
 }
 
 function untilCommitted(stage: Stage, group: string, records: readonly ReceivedRecord<string>[]): Promise<void> {

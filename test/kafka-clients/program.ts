@@ -41,7 +41,7 @@ export class Program {
     createInterface({ input: this.#child.stderr }).on("line", note);
     createInterface({ input: this.#child.stdout }).on("line", (line) => {
       this.lines.push(...(translate?.(line) ?? [line]));
-      if (!/^(acked|read|copied|\{"timestamp)/.test(line)) note(line);
+      if (!/^(acked|read|\{"timestamp)/.test(line)) note(line);
     });
   }
 

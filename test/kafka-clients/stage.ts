@@ -5,15 +5,25 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Protection, type SecuredCluster, withSecuredCluster } from "../../scripts/measure/secured-cluster.js";
+import { systemClock } from "../../src/base/system-ports.js";
 import { freePorts } from "../../src/cli/local/free-ports.js";
 import { untilComplete } from "../../src/cli/status/until-complete.js";
-import { type Quire, type ReceivedRecord, text } from "../../src/client/index.js";
+import { type Quire, QuireError, type ReceivedRecord, text } from "../../src/client/index.js";
+import { KafkaCluster } from "../../src/kafka/client/kafka-cluster.js";
 import { until, WAIT_MS_MAX } from "../support/until.js";
 import { Program, type ProgramOptions } from "./program.js";
 
 /** Where the client of this suite is installed. */
 export const CLIENT_FOLDER = process.env["CLIENT_FOLDER"] ?? "";
 export const PARTITIONS = [0, 1, 2];
+
+/** How far a client has come in a topic. */
+export interface Progress {
+  readonly name: string;
+  readonly topic: string;
+  /** Whether the client has handled, in each of these partitions, a record at this offset or a later one. */
+  hasPassed(offsets: ReadonlyMap<number, number>): boolean | Promise<boolean>;
+}
 
 // The signal ends the clients through the handler of "exit". Brokers end with their parent by themselves.
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(130));
@@ -32,6 +42,8 @@ export class Stage {
   /** The Kafka addresses, separated by commas. */
   readonly brokers: string;
   readonly quire: Quire;
+  /** Speaks Kafka's protocol to a cluster without TLS. */
+  readonly kafka: KafkaCluster;
   readonly caFile: string;
   /** A folder that is removed after the test. */
   readonly folder: string;
@@ -42,6 +54,7 @@ export class Stage {
   constructor({ cluster, admin, caFile }: SecuredCluster, addresses: readonly string[]) {
     this.brokers = addresses.join(",");
     this.quire = admin;
+    this.kafka = new KafkaCluster({ brokers: addresses, clientId: "stage", timeoutMs: WAIT_MS_MAX, clock: systemClock, tls: undefined, login: undefined });
     this.caFile = caFile;
     this.folder = dirname(cluster.broker(1).logFile);
     this.#cluster = cluster;
@@ -64,6 +77,7 @@ export class Stage {
     } finally {
       this.#isPlaying = false;
       process.off("exit", abandon);
+      this.kafka.close();
       await killAll();
       if (process.env["KEEP_LOGS"] === "true") this.#keepLogs();
     }
@@ -97,34 +111,27 @@ export class Stage {
     }, what);
   }
 
-  /** Waits until each of the named numbers has grown. */
-  async untilProgress(counts: Readonly<Record<string, () => number>>): Promise<void> {
-    const before = Object.entries(counts).map(([name, count]) => ({ name, count, start: count() }));
-    for (const { name, count, start } of before) await this.until(`${name} makes progress`, () => count() > start);
+  /** Waits until each client has handled a new record in each partition of its topic. `feed` is called before each look, to give the clients work. */
+  async untilProgress(clients: readonly Progress[], feed?: () => void): Promise<void> {
+    const ends = await Promise.all(clients.map(async (client) => ({ client, offsets: await this.quire.topic(client.topic).offsets("latest") })));
+    for (const { client, offsets } of ends) {
+      await this.until(`${client.name} passes the offsets ${[...offsets.values()].join(", ")} of ${client.topic}`, () => {
+        feed?.();
+        return client.hasPassed(offsets);
+      });
+    }
   }
 
   /**
-   * Kills and restarts one broker after the other, and thus the leaders of all partitions and all coordinators. The
-   * clients must make progress while each broker is down.
+   * Kills and restarts one broker after the other, and thus all coordinators. Each broker dies as a leader in each of the clients' topics,
+   * and the clients must make progress in all partitions while it is down.
    */
-  async killEachBroker(counts: Readonly<Record<string, () => number>>): Promise<void> {
-    await this.untilProgress(counts);
-    for (const { nodeId } of this.#cluster.brokers) await this.withoutBroker(nodeId, () => this.untilProgress(counts));
-  }
-
-  /** Kills a broker, calls `meanwhile` when its partitions have new leaders, and restarts it. */
-  async withoutBroker(nodeId: number, meanwhile: () => Promise<void>): Promise<void> {
-    const broker = this.#cluster.broker(nodeId);
-    this.#assertHealthy(nodeId);
-    broker.signal("SIGKILL");
-    await broker.gone();
-    await this.until(`broker ${nodeId} leads no partition that has other replicas`, async () => {
-      const partitions = (await this.quire.topics()).flatMap((topic) => topic.partitionStates);
-      return partitions.every(({ leader = nodeId, replicas }) => leader !== nodeId || replicas.length === 1);
-    });
-    await meanwhile();
-    await broker.start();
-    await untilComplete(this.quire, { brokers: 3, timeoutMs: WAIT_MS_MAX });
+  async killEachBroker(clients: readonly Progress[], feed?: () => void): Promise<void> {
+    await this.untilProgress(clients, feed);
+    for (const { nodeId } of this.#cluster.brokers) {
+      await this.#makeLeader(nodeId, new Set(clients.map(({ topic }) => topic)));
+      await this.#withoutBroker(nodeId, () => this.untilProgress(clients, feed));
+    }
   }
 
   /** Returns a list that gets the committed records of a topic, as Quire's own client reads them, until the test ends. */
@@ -142,6 +149,35 @@ export class Stage {
     const records: ReceivedRecord<string>[] = [];
     for await (const record of this.quire.topic(topic, { serializer: text }).read({ from: "earliest", to: "latest" })) records.push(record);
     return records.sort((one, other) => one.partition - other.partition);
+  }
+
+  /** Resolves when the broker leads a partition of each topic. It takes over partition 0 of a topic in which it leads none. */
+  #makeLeader(nodeId: number, topics: ReadonlySet<string>): Promise<void> {
+    return this.until(`broker ${nodeId} leads a partition of each of ${[...topics].join(", ")}`, async () => {
+      const described = await Promise.all([...topics].map((topic) => this.quire.topic(topic).describe()));
+      const lacking = described.filter(({ partitionStates }) => partitionStates.every(({ leader }) => leader !== nodeId));
+      try {
+        for (const { name } of lacking) await this.quire.topic(name).transferLeader(0, nodeId);
+      } catch (error) {
+        if (!(error instanceof QuireError && error.reason === "NOT_READY")) throw error;
+      }
+      return lacking.length === 0;
+    });
+  }
+
+  /** Kills a broker, calls `meanwhile` when its partitions have new leaders, and restarts it. */
+  async #withoutBroker(nodeId: number, meanwhile: () => Promise<void>): Promise<void> {
+    const broker = this.#cluster.broker(nodeId);
+    this.#assertHealthy(nodeId);
+    broker.signal("SIGKILL");
+    await broker.gone();
+    await this.until(`broker ${nodeId} leads no partition that has other replicas`, async () => {
+      const partitions = (await this.quire.topics()).flatMap((topic) => topic.partitionStates);
+      return partitions.every(({ leader = nodeId, replicas }) => leader !== nodeId || replicas.length === 1);
+    });
+    await meanwhile();
+    await broker.start();
+    await untilComplete(this.quire, { brokers: 3, timeoutMs: WAIT_MS_MAX });
   }
 
   #assertHealthy(nodeId: number): void {

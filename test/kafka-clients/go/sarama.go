@@ -167,7 +167,6 @@ func copyRecords(running context.Context) {
 				if err := copyOnce(messages); err != nil {
 					return err
 				}
-				fmt.Println("copied")
 			}
 			return nil
 		}))

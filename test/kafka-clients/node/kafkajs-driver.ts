@@ -73,7 +73,6 @@ async function copy(): Promise<void> {
         // kafkajs would otherwise repeat a batch that may have been committed.
         throw Object.assign(new Error(String(error)), { retriable: false });
       }
-      console.log("copied");
     });
   } finally {
     await producer.disconnect();

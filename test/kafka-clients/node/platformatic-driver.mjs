@@ -103,7 +103,6 @@ async function copy() {
           await transaction[end]();
         }
         waiting = [];
-        console.log("copied");
       }
     });
   } finally {

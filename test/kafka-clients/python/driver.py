@@ -88,7 +88,6 @@ def copy():
             producer.flush()
             if next(attempts) % 3 != 0:
                 retry(producer.commit_transaction)
-                say("copied")
                 continue
         except KafkaException as failure:
             if not failure.args[0].txn_requires_abort():
