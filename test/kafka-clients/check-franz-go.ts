@@ -1,7 +1,8 @@
-/** Runs the tests of franz-go's package kgo that use a cluster. Its other tests need none. */
+/** Runs the pipeline, and the tests of franz-go's package kgo that use a cluster. Its other tests need none. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { COMPRESSIONS, type Driver, driverArguments, nameOf, runPipeline } from "./pipeline.js";
 import { CLIENT_FOLDER, type Stage, stageTest } from "./stage.js";
 
 const TESTS_MS_MAX = 480_000;
@@ -32,7 +33,7 @@ async function runTests(stage: Stage, names: readonly string[]): Promise<void> {
   };
   const program = stage.start(
     "kgo",
-    [join(CLIENT_FOLDER, "program"), "-test.v", "-test.parallel=8", `-test.timeout=${TESTS_MS_MAX}ms`, `-test.run=^(${names.join("|")})$`],
+    [join(CLIENT_FOLDER, "tests"), "-test.v", "-test.parallel=8", `-test.timeout=${TESTS_MS_MAX}ms`, `-test.run=^(${names.join("|")})$`],
     { env },
   );
   // The program has a time limit of its own, after which it prints what each test is waiting for.
@@ -48,6 +49,12 @@ async function runTests(stage: Stage, names: readonly string[]): Promise<void> {
   );
   assert.equal(code, 0);
 }
+
+const driver: Driver = (stage, command, task) => stage.start(nameOf(command, task), [join(CLIENT_FOLDER, "driver"), ...driverArguments(command, task)]);
+
+stageTest("all compressions, groups of both protocols, and transactions lose nothing and repeat nothing committed while brokers are killed", (stage) =>
+  runPipeline(stage, { driver, compressions: COMPRESSIONS, groups: { Classic: {}, New: { serverSideBalancer: true } } }),
+);
 
 stageTest("the tests of producers, consumers and requests pass", (stage) => runTests(stage, SHORT_TESTS.trim().split(/\s+/)));
 

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { COMPRESSIONS, type Driver, driverArguments, nameOf, runPipeline } from "./pipeline.js";
 import { CLIENT_FOLDER, stageTest } from "./stage.js";
 
-const driver: Driver = (stage, command, task) => stage.start(nameOf(command, task), [join(CLIENT_FOLDER, "program"), ...driverArguments(command, task)]);
+const driver: Driver = (stage, command, task) => stage.start(nameOf(command, task), [join(CLIENT_FOLDER, "driver"), ...driverArguments(command, task)]);
 
 stageTest("all compressions, groups with old and new requests, and transactions lose nothing and repeat nothing committed while brokers are killed", (stage) =>
   runPipeline(stage, { driver, compressions: COMPRESSIONS, groups: { Old: { version: "2.1.0" }, Recent: { version: "4.0.0" } } }),

@@ -70,11 +70,15 @@ function kafkaJars(version: string): Installation {
   });
 }
 
-/** Builds the executable `program`. The version is that of go.mod. */
-function goProgram(name: string, sources: readonly string[], verb: readonly string[], target: string): Installation {
+/** Builds the executable `driver`, and the executable `tests` from the tests of `testedPackage`. The version is that of go.mod. */
+function goDriver(name: string, testedPackage?: string): Installation {
   const version = new RegExp(`/${name} v(\\S+)`).exec(readFileSync(sourceOf("go/go.mod"), "utf8"))?.[1] ?? "";
-  const commands = (folder: string) => [["go", "-C", sourceOf("go"), ...verb, "-buildvcs=false", "-o", join(folder, "program"), target]];
-  return installation({ name, version, tools: ["go"], sources: ["go/go.mod", ...sources], commands });
+  const go = ["go", "-C", sourceOf("go")];
+  const commands = (folder: string) => [
+    [...go, "build", "-buildvcs=false", "-o", join(folder, "driver"), `./${name}`],
+    ...(testedPackage === undefined ? [] : [[...go, "test", "-c", "-vet=off", "-buildvcs=false", "-o", join(folder, "tests"), testedPackage]]),
+  ];
+  return installation({ name, version, tools: ["go"], sources: ["go/go.mod", `go/${name}/main.go`], commands });
 }
 
 const CONFLUENT_KAFKA = "2.16.2";
@@ -99,8 +103,8 @@ export const CLIENTS = {
         ?.slice(1)
         .join(", ") ?? "unknown",
   },
-  "franz-go": goProgram("franz-go", [], ["test", "-c", "-vet=off"], "github.com/twmb/franz-go/pkg/kgo"),
-  sarama: goProgram("sarama", ["go/sarama.go"], ["build"], "."),
+  "franz-go": goDriver("franz-go", "github.com/twmb/franz-go/pkg/kgo"),
+  sarama: goDriver("sarama"),
   kafkajs: { ...alreadyThere, lacks: () => false, version: async () => createRequire(import.meta.url)("kafkajs/package.json").version },
   platformatic: installation({
     name: "platformatic-kafka",
