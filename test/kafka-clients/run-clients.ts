@@ -12,6 +12,7 @@ const SUITES = {
   "java-4.4": ["java-4.4", "java"],
   streams: ["java-4.4", "streams"],
   connect: ["java-3.9", "connect"],
+  mirror: ["java-4.4", "mirror"],
   python: ["python", "python"],
   kcat: ["kcat", "kcat"],
   "franz-go": ["franz-go", "franz-go"],

@@ -41,6 +41,8 @@ export function stageTest(name: string, run: (stage: Stage) => Promise<void>, pr
 export class Stage {
   /** The Kafka addresses, separated by commas. */
   readonly brokers: string;
+  /** The addresses for Quire's clients, separated by commas. */
+  readonly quireBrokers: string;
   readonly quire: Quire;
   /** Speaks Kafka's protocol to a cluster without TLS. */
   readonly kafka: KafkaCluster;
@@ -53,6 +55,7 @@ export class Stage {
 
   constructor({ cluster, admin, caFile }: SecuredCluster, addresses: readonly string[]) {
     this.brokers = addresses.join(",");
+    this.quireBrokers = cluster.addresses.join(",");
     this.quire = admin;
     this.kafka = new KafkaCluster({ brokers: addresses, clientId: "stage", timeoutMs: WAIT_MS_MAX, clock: systemClock, tls: undefined, login: undefined });
     this.caFile = caFile;
