@@ -13,7 +13,9 @@ const JAVA_VERSION_MIN = 17;
 const CACHE = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "quire");
 const JARS = join(CACHE, `kafka-peer-${VERSION}`);
 const CLASS_PATH = ["-cp", join(JARS, "*")];
-const HEAP = ["-Xms1g", "-Xmx1g", "-XX:+UseG1GC"];
+const BROKER_HEAP = ["-Xms1g", "-Xmx1g", "-XX:+UseG1GC"];
+/** With the brokers' settings, a client spends more than half of its time on garbage, because each batch of 512 KiB is a humongous object for G1. */
+const CLIENT_HEAP = ["-Xms3g", "-Xmx3g", "-Xmn2g", "-XX:+UseParallelGC"];
 const NODE_IDS = [1, 2, 3];
 
 const POM = `<project><modelVersion>4.0.0</modelVersion><groupId>quire</groupId><artifactId>peer</artifactId><version>1</version><dependencies>
@@ -89,7 +91,7 @@ export class KafkaPeer implements Disposable {
       ];
       writeFileSync(file, [...SETTINGS, ...own, ""].join("\n"));
       await run("java", [...CLASS_PATH, "-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format", `--cluster-id=${clusterId}`, "--config", file]);
-      this.#brokers.push(spawn("java", [...HEAP, ...CLASS_PATH, "kafka.Kafka", file], { cwd: this.#folder, stdio: "ignore" }));
+      this.#brokers.push(spawn("java", [...BROKER_HEAP, ...CLASS_PATH, "kafka.Kafka", file], { cwd: this.#folder, stdio: "ignore" }));
     };
     await Promise.all(NODE_IDS.map(startBroker));
     this.addresses = NODE_IDS.map(clientAddress);
@@ -105,7 +107,7 @@ export async function prepareJava(): Promise<boolean> {
 }
 
 /** Starts a Java source file with Kafka's clients and tools. Call it after `prepareJava`. */
-export const startJava = (file: string, args: readonly string[] = []): LineProcess => new LineProcess("java", [...HEAP, ...CLASS_PATH, file, ...args]);
+export const startJava = (file: string, args: readonly string[] = []): LineProcess => new LineProcess("java", [...CLIENT_HEAP, ...CLASS_PATH, file, ...args]);
 
 function missingTool(): string | undefined {
   const version = Number(/^javac (\d+)/.exec(spawnSync("javac", ["-version"], { encoding: "utf8" }).stdout ?? "")?.[1] ?? 0);

@@ -6,13 +6,17 @@ import type { BenchResult } from "../../src/cli/bench/result.js";
 import type { LocalCluster } from "../../src/cli/local/local-cluster.js";
 import { KafkaPeer, prepareJava, startJava } from "../bench/kafka-peer.js";
 import type { Stream } from "../bench/kafka-streams.js";
+import { measureDiskRate } from "./disk-rate.js";
 import { cpuSeconds, median, peakMemory, printFigure, printRounds } from "./figures.js";
 import { runQuire } from "./secured-cluster.js";
 import { withCluster } from "./with-cluster.js";
 
 const PROGRAM = join("scripts", "measure", "KafkaPerformance.java");
-/** Java needs more than a minute to compile Kafka's brokers on two cores. */
-const STREAMS = { warmUpRounds: 3, rounds: 9 };
+/** Java needs two minutes of load to compile Kafka's brokers on two cores. */
+const STREAMS = { warmUpRounds: 3, rounds: 5 };
+const REPLICAS = 3;
+/** One file for each replica of the six partitions. */
+const DISK = { files: 6 * REPLICAS, bytes: 2e9 };
 /** The time for Kafka's brokers to reconnect after a suspension, or to delete the files of a topic. */
 const SETTLE_MS = 1_000;
 /** The turns are short, because the speed of a machine can change by more than the measured difference within seconds. */
@@ -51,6 +55,7 @@ export async function measureKafkaThroughput({ recordBytes, records }: { readonl
       const round = async () => ({
         kafka: await stream(peer.addresses, peer.pids, false),
         quire: await withoutKafka(() => stream(cluster.kafkaAddresses, pidsOf(cluster), true)),
+        diskRate: (await withoutKafka(() => measureDiskRate(DISK))) / REPLICAS,
         kafkaFsync: await stream(peer.addresses, peer.pids, true),
       });
       const rounds = await repeat(STREAMS.warmUpRounds, STREAMS.rounds, round);
@@ -59,6 +64,9 @@ export async function measureKafkaThroughput({ recordBytes, records }: { readonl
       printRounds(`${name}: times Kafka without fsync`, rounds, ({ quire, kafka }) => quire.rate / kafka.rate);
       printRounds(`${name}: without the tools' start and end, with fsync`, rounds, ({ quire, kafkaFsync }) => quire.steadyRate / kafkaFsync.steadyRate);
       printRounds(`${name}: the same, without fsync`, rounds, ({ quire, kafka }) => quire.steadyRate / kafka.steadyRate);
+      printRounds(`${name}: MB/s that the disk syncs three times, with dd alone`, rounds, ({ diskRate }) => diskRate);
+      printRounds(`${name}: times that, Quire`, rounds, ({ quire, diskRate }) => quire.steadyRate / diskRate);
+      printRounds(`${name}: times that, Kafka without fsync`, rounds, ({ kafka, diskRate }) => kafka.steadyRate / diskRate);
       printRounds(`${name}: processor seconds per GB, Quire's brokers`, rounds, ({ quire }) => quire.cpu);
       printRounds(`${name}: the same, Kafka's brokers with fsync`, rounds, ({ kafkaFsync }) => kafkaFsync.cpu);
       printRounds(`${name}: the same, Kafka's brokers without fsync`, rounds, ({ kafka }) => kafka.cpu);

@@ -61,8 +61,8 @@ const MEASUREMENTS: Readonly<Record<string, () => Promise<void>>> = {
   "test-clusters": () => measureTestClusters(tests),
   "off-loop": measureOffLoop,
   flood: measureConnectionFlood,
-  "kafka-small": () => measureKafkaThroughput({ recordBytes: 100, records: 2_000_000 }),
-  "kafka-large": () => measureKafkaThroughput({ recordBytes: 1_024, records: 400_000 }),
+  "kafka-small": () => measureKafkaThroughput({ recordBytes: 100, records: 10_000_000 }),
+  "kafka-large": () => measureKafkaThroughput({ recordBytes: 1_024, records: 2_000_000 }),
   "kafka-latency": measureKafkaLatency,
   "kafka-unused": measureUnusedListener,
 };
