@@ -119,8 +119,19 @@ export class KafkaCursor {
     return this.#at - length;
   }
 
-  /** Reads a zigzag varint. The sign is taken off first, so that the result is exact up to 2^53. */
+  /** Reads a zigzag varint. Nearly all have one or two bytes, and need no floating-point arithmetic. */
   #varint(): number {
+    const { records, end } = this;
+    let at = this.#at;
+    let zigzag = records[at++] as number;
+    if (zigzag >= 0x80 && at < end) zigzag = (zigzag & 0x7f) | ((records[at++] as number) << 7);
+    if (at > end || (records[at - 1] as number) >= 0x80) return this.#longVarint();
+    this.#at = at;
+    return (zigzag >> 1) ^ -(zigzag & 1);
+  }
+
+  /** The sign is taken off first, so that the result is exact up to 2^53. */
+  #longVarint(): number {
     const { records, end } = this;
     let at = this.#at;
     if (at >= end) this.#refuse("is cut off");
