@@ -64,7 +64,7 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
   }
 
   writable(): void {
-    this.#scheduleFlush();
+    if (this.#results.length > 0) this.#scheduleFlush();
   }
 
   halfClosed(): void {
