@@ -84,6 +84,7 @@ test("end-to-end: both sides count the same records, and each process reports it
   const { mode, conditions, options, phases, totals } = await result("end-to-end --cluster 3 --duration 2s --warm-up 500ms --consumers 2");
   const phase = only(phases);
   assert.deepEqual([mode, options["partitions"], typeof conditions["cores"]], ["end-to-end", 6, "number"]);
+  for (const name of Object.keys(options)) assert.match(name, /^[a-z][a-z-]+$/);
   assert.deepEqual(namesOf(phase), [...BROKERS, "consumer 1", "consumer 2", "producer 1"]);
   assert.ok(totals.acknowledged > 0);
   assert.equal(totals.consumed, totals.acknowledged);

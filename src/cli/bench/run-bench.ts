@@ -1,6 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { loadCompressor } from "../../client/compression/batch-compressor.js";
 import type { CompressionName } from "../../client/index.js";
+import { UNPARSED } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { interruption } from "../command-line/signals.js";
 import { tlsOptions } from "../options/connection.js";
@@ -60,6 +61,6 @@ async function inTestbed(options: TestbedOptions, signal: AbortSignal, run: (tes
 
 /** Returns the options to print with the result: all except output options, folders and those of the connection. */
 const optionsOf = (args: Readonly<Record<string, unknown>>): Record<string, unknown> => {
-  const { _, $0, json, data, profile, brokers, b, ...rest } = args;
+  const { _, $0, json, data, profile, brokers, b, [UNPARSED]: unparsed, ...rest } = args;
   return Object.fromEntries(Object.entries(rest).filter(([name, value]) => value !== undefined && !(name in tlsOptions)));
 };
