@@ -49,7 +49,7 @@ const RULES: readonly Rule[] = [
   // Both replication and consumers read the log, so reads belong to their callers. Appends to the cache have a caller in storage.
   ["append", /^storage\/(?!cache\/|disk\/direct-read|segments\/(log-read|segment-walk|segmented-log))/],
   ["append", /^storage\//, /append/i],
-  ["append", /^(broker\/produce|routing\/append|replica\/frames|client\/(produce\/(?!produce-connection)|topic\.ts))/],
+  ["append", /^(broker\/(produce|merge\/)|routing\/append|replica\/frames|client\/(produce\/(?!produce-connection)|topic\.ts))/],
   ["replicate", /^(consensus|replica)\//],
   ["send", /^(links\/(peer-(link|network|outbox)|outgoing-stream)|wire\/write-together|client\/produce\/produce-connection)/],
   ["receive", /^npm:@grpc\/grpc-js\/stream-decoder/],

@@ -29,6 +29,7 @@ test("the innermost function with a rule gives the stage, and shared code belong
     ["replicate", [...cached, "send replica/replicator.ts"]],
     ["read", [...cached, "next broker/cursor.ts"]],
     ["apply", [...cached, "apply replica/applier.ts", "step replica/core-runner.ts"]],
+    ["append", ["mergeRecords broker/merge/merge-records.ts", "synced replica/replica.ts"]],
     ["answer", ["#flush rpc/produce-stream.ts"]],
     ["send", ["writev", "writevGeneric node:internal/stream_base_commons", "#flush rpc/produce-stream.ts"]],
     ["append", ["writeBuffers", "writev node:fs", "#write storage/disk/node-files.ts"]],
