@@ -38,3 +38,10 @@ export function cpuSeconds(pids: readonly number[]): number {
   const fieldsOf = (pid: number): string[] => readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]?.split(" ") ?? [];
   return pids.map(fieldsOf).reduce((sum, fields) => sum + (Number(fields[11]) + Number(fields[12])) / 100, 0);
 }
+
+/** Returns the results of the rounds after those for warming up. */
+export async function repeat<Round>(warmUps: number, count: number, round: (at: number) => Promise<Round>): Promise<Round[]> {
+  const rounds: Round[] = [];
+  while (rounds.length < warmUps + count) rounds.push(await round(rounds.length));
+  return rounds.slice(warmUps);
+}

@@ -7,7 +7,7 @@ import type { LocalCluster } from "../../src/cli/local/local-cluster.js";
 import { KafkaPeer, prepareJava, startJava } from "../bench/kafka-peer.js";
 import type { Stream } from "../bench/kafka-streams.js";
 import { measureDiskRate } from "./disk-rate.js";
-import { cpuSeconds, median, peakMemory, printFigure, printRounds } from "./figures.js";
+import { cpuSeconds, median, peakMemory, printFigure, printRounds, repeat } from "./figures.js";
 import { runQuire } from "./secured-cluster.js";
 import { withCluster } from "./with-cluster.js";
 
@@ -114,10 +114,4 @@ export async function measureUnusedListener(): Promise<void> {
     at % 2 === 0 ? { on: await rate(true), off: await rate(false) } : { off: await rate(false), on: await rate(true) },
   );
   printRounds("Quire's client at 1 KiB: share of MB/s with an unused listener", rounds, ({ on, off }) => on / off);
-}
-
-async function repeat<Round>(warmUps: number, count: number, round: (at: number) => Promise<Round>): Promise<Round[]> {
-  const rounds: Round[] = [];
-  while (rounds.length < warmUps + count) rounds.push(await round(rounds.length));
-  return rounds.slice(warmUps);
 }

@@ -23,6 +23,7 @@ import { measureQueueFaults } from "./queue-faults.js";
 import { measureRolling } from "./rolling.js";
 import { measureScrapes } from "./scrapes.js";
 import { measureSecurityLatency, measureSecurityThroughput } from "./security-cost.js";
+import { measureSendWindow } from "./send-window.js";
 import { measureTestClusters } from "./test-clusters.js";
 import { measureTransfers } from "./transfers.js";
 import { withCluster } from "./with-cluster.js";
@@ -60,6 +61,7 @@ const MEASUREMENTS: Readonly<Record<string, () => Promise<void>>> = {
   users: measureManyUsers,
   "test-clusters": () => measureTestClusters(tests),
   "off-loop": measureOffLoop,
+  "send-window": measureSendWindow,
   flood: measureConnectionFlood,
   "kafka-small": () => measureKafkaThroughput({ recordBytes: 100, records: 10_000_000 }),
   "kafka-large": () => measureKafkaThroughput({ recordBytes: 1_024, records: 2_000_000 }),
