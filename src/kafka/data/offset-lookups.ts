@@ -83,6 +83,8 @@ async function firstRecordFrom(
     const batch = await dataPlane.listOffset(at, { kind: "timestamp", timestampMs, from }, signal);
     if (batch.timestampMs === undefined) return NOT_FOUND;
     const { frames, nextOffset } = await dataPlane.fetch({ ...at, offset: batch.offset, bytesMax, bytesMin: 0, waitMsMax: 0 }, signal);
+    // A read that is cancelled while it waits for the disk returns nothing, although the batch exists.
+    if (frames.length === 0 && signal.aborted) throw new QuireError("CANCELLED", "the search was cancelled by its caller");
     if (frames.length === 0) return NOT_FOUND;
     for (const frame of frames.filter((frame) => frame.batch.maxTimestampMs >= timestampMs)) {
       const record = await findTimestamp(frame, { offset: batch.offset, timestampMs }, clock);

@@ -6,6 +6,7 @@ import { KIB } from "../../../src/base/limits.js";
 import { plainHeader } from "../../../src/base/record-batch.js";
 import { systemClock } from "../../../src/base/system-ports.js";
 import { listOffsets } from "../../../src/kafka/data/offset-lookups.js";
+import { ErrorCode } from "../../../src/kafka/protocol/error-codes.js";
 import type { KafkaCall } from "../../../src/kafka/server/api.js";
 import type { Routing } from "../../../src/routing/routing.js";
 import { RecordsEncoder } from "../../../src/wire/records-codec.js";
@@ -32,4 +33,16 @@ test("after a batch whose late record is trimmed, a search by time reads only th
     [1, 12],
   );
   assert.ok(search.mock.calls.every((each) => each.arguments[2] === signal));
+});
+
+test("a search by time that is cancelled while it waits for the disk fails, and does not report that no record exists", async (t) => {
+  const { dataPlane, replica } = fixture();
+  replica.add(["found"], 200);
+  replica.isCached = false;
+  const cancelled = new AbortController();
+  t.mock.method(dataPlane.pace, "turn", async () => cancelled.abort());
+  const call = { signal: cancelled.signal, remainingMs: () => 1_000 } as unknown as KafkaCall;
+  const request = { isolationLevel: 0, topics: [{ name: AT.topic, partitions: [{ partitionIndex: 0, timestamp: 150 }] }] };
+  const { topics } = await listOffsets({ dataPlane, clock: systemClock } as unknown as Routing, request as Parameters<typeof listOffsets>[1], call);
+  assert.deepEqual(topics?.[0]?.partitions, [{ partitionIndex: 0, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }]);
 });
