@@ -89,7 +89,12 @@ export class ProduceHandler {
           results.push(result);
           if (errorCode !== ErrorCode.NONE) continue;
           while (dataPlane.inflightBytes >= dataPlane.inflightBytesMax) await new Promise<void>((resolve) => dataPlane.onDrain(resolve));
-          batches.push({ result, outcome: new Promise((done) => this.#write(request, call, { topic: name, partition: index, records }, done)) });
+          let waiting: Promise<void> | undefined;
+          const outcome = new Promise<Outcome>((done) => {
+            waiting = this.#write(request, call, { topic: name, partition: index, records }, done);
+          });
+          batches.push({ result, outcome });
+          if (waiting !== undefined) await waiting;
         }
       }
     } finally {
@@ -98,18 +103,20 @@ export class ProduceHandler {
     return { response: { topics }, batches };
   }
 
-  #write(request: ProduceRequest, call: KafkaCall, { topic, partition, records }: Written, done: (outcome: Outcome) => void): void {
+  /** Returns a promise if the batch has not reached the data plane yet. */
+  #write(request: ProduceRequest, call: KafkaCall, { topic, partition, records }: Written, done: (outcome: Outcome) => void): Promise<void> | undefined {
     try {
       const batch = offerKafkaBatch(records ?? NO_RECORDS);
       this.#checkProducer(batch, call);
       call.charge({ bytesInPerSecond: batch.body.length, recordsInPerSecond: batch.recordCount });
       const timeoutMs = request.timeoutMs > 0 ? Math.min(request.timeoutMs, TIMEOUT_MS_MAX) : TIMEOUT_MS_DEFAULT;
       const write = { topic, partition, acks: ACKS[request.acks] ?? "quorum", timeoutMs, batch };
-      if (batch.isTransactional) produceTransactional(this.#edge, request.transactionalId, write, call, done);
-      else this.#edge.routing.dataPlane.produce(write, done);
+      if (batch.isTransactional) return produceTransactional(this.#edge, request.transactionalId, write, call, done);
+      this.#edge.routing.dataPlane.produce(write, done);
     } catch (thrown) {
       done(thrown instanceof InvariantError ? thrown : toQuireError(thrown));
     }
+    return undefined;
   }
 
   /** Kafka's clients never get the id of a named producer, and a batch with that id and a higher epoch would fence its owner. */

@@ -4,26 +4,32 @@ import type { ProduceRequest, ProduceResult } from "../../broker/data-plane-port
 import { describeId, idRefusal } from "../../broker/kafka-transactions/id-errors.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
 
-/** Writes a batch with the transactional flag. Calls `done` exactly once, possibly before it returns. The batches of a producer keep their order. */
+/**
+ * Writes a batch with the transactional flag. Calls `done` exactly once, possibly before it returns. Returns a promise while the batch waits for a permission.
+ * The next batch must wait for that promise, because it would overtake this one as soon as the rule has arrived.
+ */
 export function produceTransactional(
   { routing }: KafkaEdge,
   transactionalId: string | null,
   request: ProduceRequest,
   call: KafkaCall,
   done: (outcome: ProduceResult | Error) => void,
-): void {
+): Promise<void> | undefined {
   if (transactionalId === null || request.batch.producerId === 0) {
     done(new QuireError("INVALID_TRANSACTION", "a batch of a transaction needs a producer id, and its request a transactional id; set transactional.id"));
-    return;
+    return undefined;
   }
   // No coordinator knows such an id, and each question would carry it.
   if (transactionalId.length > transactionLimits.transactionalIdBytes) {
     done(idRefusal("unknown", transactionalId));
-    return;
+    return undefined;
   }
   const write = (): void => routing.dataPlane.produceInTransaction({ ...request, isTransactional: true }, transactionalId, done);
-  if (call.permissions?.allows({ operation: "write", resource: "producer", name: transactionalId }) ?? true) write();
-  else call.may("write", "producer", transactionalId).then((isAllowed) => (isAllowed ? write() : done(denied(transactionalId))), done);
+  if (call.permissions?.allows({ operation: "write", resource: "producer", name: transactionalId }) === false) {
+    return call.may("write", "producer", transactionalId).then((isAllowed) => (isAllowed ? write() : done(denied(transactionalId))), done);
+  }
+  write();
+  return undefined;
 }
 
 const denied = (name: string): QuireError =>
