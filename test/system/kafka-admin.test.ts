@@ -94,6 +94,15 @@ test("each topic of a request has its own outcome, and one that is only validate
   assert.equal((await metadataOf(controller, "valid"))?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
 });
 
+test("the log explains a refused configuration, because kafkajs does not show the broker's text", async () => {
+  await admin.createTopics({ topics: [{ topic: "misspelled" }] });
+  await assert.rejects(admin.createTopics({ topics: [{ topic: "large", configEntries: [{ name: "max.message.bytes", value: "10485760" }] }] }));
+  const resources = [{ type: TOPIC, name: "misspelled", configEntries: [{ name: "retention.mss", value: "1" }] }];
+  await assert.rejects(admin.alterConfigs({ validateOnly: false, resources }));
+  const isLogged = (why: RegExp) => [1, 2, 3].some((nodeId) => cluster.brokers.logOf(nodeId).some((line) => why.test(String(line["why"]))));
+  await until(() => isLogged(/^topic "large": max.message.bytes/) && isLogged(/^topic "misspelled": .* did you mean retention.ms\?/));
+});
+
 test("the controller places replicas as assigned and deletes by id, and other brokers refer to it", async () => {
   const request = { topics: [newTopic("placed", { assignments: [{ partitionIndex: 0, brokerIds: [3, 1] }] })] };
   assert.deepEqual(codesOf((await other.send(CreateTopicsClient, 7, request)).topics), [ErrorCode.NOT_CONTROLLER]);

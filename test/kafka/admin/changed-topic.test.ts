@@ -36,7 +36,7 @@ function behind(t: TestContext, before: Partial<TopicSettings>, after: Partial<T
 test("an edit of a list begins with the value that was just set through another broker", async (t) => {
   const { edge, leader } = behind(t, { cleanup: "delete" }, { cleanup: "compact" });
   const configs = [{ name: "cleanup.policy", value: "compact", configOperation: ConfigOperation.append }];
-  await incrementalAlterConfigs(edge, { resources: [{ resourceType: TOPIC, resourceName: "orders", configs }], validateOnly: false }, call);
+  await incrementalAlterConfigs(edge, { resources: [{ resourceType: TOPIC, resourceName: "orders", configs }], validateOnly: false }, call, () => {});
   assert.deepEqual(leader.admin.calls, [["updateTopic", "orders", { settings: { cleanup: "compact" } }]]);
 });
 

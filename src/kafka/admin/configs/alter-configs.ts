@@ -7,6 +7,7 @@ import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { answerEach, audited, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
 import { outcomeOf, refuse, SUCCESS, shortened } from "../refusal.js";
 import { auditedConfigs, type ConfigEdit, changeOf, replacingEdits } from "./config-change.js";
+import type { ConfigRefusalLog } from "./config-refusal-log.js";
 import { type ConfigResource, keyOfResource, kindOf } from "./config-resource.js";
 import { defaultState } from "./topic-configs.js";
 
@@ -15,17 +16,22 @@ interface Alteration<Config> {
   readonly validateOnly: boolean;
 }
 
-export const alterConfigs = (edge: KafkaEdge, request: AlterConfigsRequest, call: KafkaCall): Promise<AlterConfigsResponse> =>
-  alter(edge, request, replacingEdits, call);
+export const alterConfigs = (edge: KafkaEdge, request: AlterConfigsRequest, call: KafkaCall, logRefusal: ConfigRefusalLog): Promise<AlterConfigsResponse> =>
+  alter(edge, request, replacingEdits, call, logRefusal);
 
-export const incrementalAlterConfigs = (edge: KafkaEdge, request: IncrementalAlterConfigsRequest, call: KafkaCall): Promise<IncrementalAlterConfigsResponse> =>
-  alter(edge, request, (edits) => edits, call);
+export const incrementalAlterConfigs = (
+  edge: KafkaEdge,
+  request: IncrementalAlterConfigsRequest,
+  call: KafkaCall,
+  logRefusal: ConfigRefusalLog,
+): Promise<IncrementalAlterConfigsResponse> => alter(edge, request, (edits) => edits, call, logRefusal);
 
 async function alter<Config extends Omit<ConfigEdit, "configOperation">>(
   { routing, settings }: KafkaEdge,
   { resources, validateOnly }: Alteration<Config>,
   editsOf: (configs: readonly Config[]) => readonly ConfigEdit[],
   call: KafkaCall,
+  logRefusal: ConfigRefusalLog,
 ): Promise<AlterConfigsResponse> {
   checkCount(resources.length, "resources");
   const responses = await answerEach(routing.clock, distinct(resources, keyOfResource), async ({ item: { configs, ...resource }, isRepeated }) => {
@@ -43,7 +49,9 @@ async function alter<Config extends Omit<ConfigEdit, "configOperation">>(
       });
       return { ...resource, ...SUCCESS };
     } catch (thrown) {
-      return { ...resource, ...outcomeOf(thrown) };
+      const outcome = outcomeOf(thrown);
+      logRefusal(call, name, outcome);
+      return { ...resource, ...outcome };
     }
   });
   return { responses };

@@ -7,12 +7,18 @@ import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { answerEach, audited, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
 import { auditedConfigs } from "../configs/config-change.js";
 import { defaultsOf, topicEntries } from "../configs/config-entries.js";
+import type { ConfigRefusalLog } from "../configs/config-refusal-log.js";
 import { SUCCESS, shortened } from "../refusal.js";
 import { topicOutcomeOf } from "./topic-outcome.js";
 import { topicRequestOf } from "./topic-request.js";
 
 /** The timeout of the request is not used: an answer always waits until the topic can be used, as far as the listener's deadline allows. */
-export async function createTopics(edge: KafkaEdge, { topics, validateOnly }: CreateTopicsRequest, call: KafkaCall): Promise<CreateTopicsResponse> {
+export async function createTopics(
+  edge: KafkaEdge,
+  { topics, validateOnly }: CreateTopicsRequest,
+  call: KafkaCall,
+  logRefusal: ConfigRefusalLog,
+): Promise<CreateTopicsResponse> {
   checkCount(topics.length, "topics");
   const named = distinct(topics, ({ name }) => name);
   return {
@@ -23,7 +29,9 @@ export async function createTopics(edge: KafkaEdge, { topics, validateOnly }: Cr
         await need(call, "create", "topic", name);
         return await audited(call, validateOnly ? undefined : auditedTopic(topic), () => create(edge, topic, validateOnly, call));
       } catch (thrown) {
-        return { name, ...topicOutcomeOf(thrown), configs: [] };
+        const outcome = topicOutcomeOf(thrown);
+        logRefusal(call, name, outcome);
+        return { name, ...outcome, configs: [] };
       }
     }),
   };
