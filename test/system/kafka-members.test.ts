@@ -153,6 +153,7 @@ test("with --kafka, the command line shows a classic member, and resets and dele
   const describe = () => quire("group", "describe", "tills", "--kafka");
   const reset = () => quire("group", "reset", "tills", "--kafka", "--topic", "orders:0", "--to", "8");
   const remove = () => quire("group", "delete", "tills", "--kafka", "--yes");
+  assert.match((await quire("group", "describe", "tills")).stderr, /a Kafka group is also named tills\. To see it, add --kafka/);
   const { stdout } = await describe();
   assert.match(stdout, /kind +kafka classic\nstate +stable\nstrategy +range\n/);
   assert.match(stdout, /^till-\S+ +- +till +\S*127\.0\.0\.1\S* +1 .* orders$/m);

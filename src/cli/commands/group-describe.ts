@@ -7,7 +7,7 @@ import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";
 import { groupArgument, jsonOption } from "../options/shared-options.js";
 import { printable } from "../output/fit-text.js";
-import { plural, properties, table } from "../output/print.js";
+import { plural, printMessage, properties, table } from "../output/print.js";
 import { rethrowWithQueueHint } from "../queues/find-queue.js";
 import { catchUpMs, catchUpText, isStuck, waitingSinceMs } from "../status/group-lag.js";
 import { hasKafkaGroup, kafkaOption, kindOf, strategyOf } from "../status/kafka-group.js";
@@ -27,7 +27,14 @@ export const groupDescribeCommand = command({
   run: (args) =>
     showReport(args, {
       title: `quire group describe ${printable(args.group)}`,
-      get: (quire) => describe(quire, args),
+      async get(quire) {
+        const group = await describe(quire, args);
+        // With --watch, the note would be repeated, and would disturb the screen.
+        if (!args.watch && group.kafka === undefined && (await hasKafkaGroup(quire, args.group))) {
+          printMessage(`Note: this is the Quire group, and a Kafka group is also named ${printable(args.group)}. To see it, add --kafka.`);
+        }
+        return group;
+      },
       json: jsonOf,
       text: textOf,
     }),
