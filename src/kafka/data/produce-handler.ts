@@ -18,6 +18,8 @@ const ACKS: Readonly<Record<number, AcksName>> = { [-1]: "quorum", 0: "none", 1:
 const TIMEOUT_MS_MAX = 300_000;
 const TIMEOUT_MS_DEFAULT = 30_000;
 const NO_RECORDS = Buffer.alloc(0);
+/** Most clients do not show the text that explains these refusals. With acks=0, all refusals are logged, because the client learns nothing. */
+const LOGGED_CODES: ReadonlySet<number> = new Set([ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.INVALID_RECORD]);
 
 /** The requests of one connection whose batches are not all passed to the data plane yet. */
 interface Line {
@@ -49,13 +51,12 @@ export class ProduceHandler {
     line.last = admitted;
     const { response, batches } = await admitted;
     let outdated: QuireError | undefined;
-    for (const { result, outcome: written } of batches) {
+    for (const { topic, result, outcome: written } of batches) {
       const outcome = await written;
       if (outcome instanceof Error) {
         const error = this.#refuse(result, outcome);
         if (error.retry === "refresh" || isMissing(error)) outdated = error;
-        // With acks=0 the client learns nothing, and most clients do not show the text that names the limit.
-        else if (request.acks === 0 || result.errorCode === ErrorCode.MESSAGE_TOO_LARGE) this.#logRefusal(hostOf(call.caller.address), error.message);
+        else if (request.acks === 0 || LOGGED_CODES.has(result.errorCode)) this.#logRefusal(hostOf(call.caller.address), `topic ${topic}: ${error.message}`);
       } else {
         result.baseOffset = outcome.baseOffset;
         this.#metrics.produceSeconds.record((clock.monotonicMs() - receivedMs) / 1_000);
@@ -93,7 +94,7 @@ export class ProduceHandler {
           const outcome = new Promise<Outcome>((done) => {
             waiting = this.#write(request, call, { topic: name, partition: index, records }, done);
           });
-          batches.push({ result, outcome });
+          batches.push({ topic: name, result, outcome });
           if (waiting !== undefined) await waiting;
         }
       }
@@ -137,7 +138,7 @@ export class ProduceHandler {
 
 interface Admitted {
   readonly response: ProduceResponse;
-  readonly batches: { readonly result: PartitionResult; readonly outcome: Promise<Outcome> }[];
+  readonly batches: { readonly topic: string; readonly result: PartitionResult; readonly outcome: Promise<Outcome> }[];
 }
 
 interface Written {

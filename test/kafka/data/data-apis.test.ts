@@ -84,6 +84,7 @@ test("a refused batch gets Kafka's code and a reason, and is not written", async
   assert.match(refused.errorMessage ?? "", /CRC-32C/);
   assert.equal((await produce(connection, "refusals", null)).errorCode, ErrorCode.INVALID_RECORD);
   assert.equal((await produce(connection, "refusals", Buffer.concat([batchAt(1), batchAt(2)]))).errorCode, ErrorCode.INVALID_RECORD);
+  await until(() => cluster.brokers.logOf(1).some(({ why }) => /^topic refusals: .*exactly one batch/.test(String(why))), "the reason is logged");
   assert.equal((await produce(connection, "refusals", batchAt(1), { acks: 2 })).errorCode, ErrorCode.INVALID_REQUIRED_ACKS);
   assert.equal((await produce(connection, "missing", batchAt(1))).errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   assert.equal((await produce(connection, "$transactions", batchAt(1))).errorCode, ErrorCode.INVALID_TOPIC_EXCEPTION);
