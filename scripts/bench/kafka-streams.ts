@@ -7,8 +7,8 @@ import type { KafkaResult } from "./rows.js";
 import type { LineProcess } from "./transactions/line-process.js";
 
 const PROGRAM = join("scripts", "measure", "KafkaPerformance.java");
-/** Java needs this long to compile the brokers and the tools on two cores. */
-const WARM_UP_SECONDS = 60;
+/** Java needs this long to compile the brokers and the tools on two cores. After one minute, Kafka has only two thirds of its later rate at 100 bytes. */
+const WARM_UP_SECONDS = 180;
 const STREAM_SECONDS = 8;
 const STREAM_SECONDS_MIN = 3;
 /** Kafka's tools take a number of records, and not a time. Streams begin with this size, and each is sized by the time of the one before. */

@@ -1,12 +1,13 @@
 /** Why a row does not reach its goal, by the name of the row. The page shows the text only while the goal is missed. */
 export const missedGoals: Readonly<Record<string, string>> = {
-  "end-to-end-100": `All five processes share two slow cores. The clients take two fifths of the time, with an object for each record, where the baseline only copies bytes. A broker pays for each batch as
+  "end-to-end-100": `All five processes share two cores. The goal of half the processor time is meant for a slow machine: on a 2 GHz Xeon, the brokers took 0.83 of the released version's, and Quire reached 0.51 of the
+baseline (1 KiB: 0.74 and 0.75; medians of three runs). The clients take two fifths of the time, with an object for each record, where the baseline only copies bytes. A broker pays for each batch as
 well as for each byte: a message, three writes and a sync, each with a switch of threads. The window of \`sendAll\` keeps few batches in flight, so fewer of them share these steps than in the released version,
 whose acknowledgements take 400 to 700 ms. Larger batches at full speed make up for a part of that. The profile of a broker is that of end-to-end-1k.`,
   "end-to-end-1k": `The profile of a broker is flat (\`perf record\`, with batches of 256 KiB): JavaScript with V8's builtins 32 %, kernel 31 %, copies 10 %, other native code of Node and V8 22 %, V8's compiler and
 garbage collection 5 %. Even without any JavaScript, about half of the released version's time would remain. Receiving through Node's HTTP/2 and grpc-js takes 18 % and sending 12 %, most of
 the latter in the kernel, so another implementation of HTTP/2 could save about 15 %. Kafka without fsync leaves its writes in the page cache, and the baseline shows what the machine allows
-with fsync. These changes brought nothing: large pages, garbage collection in one thread, and other sizes of the space for new objects.
+with fsync: the goals against Kafka are above it. These changes brought nothing: large pages, garbage collection in one thread, and other sizes of the space for new objects.
 
 These changes saved about 5 % each, too little for their price: a quarter of the checkpoints (longer restarts), synchronous writes of partial blocks (they can block the event loop), and passing HTTP/2's frames
 of 16 KiB around Node's streams into a decoder of our own (it depends on when Node resumes reading). So did padding write groups to whole blocks, for one direct write instead of three
@@ -15,10 +16,11 @@ writes (it changes the format of segments, and Linux does not promise that a con
   "more-partitions": "The ranges of the three figures overlap, so three rounds do not show whether the cost grows.",
   "many-producers": `Both cores are fully used. The baseline has the same 64 clients, with one connection and one message for each record, and three processes that only append, replicate, sync and acknowledge.
 A record takes about 200 µs of processor time in each broker, and as much in the clients. A broker handles about 1,300 messages and 210 syncs a second. The work that the baseline does not have (terms, offsets,
-sequences of producers, journal and segments, checks) is spread over many functions. Senders that share a client are much faster, because their records travel together (next row).
+sequences of producers, journal and segments, checks) is spread over many functions. Of all four processes' time (\`perf record\` on the EPYC), Quire's JavaScript takes 19 %, V8's builtins and runtime 24 %, the kernel 20 %,
+and Node's and grpc-js's JavaScript with HTTP/2 15 %. No function of Quire has 1 %, and the goal needs a third less in all. Senders that share a client are much faster, because their records travel together (next row).
 
 These changes made a difference of less than a tenth in pairs of runs: waiting 1 ms before a group of the journal, passing on all logs in one turn of
-the event loop, 8 or 16 MiB for new objects, garbage collection in one thread, 2 or 4 threads for files, and fewer objects in the client's send path.`,
+the event loop, 8 or 16 MiB for new objects, garbage collection in one thread, 2 or 4 threads for files, fewer objects in the client's send path, and replies to appends in the messages that carry entries.`,
   "half-rate": `Half of the peak takes 70 to 80 % of both cores, in five processes that wait for each other's turns. Equal runs had a p99 of 16 to 32 ms, because the machine needed 3.8 to 5.3 CPU seconds for a
 gigabyte in a broker. The remaining late records come in bursts of 20 to 40 ms, when V8 collects a broker's whole heap, every 5 s in each broker. V8 did so 1.6 times per second, with a p99 of 32 to
 84 ms, while recent batches became old objects of the heap (\`storage/cache/tail-cache.ts\`). The p99 was 78 ms before batches of fast producers waited until they were full.
@@ -53,6 +55,7 @@ decode each batch several times.`,
 220 to 310 MB/s (\`dd oflag=direct,dsync\` with 1 to 4 MiB), which three replicas reach at 72,000 to 101,000 records/s. The baseline only moves and syncs the same bytes, without terms, offsets,
 transactions or reads from a log, and even it is slower than Kafka without fsync. That goal is therefore out of reach on this machine. The warm-up matters: after 45 s in place of
 120 s, Kafka reaches only four fifths of the baseline. Runs of 2.4 GB, in which Kafka must write to the disk too, gave 0.70 to 1.07 (four pairs, with that shorter warm-up).
+These figures were measured with a heap of 1 GB for Kafka's client. The benchmark now gives it 3 GB, which can make Kafka faster.
 
 Against Kafka with fsync, the result depends on the speed of the machine, and a repetition can differ by a quarter. The disk is busy for three fifths of a run, and the cores for four fifths. The brokers take two thirds of the processor time, with the flat profile of end-to-end-1k. These changes brought less than a tenth,
 also together: more or larger concurrent commits, twice the memory for them, unpaced reads, more read-ahead, an eighth of the checkpoints, and passing the frames of HTTP/2 by Node's streams (4 % less processor time).

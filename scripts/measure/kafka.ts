@@ -12,7 +12,7 @@ import { runQuire } from "./secured-cluster.js";
 import { withCluster } from "./with-cluster.js";
 
 const PROGRAM = join("scripts", "measure", "KafkaPerformance.java");
-/** Java needs two minutes of load to compile Kafka's brokers on two cores. */
+/** Java needs two to three minutes of load to compile Kafka's brokers on two cores. */
 const STREAMS = { warmUpRounds: 3, rounds: 5 };
 const REPLICAS = 3;
 /** One file for each replica of the six partitions. */
