@@ -1,7 +1,7 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { messageOf } from "../shell/requests.js";
-import { closeDialog, Dialog, openDialog } from "./dialog.js";
+import { Dialog, openDialog, useCloseDialog } from "./dialog.js";
 
 interface Confirmation {
   /** The question, with the names that are involved. */
@@ -40,6 +40,7 @@ export function ActionRow({
   /** Whether the action can be chosen now. */
   readonly isReady?: boolean;
 }) {
+  const closeDialog = useCloseDialog();
   const error = useSignal<string | undefined>(undefined);
   const isBusy = useSignal(false);
   const act = async (): Promise<void> => {

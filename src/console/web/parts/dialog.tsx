@@ -1,30 +1,51 @@
 import { signal } from "@preact/signals";
-import type { ComponentChildren } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { type ComponentChildren, createContext } from "preact";
+import { useContext, useLayoutEffect, useRef } from "preact/hooks";
 
-/** The open dialog. */
-const opened = signal<ComponentChildren>(undefined);
+interface Opening {
+  readonly id: number;
+  readonly dialog: ComponentChildren;
+  readonly close: () => void;
+}
+
+const opened = signal<Opening | undefined>(undefined);
+let openings = 0;
+
+const Close = createContext((): void => {});
 
 export function openDialog(dialog: ComponentChildren): void {
-  opened.value = dialog;
+  const id = ++openings;
+  const close = (): void => {
+    if (opened.value?.id === id) opened.value = undefined;
+  };
+  opened.value = { id, dialog, close };
 }
 
-export function closeDialog(): void {
-  opened.value = undefined;
-}
+/** Returns a function that closes the surrounding dialog and no other: the event `close` and the end of a change can arrive when the next dialog is open. */
+export const useCloseDialog = (): (() => void) => useContext(Close);
 
-export const DialogPlace = () => <>{opened.value}</>;
+export function DialogPlace() {
+  if (opened.value === undefined) return null;
+  const { id, dialog, close } = opened.value;
+  return (
+    <Close.Provider key={id} value={close}>
+      {dialog}
+    </Close.Provider>
+  );
+}
 
 /** A modal dialog. The browser keeps the focus inside, and gives it back afterwards. */
 export function Dialog({ title, children, wide = false }: { readonly title: string; readonly children: ComponentChildren; readonly wide?: boolean }) {
   const element = useRef<HTMLDialogElement>(null);
-  useEffect(() => {
+  const close = useCloseDialog();
+  // An ordinary effect ends after the element has left the document, when `close` no longer returns the focus.
+  useLayoutEffect(() => {
     const dialog = element.current;
     dialog?.showModal();
     return () => dialog?.close();
   }, []);
   return (
-    <dialog ref={element} class={wide ? "wide" : ""} aria-labelledby="dialog-title" onClose={closeDialog}>
+    <dialog ref={element} class={wide ? "wide" : ""} aria-labelledby="dialog-title" onClose={close}>
       <h2 id="dialog-title">{title}</h2>
       {children}
     </dialog>
