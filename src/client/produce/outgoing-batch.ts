@@ -123,7 +123,8 @@ export class OutgoingBatch implements QueuedBatch {
       bytes += jobSize(record.job);
     }
     if (record.timestampMs > this.#maxTimestampMs) this.#maxTimestampMs = record.timestampMs;
-    const last = this.#spans[this.#spans.length - 1];
+    // After one read at index -1, V8 would look up every index of this line the slow way.
+    const last = this.#records === 0 ? undefined : this.#spans[this.#spans.length - 1];
     if (last?.completion === completion) last.count += 1;
     else this.#spans.push({ completion, first: this.#records, count: 1 });
     this.#records += 1;

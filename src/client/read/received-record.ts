@@ -32,10 +32,13 @@ export function copyOf(bytes: Buffer): Buffer {
   return copy;
 }
 
+/** The class with which `subarray` creates a `Buffer`. Called directly, it spares the getter `buffer`, which runs in V8's C++ code. */
+const BufferView = Reflect.get(Buffer, Symbol.species) as new (memory: ArrayBufferLike, start: number, length: number) => Buffer;
+
 /** Copies keys and values out of the body of a batch. A slice of the body would keep the whole batch in memory. @internal */
 export class BodyCopier {
   readonly #body: Buffer;
-  #piece: Buffer | undefined;
+  #piece: ArrayBufferLike | undefined;
   /** The position of the piece in the body. `#end` is the position after its last byte. */
   #start = 0;
   #end = 0;
@@ -49,9 +52,9 @@ export class BodyCopier {
     if (this.#piece === undefined || start < this.#start || end > this.#end) {
       this.#start = start;
       this.#end = Math.min(start + PIECE_BYTES, this.#body.length);
-      this.#piece = copyOf(this.#body.subarray(start, this.#end));
+      this.#piece = copyOf(this.#body.subarray(start, this.#end)).buffer;
     }
-    return this.#piece.subarray(start - this.#start, end - this.#start);
+    return new BufferView(this.#piece, start - this.#start, end - start);
   }
 }
 
@@ -224,21 +227,61 @@ export class ReceivedBatch<Value> implements Iterable<ReceivedRecord<Value>> {
   }
 
   /** Iterates over the records. @throws QuireError CORRUPT_BATCH if the batch is damaged; UNSUPPORTED if this program cannot decompress the batch */
-  *[Symbol.iterator](): Iterator<ReceivedRecord<Value>, undefined> {
-    if (this.#records !== undefined) return yield* this.#records.values() as Iterable<ReceivedRecord<Value>, undefined>;
-    const { topic, partition } = this;
+  [Symbol.iterator](): Iterator<ReceivedRecord<Value>, undefined> {
+    return this.#records?.values() ?? new BatchIterator(this, this.#batch, this.#body, this.#serializer);
+  }
+}
+
+const NO_BODY = Buffer.alloc(0);
+
+/** Not a generator, because V8 inlines `next` into the loop of the program, and then creates no result objects. */
+class BatchIterator<Value> implements IterableIterator<ReceivedRecord<Value>, undefined> {
+  readonly #range: ReceivedBatch<Value>;
+  readonly #batch: RecordBatch;
+  readonly #damage: QuireError | undefined;
+  readonly #cursor: RecordsCursor;
+  readonly #body: BodyCopier;
+  readonly #serializer: Serializer<Value>;
+  /** The number of records that the cursor has read. */
+  #read = 0;
+
+  constructor(range: ReceivedBatch<Value>, batch: RecordBatch, body: BatchBody, serializer: Serializer<Value>) {
+    const bytes = body instanceof QuireError ? NO_BODY : body;
+    this.#range = range;
+    this.#batch = batch;
+    this.#damage = body instanceof QuireError ? body : undefined;
+    this.#cursor = new RecordsCursor(bytes);
+    this.#body = new BodyCopier(bytes);
+    this.#serializer = serializer;
+  }
+
+  next(): IteratorResult<ReceivedRecord<Value>, undefined> {
+    const value = this.#nextRecord();
+    return { done: value === undefined, value } as IteratorResult<ReceivedRecord<Value>, undefined>;
+  }
+
+  [Symbol.iterator](): this {
+    return this;
+  }
+
+  #nextRecord(): ReceivedRecord<Value> | undefined {
+    if (this.#damage !== undefined) throw this.#damage;
     const { baseOffset, baseTimestampMs, recordCount } = this.#batch;
-    if (this.#body instanceof QuireError) throw this.#body;
-    const cursor = new RecordsCursor(this.#body);
-    const body = new BodyCopier(this.#body);
-    for (let at = 0; at < recordCount; at++) {
-      if (!cursor.next())
-        throw new QuireError("CORRUPT_BATCH", `the batch at offset ${baseOffset} of ${topic}/${partition} has ${at} records instead of ${recordCount}`);
-      const offset = baseOffset + at;
-      if (offset < this.from) continue;
-      if (offset >= this.to) return undefined;
-      yield new ReceivedRecord(this, offset, baseTimestampMs + cursor.timestampDeltaMs, cursor, body, this.#serializer);
+    const range = this.#range;
+    const cursor = this.#cursor;
+    while (this.#read < recordCount) {
+      if (!cursor.next()) throw this.#tooFewRecords();
+      const offset = baseOffset + this.#read++;
+      if (offset >= range.to) break;
+      if (offset >= range.from) return new ReceivedRecord(range, offset, baseTimestampMs + cursor.timestampDeltaMs, cursor, this.#body, this.#serializer);
     }
+    this.#read = recordCount;
     return undefined;
+  }
+
+  #tooFewRecords(): QuireError {
+    const { topic, partition } = this.#range;
+    const { baseOffset, recordCount } = this.#batch;
+    return new QuireError("CORRUPT_BATCH", `the batch at offset ${baseOffset} of ${topic}/${partition} has ${this.#read} records instead of ${recordCount}`);
   }
 }
