@@ -22,8 +22,8 @@ const ENVIRONMENT = { UV_THREADPOOL_SIZE: "8", ...process.env };
 
 /**
  * Calls `use` with a function `begin`, and ends all processes afterwards. `begin(role, options)` starts `file` in a
- * role, with the same program arguments. It resolves to the role's `ready`, and to `ask`, which calls the role's
- * `answer`.
+ * role, with the same program arguments. It resolves to the role's `ready`, to `ask`, which calls the role's
+ * `answer`, and to `cpuSeconds`, which returns the processor time of its process.
  */
 export async function withRoles(file, use) {
   const workers = [];
@@ -31,7 +31,7 @@ export async function withRoles(file, use) {
     const programArguments = process.argv.slice(2);
     const worker = new WorkerProcess({ name: `the ${role}`, program: file, programArguments, nodeArguments: NODE_ARGUMENTS, environment: ENVIRONMENT });
     workers.push(worker);
-    return { ready: await worker.call("begin", role, options), ask: (question) => worker.call("ask", question) };
+    return { ready: await worker.call("begin", role, options), ask: (question) => worker.call("ask", question), cpuSeconds: () => worker.call("cpuSeconds") };
   };
   try {
     return await use(begin);
@@ -62,8 +62,15 @@ export async function runRoles(roles, main) {
       return begun.ready;
     },
     ask: (question) => answer(question),
+    cpuSeconds() {
+      const { user, system } = process.cpuUsage();
+      return (user + system) / 1e6;
+    },
   });
 }
+
+/** The processor time of the roles together. */
+export const cpuSecondsOf = async (roles) => (await Promise.all(roles.map((role) => role.cpuSeconds()))).reduce((sum, seconds) => sum + seconds);
 
 /** Records per second between two answers. */
 export const rate = (from, to) => Math.round(((to.records - from.records) / (to.atMs - from.atMs)) * 1e3);

@@ -19,7 +19,7 @@ import { parseArgs } from "node:util";
 import { crc32 } from "node:zlib";
 import grpc from "@grpc/grpc-js";
 import { BaselineLog, countMessage, WRITE_QUORUM } from "./baseline-log.mjs";
-import { byteStream, latencyMs, measure, megabytesPerSecond, rate, runRoles, withRoles } from "./baseline-processes.mjs";
+import { byteStream, cpuSecondsOf, latencyMs, measure, megabytesPerSecond, rate, runRoles, withRoles } from "./baseline-processes.mjs";
 
 const WINDOW_BYTES = 4 * 1024 * 1024;
 /** The lengths of key, value and headers. */
@@ -218,17 +218,17 @@ async function main() {
   try {
     const [before, after] = await withRoles(fileURLToPath(import.meta.url), async (begin) => {
       const followers = [await begin("follower", { file: join(folder, "follower-1") }), await begin("follower", { file: join(folder, "follower-2") })];
-      const { ready } = await begin("leader", { file: join(folder, "leader"), followers: followers.map((each) => each.ready.port) });
-      const consuming = given["no-consumer"] ? undefined : await begin("consumer", ready);
-      const producing = await begin("producer", ready);
-      return await measure(given, () => Promise.all([producing.ask(), consuming?.ask()]));
+      const leading = await begin("leader", { file: join(folder, "leader"), followers: followers.map((each) => each.ready.port) });
+      const consuming = given["no-consumer"] ? undefined : await begin("consumer", leading.ready);
+      const producing = await begin("producer", leading.ready);
+      return await measure(given, () => Promise.all([producing.ask(), consuming?.ask(), cpuSecondsOf([leading, ...followers])]));
     });
     const recordsPerSecond = rate(before[0], after[0]);
     const consumed = given["no-consumer"] ? {} : { consumedRecordsPerSecond: rate(before[1], after[1]) };
     const megabytes = megabytesPerSecond(recordsPerSecond, recordBytes);
-    console.log(
-      JSON.stringify({ recordBytes, batchBytes, recordsPerSecond, megabytesPerSecond: megabytes, ...consumed, acknowledgementMs: after[0].latencyMs }),
-    );
+    const cpuSecondsPerGigabyte = (after[2] - before[2]) / (((after[0].records - before[0].records) * recordBytes) / 1e9);
+    const figures = { recordsPerSecond, megabytesPerSecond: megabytes, ...consumed, cpuSecondsPerGigabyte, acknowledgementMs: after[0].latencyMs };
+    console.log(JSON.stringify({ recordBytes, batchBytes, ...figures }));
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

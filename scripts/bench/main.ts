@@ -109,12 +109,10 @@ async function measureRow(row: Row, scale: Scale): Promise<RowOutcome | undefine
   for (let round = 1; round <= rounds; round++) {
     printMessage(`${row.name}, ${round} of ${rounds}: quire bench ${args.join(" ")}`);
     // The brokers run between their comparisons, because the speed of a machine drifts.
-    const variants: BenchResult[] = [];
-    for (const variant of row.variants?.(scale) ?? []) variants.push(await runBench(variant));
     const released = releasedQuire === undefined ? undefined : await runBench(args, releasedQuire);
     const bench = await runBench(args);
     const baseline = baselineArgs && (await run<BaselineResult>([join(HERE, row.baselineScript ?? "baseline.mjs"), ...baselineArgs]));
-    runs.push({ variants, released, bench, baseline, kafka: await measureKafka(row) });
+    runs.push({ released, bench, baseline, kafka: await measureKafka(row) });
   }
   return outcomeOf(row, runs, `quire bench ${args.join(" ")}`);
 }

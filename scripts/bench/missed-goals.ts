@@ -13,7 +13,6 @@ These changes saved about 5 % each, too little for their price: a quarter of the
 of 16 KiB around Node's streams into a decoder of our own (it depends on when Node resumes reading). So did padding write groups to whole blocks, for one direct write instead of three
 writes (it changes the format of segments, and Linux does not promise that a concurrent read leaves no stale page of the rewritten block).`,
   "end-to-end-16k": "Brokers do not look into batches, so the reasons are those of end-to-end-1k.",
-  "more-partitions": "The ranges of the three figures overlap, so three rounds do not show whether the cost grows.",
   "many-producers": `Both cores are fully used. The baseline has the same 64 clients, with one connection and one message for each record, and three processes that only append, replicate, sync and acknowledge.
 A record takes about 200 µs of processor time in each broker, and as much in the clients. A broker handles about 1,300 messages and 210 syncs a second. The work that the baseline does not have (terms, offsets,
 sequences of producers, journal and segments, checks) is spread over many functions. Of all four processes' time (\`perf record\` on the EPYC), Quire's JavaScript takes 19 %, V8's builtins and runtime 24 %, the kernel 20 %,

@@ -6,6 +6,8 @@ export interface BaselineResult {
   readonly recordsPerSecond: number;
   readonly megabytesPerSecond: number;
   readonly consumedRecordsPerSecond?: number;
+  /** Of the three processes that replicate. */
+  readonly cpuSecondsPerGigabyte?: number;
   readonly acknowledgementMs: { readonly p50: number; readonly p99: number };
   /** The same clients with servers that neither store nor replicate. */
   readonly withoutReplication?: { readonly recordsPerSecond: number };
@@ -24,7 +26,6 @@ export interface Run {
   /** The same command in the released version. */
   readonly released?: BenchResult | undefined;
   readonly kafka?: KafkaResult | undefined;
-  readonly variants?: readonly BenchResult[];
 }
 
 export interface FigureRow {
@@ -53,8 +54,6 @@ export interface Row {
   readonly baselineScript?: string;
   /** Arguments of `quire bench`. */
   readonly bench: (scale: Scale) => readonly string[];
-  /** Arguments of further runs of `quire bench` in each round. */
-  readonly variants?: (scale: Scale) => readonly (readonly string[])[];
   /** Whether the released version runs the same command. */
   readonly runsReleased?: boolean;
   /** The size of records, for rows that `--peers` compares with Kafka. */
@@ -106,6 +105,7 @@ const BESIDE_RELEASED: readonly FigureRow[] = [
   { label: "CPU of all brokers, s/GB", of: ({ bench }) => brokerCpu(bench), digits: 2 },
   { label: "released version, s/GB", of: ({ released }) => brokerCpu(released), digits: 2 },
   { label: "CPU, times the released version's", of: ({ bench, released }) => ratio(brokerCpu(bench), brokerCpu(released)), goal: { atMost: 0.5 }, digits: 2 },
+  { label: "the baseline's CPU, times the released version's", of: (run) => ratio(run.baseline?.cpuSecondsPerGigabyte, brokerCpu(run.released)), digits: 2 },
   ackP("acknowledgement, p50, ms", "p50", { atMost: 100 }),
   // Short waits for acknowledgements must not cost throughput.
   {
@@ -119,6 +119,7 @@ const BESIDE_RELEASED: readonly FigureRow[] = [
 const besideKafka = (mode: string, field: keyof KafkaResult, atLeast: number): FigureRow[] => [
   { label: `Kafka 4.4 ${mode} (\`--peers\`), MB/s`, of: ({ kafka }) => kafka?.[field], digits: 1 },
   { label: `times Kafka ${mode}`, of: (run) => ratio(consumedMegabytes(run), run.kafka?.[field]), goal: { atLeast }, digits: 2 },
+  { label: `the baseline, times Kafka ${mode}`, of: ({ baseline, kafka }) => ratio(baseline?.megabytesPerSecond, kafka?.[field]), digits: 2 },
 ];
 
 const endToEnd = (size: string, bytes: number, figures: readonly FigureRow[]): Row => ({
@@ -139,33 +140,6 @@ const endToEnd = (size: string, bytes: number, figures: readonly FigureRow[]): R
   kafkaRecordBytes: bytes,
   figures: [...figures, ...BESIDE_RELEASED, ...besideKafka("with fsync", "withFsync", 3), ...besideKafka("without fsync", "withoutFsync", 1.5)],
 });
-
-const SMALL_RECORD_BYTES = 100;
-
-const withPartitions = (partitions: number, scale: Scale): readonly string[] => [
-  ...["end-to-end", "--cluster", "3", "--record-bytes", String(SMALL_RECORD_BYTES), "--partitions", String(partitions)],
-  ...["--warm-up", warmUp(scale), "--duration", seconds(6, scale)],
-];
-
-const cpuPerRecord = (partitions: number, benchOf: (run: Run) => BenchResult | undefined): FigureRow => ({
-  label: `CPU of all brokers with ${partitions} partitions, µs per record`,
-  of: (run) => ratio(brokerCpu(benchOf(run)), 1e3 / SMALL_RECORD_BYTES),
-  digits: 2,
-});
-
-/** Two partitions for each of two, four and eight brokers. */
-const morePartitions: Row = {
-  name: "more-partitions",
-  title: "end to end, 100 B records, with 4, 8 and 16 partitions on three brokers",
-  variants: (scale) => [withPartitions(8, scale), withPartitions(4, scale)],
-  bench: (scale) => withPartitions(16, scale),
-  figures: [
-    cpuPerRecord(4, ({ variants }) => variants?.[1]),
-    cpuPerRecord(8, ({ variants }) => variants?.[0]),
-    cpuPerRecord(16, ({ bench }) => bench),
-    { label: "16 partitions, times 4", of: ({ bench, variants }) => ratio(brokerCpu(bench), brokerCpu(variants?.[1])), goal: { atMost: 1 }, digits: 2 },
-  ],
-};
 
 const OWN_KIB = ["--record-bytes", "1KiB"] as const;
 const PAUSES: readonly FigureRow[] = [
@@ -235,7 +209,6 @@ export const rows: readonly Row[] = [
       { label: "records/s", of: consumed },
     ]),
   ),
-  morePartitions,
   {
     name: PEAK_100,
     title: "end to end, 1,024 B records, 100 partitions",

@@ -33,6 +33,8 @@ export function printRounds<Round>(what: string, rounds: readonly Round[], of: (
   printFigure(what, `${median(values).toFixed(2)} (median of ${values.length} rounds; quartiles ${low} and ${high})`);
 }
 
+export const pidsOf = ({ brokers }: LocalCluster): number[] => brokers.map(({ pid }) => pid);
+
 /** The processor time of processes since their start. Works on Linux only, where a tick has 10 ms. */
 export function cpuSeconds(pids: readonly number[]): number {
   const fieldsOf = (pid: number): string[] => readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]?.split(" ") ?? [];

@@ -1,7 +1,6 @@
 /** `npm run measure -- grow`: three brokers become six while clients work, and the cluster gives the new ones their share by itself. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatBytes } from "../../src/base/format.js";
-import { LocalCluster } from "../../src/cli/local/local-cluster.js";
 import { type Quire, type Topic, text } from "../../src/client/index.js";
 import { inMs, printFigure } from "./figures.js";
 import { withCluster } from "./with-cluster.js";
@@ -17,7 +16,6 @@ const WAIT_MS_MAX = 600_000;
 const FLAGS = ["--balance-delay-ms", "15s", "--balance-disk-percent-max", "100"];
 
 export async function measureGrow(partitions: number): Promise<void> {
-  const start: typeof LocalCluster.start = (options) => LocalCluster.start({ ...options, flags: FLAGS });
   await withCluster(
     async ({ cluster, quire }) => {
       const topic = quire.topic<string>("grow", { serializer: text });
@@ -40,7 +38,7 @@ export async function measureGrow(partitions: number): Promise<void> {
       printFigure(`${what}: clients`, await load.stop());
       await printBalance(quire, what);
     },
-    { start },
+    { flags: FLAGS },
   );
 }
 

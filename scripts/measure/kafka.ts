@@ -3,15 +3,14 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { BenchResult } from "../../src/cli/bench/result.js";
-import type { LocalCluster } from "../../src/cli/local/local-cluster.js";
 import { KafkaPeer, prepareJava, startJava } from "../bench/kafka-peer.js";
 import type { Stream } from "../bench/kafka-streams.js";
 import { measureDiskRate } from "./disk-rate.js";
-import { cpuSeconds, median, peakMemory, printFigure, printRounds, repeat } from "./figures.js";
+import { cpuSeconds, median, peakMemory, pidsOf, printFigure, printRounds, repeat } from "./figures.js";
 import { runQuire } from "./secured-cluster.js";
 import { withCluster } from "./with-cluster.js";
 
-const PROGRAM = join("scripts", "measure", "KafkaPerformance.java");
+export const PERFORMANCE_PROGRAM = join("scripts", "measure", "KafkaPerformance.java");
 /** Java needs two to three minutes of load to compile Kafka's brokers on two cores. */
 const STREAMS = { warmUpRounds: 3, rounds: 5 };
 const REPLICAS = 3;
@@ -23,15 +22,13 @@ const SETTLE_MS = 1_000;
 const LATENCY = { warmUpRounds: 50, rounds: 50, sendsPerTurn: 100 };
 const UNUSED = { rounds: 4, bench: ["bench", "end-to-end", "--record-bytes", "1KiB", "--warm-up", "4s", "--duration", "5s", "--json"] };
 
-const pidsOf = ({ brokers }: LocalCluster): number[] => brokers.map(({ pid }) => pid);
-
 export async function measureKafkaThroughput({ recordBytes, records }: { readonly recordBytes: number; readonly records: number }): Promise<void> {
   const name = `${recordBytes} B`;
   // Kafka is stopped on "exit", which a signal alone does not cause.
   for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(130));
   using peer = await KafkaPeer.start();
   if (peer === undefined) return;
-  await using java = startJava(PROGRAM);
+  await using java = startJava(PERFORMANCE_PROGRAM);
   await withCluster(
     async ({ cluster }) => {
       const stream = async (addresses: readonly string[], pids: readonly number[], fsync: boolean) => {
@@ -79,7 +76,7 @@ export async function measureKafkaThroughput({ recordBytes, records }: { readonl
 
 export async function measureKafkaLatency(): Promise<void> {
   if (!(await prepareJava())) return;
-  await using java = startJava(PROGRAM);
+  await using java = startJava(PERFORMANCE_PROGRAM);
   await withCluster(
     async ({ cluster, quire }) => {
       const topic = quire.topic<string>("load");

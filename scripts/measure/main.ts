@@ -17,6 +17,7 @@ import { measureLoading } from "./loading.js";
 import { measureManyUsers } from "./many-users.js";
 import { measureMemory, measureMemoryOfPartitions } from "./memory.js";
 import { measureMonitoringCost } from "./monitoring-cost.js";
+import { measureMorePartitions } from "./more-partitions.js";
 import { measureOffLoop } from "./off-loop.js";
 import { readOptions } from "./options.js";
 import { measureQueueFaults } from "./queue-faults.js";
@@ -26,6 +27,7 @@ import { measureSecurityLatency, measureSecurityThroughput } from "./security-co
 import { measureSendWindow } from "./send-window.js";
 import { measureTestClusters } from "./test-clusters.js";
 import { measureTransfers } from "./transfers.js";
+import { compareBuilds } from "./two-builds.js";
 import { withCluster } from "./with-cluster.js";
 import { measureWordCount } from "./word-count.js";
 
@@ -62,6 +64,8 @@ const MEASUREMENTS: Readonly<Record<string, () => Promise<void>>> = {
   "test-clusters": () => measureTestClusters(tests),
   "off-loop": measureOffLoop,
   "send-window": measureSendWindow,
+  "more-partitions": measureMorePartitions,
+  "two-builds": () => compareBuilds(against),
   flood: measureConnectionFlood,
   "kafka-small": () => measureKafkaThroughput({ recordBytes: 100, records: 10_000_000 }),
   "kafka-large": () => measureKafkaThroughput({ recordBytes: 1_024, records: 2_000_000 }),

@@ -1,8 +1,6 @@
 import { readFileSync } from "node:fs";
-import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { pathToFileURL } from "node:url";
-import { LocalCluster } from "../../src/cli/local/local-cluster.js";
+import type { LocalCluster } from "../../src/cli/local/local-cluster.js";
 import { median, printFigure } from "./figures.js";
 import { type MeasuredCluster, withCluster } from "./with-cluster.js";
 
@@ -32,8 +30,6 @@ interface Pair {
  * @param against the folder of another built version for the cluster without monitoring. Default: this version with `http.listen: off`
  */
 export async function measureMonitoringCost(against: string | undefined): Promise<void> {
-  const other: { readonly LocalCluster: typeof LocalCluster } =
-    against === undefined ? { LocalCluster } : await import(pathToFileURL(resolve(against, "dist/src/cli/local/local-cluster.js")).href);
   const [loaded, idle]: [number[], number[]] = [[], []];
   const measure = async (pair: Pair): Promise<void> => {
     await Promise.all([pair.monitored, pair.plain].map(createConsumedTopic));
@@ -43,7 +39,7 @@ export async function measureMonitoringCost(against: string | undefined): Promis
     idle.push(await idleCost(pair));
   };
   for (let count = 0; count < PAIRS; count++) {
-    await withCluster((monitored) => withCluster((plain) => measure({ monitored, plain }), { start: other.LocalCluster.start }), { http: true });
+    await withCluster((monitored) => withCluster((plain) => measure({ monitored, plain }), { build: against }), { http: true });
   }
   print("monitoring: processor time per record at full load", loaded);
   print("monitoring: share of a core for an idle broker", idle);

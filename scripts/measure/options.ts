@@ -9,7 +9,7 @@ npm run measure -- [NAME …] [options]
   --gigabytes N    for compaction (default 1)
   --tests N        for test-clusters (default 500)
   --partitions N   for rolling (default 48) and grow (default 1000)
-  --against PATH   for monitoring: another build to compare with`;
+  --against PATH   for monitoring and two-builds: the folder of another build to compare with`;
 
 interface MeasureOptions extends Readonly<Record<"minutes" | "kills" | "tests" | "gigabytes", number>> {
   readonly names: readonly string[];

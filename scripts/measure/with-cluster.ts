@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
 import { LocalCluster } from "../../src/cli/local/local-cluster.js";
 import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
 import { connect, type Quire } from "../../src/client/index.js";
@@ -16,20 +17,27 @@ export interface MeasuredCluster {
 interface ClusterOptions {
   readonly http?: boolean;
   readonly kafka?: boolean;
-  /** Starts the brokers of another version. */
-  readonly start?: typeof LocalCluster.start;
+  readonly flags?: readonly string[];
+  /** The folder of another built version, whose brokers and client are used. */
+  readonly build?: string | undefined;
+}
+
+async function loadBuild(folder: string): Promise<{ readonly LocalCluster: typeof LocalCluster; readonly connect: typeof connect }> {
+  const load = (file: string) => import(pathToFileURL(resolve(folder, "dist/src", file)).href);
+  return { ...(await load("cli/local/local-cluster.js")), ...(await load("client/index.js")) };
 }
 
 /** Runs a measurement with a new cluster of three brokers, and removes the cluster afterwards. */
 export async function withCluster<Result>(
   run: (measured: MeasuredCluster) => Promise<Result>,
-  { http = false, kafka = false, start = LocalCluster.start }: ClusterOptions = {},
+  { http = false, kafka = false, flags = [], build }: ClusterOptions = {},
 ): Promise<Result> {
+  const version = build === undefined ? { LocalCluster, connect } : await loadBuild(build);
   const folder = mkdtempSync(join(tmpdir(), "quire-measure-"));
-  const cluster = await start({ folder, brokers: BROKERS, http, ...(kafka && { kafkaPortBase: "free" }) });
+  const cluster = await version.LocalCluster.start({ folder, brokers: BROKERS, http, flags, ...(kafka && { kafkaPortBase: "free" }) });
   try {
     await untilComplete(cluster);
-    const quire = await connect({ brokers: cluster.addresses, deliveryTimeoutMs: 60_000 });
+    const quire = await version.connect({ brokers: cluster.addresses, deliveryTimeoutMs: 60_000 });
     try {
       return await run({ cluster, quire });
     } finally {

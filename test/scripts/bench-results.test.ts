@@ -63,7 +63,7 @@ function benchWith(...cpus: number[]): Run["bench"] {
 function figuresOf(name: string, run: Run, labels: readonly string[]): unknown[] {
   const row = rows.find((each) => each.name === name);
   const figures = (row && outcomeOf(row, [run], ""))?.figures ?? [];
-  return labels.flatMap((label) => figures.filter((figure) => figure.label.includes(label)).map(({ median, isReached }) => [median, isReached]));
+  return labels.flatMap((label) => figures.filter((figure) => figure.label.startsWith(label)).map(({ median, isReached }) => [median, isReached]));
 }
 
 test("the time of all brokers is compared with the released version, unless a broker has not reported its time", () => {
@@ -78,10 +78,11 @@ test("each mode of Kafka has a goal of its own", () => {
   assert.deepEqual(figuresOf("end-to-end-100", run, ["times Kafka"]).flat(), [2.5, false, 2, true]);
 });
 
-test("the cost of a record with 16 partitions is compared with that with 4", () => {
-  const variants = rows.find(({ name }) => name === "more-partitions")?.variants?.(SCALE) ?? [];
-  const run = { bench: benchWith(16, 0, 0), variants: variants.map((args) => benchWith(Number(args[args.indexOf("--partitions") + 1]), 0, 0)) };
-  assert.deepEqual(figuresOf("more-partitions", run, ["partitions"]).flat(), [0.4, null, 0.8, null, 1.6, null, 4, false]);
+test("the baseline is compared with the released version and with Kafka, like the brokers", () => {
+  const { bench, baseline } = runOf(1, 600_000);
+  const compared = { released: benchWith(5, 5, 10), kafka: { withFsync: 40, withoutFsync: 50 } };
+  const run = { bench, baseline: baseline && { ...baseline, cpuSecondsPerGigabyte: 12 }, ...compared };
+  assert.deepEqual(figuresOf("end-to-end-1k", run, ["the baseline's CPU", "the baseline, times"]).flat(), [0.6, null, 1.5, null, 1.2, null]);
 });
 
 test("a figure that was never measured neither reaches nor misses its goal", () => {

@@ -29,7 +29,8 @@ export async function prepareSmall(quire: Quire): Promise<Commit> {
     });
 }
 
-async function peakRate(commit: Commit, forMs: number): Promise<number> {
+/** Returns the transactions per second at full speed. */
+export async function commitRate(commit: Commit, forMs: number): Promise<number> {
   const startMs = performance.now();
   let count = 0;
   const loop = async (): Promise<void> => {
@@ -60,9 +61,9 @@ export async function measureSmall(session: Session): Promise<Figures[]> {
   await kafka?.run(`small ${Math.ceil(KAFKA_WARM_UP_MS * share)}`);
   return await withCluster(async ({ quire }) => {
     const commit = await prepareSmall(quire);
-    await peakRate(commit, WARM_UP_MS * share);
+    await commitRate(commit, WARM_UP_MS * share);
     return await session.rounds(async () => {
-      const rate = await announcePhase("measured", () => peakRate(commit, ROUND_MS * share));
+      const rate = await announcePhase("measured", () => commitRate(commit, ROUND_MS * share));
       return { rate, ...(await kafka?.compare(`small ${Math.ceil(ROUND_MS * share)}`, rate)) };
     });
   });

@@ -29,7 +29,7 @@ interface Copy {
   readonly transform: (record: ReceivedRecord<Uint8Array>) => Uint8Array;
 }
 
-const inTransactions = ({ input, output, transform }: Copy): Promise<Consumer> =>
+export const inTransactions = ({ input, output, transform }: Copy): Promise<Consumer> =>
   input.consume(output.name, (record, { tx }) => tx.send(output, transform(record), { partition: record.partition }), {
     transactional: true,
     commitIntervalMs: 100,
@@ -48,8 +48,15 @@ function withoutTransactions({ input, output, transform }: Copy): Promise<Consum
   });
 }
 
+export async function fillInput(quire: Quire, recordsPerPartition: number): Promise<void> {
+  const input = quire.topic("input", { serializer: bytes });
+  await input.create({ partitions: PARTITIONS });
+  const values = Array<Uint8Array>(recordsPerPartition).fill(Buffer.alloc(RECORD_BYTES));
+  await Promise.all(Array.from({ length: PARTITIONS }, (_, partition) => input.sendAll(values, { partition })));
+}
+
 /** Returns the records per second, from the first record to the last commit and acknowledgement. */
-async function copyRate(quire: Quire, recordsPerPartition: number, start: (copy: Copy) => Promise<Consumer>): Promise<number> {
+export async function copyRate(quire: Quire, recordsPerPartition: number, start: (copy: Copy) => Promise<Consumer>): Promise<number> {
   const output = quire.topic(`output-${randomUUID()}`, { serializer: bytes });
   await output.create({ partitions: PARTITIONS });
   const unfinished = new Set(Array(PARTITIONS).keys());
@@ -90,10 +97,7 @@ export async function measureTransform(session: Session): Promise<Figures[]> {
     await repeatFor(WARM_UP_MS * share, () => kafka.run(`transform ${records}`));
   }
   return await withCluster(async ({ quire }) => {
-    const input = quire.topic("input", { serializer: bytes });
-    await input.create({ partitions: PARTITIONS });
-    const values = Array<Uint8Array>(records).fill(Buffer.alloc(RECORD_BYTES));
-    await Promise.all(Array.from({ length: PARTITIONS }, (_, partition) => input.sendAll(values, { partition })));
+    await fillInput(quire, records);
     const pair = async () => ({ plain: await copyRate(quire, records, withoutTransactions), rate: await copyRate(quire, records, inTransactions) });
     await repeatFor(WARM_UP_MS * share, pair);
     return await session.rounds(async () => {
