@@ -1,5 +1,5 @@
 import { useSignal } from "@preact/signals";
-import { useEffect, useRef } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import type { LoginRequest, SessionAnswer } from "../../api/messages.js";
 import { Choice } from "../parts/choice.js";
 import { Logo } from "../parts/logo.js";
@@ -93,7 +93,8 @@ function LoginForm({ way }: { readonly way: Way }) {
   const form = useRef<HTMLFormElement>(null);
   const error = useSignal<string | undefined>(undefined);
   const isBusy = useSignal(false);
-  useEffect(() => form.current?.querySelector("input")?.focus(), []);
+  // An ordinary effect runs after the next paint, and could take the focus from a user who is already typing the password.
+  useLayoutEffect(() => form.current?.querySelector("input")?.focus(), []);
   const send = async (element: HTMLFormElement): Promise<void> => {
     isBusy.value = true;
     error.value = undefined;

@@ -1,4 +1,4 @@
-import { useEffect, useRef } from "preact/hooks";
+import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Timer } from "../../../base/ports.js";
 import { browserClock } from "../browser-clock.js";
 
@@ -7,7 +7,8 @@ const TYPING_MS = 200;
 /** A text field that selects rows by their name. The key `/` focuses it. */
 export function Filter({ label, value, onChange }: { readonly label: string; readonly value: string; readonly onChange: (value: string) => void }) {
   const timer = useRef<Timer>(null);
-  useEffect(() => () => timer.current?.cancel(), []);
+  // An ordinary effect ends after the next paint. Until then, the timer could write the filter into the next page's address.
+  useLayoutEffect(() => () => timer.current?.cancel(), []);
   return (
     <input
       type="search"
