@@ -1,21 +1,27 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Page } from "playwright-core";
+import type { Page, Route } from "playwright-core";
 import { withoutBrowser } from "../../support/browser.js";
+import { until } from "../../support/until.js";
 import { openConsole } from "./open-console.js";
 
 const options = { skip: withoutBrowser };
 const QUEUE = "/queues/orders/mailer";
 
-/** The browser fires the event `close` with a frame, and Preact runs effects after one. */
-const passFrames = (page: Page): Promise<unknown> =>
-  page.evaluate(`(async () => {
-    for (let frame = 0; frame < 6; frame++) await new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)));
-  })()`);
-
 const titles = (page: Page): Promise<string[]> => page.getByRole("dialog").getByRole("heading").allTextContents();
 
 const button = (name: string): string => `[...document.querySelectorAll("button")].find((button) => button.textContent === "${name}")`;
+
+/** Confirms the open dialog, and dismisses it before the change has an answer. Returns the change's request, which is still held. */
+async function confirmAndDismiss(page: Page, url: string): Promise<Route> {
+  const held: Route[] = [];
+  await page.route(url, (route) => void held.push(route));
+  await page.getByRole("dialog").getByRole("button").last().click();
+  await until(() => held.length > 0);
+  await page.keyboard.press("Escape");
+  assert.ok(held[0]);
+  return held[0];
+}
 
 for (const [way, close] of [
   ["its button", `${button("Cancel")}.click()`],
@@ -25,24 +31,26 @@ for (const [way, close] of [
     const { page } = await openConsole(t, QUEUE);
     await page.getByRole("button", { name: "Pause" }).click();
     await page.getByRole("dialog").waitFor();
-    await page.evaluate(`(async () => { ${close}; await null; await null; ${button("Drain")}.click(); })()`);
-    await passFrames(page);
+    await page.evaluate(`(async () => {
+      const closed = new Promise((resolve) => document.querySelector("dialog").addEventListener("close", resolve));
+      ${close};
+      await null;
+      await null;
+      ${button("Drain")}.click();
+      await closed;
+    })()`);
     assert.deepEqual(await titles(page), ["Drain mailer?"]);
   });
 }
 
 test("a change that ends after its dialog was closed leaves the next dialog open", options, async (t) => {
   const { page } = await openConsole(t, QUEUE);
-  const held = new Promise<() => Promise<void>>((resolve) => void page.route("**/pause", (route) => resolve(() => route.continue())));
   await page.getByRole("button", { name: "Pause" }).click();
-  await page.getByRole("dialog").getByRole("button").last().click();
-  const release = await held;
-  await page.keyboard.press("Escape");
+  const change = await confirmAndDismiss(page, "**/pause");
   await page.getByRole("button", { name: "Drain" }).click();
   await page.getByRole("dialog").waitFor();
-  await release();
+  await change.continue();
   await page.getByText("mailer is paused").waitFor();
-  await passFrames(page);
   assert.deepEqual(await titles(page), ["Drain mailer?"]);
 });
 
@@ -51,6 +59,5 @@ test("a closed dialog returns the focus to its button", options, async (t) => {
   await page.getByRole("button", { name: "Drain" }).press("Enter");
   await page.getByRole("dialog").getByRole("button", { name: "Cancel" }).press("Enter");
   await page.getByRole("dialog").waitFor({ state: "detached" });
-  await passFrames(page);
   assert.equal(await page.evaluate(`document.activeElement === ${button("Drain")}`), true);
 });

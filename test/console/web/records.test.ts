@@ -151,6 +151,7 @@ test("a search can be continued again after a failure and after a stop, and show
   const button = (name: string) => page.getByRole("button", { name });
   await button("Continue").click();
   await page.getByText("no answer").waitFor();
+  await button("Continue").waitFor();
   assert.equal(await button("Continue").count(), 1);
   await button("Continue").click();
   await until(() => tokens.length === 3);
