@@ -53,3 +53,12 @@ test("a limit of the retention that is not edited keeps its exact value", option
   // The page goes on polling, and `route.fetch` rejects once the server has closed.
   await page.unrouteAll({ behavior: "ignoreErrors" });
 });
+
+test("a second click on “Next” while the page loads does not count as another page", options, async (t) => {
+  const { page } = await openConsole(t, "/topics");
+  await page.route(/\/api\/topics\?.*after=/, () => {});
+  const pages = page.getByRole("navigation", { name: "Pages" });
+  await pages.getByRole("button", { name: "Next" }).click();
+  await pages.getByRole("button", { name: "Next" }).click();
+  assert.match((await pages.textContent()) ?? "", /101–200 of/);
+});

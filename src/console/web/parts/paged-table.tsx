@@ -78,7 +78,8 @@ export function PagedTable<Item>({ path, thing, columns, keyOf, href, orderDefau
                   type="button"
                   disabled={next === undefined}
                   onClick={() => {
-                    if (next !== undefined) pages.value = [...pages.value, next];
+                    // While a page loads, `next` still is the token of that page.
+                    if (next !== undefined && next !== pages.value.at(-1)) pages.value = [...pages.value, next];
                     scrollTo(0, 0);
                   }}
                 >
