@@ -61,3 +61,46 @@ test("a closed dialog returns the focus to its button", options, async (t) => {
   await page.getByRole("dialog").waitFor({ state: "detached" });
   assert.equal(await page.evaluate(`document.activeElement === ${button("Drain")}`), true);
 });
+
+for (const [path, opener, title] of [
+  ["/topics", "Create a topic", "orders"],
+  ["/topics/orders", "Delete", "Topics"],
+  ["/groups/old-reports", "Delete", "Consumer groups"],
+  [QUEUE, "Delete", "Queue groups"],
+] as const) {
+  test(`a dialog of ${path} that opens another page gives the focus to its title`, options, async (t) => {
+    const { page } = await openConsole(t, path);
+    await page.getByRole("button", { name: opener, exact: true }).click();
+    const dialog = page.getByRole("dialog");
+    if (path === "/topics") await dialog.getByLabel("Name").fill(title);
+    await dialog.getByRole("button").last().click();
+    await dialog.waitFor({ state: "detached" });
+    await page.getByRole("heading", { level: 1, name: title }).waitFor();
+    assert.equal(await page.evaluate("document.activeElement.tagName"), "H1");
+  });
+}
+
+test("a change that ends after its dialog was dismissed opens no other page", options, async (t) => {
+  const { page } = await openConsole(t, QUEUE);
+  await page.getByRole("button", { name: "Delete", exact: true }).click();
+  const change = await confirmAndDismiss(page, "**/delete");
+  await page.getByRole("link", { name: "Brokers" }).click();
+  // The change has no visible effect to wait for. The page reacts in the task in which it has read the answer.
+  await page.evaluate(`{
+    const { json } = Response.prototype;
+    Response.prototype.json = function () {
+      return json.call(this).finally(() => (window.isAnswerRead ||= this.url.endsWith("/delete")));
+    };
+  }; undefined`);
+  await change.continue();
+  await until(async () => (await page.evaluate("window.isAnswerRead")) === true);
+  assert.equal(await page.evaluate("location.pathname"), "/brokers");
+});
+
+test("a change that fails after its dialog was dismissed shows its error", options, async (t) => {
+  const { page } = await openConsole(t, QUEUE);
+  await page.getByRole("button", { name: "Pause" }).click();
+  const change = await confirmAndDismiss(page, "**/pause");
+  await change.fulfill({ status: 503, json: { reason: "DEADLINE", message: "no answer" } });
+  await page.getByRole("status").getByText("Pause the group: no answer").waitFor();
+});

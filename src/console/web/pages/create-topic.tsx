@@ -6,7 +6,7 @@ import { Dialog, openDialog } from "../parts/dialog.js";
 import { cluster } from "../shell/cluster.js";
 import { post } from "../shell/requests.js";
 import { lacks, onTopic, reasonOf } from "../shell/rights.js";
-import { links, navigate } from "../shell/route.js";
+import { links } from "../shell/route.js";
 
 const REPLICAS = 3;
 
@@ -68,15 +68,15 @@ function CreateTopic() {
       <ActionRow
         action="Create"
         isReady={name.value !== "" && !isForbidden && partitions.value >= 1 && replicas.value >= 1}
-        run={async () => {
-          const { name: created } = await post<TopicDescription>("/topics", {
+        run={() =>
+          post<TopicDescription>("/topics", {
             name: name.value,
             partitions: partitions.value,
             replicas: replicas.value,
             ...(isCompacted.value && { settings: { cleanup: "compact" } }),
-          });
-          navigate(links.topic(created));
-        }}
+          })
+        }
+        destination={(created) => links.topic(created.name)}
       />
     </Dialog>
   );

@@ -24,7 +24,7 @@ import { usePolled } from "../shell/polled.js";
 import { zone } from "../shell/preferences.js";
 import { post, withQuery } from "../shell/requests.js";
 import { lacks, offersChanges, onGroup, onTopic } from "../shell/rights.js";
-import { links, navigate } from "../shell/route.js";
+import { links } from "../shell/route.js";
 import { Trend } from "./group-columns.js";
 import { MemberName, Members, memberName } from "./group-members.js";
 import { groupPath, KafkaTag } from "./group-name.js";
@@ -152,10 +152,8 @@ function Actions({ group, stalled }: { readonly group: GroupDescription; readonl
             ),
             action: "Delete the group",
             isDangerous: true,
-            run: async () => {
-              await post(groupPath({ group: name, kafka: group.kafka !== undefined }, "delete"));
-              navigate("/groups");
-            },
+            run: () => post(groupPath({ group: name, kafka: group.kafka !== undefined }, "delete")),
+            destination: () => "/groups",
           })
         }
       >

@@ -8,7 +8,6 @@ import { ActionRow, confirmChange } from "../parts/confirm.js";
 import { Dialog, openDialog } from "../parts/dialog.js";
 import { toast } from "../parts/toast.js";
 import { messageOf, pathOf, post } from "../shell/requests.js";
-import { navigate } from "../shell/route.js";
 
 const change = <Answer,>({ topic, group }: QueueDescription, action: string, body = {}): Promise<Answer> => post(pathOf("queues", topic, group, action), body);
 
@@ -83,10 +82,8 @@ export const deleteQueue = (queue: QueueDescription): void =>
     ),
     action: "Delete the group",
     isDangerous: true,
-    run: async () => {
-      await change(queue, "delete");
-      navigate("/queues");
-    },
+    run: () => change(queue, "delete"),
+    destination: () => "/queues",
   });
 
 const CANCEL_EFFECT = "The job does not run again in this group. If it is running, its worker is asked to stop it. This cannot be undone.";

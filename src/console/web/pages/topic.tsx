@@ -13,7 +13,7 @@ import { cluster } from "../shell/cluster.js";
 import { type Polled, usePolled } from "../shell/polled.js";
 import { pathOf, post, withQuery } from "../shell/requests.js";
 import { lacks, onTopic } from "../shell/rights.js";
-import { links, navigate } from "../shell/route.js";
+import { links } from "../shell/route.js";
 import { behindColumn, lagColumn, membersColumn, processedColumn, trendColumn } from "./group-columns.js";
 import { GroupName, groupKey } from "./group-name.js";
 import { Partitions } from "./partitions.js";
@@ -88,10 +88,8 @@ const deleteTopic = (name: string): void =>
     ),
     action: "Delete the topic",
     isDangerous: true,
-    run: async () => {
-      await post(`${pathOf("topics", name)}/delete`);
-      navigate("/topics");
-    },
+    run: () => post(`${pathOf("topics", name)}/delete`),
+    destination: () => "/topics",
   });
 
 /** The sum of a quantity of all partitions that report it. Undefined if none does. */

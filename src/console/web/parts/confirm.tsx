@@ -1,9 +1,12 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
+import { useRef } from "preact/hooks";
 import { messageOf } from "../shell/requests.js";
+import { navigate } from "../shell/route.js";
 import { Dialog, openDialog, useCloseDialog } from "./dialog.js";
+import { toast } from "./toast.js";
 
-interface Confirmation {
+interface Confirmation<Answer> {
   /** The question, with the names that are involved. */
   readonly title: string;
   /** The effect. */
@@ -13,14 +16,16 @@ interface Confirmation {
   /** The text of the button that changes nothing. Default: "Cancel". */
   readonly dismissal?: string;
   readonly isDangerous?: boolean;
-  /** Makes the change. The dialog stays open with the message if it fails. */
-  readonly run: () => Promise<unknown>;
+  /** Makes the change. The dialog stays open with the message if it fails. A toast shows the message if the dialog was dismissed. */
+  readonly run: () => Promise<Answer>;
+  /** The address of the page that opens after the change, unless the dialog was dismissed. */
+  readonly destination?: (answer: Answer) => string;
 }
 
 /** Asks before a change, and shows why it failed. */
-export const confirmChange = (confirmation: Confirmation): void => openDialog(<Confirm {...confirmation} />);
+export const confirmChange = <Answer,>(confirmation: Confirmation<Answer>): void => openDialog(<Confirm {...confirmation} />);
 
-function Confirm({ title, children, ...row }: Confirmation) {
+function Confirm<Answer>({ title, children, ...row }: Confirmation<Answer>) {
   return (
     <Dialog title={title}>
       {children}
@@ -30,27 +35,35 @@ function Confirm({ title, children, ...row }: Confirmation) {
 }
 
 /** The buttons at the end of a dialog. The focus begins on "Cancel" if the change is dangerous. */
-export function ActionRow({
+export function ActionRow<Answer>({
   action,
   dismissal = "Cancel",
   isDangerous = false,
   isReady = true,
   run,
-}: Pick<Confirmation, "action" | "dismissal" | "isDangerous" | "run"> & {
+  destination,
+}: Omit<Confirmation<Answer>, "title" | "children"> & {
   /** Whether the action can be chosen now. */
   readonly isReady?: boolean;
 }) {
   const closeDialog = useCloseDialog();
+  const footer = useRef<HTMLElement>(null);
+  // The element knows of a dismissal at once. Its event `close` arrives only with the next frame.
+  const isOpen = (): boolean => footer.current?.closest("dialog")?.open === true;
   const error = useSignal<string | undefined>(undefined);
   const isBusy = useSignal(false);
   const act = async (): Promise<void> => {
     isBusy.value = true;
     error.value = undefined;
     try {
-      await run();
+      const answer = await run();
+      if (!isOpen()) return;
+      // The dialog closes no later than the new page appears, because a modal dialog keeps the focus from the page's title.
       closeDialog();
+      if (destination !== undefined) navigate(destination(answer));
     } catch (thrown) {
-      error.value = messageOf(thrown);
+      if (isOpen()) error.value = messageOf(thrown);
+      else toast(`${action}: ${messageOf(thrown)}`);
     } finally {
       isBusy.value = false;
     }
@@ -62,7 +75,7 @@ export function ActionRow({
           {error.value}
         </p>
       )}
-      <footer class="actions">
+      <footer ref={footer} class="actions">
         <button type="button" onClick={closeDialog}>
           {dismissal}
         </button>

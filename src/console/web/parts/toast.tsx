@@ -8,7 +8,7 @@ const SHOWN_MS = 6_000;
 const message = signal<ComponentChildren>("");
 let timer: Timer | undefined;
 
-/** Says for a few seconds what was done. */
+/** Says for a few seconds what was done, or what has failed. */
 export function toast(text: ComponentChildren): void {
   message.value = text;
   timer?.cancel();
