@@ -68,6 +68,8 @@ export class OutgoingBatch implements QueuedBatch {
   jobs: BatchJob[] | undefined;
   /** The window in which the batch counts from its closing to its outcome, if any. */
   window: SendWindow | undefined;
+  /** Whether a key or the program has chosen the partition of the first record. */
+  isPinned = false;
   #windowEntry: WindowEntry | undefined;
   #bytes = 0;
   #records = 0;
@@ -134,7 +136,7 @@ export class OutgoingBatch implements QueuedBatch {
 
   /** Enters the window. Starts to compress the batch if compression is on and the batch is large enough. */
   close(): void {
-    this.#windowEntry = this.window?.enter(this.partition, this.#bytes);
+    this.#windowEntry = this.window?.enter(this.partition, this.#bytes, this.isPinned);
     if (this.#compression === undefined || this.#bytes < COMPRESS_BYTES_MIN) return;
     const { compressor, onReady } = this.#compression;
     const plain = this.message();

@@ -64,6 +64,8 @@ export interface AppendOptions {
   readonly lingerMs: number;
   /** The window of the topic. The batches of transactions have none. */
   readonly window?: SendWindow | undefined;
+  /** Whether a key or the program has chosen the partition. */
+  readonly isPinned?: boolean;
 }
 
 /**
@@ -115,13 +117,18 @@ export class PartitionProducer {
    * Adds a record to the open batch, or to a new one, and returns its encoded size in bytes. The caller must first check the size of the record and whether the
    * send buffer has room.
    */
-  append(record: OutgoingRecord, completion: Completion, { sentMs, bytesAtMost, batchBytesMax, batchBytes, lingerMs, window }: AppendOptions): number {
+  append(
+    record: OutgoingRecord,
+    completion: Completion,
+    { sentMs, bytesAtMost, batchBytesMax, batchBytes, lingerMs, window, isPinned }: AppendOptions,
+  ): number {
     const { options, buffer, onChange } = this.#parts;
     let batch = this.#queue.open;
     if (batch === undefined || batch.bytes + bytesAtMost > batchBytesMax || sentMs + options.deliveryTimeoutMs * TIMEOUT_PART_MIN > batch.deadlineMs) {
       if (batch !== undefined && window !== undefined) window.fullBatches += 1;
       batch = this.#begin(record, sentMs, lingerMs);
       batch.window = window;
+      batch.isPinned = isPinned === true;
       onChange(this);
     }
     const bytes = batch.add(record, completion);

@@ -1,5 +1,6 @@
 import type { Clock, Timer } from "../../base/ports.js";
 import type { ClientOptions } from "../connect-options.js";
+import { PinnedLoad } from "./pinned-load.js";
 import { WindowController } from "./window-controller.js";
 
 /** The smallest window, in batches: the brokers work on one while the next one is on its way. */
@@ -17,6 +18,8 @@ export interface WindowEntry {
   readonly bytes: number;
   readonly loadBytes: number;
   readonly enteredMs: number;
+  /** Whether a key or the program has chosen the partition. */
+  readonly isPinned: boolean;
   /** Whether the partition has been stalled during the stay. The delay of such a batch says nothing about the other partitions. */
   isStalled: boolean;
 }
@@ -29,6 +32,9 @@ export type SendWindowOptions = Pick<ClientOptions, "sendDelayTargetMs" | "batch
  *
  * A partition is stalled if one of its batches is overdue and a later batch has been acknowledged. Its batches do not count until it has an outcome again. An
  * unavailable partition therefore stops the others only when it has filled the send buffer.
+ *
+ * A pinned batch does not stall a partition that still answers. Its records cannot go elsewhere, so the slow partition must set the pace. Other records avoid a
+ * slow partition, and its pace would cost them throughput.
  */
 export class SendWindow {
   /**
@@ -41,6 +47,9 @@ export class SendWindow {
   /** The entries that count, oldest first. */
   readonly #entries = new Set<WindowEntry>();
   readonly #stalledPartitions = new Set<number>();
+  /** The time of each partition's last acknowledgement. */
+  readonly #acknowledgedMs = new Map<number, number>();
+  readonly #pinned = new PinnedLoad();
   #bytes = 0;
   /** The latest time at which a batch has entered that is now acknowledged. */
   #overtakerMs = Number.NEGATIVE_INFINITY;
@@ -60,24 +69,28 @@ export class SendWindow {
   }
 
   /** Counts a batch that accepts no more records. */
-  enter(partition: number, bytes: number): WindowEntry {
+  enter(partition: number, bytes: number, isPinned = false): WindowEntry {
     const enteredMs = this.#clock.monotonicMs();
     this.#findStalled(enteredMs);
-    const entry = { partition, bytes, loadBytes: this.#bytes + bytes, enteredMs, isStalled: this.#stalledPartitions.has(partition) };
+    const entry = { partition, bytes, loadBytes: this.#bytes + bytes, enteredMs, isPinned, isStalled: this.#stalledPartitions.has(partition) };
     if (entry.isStalled) return entry;
     this.#bytes += bytes;
     this.#entries.add(entry);
+    if (isPinned) this.#pinned.add(entry);
     return entry;
   }
 
   leave(entry: WindowEntry, outcome: "acknowledged" | "rejected"): void {
     const { bytes, loadBytes, enteredMs } = entry;
-    this.#drop(entry);
+    const nowMs = this.#clock.monotonicMs();
+    const { oldestMs } = this.#pinned;
+    this.#drop(entry, nowMs);
     this.#stalledPartitions.delete(entry.partition);
+    if (outcome === "acknowledged") this.#acknowledgedMs.set(entry.partition, nowMs);
     if (outcome === "acknowledged" && !entry.isStalled) {
-      const nowMs = this.#clock.monotonicMs();
+      const pinned = { oldestMs, waitedByteMs: this.#pinned.takeWaitedByteMs(nowMs) };
       this.#overtakerMs = Math.max(this.#overtakerMs, enteredMs);
-      this.#controller.acknowledged({ bytes, loadBytes, delayMs: nowMs - enteredMs, remainingBytes: this.#bytes }, nowMs);
+      this.#controller.acknowledged({ bytes, loadBytes, delayMs: nowMs - enteredMs, remainingBytes: this.#bytes, pinned }, nowMs);
     }
     if (this.#bytes < this.#controller.refillBytes) this.#open();
   }
@@ -131,20 +144,22 @@ export class SendWindow {
     const overdueMs = nowMs - OVERDUE_DELAYS * this.#controller.expectedDelayMs;
     for (const entry of this.#entries) {
       if (entry.enteredMs > overdueMs || entry.enteredMs >= this.#overtakerMs) return;
-      this.#stall(entry.partition);
+      const isAnswering = (this.#acknowledgedMs.get(entry.partition) ?? overdueMs) > overdueMs;
+      if (!entry.isPinned || !isAnswering) this.#stall(entry.partition, nowMs);
     }
   }
 
-  #stall(partition: number): void {
+  #stall(partition: number, nowMs: number): void {
     this.#stalledPartitions.add(partition);
     for (const entry of this.#entries) {
       if (entry.partition !== partition) continue;
       entry.isStalled = true;
-      this.#drop(entry);
+      this.#drop(entry, nowMs);
     }
   }
 
-  #drop(entry: WindowEntry): void {
+  #drop(entry: WindowEntry, nowMs: number): void {
+    this.#pinned.delete(entry, nowMs);
     if (this.#entries.delete(entry)) this.#bytes -= entry.bytes;
   }
 }

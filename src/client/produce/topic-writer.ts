@@ -248,11 +248,11 @@ export class TopicWriter {
       const beginsBatch = this.#partitions[this.#partitioner.sticky]?.hasOpenBatch === false;
       const handoverMs = beginsBatch ? this.#partitioner.beginBatch(partitions, sentMs) : 0;
       const batchBytes = window?.batchBytes ?? this.#options.batchBytes;
-      const options = { sentMs, bytesAtMost, batchBytesMax, batchBytes, lingerMs: Math.max(lingerMs, adaptiveMs, handoverMs), window };
+      const options = { sentMs, bytesAtMost, batchBytesMax, batchBytes, lingerMs: Math.max(lingerMs, adaptiveMs, handoverMs), window, isPinned: false };
       this.#appendAnywhere(request, completion, options, route);
     } else {
       const chosen = this.#partition(partition ?? this.#partitioner.choose(key, partitions));
-      chosen.append(request, completion, { sentMs, bytesAtMost, batchBytesMax, lingerMs, window });
+      chosen.append(request, completion, { sentMs, bytesAtMost, batchBytesMax, lingerMs, window, isPinned: true });
     }
   }
 

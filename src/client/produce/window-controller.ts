@@ -14,10 +14,12 @@ export interface WindowSample {
   readonly delayMs: number;
   /** The bytes that are still in the window at the acknowledgement. */
   readonly remainingBytes: number;
+  /** The measurements of `PinnedLoad`. `oldestMs` includes this batch, and `waitedByteMs` counts from the last sample. */
+  readonly pinned?: { readonly oldestMs: number; readonly waitedByteMs: number };
 }
 
 /** The mean load and delay of a round, weighted by bytes. By Little's law, their quotient is the rate of the acknowledgements. */
-type Round = Omit<WindowSample, "bytes">;
+type Round = Omit<WindowSample, "bytes" | "pinned">;
 
 interface Probe {
   /** The delay before the last halving of the window. */
@@ -71,7 +73,8 @@ export class WindowController {
   #nextProbeMs = 0;
   /** The bytes that entered before the probe halved the window. Their delays say nothing about the new window. */
   #skipBytes = 0;
-  #sums = { batches: 0, bytes: 0, load: 0, delay: 0 };
+  #halvedMs = Number.NEGATIVE_INFINITY;
+  #sums = { batches: 0, bytes: 0, load: 0, delay: 0, waited: 0 };
 
   /** The window begins at its maximum, so a short transfer does not wait for it to grow. */
   constructor(options: WindowControllerOptions) {
@@ -101,7 +104,9 @@ export class WindowController {
   /** @param nowMs the monotonic time of the acknowledgement */
   acknowledged(sample: WindowSample, nowMs: number): void {
     this.#recentDelayMs = Math.max(this.#recentDelayMs, sample.delayMs);
-    if (this.#skipBytes > 0) {
+    // Later batches of fast partitions can use up `skipBytes`. The old queue of a slow partition would then be taken for the base delay.
+    const hasOldBatches = sample.pinned !== undefined && sample.pinned.oldestMs <= this.#halvedMs;
+    if (this.#skipBytes > 0 || hasOldBatches) {
       this.#skipBytes -= sample.bytes;
       return;
     }
@@ -117,15 +122,18 @@ export class WindowController {
   }
 
   /** Returns the round if this sample completes it. */
-  #collect({ bytes, loadBytes, delayMs, remainingBytes }: WindowSample): Round | undefined {
+  #collect({ bytes, loadBytes, delayMs, remainingBytes, pinned }: WindowSample): Round | undefined {
     const sums = this.#sums;
     sums.batches += 1;
     sums.bytes += bytes;
     sums.load += loadBytes * bytes;
     sums.delay += delayMs * bytes;
+    sums.waited += pinned?.waitedByteMs ?? 0;
     if (sums.batches < ROUND_BATCHES_MIN || sums.bytes < remainingBytes) return undefined;
-    this.#sums = { batches: 0, bytes: 0, load: 0, delay: 0 };
-    return { loadBytes: sums.load / sums.bytes, delayMs: Math.max(DELAY_MS_MIN, sums.delay / sums.bytes), remainingBytes };
+    this.#sums = { batches: 0, bytes: 0, load: 0, delay: 0, waited: 0 };
+    // By Little's law, both sums are equal in a steady state. While a queue grows, only `waited` includes the batches in it.
+    const delay = Math.max(sums.delay, sums.waited);
+    return { loadBytes: sums.load / sums.bytes, delayMs: Math.max(DELAY_MS_MIN, delay / sums.bytes), remainingBytes };
   }
 
   #adjust(round: Round, nowMs: number): void {
@@ -144,7 +152,7 @@ export class WindowController {
     else if (this.#longRounds === 0) this.#resize(Math.max(this.#bytes, (this.#bytes + wantedBytes) / 2));
     this.#peakBytes = Math.max(this.#peakBytes, this.#bytes);
     const hasFallen = this.#longRounds >= LONG_ROUNDS_FOR_PROBE && this.#bytes < this.#peakBytes * FALLEN_PART;
-    if (isDue || hasFallen) this.#halve(round, { rate, bytesMax: Math.max(this.#bytes, loadBytes) });
+    if (isDue || hasFallen) this.#halve(round, { rate, bytesMax: Math.max(this.#bytes, loadBytes) }, nowMs);
   }
 
   #continueProbe(probe: Probe, round: Round, nowMs: number): void {
@@ -152,7 +160,7 @@ export class WindowController {
     // Beside the target, a short base delay matters too little to pay throughput for a more exact value.
     const canHalve = this.#bytes > this.#options.bytesMin && round.delayMs > this.#options.targetMs / 3;
     if (canHalve && round.delayMs < probe.delayMs * DRAINED_PART) {
-      this.#halve(round, { rate, bytesMax: probe.bytesMax });
+      this.#halve(round, { rate, bytesMax: probe.bytesMax }, nowMs);
       return;
     }
     const hasRisen = round.delayMs > this.#baseMs + this.#options.targetMs / 2;
@@ -165,7 +173,8 @@ export class WindowController {
     this.#peakBytes = this.#bytes;
   }
 
-  #halve({ loadBytes, delayMs, remainingBytes }: Round, probe: Omit<Probe, "delayMs">): void {
+  #halve({ loadBytes, delayMs, remainingBytes }: Round, probe: Omit<Probe, "delayMs">, nowMs: number): void {
+    this.#halvedMs = nowMs;
     this.#probe = { ...probe, delayMs };
     this.#skipBytes = remainingBytes;
     this.#resize(loadBytes / 2);

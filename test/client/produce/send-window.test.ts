@@ -59,3 +59,22 @@ test("the batches of a partition that others have overtaken do not count until i
   window.enter(0, 1_000);
   assert.equal(window.isFull, true);
 });
+
+for (const [isPinned, silentMs, counts] of [
+  [true, 149, true],
+  [true, 150, false],
+  [false, 149, false],
+] as const) {
+  test(`an overdue batch ${isPinned ? "with" : "without"} keys ${counts ? "counts" : "does not count"} ${silentMs} ms after its partition has answered`, () => {
+    const clock = new FakeClock();
+    const window = new SendWindow({ sendDelayTargetMs: 50, batchBytes: 100, fullSpeedBatchBytes: 100, bufferBytesMax: 1_000 }, clock);
+    const first = window.enter(0, 100, isPinned);
+    window.enter(0, 5_000, isPinned);
+    clock.advance(10);
+    window.leave(first, "acknowledged");
+    window.leave(window.enter(1, 100, isPinned), "acknowledged");
+    clock.advance(silentMs);
+    window.enter(1, 100, isPinned);
+    assert.equal(window.isFull, counts);
+  });
+}

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KIB, MIB } from "../../../src/base/limits.js";
+import { partitionOfKey } from "../../../src/base/murmur2.js";
 import { type ConnectOptions, type Topic, text } from "../../../src/client/index.js";
-import { Scenario, SECOND_MS } from "./scenario.js";
+import { numbers, Scenario, SECOND_MS } from "./scenario.js";
 
 const VALUE = "v".repeat(KIB);
 /** The rate of the link to each broker. A full send buffer takes more than a second to pass the three links. */
@@ -91,6 +92,34 @@ test("a small window refuses neither sends nor the first turn of a sendAll that 
     const large = flood.topic.send(VALUE.repeat(300));
     const all = flood.topic.sendAll(Array.from({ length: 400 }, () => VALUE));
     await Promise.all([flood.close(), large, all, ...sends]);
+  }, SIX));
+
+test("a slow leader that gets a sixth of the keys slows sendAll down, and does not fill the send buffer", () =>
+  Scenario.run(async (scenario) => {
+    const flood = await Flood.connect(scenario);
+    // The leader of partition 0 also leads partition 3, which gets no keys.
+    const candidates = numbers(100).map(String);
+    const keys = [0, 1, 2, 4, 5, 1].map((partition) => candidates.find((key) => partitionOfKey(Buffer.from(key), SIX.partitions) === partition));
+    let isStopped = false;
+    let taken = 0;
+    const sending = flood.send(
+      flood.values(() => isStopped),
+      () => keys[taken++ % keys.length] ?? "",
+    );
+    await scenario.sleep(5 * SECOND_MS);
+    scenario.network.link("client-2", scenario.leader?.process?.machine.name ?? "").bytesPerMs = 40;
+    await scenario.sleep(2 * SECOND_MS);
+    const before = flood.acknowledged;
+    let backlogMax = 0;
+    for (let step = 0; step < 150; step++) {
+      await scenario.sleep(100);
+      backlogMax = Math.max(backlogMax, taken - flood.acknowledged);
+    }
+    const rate = (flood.acknowledged - before) / 15;
+    // The buffer holds 1,000 records. The slow link passes 38 records per second, which allows 230 in all.
+    assert.ok(backlogMax <= 250 && rate >= 210, JSON.stringify({ backlogMax, rate }));
+    isStopped = true;
+    await sending;
   }, SIX));
 
 test("partitions that do not answer stop the others only when they have filled the send buffer, and a failover loses nothing", () =>
