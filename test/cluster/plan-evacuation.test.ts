@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ChooserView } from "../../src/cluster/moves/choose-brokers.js";
-import { countRackLosses, evacuationObstacle, planEvacuation, planSuccession } from "../../src/cluster/moves/plan-evacuation.js";
+import { countDomainLosses, evacuationObstacle, planEvacuation, planSuccession } from "../../src/cluster/moves/plan-evacuation.js";
 import type { BrokerInfo, TopicInfo } from "../../src/cluster/view.js";
 import { broker, id, node, rid, spec } from "./examples.js";
 
@@ -83,9 +83,9 @@ test("a removal waits for the only other broker of a rack, unless that broker le
 test("partitions lose a rack with its last broker, or with a successor in another of their racks", () => {
   const brokers = [broker(1, "1", "a"), broker(2, "2", "b"), broker(3, "3", "c"), broker(4, "4", "b"), broker(5, "5", "a")];
   const view = viewOf(brokers, [[1, 2, 3]], [5]);
-  assert.equal(countRackLosses(view, { nodeId: node(1), successor: undefined }), 0);
-  assert.equal(countRackLosses(view, { nodeId: node(1), successor: node(4) }), 1);
-  assert.equal(countRackLosses(view, { nodeId: node(3), successor: undefined }), 1);
+  assert.equal(countDomainLosses(view, { nodeId: node(1), successor: undefined }).racks, 0);
+  assert.equal(countDomainLosses(view, { nodeId: node(1), successor: node(4) }).racks, 1);
+  assert.equal(countDomainLosses(view, { nodeId: node(3), successor: undefined }).racks, 1);
 });
 
 test("a disk receives only the replicas that fit together, unless no other disk has room", () => {

@@ -1,5 +1,6 @@
 import type { NodeId } from "../../base/ids.js";
 import { allTopics } from "../all-topics.js";
+import { countMachines, machineOf } from "../failure-domains.js";
 import { isLost } from "../lost-broker.js";
 import { lackOfBrokers } from "../metadata/check-leaving.js";
 import { everyReplica, finalBrokers } from "../metadata/partition-move.js";
@@ -105,18 +106,31 @@ export function planResumption(view: ChooserView, hasRoom: (broker: NodeId) => b
   );
 }
 
-/** Counts the partitions that a removal would leave in fewer racks. Brokers that are down or full count as usable, because the removal waits for them. */
-export function countRackLosses(view: ChooserView, { nodeId, successor }: { readonly nodeId: NodeId; readonly successor: NodeId | undefined }): number {
-  if (view.brokers().every(({ rack }) => rack === "")) return 0;
+/**
+ * Counts the partitions that a removal would leave on fewer machines, and those in fewer racks. Brokers that are down or full count as usable, because the
+ * removal waits for them. The partitions of other leaving brokers of the same machine count too, because they may have waited for this broker.
+ */
+export function countDomainLosses(
+  view: ChooserView,
+  { nodeId, successor }: { readonly nodeId: NodeId; readonly successor: NodeId | undefined },
+): { readonly machines: number; readonly racks: number } {
+  const losses = { machines: 0, racks: 0 };
+  const hasRacks = view.brokers().some(({ rack }) => rack !== "");
+  if (!hasRacks && countMachines(view.brokers()) === view.brokers().length) return losses;
   const brokers = view
     .brokers()
     .map((broker): BrokerInfo => (broker.nodeId === nodeId ? { ...broker, state: "leaving", ...(successor !== undefined && { successor }) } : broker));
+  const machine = machineOf(view.broker(nodeId) ?? { nodeId });
+  const leaving = new Set(brokers.flatMap((broker) => (broker.state === "leaving" && machineOf(broker) === machine ? broker.nodeId : [])));
   const lost = new Set(brokers.filter(isLost).map((broker) => broker.nodeId));
   const chooser = new BrokerChooser({ ...withBrokers(view, brokers), isAlive: (id) => !lost.has(id) }, () => true);
-  let losses = 0;
+  const machinesOf = (nodeIds: readonly NodeId[]): number => countMachines(nodeIds.flatMap((id) => view.broker(id) ?? []));
   for (const topic of allTopics(view)) {
     for (const before of topic.assignments.map(finalBrokers)) {
-      if (before.includes(nodeId) && racksOf(view, chooser.choose(topic, before, topic.replicas) ?? before) < racksOf(view, before)) losses += 1;
+      if (!before.some((id) => leaving.has(id))) continue;
+      const after = chooser.choose(topic, before, topic.replicas) ?? before;
+      if (machinesOf(after) < machinesOf(before)) losses.machines += 1;
+      if (hasRacks && racksOf(view, after) < racksOf(view, before)) losses.racks += 1;
     }
   }
   return losses;

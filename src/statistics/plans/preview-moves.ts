@@ -9,8 +9,9 @@ import type { PlannedMove } from "../../cluster/balance/balance-types.js";
 import type { Work } from "../../cluster/balance/estimate-duration.js";
 import { planBalance } from "../../cluster/balance/plan-balance.js";
 import { countMachines } from "../../cluster/failure-domains.js";
+import { isLost } from "../../cluster/lost-broker.js";
 import type { MoveRequest } from "../../cluster/move-info.js";
-import { countRackLosses } from "../../cluster/moves/plan-evacuation.js";
+import { countDomainLosses } from "../../cluster/moves/plan-evacuation.js";
 import { type MeasuredCluster, type MeasureOptions, measureCluster } from "./measure-cluster.js";
 
 export type PreviewGoal =
@@ -48,7 +49,7 @@ export async function previewMoves(options: MeasureOptions, goal: PreviewGoal): 
     case "move":
       return previewMove(options, cluster, goal.move);
     case "replica-count":
-      return previewReplicaCount(cluster, goal);
+      return previewReplicaCount(options, cluster, goal);
     default:
       return unreachable(goal);
   }
@@ -107,8 +108,11 @@ function previewRemoval({ view }: MeasureOptions, cluster: MeasuredCluster, { no
   );
   const notes = aboutRoom(cluster, receivers, bytes);
   if (!view.isAlive(nodeId)) notes.push(...aboutLeaderless(view, affected));
-  const rackLosses = countRackLosses(view, { nodeId, successor });
-  if (rackLosses > 0) notes.push(`${plural(rackLosses, "partition")} will be in fewer racks. To avoid that, replace the broker with one in its rack.`);
+  const losses = countDomainLosses(view, { nodeId, successor });
+  if (losses.machines > 0) {
+    notes.push(`${plural(losses.machines, "partition")} will have several replicas on one machine, which fail together. To avoid that, add a machine first.`);
+  }
+  if (losses.racks > 0) notes.push(`${plural(losses.racks, "partition")} will be in fewer racks. To avoid that, replace the broker with one in its rack.`);
   // The leaving broker hands its leaderships over, so the other brokers of each partition send it.
   const sentBytesMax = mostBytes(affected, ({ replicas }) => (replicas.length === 1 ? replicas : replicas.filter((other) => other !== nodeId)));
   return { ...NO_LIST, notes, bytes, work: { moves: affected.length, sentBytesMax, receivedBytesMax: bytes / Math.max(1, receivers.length) } };
@@ -157,13 +161,21 @@ function previewMove({ view }: MeasureOptions, cluster: MeasuredCluster, move: M
   return { ...NO_LIST, ...workOf(moves), moves, notes };
 }
 
-function previewReplicaCount({ partitions, brokers }: MeasuredCluster, { topic, replicas }: PreviewGoal & { kind: "replica-count" }): Preview {
+function previewReplicaCount(
+  { view }: MeasureOptions,
+  { partitions, brokers }: MeasuredCluster,
+  { topic, replicas }: PreviewGoal & { kind: "replica-count" },
+): Preview {
   const affected = partitions.filter((partition) => partition.topic === topic && partition.replicas.length !== replicas);
   const copies = affected.map((partition) => ({ ...partition, bytes: partition.bytes * Math.max(0, replicas - partition.replicas.length) }));
   const bytes = copies.reduce((sum, copy) => sum + copy.bytes, 0);
   const sentBytesMax = mostBytes(copies, (copy) => copy.replicas.slice(0, 1));
   const receivers = Math.min(affected.length, brokers.filter(({ isAvailable }) => isAvailable).length);
-  return { ...NO_LIST, bytes, work: { moves: affected.length, sentBytesMax, receivedBytesMax: bytes / Math.max(1, receivers) } };
+  const usable = view.brokers().filter((broker) => broker.state !== "leaving" && !isLost(broker));
+  const machines = countMachines(usable);
+  const notes =
+    machines < Math.min(replicas, usable.length) ? [`The ${replicas} replicas of each partition will be on only ${plural(machines, "machine")}.`] : [];
+  return { ...NO_LIST, notes, bytes, work: { moves: affected.length, sentBytesMax, receivedBytesMax: bytes / Math.max(1, receivers) } };
 }
 
 const workOf = (moves: readonly PlannedMove[]): Pick<Preview, "work" | "bytes"> => ({
