@@ -53,7 +53,7 @@ export async function openDisk({ config, ports, logger, metrics }: DiskOptions):
     await folder.close();
     throw error;
   }
-  const space = new DiskSpace({ files, folder: config.dataFolder, clock, reserveBytes: config.disk.reserveBytes });
+  const space = new DiskSpace({ files, folder: config.dataFolder, clock, reserveBytes: config.disk.reserveBytes, brokers: config.processes });
   await space.look().catch(async (error: unknown) => {
     await folder.close();
     throw error;

@@ -8,6 +8,8 @@ interface DiskSpaceOptions {
   readonly clock: Clock;
   /** The free space in bytes below which leaders on this broker admit no records. Below half of this value, followers accept no records either. */
   readonly reserveBytes: number;
+  /** The number of brokers that write to this disk, including this one. */
+  readonly brokers: number;
 }
 
 /** The age at which a measurement of the free space is outdated. */
@@ -108,8 +110,9 @@ export class DiskSpace {
   }
 
   #judge(bytes: number): void {
-    const { reserveBytes } = this.#options;
-    const leftBytes = this.#measured.freeBytes - this.#takenBytes - bytes;
+    const { reserveBytes, brokers } = this.#options;
+    // The other brokers may have accepted as many bytes since the measurement, so each one counts on its share of the room only.
+    const leftBytes = this.#measured.freeBytes - (this.#takenBytes + bytes) * brokers;
     const below = (bound: number, isBelow: boolean): boolean => leftBytes < bound * (isBelow ? RESUME_FACTOR : 1);
     const before = this.#room;
     if (below(reserveBytes * NONE_FACTOR, before === "none")) this.#room = "none";

@@ -12,11 +12,11 @@ interface Fixture {
   readonly pass: (ms: number) => Promise<void>;
 }
 
-function setUp(free: number): Fixture {
+function setUp(free: number, brokers = 1): Fixture {
   const files = new FaultyFiles();
   files.free = free;
   const clock = new FakeClock();
-  const space = new DiskSpace({ files, folder: "/data", clock, reserveBytes: 1_000 });
+  const space = new DiskSpace({ files, folder: "/data", clock, reserveBytes: 1_000, brokers });
   const pass = async (ms: number): Promise<void> => {
     clock.advance(ms);
     space.takes(0);
@@ -60,6 +60,16 @@ test("bytes that were accepted since the last check count as used", async () => 
   files.free = 2_000;
   await pass(500);
   assert.deepEqual([space.admits(700), space.admits(300), space.admits(1)], [true, true, false]);
+});
+
+test("a broker that shares its disk counts on its share of the room only", async () => {
+  const { space, files, pass } = setUp(5_000, 4);
+  await space.look();
+  assert.deepEqual([space.admits(1_000), space.admits(1), space.takes(125), space.takes(1)], [true, false, true, false]);
+  // The other brokers have not used their shares, so the next measurement divides these again.
+  files.free = 3_800;
+  await pass(500);
+  assert.deepEqual([space.admits(700), space.admits(1)], [true, false]);
 });
 
 test("the disk is checked only when records arrive, and not too often", async () => {
