@@ -193,3 +193,16 @@ test("neither a removal nor fewer replicas leave the only replica on a drained b
   const { view, topic } = viewOf(brokers, [[1, 2]]);
   assert.deepEqual(new BrokerChooser(view, () => true).choose(topic, [1, 2].map(node), 1), [1]);
 });
+
+test("a drained machine gets its replicas of new partitions on all its brokers", () => {
+  const brokers = drained(brokersOn([4, 4, 4]), 3, 1003, 2003, 3003);
+  const replicas = placed(brokers, { partitions: 24, replicas: 3, rotation: 0 }).flat();
+  for (const { nodeId } of brokers) assert.equal(replicas.filter((one) => one === nodeId).length, 6);
+});
+
+test("a new partition gets a broker that is not drained, also if several machines are drained", () => {
+  const brokers = drained(brokersOn([2, 2, 2]), 1, 1001, 2, 1002);
+  for (const replicas of [1, 2, 3]) {
+    for (const row of placed(brokers, { partitions: 12, replicas, rotation: 0 })) assert.ok(row.some((nodeId) => nodeId % 1_000 === 3));
+  }
+});

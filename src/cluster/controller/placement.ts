@@ -57,9 +57,14 @@ export function candidatesFor(replicas: number, view: Pick<LocalView, "brokers" 
   return widened.length >= replicas ? widened : all;
 }
 
-/** Keeps fewer drained brokers than a partition has replicas, so that each partition gets a broker that may lead it. Machines and racks come first. */
+/**
+ * Keeps the drained brokers of fewer machines than a partition has replicas, so that each partition gets a broker that may lead it. Machines and racks come
+ * first. A machine keeps all its drained brokers or none, because its replicas would otherwise pile up on a few of them.
+ */
 function withFewDrained(candidates: Candidate[], replicas: number, view: Pick<ClusterView, "broker">): Candidate[] {
-  const surplus = candidates.filter(({ nodeId }) => view.broker(nodeId)?.state === "drained").slice(replicas - 1);
+  const drained = candidates.filter(({ nodeId }) => view.broker(nodeId)?.state === "drained");
+  const keptMachines = [...new Set(drained.map(machineOf))].slice(0, replicas - 1);
+  const surplus = drained.filter((candidate) => !keptMachines.includes(machineOf(candidate)));
   const rest = candidates.filter((candidate) => !surplus.includes(candidate));
   return countMachines(rest) >= replicas && countRacks(rest) >= Math.min(replicas, countRacks(candidates)) ? rest : candidates;
 }
