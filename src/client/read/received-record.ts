@@ -25,7 +25,7 @@ const PIECE_BYTES = 8 * KIB;
 /** The maximum size of a key or value that is copied as part of a piece. Larger ones are copied separately. */
 const SHARED_BYTES_MAX = PIECE_BYTES / 2;
 
-/** Returns a copy in its own memory. `Buffer.from` may use Node's shared pool instead, and the copy would then keep the whole pool in memory. @internal */
+/** Returns a copy that fills its own memory. `Buffer.from` may use Node's shared pool instead, and the copy would then keep the whole pool in memory. @internal */
 export function copyOf(bytes: Buffer): Buffer {
   const copy = Buffer.allocUnsafeSlow(bytes.length);
   bytes.copy(copy);
@@ -238,7 +238,8 @@ const NO_BODY = Buffer.alloc(0);
 class BatchIterator<Value> implements IterableIterator<ReceivedRecord<Value>, undefined> {
   readonly #range: ReceivedBatch<Value>;
   readonly #batch: RecordBatch;
-  readonly #damage: QuireError | undefined;
+  /** Thrown by every further step, because the cursor would continue in the middle of a record. */
+  #damage: unknown;
   readonly #cursor: RecordsCursor;
   readonly #body: BodyCopier;
   readonly #serializer: Serializer<Value>;
@@ -266,6 +267,15 @@ class BatchIterator<Value> implements IterableIterator<ReceivedRecord<Value>, un
 
   #nextRecord(): ReceivedRecord<Value> | undefined {
     if (this.#damage !== undefined) throw this.#damage;
+    try {
+      return this.#readRecord();
+    } catch (thrown) {
+      this.#damage = thrown;
+      throw thrown;
+    }
+  }
+
+  #readRecord(): ReceivedRecord<Value> | undefined {
     const { baseOffset, baseTimestampMs, recordCount } = this.#batch;
     const range = this.#range;
     const cursor = this.#cursor;

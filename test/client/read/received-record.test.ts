@@ -42,3 +42,20 @@ test("a small value keeps at most 8 KiB of its batch in memory", () => {
     assert.ok(valueBytes.buffer.byteLength <= Math.max(8 * KIB, valueBytes.length), `value ${at} keeps ${valueBytes.buffer.byteLength} bytes`);
   }
 });
+
+test("an iterator does not continue within a damaged record", () => {
+  const encoder = new RecordsEncoder();
+  encoder.append(undefined, "inner", 0);
+  // The first field of this record has the unknown wire type 7. The rest looks like a record.
+  const damaged = Buffer.concat([Buffer.of(0x0a, encoder.body.length + 1, 0x0f), encoder.body]);
+  const batch = {
+    ...plainHeader(damaged, { recordCount: 1, baseTimestampMs: 0, maxTimestampMs: 0 }),
+    isKafkaBatch: false,
+    baseOffset: 0,
+    term: 1,
+    body: damaged,
+  };
+  const iterator = new ReceivedBatch({ topic: "t", partition: 0, from: 0, to: 1, highWatermark: 1 }, batch, damaged, bytes)[Symbol.iterator]();
+  assert.throws(() => iterator.next(), { reason: "CORRUPT_BATCH" });
+  assert.throws(() => iterator.next(), { reason: "CORRUPT_BATCH" });
+});
