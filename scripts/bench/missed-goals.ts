@@ -1,13 +1,16 @@
 /** Why a row does not reach its goal, by the name of the row. The page shows the text only while the goal is missed. */
 export const missedGoals: Readonly<Record<string, string>> = {
-  "end-to-end-100": `All five processes share two cores. The goal of half the processor time is meant for a slow machine: on a 2 GHz Xeon, the brokers took 0.83 of the released version's, and Quire reached 0.51 of the
-baseline (1 KiB: 0.74 and 0.75; medians of three runs). The clients take two fifths of the time, with an object for each record, where the baseline only copies bytes. A broker pays for each batch as
+  "end-to-end-100": `All five processes share two cores. The clients take nearly half of the time, with an object for each record, where the baseline only copies bytes. A broker pays for each batch as
 well as for each byte: a message, three writes and a sync, each with a switch of threads. The window of \`sendAll\` keeps few batches in flight, so fewer of them share these steps than in the released version,
-whose acknowledgements take 400 to 700 ms. Larger batches at full speed make up for a part of that. The profile of a broker is that of end-to-end-1k.`,
-  "end-to-end-1k": `The profile of a broker is flat (\`perf record\`, with batches of 256 KiB): JavaScript with V8's builtins 32 %, kernel 31 %, copies 10 %, other native code of Node and V8 22 %, V8's compiler and
-garbage collection 5 %. Even without any JavaScript, about half of the released version's time would remain. Receiving through Node's HTTP/2 and grpc-js takes 18 % and sending 12 %, most of
-the latter in the kernel, so another implementation of HTTP/2 could save about 15 %. Kafka without fsync leaves its writes in the page cache, and the baseline shows what the machine allows
-with fsync: the goals against Kafka are above it. These changes brought nothing: large pages, garbage collection in one thread, and other sizes of the space for new objects.
+whose acknowledgements take 350 to 750 ms. Larger batches at full speed make up for a part of that. The profile of a broker is that of end-to-end-1k. Of the goals against Kafka, the baseline reaches only the one without fsync.`,
+  "end-to-end-1k": `The baseline misses three of these goals too. It has no terms, offsets or reads from a log, and still takes more than half of the released version's processor time. It also stays below both goals
+against Kafka, which without fsync leaves its writes in the page cache. On a fast machine (two cores of an AMD EPYC; medians of three runs), the brokers take 0.90, 0.82 and 0.76 of the released version's time at 100 B, 1 KiB and 16 KiB,
+and Quire reaches 0.73 of the baseline at 100 B and just under 0.9 at the larger sizes.
+
+The distance to the baseline is the brokers' own work, whose profile is flat (\`perf record\`, with batches of 256 KiB): JavaScript with V8's builtins 32 %, kernel 31 %, copies 10 %, other native code of Node and V8 22 %, V8's compiler and
+garbage collection 5 %. On the Xeon, the compiler alone still takes an eighth after the warm-up of 15 s, and equal runs differ by a quarter. Receiving through Node's HTTP/2 and grpc-js takes 18 % and sending 12 %, most of
+the latter in the kernel, so another implementation of HTTP/2 could save about 15 %. These changes brought nothing: large pages, garbage collection in one thread, other sizes of the space for new objects, and constants in place of
+the variables that the bundler declares in the client.
 
 These changes saved about 5 % each, too little for their price: a quarter of the checkpoints (longer restarts), synchronous writes of partial blocks (they can block the event loop), and passing HTTP/2's frames
 of 16 KiB around Node's streams into a decoder of our own (it depends on when Node resumes reading). So did padding write groups to whole blocks, for one direct write instead of three

@@ -6,8 +6,8 @@ import { bytes, type Topic } from "../../src/client/index.js";
 import { cpuSeconds, pidsOf, printRounds, repeat } from "./figures.js";
 import { withCluster } from "./with-cluster.js";
 
-/** Two partitions for each of two, four and eight brokers. */
-const PARTITIONS = [4, 8, 16];
+/** Two partitions for each of two, four, eight and 32 brokers. */
+const PARTITIONS = [4, 8, 16, 64];
 const ROUNDS = { warmUp: 5, measured: 15 };
 const VALUES = Array<Uint8Array>(500_000).fill(Buffer.alloc(100));
 
