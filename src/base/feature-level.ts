@@ -12,9 +12,10 @@
  * | 6 | Moves of replicas, states and removal of brokers, other voters of the metadata, compaction, and appends at a given offset. |
  * | 7 | Kafka's record batches, groups and transactions, and the Kafka addresses of brokers. |
  * | 8 | Merged batches, whose record index names their producers, and the machines of brokers. |
+ * | 9 | The features whose constants below have this value. |
  */
 export const OLDEST_FEATURE_LEVEL = 1;
-export const NEWEST_FEATURE_LEVEL = 8;
+export const NEWEST_FEATURE_LEVEL = 9;
 
 /** A broker that supports this feature level accepts forwarded requests at its peer address. */
 export const PEER_FORWARDING_LEVEL = 2;
