@@ -25,8 +25,11 @@ export const restoreCommand = command({
     topic: { type: "string", array: true, requiresArg: true, describe: "Only these topics, without users, rules and quotas; * matches any text" },
     rename: { type: "string", array: true, requiresArg: true, describe: "OLD=NEW: restore a topic under another name" },
     replicas: { type: "number", requiresArg: true, describe: "At most this many replicas, for a smaller cluster" },
-    groups: { type: "boolean", default: true, describe: "Restore consumer groups, queue groups and schedules; --no-groups leaves them out" },
-    access: { type: "boolean", default: true, describe: "Restore users, rules and quotas; --no-access leaves them out" },
+    "no-groups": { type: "boolean", default: false, describe: "Leave out consumer groups, queue groups and schedules" },
+    "no-access": { type: "boolean", default: false, describe: "Leave out users, rules and quotas" },
+    // Scripts may use `--groups=false` and `--access=false`, the only forms that an earlier release accepted.
+    groups: { type: "boolean", default: true, hidden: true },
+    access: { type: "boolean", default: true, hidden: true },
     ...dryRunOption,
     ...yesOption,
     ...storeOptions,
@@ -40,7 +43,7 @@ export const restoreCommand = command({
   ],
   async run(args) {
     const timeMs = args.time === undefined ? undefined : parseTime(args.time);
-    const choices = parseChoices(args);
+    const choices = parseChoices({ ...args, groups: args.groups && !args["no-groups"], access: args.access && !args["no-access"] });
     // Loaded only here, because `--help` does not need gRPC.
     const [{ Destination }, { pointAt, pointOf }, { planRestore }, { planFacts, planText }, { runRestore }] = await Promise.all([
       import("../backup/destination.js"),
