@@ -124,7 +124,7 @@ const inTime: readonly Mutant[] = [
   mutant("job ids are known only when their batch is applied", ["broker/queues/leader/job-intake.js", "this.#placedIds.get(jobId) ?? ", ""]),
   leftTo(TIME_SCENARIOS, mutant("a job beyond the horizon is forgotten", [FINDER, "if (range.firstMs === Number.POSITIVE_INFINITY)", "if (true)"])),
   leftTo(TIME_SCENARIOS, mutant("a retry is timed while the time is unknown", [LEASES, "rules.nowMs === 0 && ", "false && "])),
-  leftTo(TIME_SCENARIOS, mutant("a schedule appends all occurrences of a long outage", [SCHEDULES, "skipsMissed ? nowMs - CATCH_UP_MS : afterMs", "afterMs"])),
+  leftTo(TIME_SCENARIOS, mutant("a schedule appends all occurrences of a long outage", [SCHEDULES, "Math.max(timeMs, nowMs - CATCH_UP_MS)", "timeMs"])),
   leftTo(
     TIME_SCENARIOS,
     mutant("a leader runs schedules from old metadata", ["broker/queues/leader/queue-partition.js", "queues.version < this.state.schedulesVersion", "false"]),

@@ -17,7 +17,7 @@ const bytesOf = (base64: string | undefined): Buffer | undefined => (base64 === 
 
 /**
  * Appends the occurrences of one schedule to the partition that owns it. The record index names the occurrence, so the entry that appends a record also
- * notes that it was appended, and the next leader continues exactly after it.
+ * notes that it was appended and which ones are skipped, and the next leader continues exactly after these.
  */
 export class ScheduleRunner {
   readonly #partition: LedQueuePartition;
@@ -26,7 +26,7 @@ export class ScheduleRunner {
   #timer: Timer | undefined;
   #isProposed = false;
   #isStopped = false;
-  /** The next occurrence, and the last one from which it was computed. */
+  /** The next occurrence, and the time from which it was computed. */
   #next: { readonly afterMs: number; readonly timeMs: number | undefined } | undefined;
 
   constructor(partition: LedQueuePartition, intake: JobIntake, schedule: ScheduleInfo) {
@@ -65,18 +65,15 @@ export class ScheduleRunner {
     const nowMs = services.nowMs();
     const lastMs = state.occurrences.get(this.#schedule.id) ?? 0;
     const afterMs = Math.max(lastMs, this.#schedule.sinceMs);
-    if (this.#next?.afterMs !== afterMs) {
-      // `#next` is defined if this leader has just appended an occurrence.
-      const skipsMissed = this.#next !== undefined && lastMs < nowMs - CATCH_UP_MS;
-      this.#next = { afterMs, timeMs: nextOccurrence(this.#schedule, skipsMissed ? nowMs - CATCH_UP_MS : afterMs) };
-    }
+    if (this.#next?.afterMs !== afterMs) this.#next = { afterMs, timeMs: nextOccurrence(this.#schedule, afterMs) };
     const { timeMs } = this.#next;
     if (timeMs === undefined) return;
     if (timeMs > nowMs) this.#waitUntilDue(timeMs - nowMs);
-    else this.#append(timeMs);
+    else this.#append(timeMs, Math.max(timeMs, nowMs - CATCH_UP_MS));
   }
 
-  #append(timeMs: number): void {
+  /** Appends the occurrence at `timeMs`, and skips the later ones through `throughMs`. */
+  #append(timeMs: number, throughMs: number): void {
     const { replica, services, topic } = this.#partition;
     const { id, name, record, priority, tenant } = this.#schedule;
     const headers = [
@@ -94,7 +91,7 @@ export class ScheduleRunner {
     }
     const batch = plainHeader(body, { recordCount: 1, baseTimestampMs: timeMs, maxTimestampMs: timeMs });
     const job = { position: 0, options: { ...NO_JOB_OPTIONS, priority, tenant } };
-    const { recordIndex } = this.#intake.index({ ...batch, body }, [job], { scheduleId: id, timeMs });
+    const { recordIndex } = this.#intake.index({ ...batch, body }, [job], { scheduleId: id, timeMs: throughMs });
     this.#isProposed = true;
     replica.propose({ kind: EntryKind.records, batch, recordIndex, body }, (outcome) => {
       this.#isProposed = false;

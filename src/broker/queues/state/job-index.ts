@@ -28,6 +28,7 @@ export interface IndexedJob {
 /** One of the times at which a schedule appends a record. */
 export interface Occurrence {
   readonly scheduleId: number;
+  /** The schedule continues after this time: that of the occurrence, or a later one if the leader skips missed occurrences. */
   readonly timeMs: number;
 }
 

@@ -44,7 +44,7 @@ interface SavedState {
 export class QueueState implements ModuleState {
   /** By the id of the group. */
   readonly groups = new Map<number, GroupState>();
-  /** The time of the last occurrence of each schedule, by its id. */
+  /** The time through which the occurrences of each schedule are appended or skipped, by its id. */
   readonly occurrences = new Map<number, number>();
   marks = new Marks();
   jobIds = new JobIds();

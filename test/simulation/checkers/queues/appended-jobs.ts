@@ -36,7 +36,8 @@ export class AppendedJobs {
   /** The interval of a schedule must not change. */
   occurred({ scheduleId, timeMs }: Occurrence, { sinceMs, everyMs, name }: Pick<ScheduleInfo, "sinceMs" | "everyMs" | "name">): Problem | undefined {
     const nextMs = (this.#occurrences.get(scheduleId) ?? sinceMs) + everyMs;
-    this.#occurrences.set(scheduleId, timeMs);
+    // A record that skips missed occurrences names a time between two of them.
+    this.#occurrences.set(scheduleId, timeMs - ((timeMs - sinceMs) % everyMs));
     // Several wrong clocks can look like an outage, after which old occurrences are left out.
     const isNext = this.#time.aheadMsMax === Number.POSITIVE_INFINITY ? timeMs >= nextMs : timeMs === nextMs;
     if (isNext && !isInFuture(timeMs, this.#time)) return undefined;
