@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { readCommandLine } from "./lib/command-line.mjs";
 import { root, runTool } from "./lib/project.mjs";
 
-const RELEASED = "3cdeabf";
+const RELEASES = { "0.1.0": "3cdeabf", "0.2.0": "c0ded637" };
 
 readCommandLine("npm run check\n\nRuns every check that is not a test. Has no options.");
 await import("./build.mjs");
@@ -13,7 +13,7 @@ step("format, lint, import rules", () =>
   runTool("biome", ["ci", "--error-on-warnings", "--log-level=error", "--colors=off", "--max-diagnostics=100", "."], { quiet: true }),
 );
 step("protocol: lint", () => runTool("buf", ["lint"], { quiet: true }));
-step("protocol: compatible with the released version", checkProtocolCompatibility);
+for (const [release, commit] of Object.entries(RELEASES)) step(`protocol: compatible with ${release}`, () => checkProtocolCompatibility(commit));
 step("dead code", () => runTool("knip", ["--no-progress"], { quiet: true }));
 
 /** @param {string} name @param {() => string | void} check Returns why it was skipped, if it was. */
@@ -22,10 +22,10 @@ function step(name, check) {
   console.log(`${skipped ? "skipped" : "ok     "} ${name}${skipped ? `: ${skipped}` : ""}`);
 }
 
-/** Released programs and brokers speak the protocol of this commit. */
-function checkProtocolCompatibility() {
-  if (git("cat-file", "-e", `${RELEASED}:proto`).status !== 0) return `needs commit ${RELEASED} in the git history`;
-  runTool("buf", ["breaking", "--against", `.git#ref=${git("rev-parse", RELEASED).stdout.trim()}`], { quiet: true });
+/** @param {string} commit Released programs and brokers speak the protocol of this commit. */
+function checkProtocolCompatibility(commit) {
+  if (git("cat-file", "-e", `${commit}:proto`).status !== 0) return `needs commit ${commit} in the git history`;
+  runTool("buf", ["breaking", "--against", `.git#ref=${git("rev-parse", commit).stdout.trim()}`], { quiet: true });
 }
 
 /** @param {string[]} args */

@@ -21,6 +21,8 @@ export interface QuireResult {
 }
 
 export interface RunQuireOptions {
+  /** The main file of another release. */
+  readonly program?: string;
   readonly input?: string | Buffer;
   readonly environment?: Readonly<Record<string, string>>;
   /** The working directory. Default: that of this process. */
@@ -34,9 +36,9 @@ export interface RunQuireOptions {
 
 export function runQuire(
   args: readonly string[],
-  { input, environment = {}, folder, timeoutMs, onStart, onOutput }: RunQuireOptions = {},
+  { program = MAIN, input, environment = {}, folder, timeoutMs, onStart, onOutput }: RunQuireOptions = {},
 ): Promise<QuireResult> {
-  const child = spawn(process.execPath, [MAIN, ...args], {
+  const child = spawn(process.execPath, [program, ...args], {
     cwd: folder,
     env: { ...quireEnvironment(), ...environment },
     timeout: timeoutMs,

@@ -8,15 +8,17 @@ export const NODE_IDS = [1, 2, 3] as const;
 
 /** Three brokers on loopback, each of which runs the released version or this one. */
 export class MixedCluster implements AsyncDisposable {
-  readonly #folder = mkdtempSync(join(tmpdir(), "quire-test-"));
+  readonly folder = mkdtempSync(join(tmpdir(), "quire-test-"));
   readonly #ports: readonly number[];
   /** The main file of the released version. */
   readonly #releasedProgram: string;
+  readonly #releaseHasHttp: boolean;
   readonly #running = new Map<number, BrokerProcess>();
 
-  constructor(ports: readonly number[], releasedProgram: string) {
+  constructor(ports: readonly number[], releasedProgram: string, { releaseHasHttp = false } = {}) {
     this.#ports = ports;
     this.#releasedProgram = releasedProgram;
+    this.#releaseHasHttp = releaseHasHttp;
   }
 
   get addresses(): string[] {
@@ -30,11 +32,11 @@ export class MixedCluster implements AsyncDisposable {
     const broker = new BrokerProcess({
       nodeId,
       address: this.#address(nodeId),
-      logFile: join(this.#folder, `broker-${nodeId}.log`),
+      logFile: join(this.folder, `broker-${nodeId}.log`),
       flags: [
-        ...["--node-id", String(nodeId), "--data-folder", join(this.#folder, `broker-${nodeId}`), "--peers", peers],
+        ...["--node-id", String(nodeId), "--data-folder", join(this.folder, `broker-${nodeId}`), "--peers", peers],
         ...["--listen", this.#address(nodeId), "--peer-listen", this.#peerAddress(nodeId), "--log-format", "json"],
-        ...(version === "this" ? ["--http-listen", "off"] : []),
+        ...(version === "this" || this.#releaseHasHttp ? ["--http-listen", "off"] : []),
       ],
       ...(version === "released" && { program: this.#releasedProgram }),
     });
@@ -44,7 +46,7 @@ export class MixedCluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([...this.#running.values()].map((broker) => broker.stop()));
-    rmSync(this.#folder, { recursive: true, force: true });
+    rmSync(this.folder, { recursive: true, force: true });
   }
 
   #address(nodeId: number): string {
