@@ -2,7 +2,7 @@
 import { addressProblem } from "../base/address.js";
 import { limits } from "../base/limits.js";
 import { describeBounds, isWithin, type NumberBounds } from "../base/number-bounds.js";
-import { formatBytes, formatDuration, parseBytes, parseDuration } from "./units.js";
+import { durationAmbiguity, formatBytes, formatDuration, numberAmbiguity, parseBytes, parseCount, parseDuration } from "./units.js";
 
 /** Describes a setting and parses its values. `T` is the type of a parsed value. */
 export interface Setting<T> {
@@ -29,6 +29,7 @@ function numeric(kind: {
   bounds: NumberBounds;
   example: string;
   unit: (text: string) => number | undefined;
+  ambiguity?: (text: string) => string | undefined;
   show: (value: number) => string;
 }): Setting<number> {
   const range = describeBounds(kind.bounds, kind.show);
@@ -37,8 +38,9 @@ function numeric(kind: {
     default: kind.default,
     doc: kind.doc,
     parse(raw) {
-      // Release 0.1.0 accepts a comma after any digit, and a broker must start with the same values after an upgrade.
-      const value = typeof raw === "number" ? raw : typeof raw === "string" ? kind.unit(raw.replaceAll(",", "_")) : undefined;
+      const ambiguity = typeof raw === "string" ? (kind.ambiguity ?? numberAmbiguity)(raw) : undefined;
+      if (ambiguity !== undefined) return { problem: ambiguity };
+      const value = typeof raw === "number" ? raw : typeof raw === "string" ? kind.unit(raw) : undefined;
       if (value === undefined || !Number.isSafeInteger(value)) return { problem: `is not ${kind.example}` };
       return isWithin(value, kind.bounds) ? { value } : { problem: `is outside ${range}` };
     },
@@ -46,17 +48,24 @@ function numeric(kind: {
   };
 }
 
-const plainInteger = (text: string): number | undefined => (/^\d[\d_,]*$/.test(text.trim()) ? Number(text.replace(/[_,]/g, "")) : undefined);
 type NumericOptions = { readonly default: number; readonly doc: string } & NumberBounds;
 
 export const integer = ({ default: preset, doc, ...bounds }: NumericOptions): Setting<number> =>
-  numeric({ default: preset, doc, bounds, example: "a whole number", unit: plainInteger, show: (value) => value.toLocaleString("en") });
+  numeric({ default: preset, doc, bounds, example: "a whole number", unit: parseCount, show: (value) => value.toLocaleString("en") });
 
 export const bytes = ({ default: preset, doc, ...bounds }: NumericOptions): Setting<number> =>
   numeric({ default: preset, doc, bounds, example: "a size such as 64MiB", unit: parseBytes, show: formatBytes });
 
 export const duration = ({ default: preset, doc, ...bounds }: NumericOptions): Setting<number> =>
-  numeric({ default: preset, doc, bounds, example: "a duration such as 500ms, 10s or 7d", unit: parseDuration, show: formatDuration });
+  numeric({
+    default: preset,
+    doc,
+    bounds,
+    example: "a duration such as 500ms, 10s or 7d",
+    unit: parseDuration,
+    ambiguity: durationAmbiguity,
+    show: formatDuration,
+  });
 
 export const text = (options: { default: string; doc: string; lengthMin?: number; lengthMax: number }): Setting<string> => ({
   accepts: "text",

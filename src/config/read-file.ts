@@ -1,8 +1,9 @@
 import { readFileSync } from "node:fs";
-import { parse } from "yaml";
+import { type Document, parseDocument, visit } from "yaml";
 import { QuireError } from "../base/errors.js";
 import { decoderOf } from "./decoder.js";
 import { markedUnicode, unmarkedUnicode } from "./unicode.js";
+import { numberAmbiguity } from "./units.js";
 
 /**
  * Reads a settings file in YAML or JSON. The text can have any Unicode encoding, but UTF-32 needs a byte-order mark.
@@ -12,13 +13,27 @@ import { markedUnicode, unmarkedUnicode } from "./unicode.js";
 export function readSettingsFile(name: string): { name: string; content: unknown } {
   try {
     const text = textOf(readFileSync(name));
-    const content: unknown = parse(text, keepDigits, { prettyErrors: true, intAsBigInt: true });
+    const document = parseDocument(text, { prettyErrors: true, intAsBigInt: true });
+    const [error] = document.errors;
+    if (error !== undefined) throw error;
+    for (const warning of document.warnings) process.emitWarning(warning);
+    keepAmbiguousNumbers(document);
+    const content: unknown = document.toJS({ reviver: keepDigits });
     if ((content ?? undefined) === undefined && !text.includes("#")) throw new Error("it is empty; write {} to use the defaults, or do not specify a file");
     return { name, content };
   } catch (thrown) {
     const why = thrown instanceof Error ? (thrown.message.split("\n")[0] ?? "") : String(thrown);
     throw new QuireError("INVALID_SETTING", `cannot read settings from ${name}: ${why.replace(/:$/, "")}`, { cause: thrown });
   }
+}
+
+/** YAML reads `10.000` as 10. As text, such a number reaches the parser of its setting, which refuses it. */
+function keepAmbiguousNumbers(document: Document): void {
+  visit(document, {
+    Scalar(_, node) {
+      if (typeof node.value === "number" && numberAmbiguity(node.source ?? "") !== undefined) node.value = node.source;
+    },
+  });
 }
 
 /** Turns an integer that a `number` would round into text. Some providers have such ids for `jwt.audience`. */

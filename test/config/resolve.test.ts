@@ -243,9 +243,30 @@ test("the example in deploy/ is valid on each of its three machines", () => {
   }
 });
 
-test("a decimal comma is refused, except in the settings with which a broker has always started", () => {
+test("a decimal comma is refused in flags, variables and files", () => {
   for (const text of ["1,5GiB", "1,50GiB", "0,500GiB", "1,5000GiB"]) assert.equal(parseBytes(text), undefined, text);
   assert.equal(parseDuration("1,5h"), undefined);
   assert.deepEqual(["1,048,576", "1_048_576", "1,024.0 KiB"].map(parseBytes), [MIB, MIB, MIB]);
-  assert.equal(resolve({ flags: { "disk-reserve-bytes": "1,5MiB" } }).config.disk.reserveBytes, 15 * MIB);
+  for (const sources of [
+    { flags: { "cache-bytes-max": "0,5GiB" } },
+    { environment: { QUIRE_TOPICS_RETENTION_MS: "1,5d" } },
+    file({ "cache.bytesMax": "1,25 GiB" }),
+  ]) {
+    assert.match(refusal(sources), /which has a comma that does not separate thousands; write a fraction with a point/);
+  }
+  assert.match(refusal({ flags: { "balance-disk-percent-max": "8,5" } }), /which is not a whole number/);
+  assert.equal(resolve({ flags: { "streams-per-broker-max": "1,000" } }).config.streams.perBrokerMax, 1_000);
+});
+
+test("a capital M is neither minutes nor months", () => {
+  assert.match(refusal(file({ "topics.retentionMs": "6M" })), /which is ambiguous; write 6min for minutes, or 180d for months$/);
+  assert.deepEqual(["6M", "6 M", "6m", "6MIN", "6MS", "6constructor"].map(parseDuration), [undefined, undefined, 360_000, 360_000, 6, undefined]);
+});
+
+test("a point between thousands is not read as a fraction", (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "quire-config-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  writeFileSync(join(folder, "quire.yaml"), "streams:\n  perBrokerMax: 10.000\n");
+  assert.match(refusal({ file: readSettingsFile(join(folder, "quire.yaml")) }), /is "10.000" .* which is ambiguous; write thousands without a point: 10000$/);
+  assert.deepEqual(["500.000", "500.000 B", "1.500KiB"].map(parseBytes), [undefined, undefined, 1_536]);
 });

@@ -4,8 +4,8 @@ import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { resolveOptions } from "../../client/connect-options.js";
 import type { CreateTopicOptions } from "../../client/index.js";
-import { parseBytes, parseDuration } from "../../config/units.js";
 import type { ClusterFlags, ClusterOptions } from "../access/choose-cluster.js";
+import { durationOf, sizeOf } from "../options/unit-options.js";
 import type { ProducingArgs, TestbedArgs, TimingArgs, TopicArgs } from "./bench-options.js";
 import { STAMP_BYTES } from "./workers/record-values.js";
 import type { ClientSettings, ConsumeJob, ProduceJob } from "./workers/worker-messages.js";
@@ -142,9 +142,10 @@ function clientSettings(args: ProducingArgs): ClientSettings {
 }
 
 /** @throws QuireError INVALID_FIELD */
-export const parseSize = (flag: string, given: string): number => parseBytes(given) ?? refuse(`--${flag} ${given} is not a size such as 100, 1KiB or 2GB`);
+export const parseSize = (flag: string, given: string): number => sizeOf(flag, given) ?? refuse(`--${flag} ${given} is not a size such as 100, 1KiB or 2GB`);
 /** Returns a duration in milliseconds. @throws QuireError INVALID_FIELD */
-export const parseTime = (flag: string, given: string): number => parseDuration(given) ?? refuse(`--${flag} ${given} is not a duration such as 500ms or 10s`);
+export const parseTime = (flag: string, given: string): number =>
+  durationOf(flag, given) ?? refuse(`--${flag} ${given} is not a duration such as 500ms or 10s`);
 
 /** @throws QuireError INVALID_FIELD */
 export function refuse(message: string): never {

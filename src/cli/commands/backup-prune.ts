@@ -1,10 +1,10 @@
 import { QuireError } from "../../base/errors.js";
 import { formatBytes } from "../../base/format.js";
 import { systemClock } from "../../base/system-ports.js";
-import { parseDuration } from "../../config/units.js";
 import { destinationArgument, openStore, storeOptions } from "../backup/stores/open-store.js";
 import { command } from "../command-line/command.js";
 import { dryRunOption, jsonOption, yesOption } from "../options/shared-options.js";
+import { durationOf } from "../options/unit-options.js";
 import { plural, print, printJson } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
 
@@ -14,7 +14,7 @@ export const backupPruneCommand = command({
   positionals: destinationArgument,
   options: {
     keep: { type: "number", requiresArg: true, describe: "Keep this many of the newest backups" },
-    "keep-within": { type: "string", requiresArg: true, describe: "Keep the backups that are younger than this, such as 30d" },
+    "keep-within": { type: "string", requiresArg: true, describe: "Keep the backups that are younger than this, such as 30d. The unit m means minutes" },
     ...dryRunOption,
     ...yesOption,
     ...storeOptions,
@@ -45,7 +45,7 @@ function parseKeep(count: number | undefined, within: string | undefined): { cou
   if (count === 0) throw new QuireError("INVALID_FIELD", "--keep is 0, but the newest backup always stays; use 1 or more");
   if (within === undefined) return { count: count ?? 1, afterMs: Number.POSITIVE_INFINITY };
   // A number without a unit would be milliseconds, and delete nearly everything.
-  const ms = /[a-z]$/.test(within) ? parseDuration(within) : undefined;
+  const ms = /[a-zM]$/.test(within) ? durationOf("keep-within", within) : undefined;
   if (ms === undefined) throw new QuireError("INVALID_FIELD", `--keep-within ${within} is not a duration such as 12h or 30d`);
   return { count: count ?? 1, afterMs: systemClock.wallMs() - ms };
 }

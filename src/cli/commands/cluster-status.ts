@@ -1,13 +1,13 @@
 import { QuireError } from "../../base/errors.js";
 import { formatBytes, formatDuration } from "../../base/format.js";
 import type { ClusterDescription, Quire } from "../../client/index.js";
-import { parseDuration } from "../../config/units.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { interruption } from "../command-line/signals.js";
 import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions, TIMEOUT_MS_MAX, withQuire } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
+import { durationOf } from "../options/unit-options.js";
 import { paragraph, plural, print, printJson, printMessage, table } from "../output/print.js";
 import { showProgressBar } from "../output/progress-bar.js";
 import { changesUnderWay } from "../status/changes-under-way.js";
@@ -43,7 +43,7 @@ export const clusterStatusCommand = command({
     ["$0 cluster status --json", "for programs; exit code 3 if a partition has no leader"],
   ],
   async run(args) {
-    const waitMs = args.timeout === undefined ? undefined : parseDuration(args.timeout);
+    const waitMs = args.timeout === undefined ? undefined : durationOf("timeout", args.timeout);
     const isLongWait = args.wait && waitMs !== undefined && waitMs > TIMEOUT_MS_MAX;
     const connection = { ...args, timeout: isLongWait ? `${TIMEOUT_MS_MAX}ms` : (args.timeout ?? TIMEOUT_DEFAULT) };
     if (args.watch) {

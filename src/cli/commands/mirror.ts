@@ -1,7 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-ports.js";
 import type { Quire } from "../../client/index.js";
-import { parseDuration } from "../../config/units.js";
 import { splitAddresses } from "../access/profile.js";
 import { command } from "../command-line/command.js";
 import { withoutMark } from "../command-line/operands.js";
@@ -15,6 +14,7 @@ import { quireSource } from "../mirror/quire-source.js";
 import { runMirror } from "../mirror/run-mirror.js";
 import { topicChoice } from "../mirror/topic-choice.js";
 import { timeoutMs } from "../options/connection.js";
+import { durationOf } from "../options/unit-options.js";
 import { printMessage } from "../output/print.js";
 
 const INTERVAL_MS_MIN = 100;
@@ -115,7 +115,7 @@ function regularStop(): AbortSignal {
 
 /** @throws QuireError INVALID_SETTING */
 function intervalOf(interval: string): number {
-  const ms = parseDuration(interval);
+  const ms = durationOf("interval", interval);
   if (ms !== undefined && ms >= INTERVAL_MS_MIN && ms <= INTERVAL_MS_MAX) return ms;
   throw new QuireError("INVALID_SETTING", `--interval ${interval} is not a duration from 100ms to 1h`);
 }

@@ -1,10 +1,10 @@
 import { QuireError } from "../../base/errors.js";
-import { parseBytes } from "../../config/units.js";
 import { quotaHolderOf, quotaHolderOptions } from "../access/access-options.js";
 import { quotasTable } from "../access/access-output.js";
 import { command } from "../command-line/command.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
+import { sizeOf } from "../options/unit-options.js";
 import { print, printJson } from "../output/print.js";
 
 export const quotaSetCommand = command({
@@ -46,7 +46,7 @@ export const quotaSetCommand = command({
 
 /** @throws QuireError INVALID_FIELD */
 function bytesOf(flag: string, text: string | undefined): number {
-  const bytes = text === undefined ? 0 : parseBytes(text.replace(/\/s$/, ""));
+  const bytes = text === undefined ? 0 : sizeOf(flag, text.replace(/\/s$/, ""));
   if (bytes === undefined) throw new QuireError("INVALID_FIELD", `--${flag} ${text} is not a size such as 500KiB or 10MiB`);
   return bytes;
 }

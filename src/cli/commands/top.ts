@@ -1,8 +1,8 @@
 import { QuireError } from "../../base/errors.js";
-import { parseDuration } from "../../config/units.js";
 import { command } from "../command-line/command.js";
 import { connectionOptions } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
+import { durationOf } from "../options/unit-options.js";
 import { runTop } from "../top/run-top.js";
 import { ROWS_MAX } from "../top/top-sample.js";
 import { VIEWS } from "../top/top-state.js";
@@ -29,7 +29,7 @@ export const topCommand = command({
     ["$0 top --json --interval 10s", "one JSON object per line, every ten seconds"],
   ],
   async run(args) {
-    const intervalMs = parseDuration(args.interval);
+    const intervalMs = durationOf("interval", args.interval);
     if (intervalMs === undefined || intervalMs < INTERVAL_MS_MIN || intervalMs > INTERVAL_MS_MAX) {
       throw new QuireError("INVALID_FIELD", `--interval ${args.interval} is not a duration from 1s to 1h`);
     }

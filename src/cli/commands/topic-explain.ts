@@ -4,13 +4,13 @@ import { explainCompaction } from "../../base/explain-compaction.js";
 import { type DurabilitySettings, explainDurability } from "../../base/explain-durability.js";
 import { majority } from "../../base/quorum-settings.js";
 import type { PartitionDescription, TopicDescription } from "../../client/index.js";
-import { parseDuration } from "../../config/units.js";
 import { command } from "../command-line/command.js";
 import { currentTolerance, type PartitionReplicas } from "../explain/current-tolerance.js";
 import { currentToleranceText, explanationText } from "../explain/explanation-text.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
 import { flushOptions, replicationOptions } from "../options/topic-settings.js";
+import { durationOf } from "../options/unit-options.js";
 import { paragraph, print, printJson } from "../output/print.js";
 
 const REPLICAS_DEFAULT = 3;
@@ -60,7 +60,7 @@ function settingsOf(topic: TopicDescription | undefined, args: SettingArgs): Dur
   // With `--replicas`, the topic's W and R are not used, because they may be invalid for another N.
   const quorums = args.replicas === undefined ? topic : undefined;
   const interval = args["flush-interval"];
-  const flushIntervalMs = interval === undefined ? (topic?.settings.flushIntervalMs ?? FLUSH_INTERVAL_MS_DEFAULT) : parseDuration(interval);
+  const flushIntervalMs = interval === undefined ? (topic?.settings.flushIntervalMs ?? FLUSH_INTERVAL_MS_DEFAULT) : durationOf("flush-interval", interval);
   if (flushIntervalMs === undefined) throw new QuireError("INVALID_FIELD", `--flush-interval ${interval} is not a duration such as 1s`);
   return {
     quorum: { n, w: args["write-quorum"] ?? quorums?.writeQuorum ?? majority(n), r: args["read-quorum"] ?? quorums?.readQuorum ?? majority(n) },

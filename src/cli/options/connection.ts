@@ -1,11 +1,11 @@
 /** Connects a command to its cluster: the options that select the cluster, and a client that is closed at the end. */
 import { QuireError } from "../../base/errors.js";
 import type { ConnectOptions, Quire } from "../../client/index.js";
-import { parseDuration } from "../../config/units.js";
 import { type ChosenCluster, type ClusterFlags, chooseCluster, clusterOptions } from "../access/choose-cluster.js";
 import { withRemedy } from "../access/connect-remedy.js";
 import { isExposed, type Profile, readProfile } from "../access/profile.js";
 import { printMessage } from "../output/print.js";
+import { durationOf } from "./unit-options.js";
 
 /** Every command that connects takes these options, but only `quire login --help` lists them. */
 export const tlsOptions = {
@@ -58,7 +58,7 @@ export interface Connection {
 
 /** @throws QuireError INVALID_SETTING */
 export function timeoutMs(timeout: string): number {
-  const ms = parseDuration(timeout);
+  const ms = durationOf("timeout", timeout);
   if (ms === undefined || ms < TIMEOUT_MS_MIN || ms > TIMEOUT_MS_MAX) {
     throw new QuireError("INVALID_SETTING", `--timeout ${timeout} is not a duration from 100ms to 10min`);
   }

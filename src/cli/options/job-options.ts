@@ -2,7 +2,8 @@
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
 import type { JobPlace } from "../../client/index.js";
-import { formatDuration, parseDuration } from "../../config/units.js";
+import { formatDuration } from "../../config/units.js";
+import { durationOf } from "./unit-options.js";
 
 interface Bounds {
   readonly min: number;
@@ -29,7 +30,7 @@ export const priorityOf = (given: number | undefined): number | undefined => num
  */
 export function durationWithin(flag: string, text: string | undefined, { min, max }: Bounds): number | undefined {
   if (text === undefined) return undefined;
-  const ms = parseDuration(text);
+  const ms = durationOf(flag, text);
   if (ms !== undefined && ms > 0 && !/[a-z]/i.test(text)) {
     throw new QuireError("INVALID_FIELD", `--${flag} ${text} has no unit; write it as ${text}s, ${text}min or ${text}ms`);
   }

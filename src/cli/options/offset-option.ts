@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
-import { parseDuration } from "../../config/units.js";
+import { durationOf } from "./unit-options.js";
 
 /**
  * The value of an option that selects an offset in each partition: `consume --from`, `group reset --to` or `topic trim
@@ -27,7 +27,7 @@ export function parseOffsetOption(flag: string, text: string, nowMs: number): Of
     const timestampMs = Number(text.slice(1));
     if (timestampMs <= limits.timestampMsMax) return { timestampMs };
   } else {
-    const age = /[a-z]$/.test(text) ? parseDuration(text) : undefined;
+    const age = /[a-zM]$/.test(text) ? durationOf(flag, text) : undefined;
     if (age !== undefined) return { timestampMs: Math.max(0, nowMs - age) };
     // Without a zone, JavaScript reads a date alone as UTC, but a date with a time as local.
     const time = /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text.length === 10 ? `${text}T00:00` : text) : Number.NaN;

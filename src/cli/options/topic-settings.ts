@@ -2,7 +2,8 @@
 import { CLEANUPS, type CompactionSettings, compactionOf, hasRetention } from "../../base/cleanup.js";
 import { QuireError } from "../../base/errors.js";
 import type { TopicDescription, TopicSettings } from "../../client/index.js";
-import { formatBytes, formatDuration, parseBytes, parseDuration } from "../../config/units.js";
+import { formatBytes, formatDuration } from "../../config/units.js";
+import { durationOf, sizeOf } from "./unit-options.js";
 
 const text = (describe: string) => ({ type: "string", requiresArg: true, describe }) as const;
 const number = (describe: string) => ({ type: "number", requiresArg: true, describe }) as const;
@@ -46,16 +47,16 @@ type SettingArgs = { readonly [Name in keyof typeof topicSettingOptions]: string
 
 /** @throws QuireError INVALID_FIELD */
 export const topicSettingsFrom = (args: SettingArgs): TopicSettings => ({
-  ...ifGiven("retentionMs", parsed("retention-time", args["retention-time"], parseDuration, "7d")),
-  ...ifGiven("retentionBytes", parsed("retention-size", args["retention-size"], parseBytes, "10GiB")),
+  ...ifGiven("retentionMs", parsed("retention-time", args["retention-time"], durationOf, "7d")),
+  ...ifGiven("retentionBytes", parsed("retention-size", args["retention-size"], sizeOf, "10GiB")),
   ...ifGiven("cleanup", args.cleanup),
-  ...ifGiven("compactionLagMs", parsed("compaction-lag", args["compaction-lag"], parseDuration, "1h")),
-  ...ifGiven("tombstoneRetentionMs", parsed("tombstone-retention", args["tombstone-retention"], parseDuration, "24h")),
-  ...ifGiven("segmentBytes", parsed("segment-size", args["segment-size"], parseBytes, "128MiB")),
-  ...ifGiven("segmentAgeMs", parsed("segment-age", args["segment-age"], parseDuration, "7d")),
+  ...ifGiven("compactionLagMs", parsed("compaction-lag", args["compaction-lag"], durationOf, "1h")),
+  ...ifGiven("tombstoneRetentionMs", parsed("tombstone-retention", args["tombstone-retention"], durationOf, "24h")),
+  ...ifGiven("segmentBytes", parsed("segment-size", args["segment-size"], sizeOf, "128MiB")),
+  ...ifGiven("segmentAgeMs", parsed("segment-age", args["segment-age"], durationOf, "7d")),
   ...ifGiven("flush", args.flush),
-  ...ifGiven("flushIntervalMs", parsed("flush-interval", args["flush-interval"], parseDuration, "1s")),
-  ...ifGiven("batchBytesMax", parsed("batch-size", args["batch-size"], parseBytes, "2MiB")),
+  ...ifGiven("flushIntervalMs", parsed("flush-interval", args["flush-interval"], durationOf, "1s")),
+  ...ifGiven("batchBytesMax", parsed("batch-size", args["batch-size"], sizeOf, "2MiB")),
 });
 
 /**
@@ -67,9 +68,9 @@ export function ifGiven<K extends string, V>(name: K, value: V | undefined): { [
 }
 
 /** @throws QuireError INVALID_FIELD */
-function parsed(flag: string, given: string | undefined, parse: (text: string) => number | undefined, example: string): number | undefined {
+function parsed(flag: string, given: string | undefined, parse: typeof sizeOf, example: string): number | undefined {
   if (given === undefined) return undefined;
-  const value = parse(given);
+  const value = parse(flag, given);
   if (value === undefined) throw new QuireError("INVALID_FIELD", `--${flag} ${given} is not valid; write it like ${example}`);
   return value;
 }

@@ -29,6 +29,9 @@ test("the retention of a topic is changed after its effect is shown", options, a
   assert.equal(await dialog.getByLabel("Days").inputValue(), "7");
   await dialog.getByLabel("Days").fill("a week");
   assert.ok(await change.isDisabled());
+  await dialog.getByLabel("Days").fill("0,5");
+  await dialog.getByText("with a point for a fraction").waitFor();
+  assert.ok(await change.isDisabled());
   await dialog.getByLabel("Days").fill("0.5");
   await dialog.getByLabel("GB in each partition").fill("2");
   await dialog.getByText("Records will be kept for 12 h, or until a partition is larger than 2 GB.").waitFor();

@@ -18,7 +18,7 @@ const toField = (value = 0, unit: number): string => (value > 0 ? String(Number(
 function fromField(text: string, unit: number, present = 0): number | undefined {
   if (text === toField(present, unit)) return present;
   if (text === "") return 0;
-  const value = Math.round(Number(text) * unit);
+  const value = /^\d*\.?\d*$/.test(text) ? Math.round(Number(text) * unit) : 0;
   return value > 0 && Number.isSafeInteger(value) ? value : undefined;
 }
 
@@ -31,6 +31,11 @@ function ChangeRetention({ topic: { name, settings } }: { readonly topic: TopicD
     <Dialog title={`How long does ${name} keep its records?`}>
       <Limit label="Days" text={days} />
       <Limit label="GB in each partition" text={size} />
+      {!isReady && (
+        <p class="note" role="status">
+          Write a number above 0, with a point for a fraction, such as 0.5. An empty field means no limit.
+        </p>
+      )}
       {isReady && (
         <p role="status">
           Records will be kept {retention({ retentionMs, retentionBytes })} Older ones are deleted on all brokers, even if consumers have not processed them.
