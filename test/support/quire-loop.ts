@@ -8,6 +8,8 @@ export interface CommandLine {
   readonly args: readonly string[];
   readonly input: string | Uint8Array;
   readonly folder: string;
+  /** Whether the command believes that a user types the input. */
+  readonly isTerminal: boolean;
 }
 
 /** The size of a pipe's buffer, so that large input arrives in pieces. */
@@ -26,9 +28,10 @@ function* chunksOf(bytes: Buffer): Generator<Buffer> {
   for (let at = 0; at < bytes.length; at += CHUNK_BYTES) yield bytes.subarray(at, at + CHUNK_BYTES);
 }
 
-async function run({ args, input, folder }: CommandLine): Promise<QuireResult> {
+async function run({ args, input, folder, isTerminal }: CommandLine): Promise<QuireResult> {
   process.chdir(folder);
   Object.defineProperty(process, "stdin", { configurable: true, value: Readable.from(chunksOf(Buffer.from(input)), { objectMode: false }) });
+  process.stdin.isTTY = isTerminal;
   Object.assign(written, { stdout: "", stderr: "" });
   // A command has ended when its own process would end, so one that leaves a timer or a connection behind still hangs.
   process.channel?.unref();

@@ -7,14 +7,14 @@ import { once } from "node:events";
 import type { CommandLine } from "./quire-loop.js";
 import { type QuireResult, quireEnvironment, type RunQuireOptions } from "./run-quire.js";
 
-export type ReusedQuireOptions = Pick<RunQuireOptions, "input" | "folder">;
+export type ReusedQuireOptions = Pick<RunQuireOptions, "input" | "folder"> & Partial<Pick<CommandLine, "isTerminal">>;
 
 export class ReusedQuire {
   #child: ChildProcess | undefined;
   #last: Promise<unknown> = Promise.resolve();
 
-  run(args: readonly string[], { input = "", folder = process.cwd() }: ReusedQuireOptions = {}): Promise<QuireResult> {
-    const result = this.#last.then(() => this.#ask({ args, input, folder }));
+  run(args: readonly string[], { input = "", folder = process.cwd(), isTerminal = false }: ReusedQuireOptions = {}): Promise<QuireResult> {
+    const result = this.#last.then(() => this.#ask({ args, input, folder, isTerminal }));
     this.#last = result.catch(() => {});
     return result;
   }

@@ -3,15 +3,16 @@ import { queueSettingRows } from "../../console/web/model/queues.js";
 import { command } from "../command-line/command.js";
 import { connectionOptions } from "../options/connection.js";
 import { checkQueueChange, queueSettingOptions, queueSettingsFrom } from "../options/queue-settings.js";
-import { jsonOption } from "../options/shared-options.js";
+import { jsonOption, yesOption } from "../options/shared-options.js";
 import { print, printJson, table } from "../output/print.js";
+import { isConfirmed } from "../output/prompt.js";
 import { queueArgument, queueTopicOption, withQueue } from "../queues/find-queue.js";
 
 export const queueUpdateCommand = command({
   usage: "queue update <group>",
   summary: "Change the retries, limits and other settings of a queue group",
   positionals: queueArgument,
-  options: { ...queueTopicOption, ...queueSettingOptions, ...jsonOption, ...connectionOptions },
+  options: { ...queueTopicOption, ...queueSettingOptions, ...yesOption, ...jsonOption, ...connectionOptions },
   examples: [
     ["$0 queue update mailer --attempts 5 --retry-delay-min 10s", "everything else stays unchanged"],
     ["$0 queue update mailer --rate 100 --rate-period 1min", "at most 100 jobs per minute, for all workers together"],
@@ -21,6 +22,9 @@ export const queueUpdateCommand = command({
     const change = queueSettingsFrom(args);
     await withQueue(args, async (queue, before) => {
       checkQueueChange(before, change);
+      const question = `This permanently discards the jobs of queue group ${before.group} that expire, instead of keeping them as dead letters.`;
+      const beginsToDiscard = change.onExpiry === "discard" && before.onExpiry !== "discard";
+      if (beginsToDiscard && !(await isConfirmed({ question, word: before.group, yes: args.yes }))) return;
       const after = await queue.update(change);
       return args.json ? printJson(after) : print(difference(before, after));
     });

@@ -1,7 +1,8 @@
-import { compactionOf, hasRetention } from "../../base/cleanup.js";
+import { compactionOf } from "../../base/cleanup.js";
 import { QuireError } from "../../base/errors.js";
-import type { TopicDescription, TopicSettings } from "../../client/index.js";
+import type { TopicDescription } from "../../client/index.js";
 import { command } from "../command-line/command.js";
+import { newRemovals } from "../explain/new-removals.js";
 import { changeReplicas } from "../moves/change-replicas.js";
 import { checkHigherQuorums } from "../moves/check-higher-quorums.js";
 import { throttleFrom, waitOptions } from "../moves/move-options.js";
@@ -48,8 +49,8 @@ export const topicUpdateCommand = command({
       const { partitions = 0, replicas = before.replicas } = args;
       if (replicas === before.replicas) await checkHigherQuorums(quire, before, quorums);
       if (partitions > before.partitions && !(await isConfirmed({ question: growth(before, partitions), word: args.topic, yes: args.yes }))) return undefined;
-      const removal = newRemoval(before, settings);
-      if (removal !== undefined && !(await isConfirmed({ question: removal, word: args.topic, yes: args.yes }))) return undefined;
+      const removals = newRemovals(before, settings);
+      if (removals.length > 0 && !(await isConfirmed({ question: removals.join("\n"), word: args.topic, yes: args.yes }))) return undefined;
       if (args.replicas === undefined) return { before, after: await topic.update(change) };
       const after = await changeReplicas(quire, before, { ...change, replicas: args.replicas }, { ...args, bytesPerSecond });
       return after && { before, after };
@@ -75,17 +76,6 @@ function growth({ name, partitions, settings }: TopicDescription, more: number):
   return compactionOf(settings) === undefined
     ? change
     : `${change} Compaction keeps the last record of a key in its former partition, even after a tombstone in the new one.`;
-}
-
-/** Returns a warning if another `cleanup` begins to remove records that the topic has kept so far. */
-function newRemoval({ name, settings: before }: TopicDescription, change: TopicSettings): string | undefined {
-  const after = { ...before, ...change };
-  if (compactionOf(before) === undefined && compactionOf(after) !== undefined) {
-    return `This permanently removes all records of topic ${name} that have a later record with the same key.`;
-  }
-  const hasLimit = after.retentionMs !== 0 || after.retentionBytes !== 0;
-  if (hasRetention(before) || !hasRetention(after) || !hasLimit) return undefined;
-  return `This lets retention delete the old records of topic ${name}, even the latest record of a key.`;
 }
 
 function difference(before: TopicDescription, after: TopicDescription): string {

@@ -30,6 +30,18 @@ test("an update shows the settings before and after it, and warns that keys chan
   assert.deepEqual([nothing.code, /nothing to change/.test(nothing.stderr)], [2, true]);
 });
 
+test("a shorter retention asks at a terminal, but not in a script", async () => {
+  cluster.createTopic("shrinks", 1);
+  const update = (time: string, options: ReusedQuireOptions, ...more: string[]): Promise<QuireResult> =>
+    quire(["topic", "update", "shrinks", "--retention-time", time, ...more], options);
+  const answering = (answer: string): ReusedQuireOptions => ({ isTerminal: true, input: `${answer}\n` });
+  const refused = await update("2s", answering("n"));
+  assert.deepEqual([refused.code, refused.stdout], [130, ""]);
+  assert.match(refused.stderr, /deletes the records of topic shrinks that are older than 2 s.*\nType shrinks to confirm/);
+  assert.equal((await update("2s", answering("shrinks"))).code, 0);
+  for (const unasked of [await update("1s", answering("n"), "--yes"), await update("1s", {})]) assert.deepEqual([unasked.code, unasked.stderr], [0, ""]);
+});
+
 test("the output for a moved leader names the preferred leader, which will take over again", async () => {
   cluster.createTopic("moves", 1);
   const { code, stdout } = await quire(["topic", "move-leader", "moves", "--partition", "0", "--broker", "3"]);
