@@ -21,7 +21,7 @@ export const settings = {
     default: "quire-data",
     lengthMin: 1,
     lengthMax: 4_096,
-    doc: "Folder for all data of this broker. Other brokers cannot use it, even after this broker has stopped.",
+    doc: "Folder for all data of this broker. Other brokers cannot use it, even after this broker has stopped. Only the broker's user can open a new folder.",
   }),
   listen: address({ default: "127.0.0.1:9701", portMin: 0, doc: "Address on which this broker listens for clients." }),
   advertise: address({ default: "", portMin: 1, optional: true, doc: "Address at which clients reach this broker, if it is not `listen`." }),

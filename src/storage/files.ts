@@ -41,7 +41,7 @@ export interface Files {
   readAll(path: string): Promise<Buffer | undefined>;
   /** Returns `bytes` bytes, or fewer at the end of the file. Blocks the process. Only for the rare truncation of entries that are no longer in memory. */
   readSync(path: string, position: number, bytes: number): Buffer;
-  /** Creates a folder and its missing parent folders. Does nothing if the folder exists. */
+  /** Creates a folder and its missing parent folders, which only this user may open. Does nothing if the folder exists. */
   makeFolder(path: string): Promise<void>;
   /** Removes a folder with its contents. Does nothing if the folder does not exist. */
   removeFolder(path: string): Promise<void>;

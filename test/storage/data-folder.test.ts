@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -30,6 +30,19 @@ const open = (path: string, id = 1): Promise<DataFolder> =>
     random: systemRandom,
     logger: silentLogger,
   });
+
+test("other users cannot open a new folder, and an existing one keeps its mode", { skip: process.platform === "win32" }, async (t) => {
+  const umask = process.umask(0o022);
+  t.after(() => process.umask(umask));
+  const modeOf = async (path: string): Promise<number> => (await stat(path)).mode & 0o777;
+  const [created, existing] = [fresh(), fresh()];
+  await mkdir(existing, { recursive: true });
+  await chmod(existing, 0o775);
+  for (const path of [created, existing]) await (await open(path)).close();
+  assert.deepEqual([await modeOf(created), await modeOf(existing)], [0o700, 0o775]);
+  const inner = (await readdir(existing, { withFileTypes: true })).filter((entry) => entry.isDirectory());
+  assert.deepEqual(new Set(await Promise.all(inner.map(({ name }) => modeOf(join(existing, name))))), new Set([0o700]));
+});
 
 test("an empty folder becomes this broker's for good", async () => {
   const path = fresh();

@@ -167,7 +167,8 @@ export class BrokerProcess {
 
   #collectOutput(child: ChildProcess): void {
     const { logFile, onLine } = this.#options;
-    mkdirSync(dirname(logFile), { recursive: true });
+    // This creates the folder of `quire dev`, which also holds the data folders.
+    mkdirSync(dirname(logFile), { recursive: true, mode: 0o700 });
     if (existsSync(logFile)) renameSync(logFile, `${logFile}.previous`);
     const file = createWriteStream(logFile);
     let open = 0;

@@ -115,7 +115,8 @@ export const nodeFiles: Files = {
   },
 
   async makeFolder(path) {
-    await fsp.mkdir(path, { recursive: true });
+    // The folders hold records and the verifiers of passwords. The mode of a folder also covers the files that LevelDB creates in it.
+    await fsp.mkdir(path, { recursive: true, mode: 0o700 });
   },
 
   removeFolder: (path) => whenUnused(() => fsp.rm(path, { recursive: true, force: true })),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -19,6 +19,7 @@ test("the error of a broker that does not start contains its last output, which 
   assert.equal(broker.isRunning, false);
   assert.deepEqual(deaths, []);
   assert.match(readFileSync(logFile, "utf8"), /nodeId is "zero"/);
+  if (process.platform !== "win32") assert.equal(statSync(join(folder, "logs")).mode & 0o777, 0o700);
   assert.equal(await broker.stop(), true);
 });
 
