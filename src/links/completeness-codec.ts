@@ -2,13 +2,13 @@
  * Encodes and decodes the messages of `PeerService.ReportCompleteness`. The codecs are written by hand for speed,
  * because a report can cover thousands of replicas.
  */
-import { logIndex, nodeId, type ReplicaId, type ReplicaSetId, replicaId, replicaSetId, term } from "../base/ids.js";
+import { logIndex, nodeId, type ReplicaSetId, replicaId, replicaSetId, term } from "../base/ids.js";
 import { conditionNumber, conditionOfNumber, type ReplicaCondition } from "../base/replica-condition.js";
 import type { CompletenessReport, IncompleteReplica, Leading, OwnReplica } from "../cluster/completeness.js";
 import type { Codec } from "../wire/method.js";
 import { ProtoReader } from "../wire/proto-reader.js";
 import { encode, type Sink } from "../wire/proto-writer.js";
-import { bytesField, varintField } from "../wire/tags.js";
+import { bytesField, isList, varintField } from "../wire/tags.js";
 
 const SET_ID = varintField(1);
 const Report = { own: bytesField(1), lagging: bytesField(2) } as const;
@@ -31,12 +31,12 @@ export const completenessRequestCodec: Codec<readonly ReplicaSetId[]> = {
   encode: (ids) => encode(writeIds, ids as readonly ReplicaSetId[]),
   decode(bytes) {
     const reader = new ProtoReader(bytes);
-    const ids: ReplicaSetId[] = [];
+    const ids: number[] = [];
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-      if (tag === SET_ID) ids.push(replicaSetId(reader.integer()));
+      if (isList(tag, SET_ID)) reader.integers(tag, ids);
       else reader.skip(tag);
     }
-    return ids;
+    return ids.map(replicaSetId);
   },
 };
 
@@ -113,14 +113,14 @@ function readOwn(reader: ProtoReader): OwnReplica {
 
 function readLeading(reader: ProtoReader): Leading {
   let [committed, readQuorum] = [0, 0];
-  const voters: ReplicaId[] = [];
+  const voters: number[] = [];
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Lead.committed) committed = reader.integer();
-    else if (tag === Lead.voter) voters.push(replicaId(reader.integer()));
+    else if (isList(tag, Lead.voter)) reader.integers(tag, voters);
     else if (tag === Lead.readQuorum) readQuorum = reader.int32();
     else reader.skip(tag);
   }
-  return { committed: logIndex(committed), voters, readQuorum };
+  return { committed: logIndex(committed), voters: voters.map(replicaId), readQuorum };
 }
 
 function readLagging(reader: ProtoReader): IncompleteReplica {

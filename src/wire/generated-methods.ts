@@ -2,7 +2,7 @@
 
 import protobuf from "protobufjs/light.js";
 import { assert } from "../base/assert.js";
-import { checkLists } from "./check-lists.js";
+import { checkMessage, type ListLimits, REQUEST_LISTS, UNLIMITED_LISTS } from "./check-message.js";
 import { type MethodDescriptor, services, types } from "./descriptors.js";
 
 /** The definition of a gRPC method. Its messages are plain objects. */
@@ -30,17 +30,18 @@ const generatedMethod = (path: string, { request, response, requestStream, respo
   requestStream,
   responseStream,
   requestSerialize: (message) => serialize(typeNamed(request), message),
-  requestDeserialize(bytes) {
-    // The lists in requests between brokers can have an item for every partition.
-    if (!path.startsWith("/quire.internal.")) checkLists(typeNamed(request), bytes);
-    return deserialize(typeNamed(request), bytes);
-  },
+  // The lists in requests between brokers can have an item for every partition.
+  requestDeserialize: (bytes) => deserialize(typeNamed(request), bytes, path.startsWith("/quire.internal.") ? UNLIMITED_LISTS : REQUEST_LISTS),
   responseSerialize: (message) => serialize(typeNamed(response), message),
-  responseDeserialize: (bytes) => deserialize(typeNamed(response), bytes),
+  responseDeserialize: (bytes) => deserialize(typeNamed(response), bytes, UNLIMITED_LISTS),
 });
 
 const serialize = (type: protobuf.Type, message: object): Buffer => type.encode(type.fromObject(message)).finish() as Buffer;
-const deserialize = (type: protobuf.Type, bytes: Buffer): object => type.toObject(type.decode(bytes), DECODING);
+
+function deserialize(type: protobuf.Type, bytes: Buffer, limits: ListLimits): object {
+  checkMessage(type, bytes, limits);
+  return type.toObject(type.decode(bytes), DECODING);
+}
 
 const resolved = new Map<string, protobuf.Type>();
 

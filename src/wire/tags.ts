@@ -7,3 +7,6 @@ export const varintField = (number: number): number => (number << 3) | WireType.
 export const bytesField = (number: number): number => (number << 3) | WireType.bytes;
 export const fixed32Field = (number: number): number => (number << 3) | WireType.fixed32;
 export const fixed64Field = (number: number): number => (number << 3) | WireType.fixed64;
+
+/** Whether `tag` belongs to the list of numbers with the field number of `listTag`. A reader must accept the numbers packed or one by one. */
+export const isList = (tag: number, listTag: number): boolean => tag === bytesField(listTag >>> 3) || tag === varintField(listTag >>> 3);

@@ -6,7 +6,7 @@ import type { Codec } from "./method.js";
 import { ProtoReader } from "./proto-reader.js";
 import { encode, type Sink, varintSize, writeVarint } from "./proto-writer.js";
 import type { LeasedJobsMessage, LeaseMessage, SettlementMessage, SettlementResult, WorkOpen, WorkRequest, WorkResponse } from "./queue-messages.js";
-import { bytesField, fixed64Field, varintField, WireType } from "./tags.js";
+import { bytesField, fixed64Field, isList, varintField } from "./tags.js";
 import { readThrottle, writeThrottle } from "./throttle.js";
 
 /** A message while it is read. */
@@ -113,7 +113,7 @@ function readSettlement(reader: ProtoReader): SettlementMessage {
     if (tag === Settlement.id) settlement.id = reader.integer();
     else if (tag === Settlement.partition) settlement.partition = reader.int32();
     else if (tag === Settlement.leaseId) settlement.leaseId = reader.integer();
-    else if (isList(tag, Settlement.offsets)) readList(reader, tag, settlement.offsets);
+    else if (isList(tag, Settlement.offsets)) reader.integers(tag, settlement.offsets);
     else if (tag === Settlement.outcome) settlement.outcome = reader.int32();
     else if (tag === Settlement.error) settlement.error = reader.string();
     else if (tag === Settlement.delayMs) settlement.delayMs = reader.integer();
@@ -193,10 +193,10 @@ function readLease(reader: ProtoReader): LeaseMessage {
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Lease.partition) lease.partition = reader.int32();
     else if (tag === Lease.leaseId) lease.leaseId = reader.integer();
-    else if (isList(tag, Lease.offsets)) readList(reader, tag, lease.offsets);
-    else if (isList(tag, Lease.baseTimestampsMs)) readList(reader, tag, lease.baseTimestampsMs);
-    else if (isList(tag, Lease.earlierAttempts)) readList(reader, tag, lease.earlierAttempts);
-    else if (isList(tag, Lease.priorities)) readList(reader, tag, lease.priorities);
+    else if (isList(tag, Lease.offsets)) reader.integers(tag, lease.offsets);
+    else if (isList(tag, Lease.baseTimestampsMs)) reader.integers(tag, lease.baseTimestampsMs);
+    else if (isList(tag, Lease.earlierAttempts)) reader.integers(tag, lease.earlierAttempts);
+    else if (isList(tag, Lease.priorities)) reader.integers(tag, lease.priorities);
     else if (tag === Lease.jobIds) lease.jobIds.push(reader.string());
     else if (tag === Lease.records) lease.records = reader.bytes();
     else if (tag === Lease.alone) lease.alone = reader.bool();
@@ -210,7 +210,7 @@ function readLeasedJobs(reader: ProtoReader): LeasedJobsMessage {
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Lease.partition) jobs.partition = reader.int32();
     else if (tag === Lease.leaseId) jobs.leaseId = reader.integer();
-    else if (isList(tag, Lease.offsets)) readList(reader, tag, jobs.offsets);
+    else if (isList(tag, Lease.offsets)) reader.integers(tag, jobs.offsets);
     else reader.skip(tag);
   }
   return jobs;
@@ -220,9 +220,9 @@ function readResult(reader: ProtoReader): SettlementResult {
   const result: Draft<SettlementResult> = { id: 0, late: [], lost: [], settled: [], error: null, leader: null };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Result.id) result.id = reader.integer();
-    else if (isList(tag, Result.late)) readList(reader, tag, result.late);
-    else if (isList(tag, Result.lost)) readList(reader, tag, result.lost);
-    else if (isList(tag, Result.settled)) readList(reader, tag, result.settled);
+    else if (isList(tag, Result.late)) reader.integers(tag, result.late);
+    else if (isList(tag, Result.lost)) reader.integers(tag, result.lost);
+    else if (isList(tag, Result.settled)) reader.integers(tag, result.settled);
     else if (tag === Result.error) result.error = readStatus(reader.message());
     else if (tag === Result.leader) result.leader = readLeader(reader.message());
     else reader.skip(tag);
@@ -247,12 +247,4 @@ function writePacked(sink: Sink, tag: number, values: readonly number[] | undefi
       from = end;
     }
   });
-}
-
-/** A reader must accept the numbers of a list packed or one by one. */
-const isList = (tag: number, packedTag: number): boolean => tag === packedTag || tag === varintField(packedTag >>> 3);
-
-function readList(reader: ProtoReader, tag: number, values: number[]): void {
-  if ((tag & 7) === WireType.varint) return void values.push(reader.integer());
-  for (const packed = reader.message(); packed.position < packed.end; ) values.push(packed.integer());
 }

@@ -94,8 +94,12 @@ test("a request that is full of the smallest valid batches is accepted, and one 
   assert.throws(() => parse(flood([1], EMPTY, FLOOD_BYTES)), MalformedError);
 });
 
-test("a list is limited even if its items have the wrong wire type, which the generated decoder ignores", () => {
-  const request: unknown = services.fetchService.ListOffsets.requestDeserialize(repeated(Buffer.from("0800", "hex"), 30_000));
-  assert.ok(request instanceof MalformedRequest);
-  assert.match(request.error.message, /with queries, its lists have more than 25000 items/);
+test("a list is limited, and so cannot be sent with the wrong wire type, which the generated decoder ignores", () => {
+  const refusalOf = (item: string): string => {
+    const request: unknown = services.fetchService.ListOffsets.requestDeserialize(repeated(Buffer.from(item, "hex"), 30_000));
+    assert.ok(request instanceof MalformedRequest);
+    return request.error.message;
+  };
+  assert.match(refusalOf("0a00"), /with queries, its lists have more than 25000 items/);
+  assert.match(refusalOf("0800"), /queries has the wire type 0 instead of 2/);
 });
