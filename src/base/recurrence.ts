@@ -31,6 +31,24 @@ export function nextOccurrence({ cron, timeZone, everyMs, sinceMs }: Recurrence 
 }
 
 /**
+ * Like `nextOccurrence`, for a stored recurrence. The broker that accepted it may have had another version of Node, with other time zones. Returns a text that
+ * says why if this process finds no occurrence.
+ */
+export function nextOrObstacle(recurrence: Parameters<typeof nextOccurrence>[0], afterMs: number): number | string {
+  const { cron, timeZone } = recurrence;
+  try {
+    return nextOccurrence(recurrence, afterMs) ?? `${runtime()} finds no further time for ${JSON.stringify(cron)} in ${timeZone || "UTC"}`;
+  } catch (thrown) {
+    if (!isTimeZone(timeZone)) return `${runtime()} does not know the time zone ${JSON.stringify(timeZone)}`;
+    return `${runtime()} cannot read ${JSON.stringify(cron)} (${causeOf(thrown)})`;
+  }
+}
+
+const runtime = (): string => `Node ${process.versions.node} with time zone data ${process.versions["tz"] ?? "of an unknown version"}`;
+
+const causeOf = (thrown: unknown): string => (thrown instanceof Error ? thrown.message.replace(/^CronPattern: /, "") : String(thrown));
+
+/**
  * Passes over the times that summer time skips before it asks croner, which tries each of them for up to 400 years. That takes minutes for an expression
  * such as `* * 2 * 3 0L` in Europe/Berlin.
  */
@@ -89,14 +107,14 @@ export function checkRecurrence(recurrence: Recurrence, nowMs: number): void {
   // A single word may be a name such as @daily.
   if (fields > CRON_FIELDS_MAX || (fields > 1 && fields < CRON_FIELDS_MIN))
     refuse("cron", `${shown} has ${fields} fields; use five, or six of which the first are seconds`);
-  checkTimeZone(timeZone);
+  if (!isTimeZone(timeZone)) refuse("time_zone", `there is no time zone ${JSON.stringify(timeZone.slice(0, 100))}; use an IANA name such as "Europe/Berlin"`);
   let next: number | undefined;
   let hasDay: boolean;
   try {
     hasDay = daysCoincide(cron, fields);
     if (hasDay) next = nextOccurrence({ ...recurrence, sinceMs: 0 }, nowMs);
   } catch (thrown) {
-    refuse("cron", `${shown} is not a cron expression (${thrown instanceof Error ? thrown.message.replace(/^CronPattern: /, "") : thrown}); ${example}`);
+    refuse("cron", `${shown} is not a cron expression (${causeOf(thrown)}); ${example}`);
   }
   if (!hasDay) refuse("cron", `the cron expression ${shown} never fires, because none of its days falls on one of its weekdays`);
   if (next === undefined) refuse("cron", `the cron expression ${shown} never fires; check its day and month, and that summer time does not skip its hour`);
@@ -109,11 +127,12 @@ function daysCoincide(cron: string, fields: number): boolean {
   return new Cron(withYears, { utcOffset: 0 }).nextRun(new Date(0)) !== null;
 }
 
-function checkTimeZone(timeZone: string): void {
+function isTimeZone(timeZone: string): boolean {
   try {
     if (timeZone !== "") new Intl.DateTimeFormat("en", { timeZone });
+    return true;
   } catch {
-    refuse("time_zone", `there is no time zone ${JSON.stringify(timeZone.slice(0, 100))}; use an IANA name such as "Europe/Berlin"`);
+    return false;
   }
 }
 

@@ -65,6 +65,7 @@ export function createStatistics(context: BrokerContext, { view, replicas, dataP
     lags: new GroupLags({ replicas: all, view, groups: view, leaderships: dataPlane.leaderships, clock }),
     kafkaLags: new KafkaGroupLags({ groups: dataPlane.kafkaGroups, view, lagsAt: (offsets) => lagsAt(routing, offsets), clock }),
     queues: new QueueMeter({ queues: () => dataPlane.queues.all, count: reportOf, clock }),
+    heldSchedules: () => dataPlane.queues.heldSchedules,
     incomplete: new IncompleteReplicas(view, clock),
     followerDelays: durations.followerDelays,
     resources,

@@ -30,7 +30,7 @@ export function brokerMessage({ info, isAlive, report, traffic }: BrokerState): 
   if (report === undefined) return { nodeId, address, state, alive: isAlive };
   const { topics: _topics, groups: _groups, kafkaGroups: _kafka, queues: _queues, followers: _followers, refusesRecords: _refuses, ...rest } = report;
   // Clients get these as problems.
-  const { lacksTls: _tls, lacksLogins: _logins, certificates: _certificates, ...reported } = rest;
+  const { lacksTls: _tls, lacksLogins: _logins, certificates: _certificates, heldSchedules: _held, ...reported } = rest;
   return { ...reported, nodeId, address, state, alive: isAlive, reported: true, traffic };
 }
 

@@ -2,6 +2,7 @@
  * The statistics that a broker reports about itself and about the partitions that it leads. Other brokers receive them as `ReportStatisticsResponse` and
  * `ReportPartitionsResponse` (peer.proto), whose decoded form is the same.
  */
+import type { HeldSchedule } from "../broker/queues/queues-port.js";
 import type { Traffic } from "./traffic.js";
 
 /** The resources that a broker uses. */
@@ -53,6 +54,8 @@ export interface BrokerReport extends ResourceReport, SecurityReport {
   /** The groups of Kafka's clients that the broker coordinates. */
   readonly kafkaGroups?: readonly KafkaGroupReport[];
   readonly queues: readonly QueueGroupReport[];
+  /** Some of the held schedules in the partitions that the broker leads. */
+  readonly heldSchedules?: readonly HeldSchedule[];
   /** All other brokers, as the replication to them shows. */
   readonly followers: readonly FollowerReport[];
 }

@@ -3,6 +3,7 @@ import { QuireError } from "../base/errors.js";
 import type { NodeId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
 import { runSliced, type Sliced } from "../broker/groups/sliced.js";
+import type { HeldSchedule } from "../broker/queues/queues-port.js";
 import { earliestOffset } from "../broker/readable-range.js";
 import type { ClusterView } from "../cluster/view.js";
 import type { ReplicaManager } from "../replica/replica-ports.js";
@@ -23,6 +24,7 @@ export interface BrokerReporterOptions {
   readonly lags: GroupLags;
   readonly kafkaLags?: KafkaGroupLags;
   readonly queues: QueueMeter;
+  readonly heldSchedules?: () => readonly HeldSchedule[];
   readonly incomplete: IncompleteReplicas;
   readonly followerDelays: FollowerDelays;
   readonly resources: ResourceMeter;
@@ -42,6 +44,8 @@ const FRESH_MS = 500;
 const SHARE_MAX = 0.1;
 /** Without this limit, a report that has waited a minute for a disk would be used for ten minutes. */
 const FRESH_MS_MAX = 10_000;
+/** The log names all held schedules. */
+const HELD_SCHEDULES_MAX = 1_000;
 
 /** A report, and what only the metrics of this broker contain. */
 export interface MadeReport {
@@ -148,6 +152,7 @@ export class BrokerReporter {
       groups: measured.reported,
       kafkaGroups: kafkaLags.groups,
       queues: queues.map((queue) => queue.report),
+      heldSchedules: this.#options.heldSchedules?.().slice(0, HELD_SCHEDULES_MAX) ?? [],
       followers,
     };
     this.#latest = { report, lags: measured, kafkaLags, queues };

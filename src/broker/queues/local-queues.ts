@@ -22,7 +22,7 @@ import { BURST_MS, LimitLender } from "./limit-lender.js";
 import { LocalQueue } from "./local-queue.js";
 import { type QueueOptions, type QueueServices, queueTime } from "./queue-services.js";
 import { queuesModule } from "./queues-module.js";
-import type { Demand, Loan } from "./queues-port.js";
+import type { Demand, HeldSchedule, Loan } from "./queues-port.js";
 import { SharedTurns } from "./shared-turns.js";
 import { SlicedRounds } from "./sliced-rounds.js";
 
@@ -79,6 +79,11 @@ export class LocalQueues implements QueuePartitionOwner {
   /** The groups that have a partition or a worker on this broker. */
   get all(): readonly LocalQueue[] {
     return [...this.#queues.values()];
+  }
+
+  /** The held schedules in the partitions that this broker leads. */
+  get heldSchedules(): readonly HeldSchedule[] {
+    return [...this.#led.values()].flatMap(({ heldSchedules }) => heldSchedules);
   }
 
   hasGroups(topic: string): boolean {

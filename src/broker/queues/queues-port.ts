@@ -180,3 +180,11 @@ export interface QueueCluster {
   /** Asks the controller for shares of the group's limits. */
   borrow(group: number, demands: readonly Demand[]): Promise<readonly Loan[]>;
 }
+
+/** A schedule that the leader of its partition cannot interpret, and that therefore appends nothing. */
+export interface HeldSchedule {
+  readonly topic: string;
+  readonly partition: number;
+  readonly name: string;
+  readonly why: string;
+}

@@ -34,5 +34,6 @@ export const scheduleListCommand = command({
         ]),
       ),
     );
+    for (const { topic, name, problem } of schedules) if (problem !== undefined) print(`Schedule ${name} of topic ${topic} is ${problem}.`);
   },
 });

@@ -15,7 +15,7 @@ export type { BackupPartition, CapturedPartition };
 /** @internal */
 export type FinishedJobs = Pick<CaptureJobsResponse, "finished" | "deadLetters">;
 /** @internal */
-export type RawSchedule = Omit<ScheduleMessage, "nextMs">;
+export type RawSchedule = Omit<ScheduleMessage, "nextMs" | "problem">;
 
 /** @internal */
 export interface RawQueue {
@@ -184,7 +184,7 @@ export class BackupCalls {
     const schedules: RawSchedule[] = [];
     for (let pageToken = ""; ; ) {
       const page = await this.#client.metadata.calls.call(queueService.ListSchedules, { pageToken });
-      for (const { nextMs: _, ...schedule } of page.schedules) schedules.push(withoutMarks(schedule));
+      for (const { nextMs: _, problem: _problem, ...schedule } of page.schedules) schedules.push(withoutMarks(schedule));
       if (page.nextPageToken === "") return schedules;
       pageToken = page.nextPageToken;
     }

@@ -33,8 +33,10 @@ export interface ScheduleDescription {
   readonly priority: number;
   readonly keyBytes: Uint8Array | undefined;
   readonly valueBytes: Uint8Array | undefined;
-  /** The time of the next occurrence, in milliseconds since 1970. Undefined if there is none. */
+  /** The time of the next occurrence, in milliseconds since 1970. Undefined if there is none, or if there is a `problem`. */
   readonly nextMs: number | undefined;
+  /** Present if a broker cannot interpret the schedule, for example because its Node lacks the time zone. Says which broker and why. */
+  readonly problem?: string;
 }
 
 const SCHEDULE_NAMES = ["cron", "timeZone", "everyMs", "key", "headers", "priority", "tenant", "timeoutMs", "signal"];
@@ -97,7 +99,7 @@ export class Schedules {
   }
 }
 
-const scheduleDescription = ({ topic, name, cron, timeZone, everyMs, priority, key, value, nextMs }: ScheduleMessage): ScheduleDescription => ({
+const scheduleDescription = ({ topic, name, cron, timeZone, everyMs, priority, key, value, nextMs, problem }: ScheduleMessage): ScheduleDescription => ({
   topic,
   name,
   cron: cron || undefined,
@@ -107,4 +109,5 @@ const scheduleDescription = ({ topic, name, cron, timeZone, everyMs, priority, k
   keyBytes: key,
   valueBytes: value,
   nextMs: nextMs || undefined,
+  ...(problem !== "" && { problem }),
 });

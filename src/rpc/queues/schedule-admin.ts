@@ -5,7 +5,7 @@ import { QuireError } from "../../base/errors.js";
 import { checkJobOptions, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../base/job-options.js";
 import { KIB, limits, queueLimits } from "../../base/limits.js";
 import { checkScheduleName } from "../../base/names.js";
-import { checkRecurrence, nextOccurrence } from "../../base/recurrence.js";
+import { checkRecurrence, nextOrObstacle } from "../../base/recurrence.js";
 import { metadataBehind } from "../../base/refusals.js";
 import { queueTime, timeUnknown } from "../../broker/queues/queue-services.js";
 import type { ScheduleInfo, ScheduleSpec } from "../../cluster/queue-info.js";
@@ -35,12 +35,21 @@ export async function listSchedules(edge: Edge, request: messages.ListSchedulesR
   const sorted = topics
     .filter((topic) => maySee(context, "topic", topic))
     .flatMap((topic) => [...edge.queues.view.schedulesOf(topic)].sort((a, b) => (a.name < b.name ? -1 : 1)));
-  const { items, nextPageToken } = page.ofNames(
-    sorted,
-    ({ topic, name }) => `${topic} ${name}`,
-    ({ record }) => KIB + JSON.stringify(record).length,
+  const { items, nextPageToken } = page.ofNames(sorted, fullName, ({ record }) => KIB + JSON.stringify(record).length);
+  const held = items.some(({ cron }) => cron !== "") ? await heldByLeaders(edge) : undefined;
+  return { schedules: items.map((schedule) => scheduleMessage(edge, visiblePart(schedule, context), held?.get(fullName(schedule)))), nextPageToken };
+}
+
+const fullName = ({ topic, name }: Pick<ScheduleInfo, "topic" | "name">): string => `${topic} ${name}`;
+
+const heldText = (broker: number, why: string): string => `held while broker ${broker} leads its partition, because ${why}`;
+
+/** Returns the problems of schedules by their `fullName`. A leader may fail to interpret a schedule that this broker understands. */
+async function heldByLeaders({ statistics }: Edge): Promise<ReadonlyMap<string, string>> {
+  const { brokers } = (await statistics.cluster()).snapshot;
+  return new Map(
+    brokers.flatMap(({ info, report }) => (report?.heldSchedules ?? []).map((held) => [fullName(held), heldText(info.nodeId, held.why)] as const)),
   );
-  return { schedules: items.map((schedule) => scheduleMessage(edge, visiblePart(schedule, context))), nextPageToken };
 }
 
 /** The record of a schedule is only for users who may read the topic, or set its schedules. */
@@ -76,13 +85,16 @@ function parseSchedule(message: messages.ScheduleMessage, nowMs: number): Schedu
   return { topic, name, cron, timeZone, everyMs, record, priority, tenant };
 }
 
-function scheduleMessage(edge: Edge, schedule: ScheduleInfo): Init<messages.ScheduleMessage> {
+function scheduleMessage(edge: Edge, schedule: ScheduleInfo, leaderProblem?: string): Init<messages.ScheduleMessage> {
+  const next = nextOrObstacle(schedule, Math.max(queueTime(edge), schedule.sinceMs));
+  const problem = leaderProblem ?? (typeof next === "string" ? heldText(edge.view.self, next) : undefined);
   const { key, value, headers } = schedule.record;
   return {
     ...schedule,
     key: key === undefined ? undefined : Buffer.from(key, "base64"),
     value: value === undefined ? undefined : Buffer.from(value, "base64"),
     headers: headers.map((header) => ({ key: header.key, value: Buffer.from(header.value, "base64") })),
-    nextMs: nextOccurrence(schedule, Math.max(queueTime(edge), schedule.sinceMs)),
+    nextMs: typeof next === "number" && problem === undefined ? next : 0,
+    problem,
   };
 }

@@ -5,6 +5,7 @@ import { groupProblems } from "./group-problems.js";
 import { replicasIncomplete } from "./incomplete-replicas.js";
 import { type Problem, severities } from "./problem.js";
 import { queueProblems } from "./queue-problems.js";
+import { scheduleProblems } from "./schedule-problems.js";
 import { securityProblems } from "./security-problems.js";
 import { sharedMachines } from "./shared-machines.js";
 import { slowBrokers } from "./slow-brokers.js";
@@ -23,6 +24,7 @@ export function findProblems(findings: Findings): readonly Problem[] {
     ...replicasIncomplete(findings, explained),
     ...sharedMachines(findings),
     ...groupProblems(findings),
+    ...scheduleProblems(findings),
     ...queueProblems(findings),
     ...securityProblems(findings),
   ];

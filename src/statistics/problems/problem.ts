@@ -17,6 +17,7 @@ export const severities = {
   GROUP_STUCK: "warning",
   GROUP_BEHIND: "warning",
   GROUP_UNCONSUMED: "warning",
+  SCHEDULE_HELD: "warning",
   QUEUE_FULL: "warning",
   QUEUE_NO_WORKER: "warning",
   QUEUE_KEYS_HELD: "warning",

@@ -7,6 +7,7 @@ import { PartitionState } from "../../partition-state.js";
 import { readableOffset } from "../../readable-range.js";
 import { Dispatcher, type DispatcherOwner } from "../dispatch/dispatcher.js";
 import type { QueueServices } from "../queue-services.js";
+import type { HeldSchedule } from "../queues-port.js";
 import { QueueState } from "../state/queue-state.js";
 import type { QueueStep } from "../state/queue-steps.js";
 import type { CachedBatch } from "./job-batch.js";
@@ -68,6 +69,10 @@ export class QueuePartition implements LedQueuePartition {
 
   get isLed(): boolean {
     return !this.#isClosed && this.replica.serving && this.replica.term === this.term;
+  }
+
+  get heldSchedules(): HeldSchedule[] {
+    return [...this.#schedules.values()].flatMap(({ held }) => held ?? []);
   }
 
   /** Begins and ends groups and schedules as the cluster metadata says. Metadata that this broker has not applied yet changes nothing. */

@@ -2,9 +2,10 @@ import { QuireError, toQuireError } from "../../../base/errors.js";
 import { NO_JOB_OPTIONS } from "../../../base/job-options.js";
 import type { Timer } from "../../../base/ports.js";
 import { plainHeader } from "../../../base/record-batch.js";
-import { nextOccurrence } from "../../../base/recurrence.js";
+import { nextOrObstacle } from "../../../base/recurrence.js";
 import type { ScheduleInfo } from "../../../cluster/queue-info.js";
 import { EntryKind } from "../../../replica/replica-ports.js";
+import type { HeldSchedule } from "../queues-port.js";
 import type { JobIntake } from "./job-intake.js";
 import type { LedQueuePartition } from "./led-partition.js";
 
@@ -27,7 +28,8 @@ export class ScheduleRunner {
   #isProposed = false;
   #isStopped = false;
   /** The next occurrence, and the time from which it was computed. */
-  #next: { readonly afterMs: number; readonly timeMs: number | undefined } | undefined;
+  #next: { readonly afterMs: number; readonly timeMs: number } | undefined;
+  #held: HeldSchedule | undefined;
 
   constructor(partition: LedQueuePartition, intake: JobIntake, schedule: ScheduleInfo) {
     this.#partition = partition;
@@ -36,10 +38,16 @@ export class ScheduleRunner {
     this.#wait(0);
   }
 
+  /** Set while this broker cannot interpret the schedule. It then waits for a change, or for another leader, which treats the pause like an outage. */
+  get held(): HeldSchedule | undefined {
+    return this.#held;
+  }
+
   update(schedule: ScheduleInfo): void {
     if (schedule === this.#schedule) return;
     this.#schedule = schedule;
     this.#next = undefined;
+    this.#held = undefined;
     if (!this.#isProposed) this.#wait(0);
   }
 
@@ -65,11 +73,18 @@ export class ScheduleRunner {
     const nowMs = services.nowMs();
     const lastMs = state.occurrences.get(this.#schedule.id) ?? 0;
     const afterMs = Math.max(lastMs, this.#schedule.sinceMs);
-    if (this.#next?.afterMs !== afterMs) this.#next = { afterMs, timeMs: nextOccurrence(this.#schedule, afterMs) };
-    const { timeMs } = this.#next;
-    if (timeMs === undefined) return;
+    const timeMs = this.#next?.afterMs === afterMs ? this.#next.timeMs : nextOrObstacle(this.#schedule, afterMs);
+    if (typeof timeMs === "string") return this.#hold(timeMs);
+    this.#next = { afterMs, timeMs };
     if (timeMs > nowMs) this.#waitUntilDue(timeMs - nowMs);
     else this.#append(timeMs, Math.max(timeMs, nowMs - CATCH_UP_MS));
+  }
+
+  #hold(why: string): void {
+    const { topic, partition, services } = this.#partition;
+    const { name } = this.#schedule;
+    this.#held = { topic, partition, name, why };
+    services.logger.warn({ topic, partition, schedule: name, why }, "a schedule is held; run a newer Node on this broker, or change the schedule");
   }
 
   /** Appends the occurrence at `timeMs`, and skips the later ones through `throughMs`. */

@@ -17,7 +17,7 @@ const COLUMNS: readonly Column<ListedSchedule>[] = [
   { title: "Value", cell: (schedule) => <KeyAndValue record={schedule} /> },
   { title: "When", cell: formatRecurrence },
   { title: "Priority", numeric: true, cell: ({ priority }) => priority },
-  { title: "Next", numeric: true, cell: ({ nextMs }) => (nextMs === undefined ? "never" : <FromNow timeMs={nextMs} />) },
+  { title: "Next", numeric: true, cell: ({ nextMs, problem }) => (nextMs === undefined ? (problem ?? "never") : <FromNow timeMs={nextMs} />) },
 ];
 
 /** The schedules of a topic. Most topics have none, and then nothing is shown. */
