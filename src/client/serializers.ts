@@ -13,8 +13,10 @@ export interface Serializer<Value> {
 }
 
 /**
- * Returns the default serializer. It writes strings and bytes unchanged, `null` as a record without a value, and all other values as JSON. A string that is
- * valid JSON is therefore read back as the parsed value: `"7"` becomes 7. For topics of strings, use `text`.
+ * Returns the default serializer. It writes `null` as a record without a value, bytes unchanged, and other values as JSON. A string is always read back as that
+ * string: it is written unchanged, or in quotes if it would otherwise be read as another value, like `"7"`.
+ *
+ * To send text that is already JSON, use the serializer `text`. To read bytes as bytes whatever they contain, use `bytes`.
  */
 export function json<Value>(): Serializer<Value> {
   return jsonSerializer as Serializer<Value>;
@@ -23,14 +25,11 @@ export function json<Value>(): Serializer<Value> {
 const jsonSerializer: Serializer<unknown> = {
   serialize(value) {
     if (value === null) return undefined;
-    if (typeof value === "string" || value instanceof Uint8Array) return value;
+    if (typeof value === "string") return needsQuotes(value) ? JSON.stringify(value) : value;
+    if (value instanceof Uint8Array) return value;
     const written = JSON.stringify(value) as string | undefined;
-    if (written === undefined)
-      throw new QuireError(
-        "INVALID_FIELD",
-        `a value of type ${typeof value} cannot be written as JSON; send an object, string, number, boolean, null or bytes`,
-      );
-    if (written === "{}" && value instanceof Promise) throw new QuireError("INVALID_FIELD", "the value is a promise; await it, and send its result");
+    if (written === undefined) refuseValue(`a value of type ${typeof value}`);
+    if (written === "{}" || written === "null") checkNothingIsLost(value);
     return written;
   },
   deserialize(bytes) {
@@ -44,6 +43,33 @@ const jsonSerializer: Serializer<unknown> = {
     }
   },
 };
+
+/** Matches every JSON text and few other strings, because a `JSON.parse` that throws costs more than sending a record. */
+const MAYBE_JSON = /^\s*(?:[{["]|(?:-?\d[\d.eE+-]*|true|false|null)\s*$)/;
+
+/** Other strings get no quotes, so that Kafka clients and `quire consume` see plain text. UTF-8 has no bytes for half of a surrogate pair, but JSON has an escape. */
+function needsQuotes(value: string): boolean {
+  if (!(value as string & { isWellFormed(): boolean }).isWellFormed()) return true;
+  if (!MAYBE_JSON.test(value)) return false;
+  try {
+    JSON.parse(value);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Checks a value whose JSON is empty. Its fields are left to the rules of JSON, because an object may contain a `Map` that no reader needs. */
+function checkNothingIsLost(value: unknown): void {
+  if (typeof value === "number") refuseValue(`the number ${value}`);
+  const kind = Object.prototype.toString.call(value).slice("[object ".length, -1);
+  if (kind === "Promise") throw new QuireError("INVALID_FIELD", "the value is a promise; await it, and send its result");
+  if (kind !== "Object") refuseValue(kind === "Date" ? "an invalid Date" : `a value of type ${kind}`);
+}
+
+function refuseValue(what: string): never {
+  throw new QuireError("INVALID_FIELD", `${what} cannot be written as JSON; send a plain object, array, string, finite number, boolean, null or Uint8Array`);
+}
 
 /** Writes and reads strings as UTF-8. A record without a value is read as an empty string. */
 export const text: Serializer<string> = {

@@ -42,7 +42,9 @@ export const scheduleSetCommand = command({
       ...ifGiven("headers", args.header?.map(parseHeader)),
       ...ifGiven("priority", priorityOf(args.priority)),
     };
-    const schedule = await withQuire(args, (quire) => quire.topic(args.topic).schedule(args.name, args.value, options));
+    // As a string, a value that is JSON would be written in quotes.
+    const value = Buffer.from(args.value);
+    const schedule = await withQuire(args, (quire) => quire.topic(args.topic).schedule(args.name, value, options));
     if (args.json) return printJson(scheduleJson(schedule));
     print(`Schedule ${schedule.name} of topic ${schedule.topic} is set: ${formatRecurrence(schedule)}. Next: ${formatNext(schedule, systemClock.wallMs())}.`);
   },

@@ -22,7 +22,7 @@ export interface TopicSchemaParts {
   readonly topicOfBytes: (name: string) => Topic<Uint8Array | undefined>;
 }
 
-/** Unlike `json()`, it also writes strings and null as JSON. Otherwise, the string "7" would be read as a number, and null would be a tombstone. */
+/** Unlike `json()`, it writes all strings as JSON, for the validators of other languages, and also null, which would otherwise be a tombstone. */
 const exactJson: Serializer<unknown> = {
   serialize: (value) => (typeof value === "string" || value === null ? JSON.stringify(value) : json().serialize(value)),
   deserialize: (bytes) => json().deserialize(bytes),

@@ -5,9 +5,9 @@ export interface PatternTopicOptions {
   readonly createTopics?: Pick<CreateTopicOptions, "partitions" | "replicas" | "writeQuorum" | "readQuorum" | "settings"> | false;
 }
 
-/** Like `json()`, but writes strings as JSON too, so that the payload "7" does not arrive as a number. @internal */
+/** Like `json()`, but writes all strings as JSON, so that other programs can parse every payload. @internal */
 export const payloadSerializer: Serializer<unknown> = {
-  serialize: (value) => json().serialize(typeof value === "string" ? JSON.stringify(value) : value),
+  serialize: (value) => (typeof value === "string" ? JSON.stringify(value) : json().serialize(value)),
   deserialize: (bytes) => json().deserialize(bytes),
 };
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { murmur2 } from "../../../src/base/murmur2.js";
-import type { QuireError } from "../../../src/client/index.js";
+import { type QuireError, text } from "../../../src/client/index.js";
 import { connected, gate, until } from "../harness.js";
 
 test("sends wait in order while the buffer is full, and its memory is bounded", async (context) => {
@@ -48,7 +48,7 @@ test("records keep their order if they are sent before their topic is known", as
   const { cluster, quire } = await connected(context);
   for (const broker of cluster.brokers) broker.hiddenTopic = "t";
   cluster.createTopic("t");
-  const topic = quire.topic<string>("t");
+  const topic = quire.topic("t", { serializer: text });
   const sends = [topic.send("1"), topic.send("2"), topic.send("3")];
   await new Promise((resolve) => setTimeout(resolve, 30));
   for (const broker of cluster.brokers) broker.hiddenTopic = "";
@@ -252,7 +252,7 @@ test("sendAll keeps the order, the keys and the size of batches while records of
   cluster.createTopic("t", 3);
   const values = Array.from({ length: 3_000 }, (_, at) => String(at).padEnd((at * 37) % 300));
   const hasKey = (value: string): boolean => Number(value) % 11 === 0;
-  await quire.topic<string>("t").sendAll(values, { key: (value) => (hasKey(value) ? "key" : undefined) });
+  await quire.topic("t", { serializer: text }).sendAll(values, { key: (value) => (hasKey(value) ? "key" : undefined) });
   const stored = [0, 1, 2].map((partition) => cluster.records("t", partition).map(({ value }) => value ?? ""));
   const inOrder = (list: readonly string[]): string[] => list.toSorted((a, b) => Number(a) - Number(b));
   assert.deepEqual(inOrder(stored.flat()), values);
