@@ -20,8 +20,8 @@ export class ActiveCall {
   readonly method: string;
   readonly isStream: boolean;
   readonly headers: Metadata;
-  /** The request of a unary call or a server stream. Undefined for a bidirectional stream. */
-  readonly request: unknown;
+  /** The request of a unary call or a server stream. Undefined for a bidirectional stream. An `UndecodedRequest` before the step `decodeRequest`. */
+  request: unknown;
   /** The context for the handler. A step may replace it, for example to add the caller's identity. */
   context: CallContext;
   /** The response of a unary call, for the listeners of its end. */

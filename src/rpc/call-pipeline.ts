@@ -59,7 +59,7 @@ export class CallPipeline {
         if (error !== undefined) callback(toServiceError(error));
       });
       call.on("cancelled", () => active.cancel());
-      this.#run(active, () => handle(call.request, active.context)).then(
+      this.#run(active, () => handle(active.request as Request, active.context)).then(
         (answer) => {
           if (active.hasEnded) return;
           active.answer = answer;
@@ -76,7 +76,7 @@ export class CallPipeline {
   serverStream<Request, Response>(open: (stream: ServerStream<Response>, request: Request) => void): handleServerStreamingCall<Request, Response> {
     return (call) => {
       const active = new ActiveCall(call, { ...STREAM, request: call.request });
-      this.#open(active, new ServerStream(call, active, this.#edge), (stream) => open(stream, call.request));
+      this.#open(active, new ServerStream(call, active, this.#edge), (stream) => open(stream, active.request as Request));
     };
   }
 

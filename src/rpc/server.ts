@@ -5,8 +5,10 @@ import type { Routing } from "../routing/routing.js";
 import { publicServerOptions } from "../wire/channel-options.js";
 import { bindServer, stopServer } from "../wire/grpc-server.js";
 import type { CreateServer, RpcServer } from "../wire/transport.js";
+import { withUndecodedRequests } from "../wire/undecoded-request.js";
 import { CallPipeline, type CallStep } from "./call-pipeline.js";
 import { countRefusedCalls } from "./count-refused-calls.js";
+import { decodeRequest } from "./decode-request.js";
 import type { Edge } from "./edge.js";
 import { acceptForwarded, acceptForwardedFromOldBrokers, ForwardedRequestDrain } from "./forwarded-requests.js";
 import { Health, type Readiness } from "./health.js";
@@ -22,7 +24,7 @@ export interface PublicServerOptions extends Pick<Edge, "completeness" | "statis
   readonly readiness: Readiness;
   readonly metrics: Metrics;
   readonly createServer: CreateServer;
-  /** Identifies the caller, before `steps`. It is also the only step of reflection, which needs a login but no permission. Health checks pass no step. */
+  /** Identifies the caller, before the request is decoded. It is also the only step of reflection, which needs a login but no permission. Health checks pass no step. */
   readonly login?: CallStep | undefined;
   /**
    * Steps that every call from a client to the public services passes, in this order, after the limits on calls and streams were checked. A forwarded request
@@ -56,12 +58,13 @@ export class PublicServer {
     this.#limitCalls = limitCalls(limits, streams);
     const loggedIn: CallStep = ({ context }) => this.#server.loggedIn?.(context.caller.address);
     const login = options.login === undefined ? [] : [options.login, loggedIn];
-    const allSteps = [countRefusedCalls(edgeMetrics), this.#limitCalls, acceptForwardedFromOldBrokers(routing.view), ...login, ...steps];
+    const allSteps = [countRefusedCalls(edgeMetrics), this.#limitCalls, acceptForwardedFromOldBrokers(routing.view), ...login, decodeRequest, ...steps];
     this.#calls = new CallPipeline(this.#edge, allSteps);
-    addPublicServices(this.#server, this.#edge, this.#calls, this.#subscribeMemory);
-    addOperationsService(this.#server, this.#edge, this.#calls);
-    addSecurityService(this.#server, this.#edge, this.#calls);
-    addBackupService(this.#server, this.#edge, this.#calls);
+    const server = withUndecodedRequests(this.#server);
+    addPublicServices(server, this.#edge, this.#calls, this.#subscribeMemory);
+    addOperationsService(server, this.#edge, this.#calls);
+    addSecurityService(server, this.#edge, this.#calls);
+    addBackupService(server, this.#edge, this.#calls);
     metrics.gauge("quire_client_streams", (report) => {
       for (const [method, count] of streams) report(count, { method });
     });

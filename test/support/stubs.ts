@@ -66,9 +66,9 @@ export class Stubs {
   }
 
   /** Opens a bidirectional stream with encoded messages. */
-  openRaw(path: string): Stream {
+  openRaw(path: string, headers?: Headers): Stream {
     const raw = (bytes: Buffer): Buffer => bytes;
-    return new Stream(this.#client("ProduceService").makeBidiStreamRequest(path, raw, raw));
+    return new Stream(this.#client("ProduceService").makeBidiStreamRequest(path, raw, raw, metadataOf(headers)));
   }
 
   close(): void {

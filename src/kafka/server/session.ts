@@ -116,6 +116,8 @@ export class Session implements RequestHandler {
   }
 
   queued(request: Buffer): void {
+    // Before the login, no fetch can be interrupted, and only the requests of the login are decoded.
+    if (this.isStranger) return;
     // Two idle consumers that share a connection would interrupt each other without a pause.
     if (!asksForRecords(request)) this.#interrupt.abort();
   }

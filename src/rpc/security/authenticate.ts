@@ -2,12 +2,12 @@ import { QuireError, toQuireError } from "../../base/errors.js";
 import { KIB, MIB } from "../../base/limits.js";
 import type { Credentials, Login, LoginConnection } from "../../security/logins/login.js";
 import type { Logins } from "../../security/logins/logins.js";
+import { UndecodedRequest } from "../../wire/undecoded-request.js";
 import type { ActiveCall } from "../active-call.js";
 import type { CallStep } from "../call-pipeline.js";
 import { credentialsOf } from "./call-credentials.js";
 import { clientIdOf } from "./client-id.js";
 import { methodTable } from "./method-table.js";
-import { retainedBytes } from "./retained-bytes.js";
 
 export interface AuthenticateOptions {
   /** Whether a call without credentials is refused. Wrong credentials are always refused. */
@@ -44,9 +44,11 @@ export function authenticate(logins: Logins, options: AuthenticateOptions): Call
     }
     if (credentials === undefined) return undefined;
     const login = logins.logIn(credentials, connectionOf(call), call.context.signal);
-    return login instanceof Promise ? wait(login, retainedBytes(call.request)).then((accepted) => accept(call, accepted)) : accept(call, login);
+    return login instanceof Promise ? wait(login, requestBytesOf(call)).then((accepted) => accept(call, accepted)) : accept(call, login);
   };
 }
+
+const requestBytesOf = ({ request }: ActiveCall): number => (request instanceof UndecodedRequest ? request.length : 0);
 
 function namedClient(call: ActiveCall): { readonly clientId?: string } {
   const clientId = clientIdOf(call);

@@ -64,6 +64,23 @@ test("the header authorization names the caller, and each wrong one is refused o
   }
 });
 
+test("a request is decoded only after its login is accepted", async (context) => {
+  const { fixture, stubs } = await start(context);
+  const cut = Buffer.from("0affffff", "hex");
+  const logins: [Reason, Record<string, string>][] = [
+    ["CREDENTIALS_REQUIRED", {}],
+    ["CREDENTIALS_REFUSED", bearer("quire_unknown")],
+    ["INVALID_FIELD", bearer(fixture.createToken("alice").secret)],
+  ];
+  for (const method of ["ProduceService/Append", "ClusterService/WatchMetadata", "ProduceService/Produce"]) {
+    for (const [reason, headers] of logins) {
+      const stream = stubs.openRaw(`/quire.v1.${method}`, headers);
+      stream.call.end(cut);
+      await stream.endsWith(reason);
+    }
+  }
+});
+
 test("where logins are optional, only a call without credentials is anonymous", async (context) => {
   const { whoIs } = await start(context, { isRequired: false });
   assert.equal(await whoIs(), " ");

@@ -1,0 +1,7 @@
+import { UndecodedRequest } from "../wire/undecoded-request.js";
+import type { CallStep } from "./call-pipeline.js";
+
+/** Decodes the request of a client. The steps before this one, such as the login, see only its length. */
+export const decodeRequest: CallStep = (call) => {
+  if (call.request instanceof UndecodedRequest) call.request = call.request.decode();
+};
