@@ -119,11 +119,14 @@ class ReplicaCore<P> implements Core<P> {
   }
 
   progressOf(replica: ReplicaId): MemberProgress | undefined {
-    const { self, leadership, membership, commit } = this.#state;
+    const { self, leadership, membership, commit, doubt } = this.#state;
     const votes = membership.isSettledVoter(replica, commit);
-    if (replica === self) return { match: agreedIndex(this.#state), probableMatch: this.lastIndex, takesSnapshot: false, votes };
+    if (replica === self)
+      return { match: agreedIndex(this.#state), probableMatch: this.lastIndex, takesSnapshot: false, isInDoubt: doubt !== undefined, votes };
     const progress = leadership?.progress.get(replica);
-    return progress && { match: progress.agreed, probableMatch: progress.probableMatch, takesSnapshot: progress.flow === "snapshot", votes };
+    if (progress === undefined) return undefined;
+    const { agreed: match, probableMatch, flow, isInDoubt } = progress;
+    return { match, probableMatch, takesSnapshot: flow === "snapshot", isInDoubt, votes };
   }
 
   replicasOnDisk(index: LogIndex): number {

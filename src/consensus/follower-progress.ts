@@ -28,6 +28,8 @@ export class FollowerProgress {
   silentTicks = 0;
   /** The link to the member's broker is down. Only heartbeats are sent. */
   isDown = false;
+  /** The member's last reply confirmed no round, which is the sign of a replica in doubt. Only a hint for the choice of a successor. */
+  isInDoubt = false;
   /** The value of `next` when the core last requested entries or a snapshot for this member. Undefined after the runner has reported the result. */
   requested: LogIndex | undefined;
   readonly #options: CoreOptions;

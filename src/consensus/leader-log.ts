@@ -91,7 +91,9 @@ function completeChange<P>(state: State<P>, leadership: Leadership): void {
   }
   if (membership.isVoter(state.self)) return;
   sendHeartbeats(state, leadership);
-  const successor = membership.current.voters.find((voter) => matchOf(state, voter.replicaId) === state.log.lastIndex);
+  const successor = membership.current.voters.find(
+    ({ replicaId }) => matchOf(state, replicaId) === state.log.lastIndex && leadership.progress.get(replicaId)?.isInDoubt === false,
+  );
   if (successor !== undefined) send(state, successor, { kind: "timeout-now", term: termOf(state) });
   becomeFollower(state, { term: termOf(state), leader: null });
 }

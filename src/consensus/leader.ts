@@ -25,7 +25,7 @@ export function becomeLeader<P>(state: State<P>): void {
   const leadership: Leadership = {
     progress: new Map(),
     termStart: nextIndex(state),
-    round: 0,
+    round: 1,
     reads: { waiting: [], confirming: undefined },
     transfer: undefined,
     heartbeatTicks: 0,
@@ -85,6 +85,8 @@ function onMemberContact<P>(state: State<P>, from: Member, round: number): Follo
   if (leadership === undefined || member === undefined) return undefined;
   member.silentTicks = 0;
   member.isDown = false;
+  member.isInDoubt = round === 0;
+  if (member.isInDoubt && leadership.transfer?.to === from.replicaId) giveUpTransfer(state, leadership);
   if (round > member.round) {
     member.round = round;
     if (endRound(state, leadership) && beginRound(state, leadership)) sendHeartbeats(state, leadership);

@@ -81,7 +81,7 @@ export interface Leadership {
   readonly progress: Map<ReplicaId, FollowerProgress>;
   /** The log index of the no-op with which the leader began its term. */
   readonly termStart: LogIndex;
-  /** The newest round of read confirmations. */
+  /** The newest round of read confirmations. It begins at 1, so that only a replica in doubt replies to a heartbeat with 0. */
   round: number;
   readonly reads: Reads;
   transfer: Transfer | undefined;

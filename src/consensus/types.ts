@@ -63,6 +63,8 @@ export interface MemberProgress {
   readonly probableMatch: LogIndex;
   /** The member needs entries that the leader's log no longer contains, and receives a snapshot first. */
   readonly takesSnapshot: boolean;
+  /** The member was in doubt at its last reply, and would not start an election (safety rule 10). */
+  readonly isInDoubt: boolean;
   /** The member is a voter, and a reconfiguration in progress cannot change that. */
   readonly votes: boolean;
 }
@@ -156,7 +158,7 @@ export type Message<P = unknown> =
       readonly previous: LogPosition;
       readonly commit: LogIndex;
       readonly entries: readonly Entry<P>[];
-      /** The number of a round of read confirmations; 0 before the first round of the term. A reply with this number or a higher one confirms the round. */
+      /** The number of the newest round of read confirmations. A reply with this number or a higher one confirms the round. */
       readonly round: number;
     }
   | {

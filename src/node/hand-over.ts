@@ -28,16 +28,25 @@ export async function handOverAll(
   const moved: ReplicaSetId[] = [];
   const workers = Array.from({ length: Math.min(CONCURRENCY, total) }, async () => {
     for (let replica = led.pop(); replica !== undefined && clock.monotonicMs() < giveUpMs; replica = led.pop()) {
-      const successor = successorOf(replica, self.nodeId, parts.view);
-      if (successor === undefined) continue;
-      // A transfer can fail, for example because the successor does not take over in time. An election then replaces this leader.
-      if (await replica.transfer(successor.replicaId).catch(() => false)) moved.push(replica.replicaSetId);
+      if (await transferToBest(replica, self.nodeId, parts.view)) moved.push(replica.replicaSetId);
     }
   });
   await Promise.all(workers);
   if (moved.length === 0) return;
   await untilLedElsewhere(moved, parts.view, clock);
   logger.info({ moved: moved.length, led: total }, "leaderships moved to other brokers");
+}
+
+/**
+ * Returns whether the leadership has moved. If not, an election replaces this leader. A successor that turns out to be in doubt ends its transfer at once, and
+ * the next one is tried. Any other failure has used up an election timeout already.
+ */
+export async function transferToBest(leader: Replica, self: NodeId, view: ClusterView): Promise<boolean> {
+  for (let successor = successorOf(leader, self, view); successor !== undefined; successor = successorOf(leader, self, view)) {
+    if (await leader.transfer(successor.replicaId).catch(() => false)) return true;
+    if (leader.progressOf(successor.replicaId)?.isInDoubt !== true) break;
+  }
+  return false;
 }
 
 /**
@@ -52,12 +61,14 @@ async function untilLedElsewhere(ids: readonly ReplicaSetId[], view: ClusterView
 /**
  * Returns the connected voter whose log lacks the fewest entries, because it can take over soonest. A drained broker would hand the leadership over again, so
  * it comes after the other voters that have all committed entries. A broker of the same machine probably stops too, so it is chosen only if no other
- * voter is connected.
+ * voter is connected. A replica in doubt is never chosen, because it starts no election.
  */
 export function successorOf(leader: Replica, self: NodeId, view: ClusterView): Member | undefined {
   const { voters, learners } = leader.configuration;
   // If the broker of a voter also has a learner, the voter was on a disk that has been replaced. Its progress may look normal, but it never answers.
-  const connected = voters.filter(({ nodeId }) => nodeId !== self && view.isAlive(nodeId) && !learners.some((learner) => learner.nodeId === nodeId));
+  const connected = voters
+    .filter(({ nodeId }) => nodeId !== self && view.isAlive(nodeId) && !learners.some((learner) => learner.nodeId === nodeId))
+    .filter(({ replicaId }) => leader.progressOf(replicaId)?.isInDoubt !== true);
   const machineAt = (nodeId: NodeId): string => machineOf(view.broker(nodeId) ?? { nodeId });
   const elsewhere = connected.filter((voter) => machineAt(voter.nodeId) !== machineAt(self));
   const candidates = elsewhere.length > 0 ? elsewhere : connected;

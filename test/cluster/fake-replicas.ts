@@ -214,7 +214,7 @@ export class FakeReplica implements Replica {
 
   progressOf(replicaId: ReplicaId): MemberProgress | undefined {
     const match = this.matchOf(replicaId);
-    return match === undefined ? undefined : { match, probableMatch: match, takesSnapshot: false, votes: true };
+    return match === undefined ? undefined : { match, probableMatch: match, takesSnapshot: false, isInDoubt: false, votes: true };
   }
 
   async reconfigure(target: Omit<Configuration, "incoming">): Promise<void> {

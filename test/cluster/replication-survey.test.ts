@@ -35,7 +35,7 @@ class Leader {
 
   progressOf(id: number) {
     const match = this.matches.get(id);
-    return { match, probableMatch: match ?? 900, takesSnapshot: false, votes: true };
+    return { match, probableMatch: match ?? 900, takesSnapshot: false, isInDoubt: false, votes: true };
   }
 }
 

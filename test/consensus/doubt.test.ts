@@ -313,3 +313,42 @@ test("sleeping followers wake up when their former leader reports a doubt, becau
     tick 40
     > n1 is whole again
     = n1 follower 3/3 commit 3 whole`));
+
+/** n2 has the leader's whole log again, and stays in doubt because it gets no tick on which to query the leader. */
+const N2_IN_DOUBT = `
+    nodes 3
+    elect 1
+    propose 1 "a"
+    crash 2
+    restart 2 torn=2
+    down 1 2
+    up 1 2`;
+
+test("a leader does not pause for a transfer to a replica in doubt, and transfers to it when it is whole", () =>
+  scenario(`${N2_IN_DOUBT}
+    = n2 follower 2/1 doubt
+    transfer 1 2
+    > n1 transfer given up
+    propose 1 "b"
+    > n1 acknowledge "b"
+    tick 3
+    = n2 follower 3/1 whole
+    transfer 1 2
+    > n1 transfer done`));
+
+test("a transfer ends as soon as its target turns out to be in doubt", () =>
+  scenario(`
+    nodes 3
+    elect 1
+    propose 1 "a"
+    crash 2
+    restart 2 torn=2            # the leader has not noticed the restart
+    transfer 1 2
+    tick 1 1
+    > n1 transfer given up`));
+
+test("a leader that has removed itself hands over to a whole replica", () =>
+  scenario(`${N2_IN_DOUBT}
+    reconfigure 1 voters=2,3 w=2 r=2
+    ! n1 tell n2 to start an election
+    > n3 starts an election in term 2`));

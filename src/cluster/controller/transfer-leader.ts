@@ -50,7 +50,7 @@ function partitionOf(view: ControllerOptions["view"], at: TopicPartition): Store
   return partition;
 }
 
-export interface Leader extends Pick<Replica, "configuration" | "matchOf" | "transfer"> {
+export interface Leader extends Pick<Replica, "configuration" | "matchOf" | "progressOf" | "transfer"> {
   readonly log: Pick<Replica["log"], "lastIndex" | "logStart" | "readCached">;
 }
 
@@ -67,6 +67,7 @@ export async function handOver(leader: Leader, to: NodeId, name: string): Promis
   // If the broker also has a learner, its disk was replaced, and the voter is the replica of the former disk. That voter can never become the leader, even if
   // its progress looks normal. During a transfer to that voter, the present leader would admit no proposals until the timeout.
   if (configuration.learners.some(({ nodeId }) => nodeId === to)) throw refuse("its disk was replaced, and its new replica does not vote yet");
+  if (leader.progressOf(member.replicaId)?.isInDoubt === true) throw refuse("its log is in doubt after damage or a power loss, and is not repaired yet");
   const match = leader.matchOf(member.replicaId);
   if (match === undefined) throw refuse("the progress of its replica is unknown");
   const lag = log.lastIndex - match;

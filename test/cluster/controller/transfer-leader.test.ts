@@ -7,12 +7,20 @@ import { refusal } from "../../support/refusals.js";
 
 const member = (id: number) => ({ replicaId: replicaId(id), nodeId: nodeId(id) });
 
+interface Follower {
+  readonly match: number | undefined;
+  readonly inMemoryFrom: number;
+  readonly isLearner?: boolean;
+  readonly isInDoubt?: boolean;
+}
+
 /** A leader with the entries 11 to 2,000, of which the last ones are in memory. The replica of broker 2 has the entries up to `match`. */
-function leading({ match, inMemoryFrom, isLearner = false }: { match: number | undefined; inMemoryFrom: number; isLearner?: boolean }) {
+function leading({ match, inMemoryFrom, isLearner = false, isInDoubt = false }: Follower) {
   const transfers: number[] = [];
   const leader: Leader = {
     configuration: { voters: [member(1), member(2), member(3)], w: 2, r: 2, learners: isLearner ? [{ ...member(9), nodeId: nodeId(2) }] : [] },
     matchOf: () => (match === undefined ? undefined : logIndex(match)),
+    progressOf: () => ({ match: undefined, probableMatch: logIndex(0), takesSnapshot: false, isInDoubt, votes: true }),
     transfer: async (to) => transfers.push(to) > 0,
     log: {
       lastIndex: logIndex(2_000),
@@ -48,6 +56,7 @@ test("a transfer that would hold up producers is refused, with the reason", asyn
   await refused({ match: 5, inMemoryFrom: 1 }, /1995 entries behind; the limit is 1000/);
   await refused({ match: undefined, inMemoryFrom: 1 }, /the progress of its replica is unknown/);
   await refused({ match: 2_000, inMemoryFrom: 1, isLearner: true }, /its disk was replaced/);
+  await refused({ match: 2_000, inMemoryFrom: 1, isInDoubt: true }, /its log is in doubt/);
   await refused({ match: 2_000, inMemoryFrom: 1 }, /does not vote yet/, 4);
 });
 
