@@ -33,3 +33,6 @@ export const KAFKA_LEVEL = 7;
 export const MACHINES_LEVEL = 8;
 
 export const MERGED_BATCHES_LEVEL = 8;
+
+/** A removal that leaves too few machines or racks is refused, unless the operator allows it. Brokers of lower levels would drop that permission. */
+export const DOMAIN_CHECK_LEVEL = 9;

@@ -18,7 +18,7 @@ export type {
 } from "./admin/group-description.js";
 export type { GroupOptions, Groups, ResetGroupOptions, ResetPartition } from "./admin/groups.js";
 export type { BrokerLoad, BrokerProgress, MoveDescription, MoveList, MovePlan, MoveTotals, PartitionTarget, PlannedMove } from "./admin/move-description.js";
-export type { MoveSelection, Operations, PlanOptions, SuccessorOption, WaitOptions } from "./admin/operations.js";
+export type { MoveSelection, Operations, PlanOptions, RemovalOptions, SuccessorOption, WaitOptions } from "./admin/operations.js";
 export type { Statistics } from "./admin/statistics.js";
 export type {
   BrokerStatistics,

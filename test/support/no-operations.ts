@@ -12,6 +12,7 @@ export const noOperationsAdmin: OperationsAdmin = {
   evacuationObstacle: refuse,
   throttleMoves: refuse,
   setBrokerState: refuse,
+  checkRemoval: refuse,
   balanceNotes: refuse,
   changeBalanceNotes: refuse,
   newestGroupVersion: refuse,

@@ -1,5 +1,5 @@
 import { command } from "../command-line/command.js";
-import { brokerArgument, nodeIdFrom, planOptions, throttleFrom } from "../moves/move-options.js";
+import { brokerArgument, nodeIdFrom, removalOptions, throttleFrom } from "../moves/move-options.js";
 import { removeBroker } from "../moves/remove-broker.js";
 import { withQuire } from "../options/connection.js";
 
@@ -7,7 +7,7 @@ export const brokerRemoveCommand = command({
   usage: "broker remove <broker>",
   summary: "Move all replicas of a broker to others, and remove it from the cluster. Returns when it may be switched off",
   positionals: brokerArgument,
-  options: planOptions,
+  options: removalOptions,
   examples: [
     ["$0 broker remove 4 --dry-run", "how many bytes would move, and how long it would take"],
     ["$0 broker remove 4 --throttle 50MB/s", "the command can be interrupted and repeated; the removal continues"],

@@ -1,5 +1,5 @@
 import { command } from "../command-line/command.js";
-import { nodeIdFrom, planOptions, throttleFrom } from "../moves/move-options.js";
+import { nodeIdFrom, removalOptions, throttleFrom } from "../moves/move-options.js";
 import { removeBroker } from "../moves/remove-broker.js";
 import { withQuire } from "../options/connection.js";
 
@@ -10,7 +10,7 @@ export const brokerReplaceCommand = command({
     old: { type: "string", demandOption: true, describe: "Node id of the broker to remove" },
     new: { type: "string", demandOption: true, describe: "Node id of the broker that takes its place, which must have joined the cluster" },
   },
-  options: planOptions,
+  options: removalOptions,
   examples: [["$0 broker replace 2 4", "if broker 2 is lost, broker 4 copies its partitions from the other replicas"]],
   async run(args) {
     const [nodeId, successor, bytesPerSecond] = [nodeIdFrom(args.old), nodeIdFrom(args.new), throttleFrom(args)];

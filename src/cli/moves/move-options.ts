@@ -23,6 +23,11 @@ export const waitingConnectionOptions = {
 /** The options of a command that shows a plan, and then carries it out. */
 export const planOptions = { ...waitOptions, ...dryRunOption, ...yesOption, ...jsonOption, ...waitingConnectionOptions } as const;
 
+export const removalOptions = {
+  "allow-fewer-domains": { type: "boolean", default: false, describe: "Accept that fewer machines or racks remain than a topic has replicas" },
+  ...planOptions,
+} as const;
+
 export const selectionOptions = {
   topic: { type: "string", requiresArg: true, describe: "Only the moves of this topic" },
   partition: { type: "number", requiresArg: true, describe: "With --topic: only the move of this partition" },

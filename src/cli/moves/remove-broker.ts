@@ -4,17 +4,19 @@ import { paragraph, plural, print, printJson } from "../output/print.js";
 import { approvePlan, estimateFor, type PlanArgs } from "./approve-plan.js";
 import { follow, movesRemainder, type Remainder } from "./follow.js";
 
+type RemovalArgs = PlanArgs & { readonly "allow-fewer-domains": boolean };
+
 /** Carries out `broker remove` and `broker replace`. For a broker that is already leaving or removed, it only waits or reports, so it can be repeated. */
-export async function removeBroker(quire: Quire, nodeId: number, successor: number | undefined, args: PlanArgs): Promise<void> {
+export async function removeBroker(quire: Quire, nodeId: number, successor: number | undefined, args: RemovalArgs): Promise<void> {
   const { admin } = quire;
   const report = (progress: BrokerProgress, plan: MovePlan | null, text: string): void =>
     args.json ? printJson({ ...progress, plan }) : print(paragraph(text));
   const before = await admin.broker(nodeId);
   if (before.state === "removed") return report(before, null, `Broker ${nodeId} does not belong to the cluster. If it was removed, it may be switched off.`);
-  const to = successor === undefined ? {} : { successor };
+  const removal = { ...(successor !== undefined && { successor }), allowFewerDomains: args["allow-fewer-domains"] };
   let plan: MovePlan | null = null;
   if (before.state !== "leaving" || (successor ?? before.successor) !== before.successor || args["dry-run"] === true) {
-    plan = await admin.planRemoval(nodeId, { ...to, ...estimateFor(args) });
+    plan = await admin.planRemoval(nodeId, { ...removal, ...estimateFor(args) });
     const destination = successor === undefined ? "the other brokers" : `broker ${successor}`;
     const first = before.alive ? `move to ${destination}` : `are rebuilt on ${destination} from the other copies, because it is not connected`;
     const heading = `Broker ${nodeId} leaves the cluster for good.${before.replicas === 0 ? " It has no replicas." : ` First its replicas ${first}.`}`;
@@ -22,7 +24,7 @@ export async function removeBroker(quire: Quire, nodeId: number, successor: numb
       if (args.json && args["dry-run"] === true) printJson({ ...before, plan });
       return;
     }
-    await admin.removeBroker(nodeId, to);
+    await admin.removeBroker(nodeId, removal);
   } else if (args.bytesPerSecond !== undefined) await admin.throttleMoves(args.bytesPerSecond);
   const again = `quire broker remove ${nodeId}`;
   if (args["no-wait"])

@@ -42,6 +42,11 @@ export interface SuccessorOption {
   readonly successor?: number;
 }
 
+export interface RemovalOptions extends SuccessorOption {
+  /** Allows a removal after which there are fewer machines or racks than replicas, so that several replicas fail together. Default: false. */
+  readonly allowFewerDomains?: boolean;
+}
+
 /** A wait has no time limit, and continues through failures of brokers. `timeoutMs` limits only each of its requests. */
 export interface WaitOptions<Progress> extends CallLimits {
   /** Called at least every second while the wait continues and the cluster answers. */
@@ -77,24 +82,24 @@ export class Operations {
 
   /** Moves the leaderships of a broker to others, until `resumeBroker`. The broker keeps its replicas. @throws QuireError BROKER_NOT_FOUND */
   drainBroker(nodeId: number, limits: CallLimits = {}): Promise<void> {
-    return this.#setState(nodeId, "drained", 0, limits);
+    return this.#setState(nodeId, "drained", {}, limits);
   }
 
   /** Ends a drain, or cancels a removal. Replicas that have moved do not return. @throws QuireError BROKER_NOT_FOUND */
   resumeBroker(nodeId: number, limits: CallLimits = {}): Promise<void> {
-    return this.#setState(nodeId, "active", 0, limits);
+    return this.#setState(nodeId, "active", {}, limits);
   }
 
   /**
    * Moves all replicas of a broker to others, and then removes it from the cluster. The broker need not be running. Does nothing if the cluster has no such
    * broker.
    *
-   * @throws QuireError NOT_ENOUGH_BROKERS if a topic needs the broker; INVALID_FIELD for an unfit successor
+   * @throws QuireError NOT_ENOUGH_BROKERS if a topic needs the broker, its machine or its rack; INVALID_FIELD for an unfit successor
    */
-  async removeBroker(nodeId: number, options: SuccessorOption & CallLimits = {}): Promise<void> {
-    checkNames("removeBroker", options, ["successor", ...LIMIT_NAMES]);
+  async removeBroker(nodeId: number, options: RemovalOptions & CallLimits = {}): Promise<void> {
+    checkNames("removeBroker", options, ["successor", "allowFewerDomains", ...LIMIT_NAMES]);
     try {
-      await this.#setState(nodeId, "leaving", successorOf(options), options);
+      await this.#setState(nodeId, "leaving", options, options);
     } catch (error) {
       if (!(error instanceof QuireError) || error.reason !== "BROKER_NOT_FOUND" || (await this.broker(nodeId, options)).state !== "removed") throw error;
     }
@@ -120,9 +125,9 @@ export class Operations {
     return this.#plan({ rebalance: {} }, options);
   }
 
-  /** Returns the bytes and the time of `removeBroker`. Changes nothing. */
-  async planRemoval(nodeId: number, options: SuccessorOption & PlanOptions = {}): Promise<MovePlan> {
-    return await this.#plan({ removal: { nodeId: whole("nodeId", nodeId, 1), successorNodeId: successorOf(options) } }, options);
+  /** Returns the bytes and the time of `removeBroker`, or throws its refusal. Changes nothing. */
+  async planRemoval(nodeId: number, options: RemovalOptions & PlanOptions = {}): Promise<MovePlan> {
+    return await this.#plan({ removal: { nodeId: whole("nodeId", nodeId, 1), ...removalFields(options) } }, options);
   }
 
   /** Returns the bytes and the time of one move. Changes nothing. @throws QuireError TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, INVALID_FIELD */
@@ -192,8 +197,12 @@ export class Operations {
     await this.#call(operationsService.ThrottleMoves, { bytesPerSecond: whole("bytesPerSecond", bytesPerSecond, 0, Number.MAX_SAFE_INTEGER) }, limits);
   }
 
-  async #setState(nodeId: number, state: BrokerStateName, successorNodeId: number, limits: CallLimits): Promise<void> {
-    await this.#call(operationsService.SetBrokerState, { nodeId: whole("nodeId", nodeId, 1), state: brokerStateNumber(state), successorNodeId }, limits);
+  async #setState(nodeId: number, state: BrokerStateName, removal: RemovalOptions, limits: CallLimits): Promise<void> {
+    await this.#call(
+      operationsService.SetBrokerState,
+      { nodeId: whole("nodeId", nodeId, 1), state: brokerStateNumber(state), ...removalFields(removal) },
+      limits,
+    );
   }
 
   async #plan(goal: Init<PlanMovesRequest>, options: PlanOptions): Promise<MovePlan> {
@@ -234,7 +243,10 @@ function whole(name: string, value: number, min: number, max = 2 ** 31 - 1): num
   return value;
 }
 
-const successorOf = ({ successor }: SuccessorOption): number => (successor === undefined ? 0 : whole("successor", successor, 1));
+const removalFields = ({ successor, allowFewerDomains }: RemovalOptions): { readonly successorNodeId: number; readonly allowFewerDomains: boolean } => ({
+  successorNodeId: successor === undefined ? 0 : whole("successor", successor, 1),
+  allowFewerDomains: allowFewerDomains === true,
+});
 
 const selectionOf = ({ topic = "", partition }: MoveSelection): { readonly topic: string; readonly partition: number | undefined } => ({
   topic,

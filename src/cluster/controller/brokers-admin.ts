@@ -1,11 +1,11 @@
 import { QuireError } from "../../base/errors.js";
-import { KAFKA_LEVEL, MACHINES_LEVEL, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, OPERATIONS_LEVEL } from "../../base/feature-level.js";
+import { DOMAIN_CHECK_LEVEL, KAFKA_LEVEL, MACHINES_LEVEL, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import type { NodeId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import { operationsNotEnabled } from "../../base/refusals.js";
 import { Slots } from "../../base/slots.js";
-import type { BrokerState, BrokersAdmin } from "../broker-info.js";
-import { unfitSuccessor } from "../metadata/check-leaving.js";
+import type { BrokerState, BrokersAdmin, RemovalOptions } from "../broker-info.js";
+import { checkDomainsStay, checkEnoughStay, checkSuccessor, unfitSuccessor } from "../metadata/check-leaving.js";
 import type { MoveRequest } from "../move-info.js";
 import { planEvacuation, planResumption, planSuccession, type Sizes } from "../moves/plan-evacuation.js";
 import type { BrokerInfo, BrokerRegistration, ClusterAdmin, ClusterView } from "../view.js";
@@ -39,9 +39,13 @@ export function brokersAdmin(
       return await register(leader, options, broker, featureLevel);
     },
     raiseFeatureLevel: () => leader.confirmRefusals(() => raiseFeatureLevel(leader, options)),
-    setBrokerState(nodeId, state, { successor } = {}) {
-      const set = (): Promise<void> => leader.confirmRefusals(() => setState(leader, options, { nodeId, state, successor }));
+    setBrokerState(nodeId, state, { successor, allowFewerDomains } = {}) {
+      const set = (): Promise<void> => leader.confirmRefusals(() => setState(leader, options, { nodeId, state, successor, allowFewerDomains }));
       return state === "active" ? inTurn(set) : set();
+    },
+    checkRemoval(nodeId, removal) {
+      leader.check();
+      checkRemoval(options, nodeId, removal);
     },
     evacuate: (sizes) => inTurn(() => startMoves(leader, options, planEvacuation(options.view, options.hasRoom, sizes).moves)),
   };
@@ -51,13 +55,24 @@ async function startMoves(leader: MetadataLeader, options: Options, moves: reado
   if (moves.length > 0) await movesAdmin(leader, options).startMoves(moves);
 }
 
-interface StateRequest {
-  readonly nodeId: NodeId;
-  readonly state: BrokerState;
-  readonly successor: NodeId | undefined;
+const keepsDomains = ({ featureLevel }: ClusterView, { allowFewerDomains }: RemovalOptions): boolean =>
+  featureLevel >= DOMAIN_CHECK_LEVEL && allowFewerDomains !== true;
+
+function checkRemoval({ view, machine }: Options, nodeId: NodeId, removal: RemovalOptions): void {
+  const { brokers, topics } = machine.state.sections;
+  if (!brokers.all.has(nodeId)) return;
+  if (removal.successor !== undefined) checkSuccessor({ nodeId, successor: removal.successor }, brokers.all);
+  checkEnoughStay(nodeId, brokers.all.values(), topics.all.values());
+  if (keepsDomains(view, removal)) checkDomainsStay(nodeId, { brokers: brokers.all.values(), topics: topics.all.values(), voters: brokers.voters.length });
 }
 
-async function setState(leader: MetadataLeader, options: Options, { nodeId, state, successor }: StateRequest): Promise<void> {
+interface StateRequest extends RemovalOptions {
+  readonly nodeId: NodeId;
+  readonly state: BrokerState;
+}
+
+async function setState(leader: MetadataLeader, options: Options, request: StateRequest): Promise<void> {
+  const { nodeId, state, successor } = request;
   const { view, hasRoom, logger } = options;
   if (view.featureLevel < OPERATIONS_LEVEL) throw operationsNotEnabled(view.featureLevel);
   if (successor !== undefined && successor !== view.broker(nodeId)?.successor) {
@@ -69,7 +84,8 @@ async function setState(leader: MetadataLeader, options: Options, { nodeId, stat
   const start = (moves: readonly MoveRequest[]): Promise<void> => startMoves(leader, options, moves);
   // The moves end first, because a retry after a failure of the controller cannot tell that an active broker was leaving.
   if (isResumed) await start(planResumption(view, hasRoom, nodeId));
-  await leader.propose({ kind: "set-broker-state", nodeId, state, ...(state === "leaving" && successor !== undefined && { successor }) });
+  const removal = { ...(successor !== undefined && { successor }), ...(keepsDomains(view, request) && { keepsDomains: true as const }) };
+  await leader.propose({ kind: "set-broker-state", nodeId, state, ...(state === "leaving" && removal) });
   logger.info({ nodeId, state, successor }, "state of a broker set");
   // Another request may have started moves off the broker before the state was stored.
   if (isResumed) await start(planResumption(view, hasRoom, nodeId));

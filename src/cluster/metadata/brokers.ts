@@ -6,7 +6,7 @@ import { brokerNotFound, brokerRemoved } from "../../base/refusals.js";
 import type { BrokerState } from "../broker-info.js";
 import type { FoundingRecord } from "../formation/cluster-membership.js";
 import type { BrokerInfo, BrokerRegistration } from "../view.js";
-import { checkEnoughStay, checkSuccessor, hasPartitionsOn } from "./check-leaving.js";
+import { checkDomainsStay, checkEnoughStay, checkSuccessor, hasPartitionsOn } from "./check-leaving.js";
 import { raisedMeanwhile } from "./cluster-feature-level.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
 
@@ -32,6 +32,8 @@ interface SetBrokerState {
   readonly nodeId: NodeId;
   readonly state: BrokerState;
   readonly successor?: NodeId;
+  /** Refuses a removal that leaves too few machines or racks. Absent below `DOMAIN_CHECK_LEVEL`. */
+  readonly keepsDomains?: true;
 }
 
 /** Chooses the brokers that should vote on the metadata. The controller then changes the configuration of the metadata's replica set. */
@@ -120,13 +122,14 @@ export class Brokers implements MetadataSection {
     this.#voters = voters;
   }
 
-  #setState({ nodeId, state, successor }: SetBrokerState, { sections }: ApplyContext): Applied<undefined> {
+  #setState({ nodeId, state, successor, keepsDomains }: SetBrokerState, { sections }: ApplyContext): Applied<undefined> {
     const former = this.#get(nodeId);
     // A script that drains each broker before it stops must not cancel a removal.
     if (former.state === "leaving" && state !== "active" && successor === undefined) return { result: undefined, change: NO_CHANGE };
     if (state === "leaving") {
       if (successor !== undefined) checkSuccessor({ nodeId, successor }, this.#brokers);
       checkEnoughStay(nodeId, this.#brokers.values(), sections.topics.all.values());
+      if (keepsDomains) checkDomainsStay(nodeId, { brokers: this.#brokers.values(), topics: sections.topics.all.values(), voters: this.voters.length });
       for (const { successor: named, ...other } of this.#brokers.values()) if (named === nodeId) this.#brokers.set(other.nodeId, other);
     }
     const { state: _state, successor: _successor, ...active } = former;

@@ -1,7 +1,9 @@
 /** The conditions under which a broker may begin to leave the cluster, and under which it may be removed. */
 import { COORDINATOR_TOPIC, isInternalTopic } from "../../base/coordinator-topic.js";
 import { QuireError } from "../../base/errors.js";
+import { plural } from "../../base/format.js";
 import type { NodeId } from "../../base/ids.js";
+import { countMachines, countRacks } from "../failure-domains.js";
 import type { BrokerInfo, PartitionInfo, TopicInfo } from "../view.js";
 
 /** @throws QuireError NOT_ENOUGH_BROKERS if the brokers that stay cannot hold the metadata or all replicas of a topic */
@@ -15,6 +17,37 @@ export function checkEnoughStay(nodeId: NodeId, brokers: Iterable<BrokerInfo>, t
   const lack = lackOfBrokers(staying, topics);
   if (lack === undefined) return;
   throw new QuireError("NOT_ENOUGH_BROKERS", `broker ${nodeId} cannot leave: ${lack.why}`, { details: { replicas: lack.replicas, brokers: staying } });
+}
+
+interface Cluster {
+  readonly brokers: Iterable<BrokerInfo>;
+  readonly topics: Iterable<TopicInfo>;
+  /** The number of voters of the metadata. */
+  readonly voters: number;
+}
+
+/**
+ * Refuses the removal of the last broker of a machine or rack, if the remaining ones are too few to keep all replicas apart. Leaving brokers count as gone, so
+ * several removals get the same answers whether they overlap or follow each other.
+ *
+ * @throws QuireError NOT_ENOUGH_BROKERS
+ */
+export function checkDomainsStay(nodeId: NodeId, { brokers, topics, voters }: Cluster): void {
+  const before = [...brokers].filter(({ state }) => state !== "leaving");
+  const after = before.filter((broker) => broker.nodeId !== nodeId);
+  // The metadata gets fewer voters when fewer brokers remain.
+  let widest = { name: "the cluster metadata", replicas: Math.min(voters, after.length) };
+  for (const { name, replicas } of topics)
+    if (replicas > widest.replicas) widest = { name: isInternalTopic(name) ? "each coordinator" : `topic ${name}`, replicas };
+  for (const [domain, count] of Object.entries({ machine: countMachines, rack: countRacks })) {
+    const remaining = count(after);
+    if (remaining >= widest.replicas || remaining === count(before)) continue;
+    throw new QuireError(
+      "NOT_ENOUGH_BROKERS",
+      `broker ${nodeId} cannot leave: ${widest.name} has ${widest.replicas} replicas, and only ${plural(remaining, domain)} would remain, so several replicas would fail together; add a ${domain} first, or accept this with --allow-fewer-domains (allowFewerDomains in a program)`,
+      { details: { replicas: widest.replicas, brokers: after.length } },
+    );
+  }
 }
 
 /** Describes a topic that has more replicas than brokers stay, with the remedy. */

@@ -6,7 +6,6 @@ import type { ClusterView } from "../../cluster/view.js";
 import type { Routing } from "../routing.js";
 import { checkReady } from "../topics.js";
 import { brokerProgress } from "./broker-progress.js";
-import { checkRemoval } from "./check-removal.js";
 import { type Answers, type ControllerRequest, isRead, type TopicVersion } from "./controller-request.js";
 import { cancelMoves, movePage, startMoves } from "./moves.js";
 import { setBrokerState } from "./set-broker-state.js";
@@ -59,7 +58,7 @@ export async function answerAsController(routing: Routing, request: ControllerRe
       await setBrokerState(routing, request);
       return null;
     case "check-removal":
-      checkRemoval(routing, request);
+      admin.checkRemoval(request.nodeId, request);
       return null;
     case "broker-progress":
       return brokerProgress(view, request.nodeId, (await admin.listMoves()).moves, admin.evacuationObstacle(request.nodeId));

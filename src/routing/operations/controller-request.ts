@@ -1,6 +1,6 @@
 /** The requests about moves, the states of brokers and the versions of groups and topics, which only the controller answers. Between brokers they travel as JSON. */
 import type { NodeId } from "../../base/ids.js";
-import type { BrokerState } from "../../cluster/broker-info.js";
+import type { BrokerState, RemovalOptions } from "../../cluster/broker-info.js";
 import type { GroupVersion } from "../../cluster/group-info.js";
 import type { MoveRequest } from "../../cluster/move-info.js";
 import type { TopicPartition } from "../../cluster/view.js";
@@ -8,8 +8,8 @@ import type { BrokerProgress } from "./broker-progress.js";
 import type { MovePage, MoveSelection } from "./moves.js";
 
 export type ControllerRequest =
-  | { readonly kind: "set-broker-state"; readonly nodeId: NodeId; readonly state: BrokerState; readonly successor: NodeId | undefined }
-  | { readonly kind: "check-removal"; readonly nodeId: NodeId; readonly successor: NodeId | undefined }
+  | ({ readonly kind: "set-broker-state"; readonly nodeId: NodeId; readonly state: BrokerState } & RemovalOptions)
+  | ({ readonly kind: "check-removal"; readonly nodeId: NodeId } & RemovalOptions)
   | { readonly kind: "broker-progress"; readonly nodeId: NodeId }
   | { readonly kind: "start-moves"; readonly moves: readonly MoveRequest[]; readonly pin: boolean }
   | ({ readonly kind: "list-moves"; readonly after: TopicPartition | undefined; readonly count: number } & MoveSelection)

@@ -29,7 +29,7 @@ export async function setBrokerState(edge: Edge, request: SetBrokerStateRequest,
   if (state === undefined || state === "removed") refuseField("state", `is ${request.state}`, "use 1 (active), 2 (drained) or 3 (leaving)");
   const successor = successorField(request.successorNodeId, "successor_node_id");
   if (successor !== undefined && state !== "leaving") refuseField("successor_node_id", `is set for the state ${state}`, "set it only for a leaving broker");
-  await askController(edge, { kind: "set-broker-state", nodeId, state, successor }, context);
+  await askController(edge, { kind: "set-broker-state", nodeId, state, successor, allowFewerDomains: request.allowFewerDomains }, context);
   return {};
 }
 

@@ -44,7 +44,7 @@ async function goalOf(edge: Edge, request: PlanMovesRequest, context: CallContex
     case "removal": {
       const nodeId = nodeIdField(request.removal.nodeId, "removal.node_id");
       const successor = successorField(request.removal.successorNodeId, "removal.successor_node_id");
-      await askController(edge, { kind: "check-removal", nodeId, successor }, context);
+      await askController(edge, { kind: "check-removal", nodeId, successor, allowFewerDomains: request.removal.allowFewerDomains }, context);
       return { kind: "removal", nodeId, successor };
     }
     case "move": {

@@ -112,3 +112,19 @@ test("a cancellation that cancels nothing leaves a new broker its share", () =>
     },
     { partitions: 4 },
   ));
+
+test("the last broker of a needed rack is removed only with allowFewerDomains", () =>
+  Scenario.run(
+    async (scenario, { quire: { admin } }) => {
+      scenario.join(4, { through: 1 });
+      await scenario.until(async () => (await admin.broker(4)).alive);
+      await assert.rejects(admin.planRemoval(3), /only 2 racks would remain/);
+      await assert.rejects(admin.removeBroker(3), /only 2 racks would remain/);
+
+      assert.match((await admin.planRemoval(3, { allowFewerDomains: true })).notes.join(), /1 partition will be in fewer racks/);
+      await admin.removeBroker(3, { allowFewerDomains: true });
+      assert.equal((await admin.waitForBroker(3)).state, "removed");
+    },
+    {},
+    { racks: 3 },
+  ));

@@ -28,7 +28,7 @@ export interface ScenarioClient {
   readonly process: SimProcess;
 }
 
-type BrokerChoices = Pick<SimBrokerOptions, "measures">;
+type BrokerChoices = Partial<Pick<SimBrokerOptions, "measures" | "racks">>;
 
 /** Three simulated brokers, to which nothing happens but what a test does. */
 export class Scenario {
@@ -120,8 +120,8 @@ export class Scenario {
   #newBroker(identity: Pick<SimBrokerOptions, "nodeId" | "joinsThrough">): SimBroker {
     return new SimBroker({
       ...identity,
-      ...this.#choices,
       ...{ world: this.world, network: this.network, founders: 3, racks: 1, pace: 1, journalBytesMax: 0, inflightBytesMax: 4 * MIB },
+      ...this.#choices,
       observer: { observe: (_process, _disk, created) => ({ decorate: (options) => options, created }) },
       onDeath: () => {},
       onEnd: ({ nodeId }, reason) => {

@@ -8,6 +8,9 @@ import type { SimBroker } from "../sim-broker.js";
 import { type ClientLife, SimClient } from "../sim-client.js";
 import { newestMetadata } from "./unfinished-operations.js";
 
+/** Brokers are chosen at random, so a removal may take the last one of a rack. */
+const ANY_RACKS = { allowFewerDomains: true };
+
 export const drawOperations = (random: RandomStream): OperationsPlan => ({
   spareBrokers: 1 + random.below(3),
   pauseMs: random.pick([100, 300, 1_000]) ?? 1_000,
@@ -43,7 +46,7 @@ export class ClusterChanges {
         await life.pause(2 * this.#random.fraction() * pauseMs * plan.pace);
       }
       // A request to resume a broker may have arrived late.
-      for (const { nodeId } of this.#lost) while (!(await this.#hasSucceeded(() => operations.removeBroker(nodeId)))) await this.#join(life);
+      for (const { nodeId } of this.#lost) while (!(await this.#hasSucceeded(() => operations.removeBroker(nodeId, ANY_RACKS)))) await this.#join(life);
       while (!(await this.#hasSucceeded(() => operations.throttleMoves(0)))) await life.pause(100);
       this.client.end();
     };
@@ -93,7 +96,7 @@ export class ClusterChanges {
     if (broker === undefined || staying.length <= plan.brokers) return;
     const successor = this.#random.oneIn(3) ? this.#random.pick(staying.filter((other) => other !== broker))?.nodeId : undefined;
     this.#leaving.add(broker);
-    await operations.removeBroker(broker.nodeId, successor === undefined ? {} : { successor });
+    await operations.removeBroker(broker.nodeId, { ...ANY_RACKS, ...(successor !== undefined && { successor }) });
     const { damaged } = this.#keeper;
     if (broker.isOff || this.#areFaultsOver || !this.#random.oneIn(3) || !(damaged.has(broker) || damaged.size < plan.damagedDisksMax)) return;
     damaged.add(broker);
