@@ -9,6 +9,8 @@ export interface Caller {
   readonly credential?: CredentialKind;
   /** The roles that the caller's JWT names. The roles of stored users are in the cluster metadata. */
   readonly roles?: readonly string[];
+  /** Present if the JWT does not list all roles of the caller. The denials of every role of JWTs then apply. */
+  readonly hasUnknownRoles?: true;
   /** The name that a client with a login gives itself, for the audit log. Nobody checks it. The console names the address of its browser here. */
   readonly clientId?: string;
   /** The caller's `host:port`, as seen by the broker that received the call first. Empty for a broker's own calls. */

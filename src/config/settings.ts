@@ -106,6 +106,11 @@ export const settings = {
   "jwt.keysUrl": text({ default: "", lengthMax: 2_048, doc: "URL of the provider's keys (JWKS), if it is not the one in the provider's discovery document." }),
   "jwt.userClaim": text({ default: "sub", lengthMin: 1, lengthMax: 255, doc: "Claim with the user's name. Rules name this user as `user:oidc:NAME`." }),
   "jwt.rolesClaim": text({ default: "groups", lengthMax: 255, doc: "Claim with the user's roles. Rules name such a role as `role:oidc:NAME`." }),
+  "jwt.missingRoles": choice({
+    default: "unknown",
+    of: ["unknown", "none"],
+    doc: "What a JWT without `jwt.rolesClaim` means. unknown: the user may have any role, so the denials of all roles apply. none: the user has no role; use it only if the provider always sends the roles that a user has.",
+  }),
   "audit.file": file("File to which the audit log is appended. Without it, the lines are part of the broker's log while `auth.mode` is not off."),
   "security.required": yesOrNo({ default: false, doc: "Whether the broker refuses to start without required TLS and required logins." }),
 

@@ -3,11 +3,12 @@ import type { Caller } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
 import { limits } from "../base/limits.js";
 import { onAbort } from "../base/on-abort.js";
-import type { AccessView } from "../cluster/access-info.js";
+import type { IdentityView } from "../cluster/access-info.js";
+import { roleDenials } from "./role-denials.js";
 import { findRules } from "./rule-index.js";
 
 export interface UserPermissionsOptions {
-  readonly access: AccessView;
+  readonly access: IdentityView;
   readonly caller: Caller & { readonly principal: string };
   /** Ends the calls of `watch`. */
   readonly signal: AbortSignal;
@@ -40,10 +41,10 @@ export class UserPermissions implements Permissions {
     const missing = needed.find((permission) => !this.allows(permission));
     if (missing === undefined) return undefined;
     const { caller, denied } = this.#options;
-    const error = permissionDenied(caller.principal, missing);
+    const error = permissionDenied(caller, missing);
     denied(error);
     const isHidden = missing.via !== undefined && !this.allows({ ...missing, operation: "describe" });
-    return isHidden ? permissionDenied(caller.principal, { ...missing, name: "" }) : error;
+    return isHidden ? permissionDenied(caller, { ...missing, name: "" }) : error;
   }
 
   watch(changed: () => void): void {
@@ -63,17 +64,19 @@ export class UserPermissions implements Permissions {
     if (access.version === this.#version) return this.#ruleLists;
     this.#version = access.version;
     const principals = principalsOf(caller.principal, caller.roles ?? access.rolesOf(caller.principal));
-    const lists = principals.map((principal) => access.rulesOf(principal)).filter(({ length }) => length > 0);
+    const ofUnknownRoles = caller.hasUnknownRoles ? roleDenials(access) : [];
+    const lists = [...principals.map((principal) => access.rulesOf(principal)), ofUnknownRoles].filter(({ length }) => length > 0);
     if (lists.length !== this.#ruleLists.length || lists.some((rules, at) => rules !== this.#ruleLists[at])) this.#ruleLists = lists;
     return this.#ruleLists;
   }
 }
 
-function permissionDenied(user: string, { operation, resource, name: given, via }: Permission): QuireError {
+function permissionDenied({ principal: user, hasUnknownRoles }: UserPermissionsOptions["caller"], { operation, resource, name: given, via }: Permission): QuireError {
   // The name is not checked yet, and may be as long as a request.
   const name = given.slice(0, limits.topicNameLength + 1);
   const named = name === "" && via !== undefined ? `the ${resource} of ${via}` : `${resource} ${JSON.stringify(name)}`;
   const object = resource === "cluster" ? "the cluster" : named;
-  const message = `user ${user} may not ${operation} ${object}; "quire whoami" shows its rules, and an administrator changes them with "quire rule"`;
+  const note = hasUnknownRoles ? "; its JWT does not list its roles (jwt.rolesClaim, jwt.missingRoles), so the denials of all roles apply" : "";
+  const message = `user ${user} may not ${operation} ${object}${note}; "quire whoami" shows its rules, and an administrator changes them with "quire rule"`;
   return new QuireError("PERMISSION_DENIED", message, { details: { user, operation, resource, name } });
 }

@@ -13,6 +13,8 @@ const PRINCIPAL_KEY = "quire-caller-principal-bin";
 const CREDENTIAL_KEY = "quire-caller-credential";
 /** The header with the roles from the original caller's JWT, as a JSON array. */
 const ROLES_KEY = "quire-caller-roles-bin";
+/** Present if the original caller may have further roles. */
+const UNKNOWN_ROLES_KEY = "quire-caller-unknown-roles";
 
 export function forwardingHeaders(caller?: Caller): Metadata {
   const headers = new Metadata();
@@ -21,6 +23,7 @@ export function forwardingHeaders(caller?: Caller): Metadata {
   if (caller?.principal !== undefined) headers.set(PRINCIPAL_KEY, Buffer.from(caller.principal));
   if (caller?.credential !== undefined) headers.set(CREDENTIAL_KEY, caller.credential);
   if (caller?.roles !== undefined) headers.set(ROLES_KEY, Buffer.from(JSON.stringify(caller.roles)));
+  if (caller?.hasUnknownRoles) headers.set(UNKNOWN_ROLES_KEY, "1");
   return headers;
 }
 
@@ -41,5 +44,6 @@ export function forwardedCaller(headers: Metadata): Caller | undefined {
     principal: principal?.toString(),
     ...(credential !== undefined && { credential: credential.toString() as CredentialKind }),
     ...(roles !== undefined && { roles: JSON.parse(roles.toString()) as string[] }),
+    ...(headers.get(UNKNOWN_ROLES_KEY).length > 0 && { hasUnknownRoles: true }),
   };
 }

@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { type AccessRule, allows, OPERATIONS, type Operation, type Permission } from "../../src/base/access.js";
-import type { AccessView } from "../../src/cluster/access-info.js";
+import type { IdentityView } from "../../src/cluster/access-info.js";
 import { UserPermissions } from "../../src/security/user-permissions.js";
+import { forwardedCaller, forwardingHeaders } from "../../src/wire/forwarding.js";
 
 const rule = (operation: AccessRule["operation"], name: string, more: Partial<AccessRule> = {}): AccessRule => ({
   principal: "user:ada",
@@ -15,13 +16,14 @@ const rule = (operation: AccessRule["operation"], name: string, more: Partial<Ac
 });
 const topic = (operation: Operation, name: string): Permission => ({ operation, resource: "topic", name });
 
-function given(rules: readonly AccessRule[], caller: { roles?: string[] } = {}) {
+function given(rules: readonly AccessRule[], caller: { roles?: string[]; hasUnknownRoles?: true } = {}) {
   const byPrincipal = new Map<string, readonly AccessRule[]>();
   const watchers = new Set<() => void>();
   const access = {
     version: 0,
     rolesOf: () => ["ops"],
     rulesOf: (principal: string) => byPrincipal.get(principal) ?? [],
+    rules: () => [...byPrincipal.values()].flat(),
     watch(changed: () => void) {
       watchers.add(changed);
       return () => watchers.delete(changed);
@@ -40,7 +42,7 @@ function given(rules: readonly AccessRule[], caller: { roles?: string[] } = {}) 
     signal: call.signal,
     denied: ({ details }: { details: object }) => denials.push(details),
   };
-  return { permissions: new UserPermissions({ ...options, access: access as unknown as AccessView }), add, call, watchers, denials };
+  return { permissions: new UserPermissions({ ...options, access: access as unknown as IdentityView }), add, call, watchers, denials };
 }
 
 test("nothing is allowed without a rule, and a rule allows only its operation, resource and name", () => {
@@ -113,4 +115,21 @@ test("a refusal names the first missing permission, and is reported", () => {
   assert.equal(permissions.refusal([topic("read", "a")]), undefined);
   assert.match(permissions.refusal([topic("read", "a"), topic("write", "b")])?.message ?? "", /^user ada may not write topic "b"/);
   assert.deepEqual(denials, [{ user: "ada", operation: "write", resource: "topic", name: "b" }]);
+});
+
+test("a user with unknown roles gets the denials of all roles of JWTs, also later ones, and none of their permissions", () => {
+  const contractors = { principal: "role:oidc:contractors" };
+  const rules = [
+    rule("read", "*"),
+    rule("read", "payments", { ...contractors, deny: true }),
+    rule("write", "orders", contractors),
+    rule("read", "orders", { principal: "role:stored", deny: true }),
+  ];
+  assert.ok(given(rules, { roles: [] }).permissions.allows(topic("read", "payments")));
+  const forwarded = forwardedCaller(forwardingHeaders({ principal: "ada", address: "", roles: [], hasUnknownRoles: true }));
+  const { permissions, add } = given(rules, forwarded as object);
+  assert.match(permissions.refusal([topic("read", "payments")])?.message ?? "", /its JWT does not list its roles/);
+  assert.deepEqual([permissions.allows(topic("read", "orders")), permissions.allows(topic("write", "orders"))], [true, false]);
+  add(rule("all", "ord*", { principal: "role:oidc:guests", deny: true }));
+  assert.equal(permissions.allows(topic("read", "orders")), false);
 });

@@ -6,6 +6,7 @@ import { formatCount } from "../../base/format.js";
 import { accessLimits } from "../../base/limits.js";
 import { checkReady } from "../../routing/topics.js";
 import type { Audit } from "../../security/audit.js";
+import { callerOf } from "../../security/logins/login.js";
 import type { Meter } from "../../security/quotas/meter.js";
 import type { Quotas } from "../../security/quotas/quotas.js";
 import { UserPermissions } from "../../security/user-permissions.js";
@@ -204,8 +205,7 @@ export class Session implements RequestHandler {
   #callerOf(clientId: string): Caller {
     const login = this.#login.current;
     if (login === undefined) return { principal: undefined, address: this.#address };
-    const { user: principal, credential, roles } = login;
-    return { principal, credential, address: this.#address, ...(roles && { roles }), ...(clientId !== "" && { clientId }) };
+    return { ...callerOf(login), address: this.#address, ...(clientId !== "" && { clientId }) };
   }
 
   #permissionsOf(caller: Caller, apiName: string, signal: AbortSignal): Permissions | undefined {

@@ -1,6 +1,6 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { KIB, MIB } from "../../base/limits.js";
-import type { Credentials, Login, LoginConnection } from "../../security/logins/login.js";
+import { type Credentials, callerOf, type Login, type LoginConnection } from "../../security/logins/login.js";
 import type { Logins } from "../../security/logins/logins.js";
 import { UndecodedRequest } from "../../wire/undecoded-request.js";
 import type { ActiveCall } from "../active-call.js";
@@ -29,8 +29,7 @@ export function authenticate(logins: Logins, options: AuthenticateOptions): Call
   const wait = waitingRoom();
   const accept = (call: ActiveCall, login: Login): void => {
     if (call.hasEnded) return;
-    const { user: principal, credential, roles } = login;
-    call.context = { ...call.context, caller: { ...call.context.caller, principal, credential, ...(roles && { roles }), ...namedClient(call) } };
+    call.context = { ...call.context, caller: { ...call.context.caller, ...callerOf(login), ...namedClient(call) } };
     if (call.isStream || LONG_POLLS.has(call.method)) call.onEnd(logins.watch(login, (error) => call.end(error)));
   };
   return (call) => {

@@ -7,10 +7,12 @@ import type { KeySource } from "./fetch-provider-keys.js";
 import { type ClaimNames, identityOf } from "./jwt-claims.js";
 import { JwtVerifier, jwtExpired, type VerifiedJwt } from "./jwt-verifier.js";
 import { credentialsRefused, type Login } from "./login.js";
-import { ProviderKeys } from "./provider-keys.js";
+import { KNOWN_KEYS_WAIT_MS, ProviderKeys } from "./provider-keys.js";
 import { RecentMap } from "./recent-map.js";
 
 const JWTS_KEPT = 5_000;
+/** A login waits this long for a key that is not known, and is then told to try again. */
+const NEW_KEY_WAIT_MS = 4_000;
 
 export interface JwtSettings extends KeySource, ClaimNames {
   readonly audience: string;
@@ -56,16 +58,18 @@ export class JwtLogins {
   }
 
   async #check(jwt: string, hash: string, source: string): Promise<Login> {
-    const refreshed = await (this.#provider.isStale ? this.#provider.refresh() : this.#provider.refreshIfOld());
+    const provider = this.#provider;
+    const download = provider.isStale ? provider.refresh() : provider.refreshIfOld();
+    if (download !== undefined) await provider.within(download, KNOWN_KEYS_WAIT_MS);
     const login = await this.#verify(jwt, hash, source);
     if (login !== undefined) return login;
-    if (!(refreshed ?? (await this.#provider.refresh()))) {
-      const message = "the key of the JWT is unknown, and the keys of the OpenID Connect provider could not be fetched; the broker's log says why";
-      throw new QuireError("NOT_READY", message, { retryAfterMs: 1_000 });
-    }
+    const areKeysCurrent = await provider.within(download ?? provider.refresh(), NEW_KEY_WAIT_MS);
+    // An earlier download may have brought the key, even if this one has not ended.
     const withNewKeys = await this.#verify(jwt, hash, source);
-    if (withNewKeys === undefined) throw credentialsRefused("the JWT is not signed with a key of the provider in jwt.issuer");
-    return withNewKeys;
+    if (withNewKeys !== undefined) return withNewKeys;
+    if (areKeysCurrent) throw credentialsRefused("the JWT is not signed with a key of the provider in jwt.issuer");
+    const message = "the key of the JWT is unknown, and the OpenID Connect provider is slow or down; try again, and see the broker's log if it lasts";
+    throw new QuireError("NOT_READY", message, { retryAfterMs: 1_000 });
   }
 
   async #verify(jwt: string, hash: string, source: string): Promise<Login | undefined> {

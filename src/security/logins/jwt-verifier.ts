@@ -1,4 +1,6 @@
 import type { CryptoKey, JWK, JWTPayload, JWTVerifyGetKey, JWTVerifyOptions, JWTVerifyResult, ResolvedKey } from "jose";
+import { QuireError } from "../../base/errors.js";
+import { checkPurpose } from "./jwt-purpose.js";
 import { credentialsExpired, credentialsRefused } from "./login.js";
 
 /** With a symmetric algorithm, anybody could sign a JWT with the provider's public key as the secret. */
@@ -33,19 +35,20 @@ export class JwtVerifier {
   async verify(jwt: string, { issuer, audience, nowMs }: JwtExpectation): Promise<VerifiedJwt | undefined> {
     const jose = await import("jose");
     this.#findKey ??= jose.createLocalJWKSet({ keys: [...this.keys] });
-    const rules = { issuer, audience, algorithms: ALGORITHMS, requiredClaims: ["exp"], clockTolerance: CLOCK_TOLERANCE_SECONDS, currentDate: new Date(nowMs) };
+    const rules = { issuer, algorithms: ALGORITHMS, requiredClaims: ["exp"], clockTolerance: CLOCK_TOLERANCE_SECONDS, currentDate: new Date(nowMs) };
     try {
       const { payload, protectedHeader, key } = await jose.jwtVerify(jwt, this.#findKey, rules).catch((thrown: unknown) => {
         if (thrown instanceof jose.errors.JWKSMultipleMatchingKeys) return verifyWithEach(jose, jwt, thrown, rules);
         throw thrown;
       });
+      checkPurpose({ payload, protectedHeader }, audience);
       const { kid } = protectedHeader;
       const publicNumber = publicNumberOf(await jose.exportJWK(key));
       return { payload, isSignedBy: (other) => (kid === undefined || other.kid === kid) && publicNumberOf(other) === publicNumber };
     } catch (thrown) {
       // If a new key has no id, or the id of an earlier key, its JWTs look like those with a wrong signature.
       if (thrown instanceof jose.errors.JWKSNoMatchingKey || thrown instanceof jose.errors.JWSSignatureVerificationFailed) return undefined;
-      throw refusalOf(jose, thrown);
+      throw thrown instanceof QuireError ? thrown : refusalOf(jose, thrown);
     }
   }
 }
@@ -66,7 +69,6 @@ async function verifyWithEach(jose: Jose, jwt: string, keys: AsyncIterable<Crypt
 
 const CLAIM_REMEDIES: Readonly<Record<string, string>> = {
   iss: "it must be the same as jwt.issuer",
-  aud: "it must contain jwt.audience",
   exp: "a JWT must expire",
   nbf: "the JWT is not valid yet",
 };

@@ -1,4 +1,5 @@
 import type { CredentialKind } from "../../base/access.js";
+import type { Caller } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 
 export interface PasswordCredentials {
@@ -32,6 +33,8 @@ export interface Login {
   readonly credential: CredentialKind;
   /** The roles that a JWT names. */
   readonly roles?: readonly string[];
+  /** Present if the user of a JWT may have further roles. */
+  readonly hasUnknownRoles?: true;
   /** The id of an API token. */
   readonly tokenId?: string;
   /** When an API token or a JWT expires, in cluster time. Absent if it never does. */
@@ -63,6 +66,14 @@ export function certificateOf(connection: {
   const message = `the client certificate is not accepted: ${problem}`;
   throw problem.includes("expired") ? new QuireError("CREDENTIALS_EXPIRED", message) : new QuireError("CREDENTIALS_REFUSED", message, { details: { problem } });
 }
+
+/** Returns the fields of a `Caller` that follow from its login. */
+export const callerOf = ({ user, credential, roles, hasUnknownRoles }: Login): Omit<Caller, "address" | "clientId"> => ({
+  principal: user,
+  credential,
+  ...(roles && { roles }),
+  ...(hasUnknownRoles && { hasUnknownRoles }),
+});
 
 export const credentialsRefused = (message: string): QuireError => new QuireError("CREDENTIALS_REFUSED", message);
 

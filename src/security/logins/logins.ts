@@ -118,7 +118,7 @@ export class Logins {
       return login;
     } catch (thrown) {
       if (!(thrown instanceof QuireError) || thrown.reason === "CANCELLED") throw thrown;
-      if (thrown.reason === "THROTTLED") this.reports.refusedUnchecked(thrown, credentials.kind, connection);
+      if (thrown.reason === "THROTTLED" || isUncheckedJwt(credentials, thrown)) this.reports.refusedUnchecked(thrown, credentials.kind, connection);
       else this.reports.refused(thrown, credentials, connection);
       throw thrown;
     }
@@ -137,6 +137,8 @@ export class Logins {
       if (this.#jwts === undefined) throw credentialsRefused("the token is not an API token, and this broker accepts no JWTs without jwt.issuer");
       return this.#unlessRefused(await this.#jwts.check(credentials.secret, source));
     } catch (thrown) {
+      // A slow provider is no failure of the source, and must not delay its other logins.
+      if (isUncheckedJwt(credentials, thrown)) throw thrown;
       // These credentials cannot be guessed, so only their refusal waits. The delay limits the lines of the audit log.
       this.#throttle.failed(source);
       await this.#throttle.delay(source);
@@ -163,6 +165,9 @@ export class Logins {
     return login;
   }
 }
+
+/** Whether the broker could not decide about a JWT. */
+const isUncheckedJwt = ({ kind }: Credentials, thrown: unknown): boolean => kind === "jwt" && thrown instanceof QuireError && thrown.reason === "NOT_READY";
 
 function unknownCredentials(credentials: Credentials): QuireError {
   if (credentials.kind === "password") return credentialsRefused("the user or the password is wrong");

@@ -7,10 +7,13 @@ const FRESH_MS = 300_000;
 const RETRY_MS = 30_000;
 /** Anybody can send a JWT with an unknown key, so downloads keep this distance. */
 const DISTANCE_MS = 1_000;
-const DOWNLOAD_MS_MAX = 3_000;
+/** For the discovery document and the keys together. A download continues after the logins have stopped waiting, so that their retries succeed. */
+const DOWNLOAD_MS_MAX = 20_000;
+/** After this time of a download, the known keys serve logins again. */
+export const KNOWN_KEYS_WAIT_MS = 1_000;
 
 /**
- * The public keys of an OpenID Connect provider. While the provider is down, the known keys stay valid. `createRemoteJWKSet` of jose refuses all JWTs then,
+ * The public keys of an OpenID Connect provider. While the provider is down or slow, the known keys stay valid. `createRemoteJWKSet` of jose refuses all JWTs then,
  * and refuses a new key during its cooldown.
  */
 export class ProviderKeys {
@@ -20,7 +23,8 @@ export class ProviderKeys {
   #keys: readonly JWK[] = [];
   #dueMs = Number.NEGATIVE_INFINITY;
   #startedMs = Number.NEGATIVE_INFINITY;
-  #endedMs = Number.NEGATIVE_INFINITY;
+  /** When the last download has ended, or has turned out to be slow. */
+  #triedMs = Number.NEGATIVE_INFINITY;
   #isDown = false;
   #running: Promise<unknown> = Promise.resolve();
   #next: Promise<boolean> | undefined;
@@ -38,7 +42,7 @@ export class ProviderKeys {
 
   /** Whether the last download is long overdue, because no JWT was in use. The keys may then have been withdrawn any time ago. */
   get isStale(): boolean {
-    return this.#clock.monotonicMs() - this.#endedMs > FRESH_MS + RETRY_MS;
+    return this.#clock.monotonicMs() - this.#triedMs > FRESH_MS + RETRY_MS;
   }
 
   /** Starts a download if the keys are old. Returns it if it is worth waiting for, which it is not after a failed one. */
@@ -63,11 +67,23 @@ export class ProviderKeys {
     return this.#next;
   }
 
+  /** Resolves with the result of a download, or with false after `waitMs`. */
+  within(download: Promise<boolean>, waitMs: number): Promise<boolean> {
+    return new Promise((resolve) => {
+      const timer = this.#clock.after(waitMs, () => resolve(false));
+      void download.finally(() => timer.cancel()).then(resolve);
+    });
+  }
+
   async #download(): Promise<boolean> {
     const { issuer } = this.#source;
     const abort = new AbortController();
     const timer = this.#clock.after(DOWNLOAD_MS_MAX, () => abort.abort(new Error(`there was no answer within ${DOWNLOAD_MS_MAX} ms`)));
+    const slow = this.#clock.after(KNOWN_KEYS_WAIT_MS, () => {
+      this.#triedMs = this.#clock.monotonicMs();
+    });
     this.#startedMs = this.#clock.monotonicMs();
+    this.#dueMs = this.#startedMs + RETRY_MS;
     try {
       const keys = await fetchProviderKeys(this.#source, abort.signal);
       if (JSON.stringify(keys) !== JSON.stringify(this.#keys)) this.#keys = keys;
@@ -78,9 +94,10 @@ export class ProviderKeys {
       this.#isDown = true;
     } finally {
       timer.cancel();
+      slow.cancel();
     }
-    this.#endedMs = this.#clock.monotonicMs();
-    this.#dueMs = this.#endedMs + (this.#isDown ? RETRY_MS : FRESH_MS);
+    this.#triedMs = this.#clock.monotonicMs();
+    this.#dueMs = this.#triedMs + (this.#isDown ? RETRY_MS : FRESH_MS);
     return !this.#isDown;
   }
 }

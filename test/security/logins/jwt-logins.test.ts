@@ -164,3 +164,76 @@ test("a broker that has not read the metadata accepts only the JWT of an adminis
   await refusal("NOT_READY", () => logIn(first.sign(claims())));
   assert.equal((await logIn(first.sign(claims({ sub: "boss" })))).user, "oidc:boss");
 });
+
+test("only access tokens and ID tokens log in", async (context) => {
+  const { claims, logIn } = await start(context);
+  for (const typ of ["JWT", "at+jwt", "application/AT+JWT"]) await logIn(first.sign(claims({ typ: "Bearer" }), { typ }));
+  const others = [
+    ...["logout+jwt", "secevent+jwt", "application/dpop+jwt"].map((typ) => first.sign(claims(), { typ })),
+    first.sign(claims({ events: { "http://schemas.openid.net/event/backchannel-logout": {} } })),
+    first.sign(claims({ typ: "Refresh" })),
+  ];
+  for (const secret of others) assert.match((await refusal("CREDENTIALS_REFUSED", () => logIn(secret))).message, /an access token or an ID token/);
+});
+
+test("an access token of Cognito names its audience in client_id, and no other token does", async (context) => {
+  const { claims, logIn } = await start(context);
+  const cognito = { aud: undefined, token_use: "access", client_id: "quire" };
+  assert.equal((await logIn(first.sign(claims(cognito)))).user, "oidc:Ann");
+  for (const change of [{ client_id: "other" }, { token_use: "id" }, { token_use: undefined }, { aud: "other" }]) {
+    assert.match((await refusal("CREDENTIALS_REFUSED", () => logIn(first.sign(claims({ ...cognito, ...change }))))).message, /jwt.audience/);
+  }
+});
+
+test("a JWT that only refers to its roles is refused", async (context) => {
+  const { claims, logIn } = await start(context, () => ({ missingRoles: "none" }));
+  for (const overage of [{ _claim_names: { groups: "src1" } }, { hasgroups: true }]) {
+    assert.match((await refusal("CREDENTIALS_REFUSED", () => logIn(first.sign(claims(overage))))).message, /left the claim groups out/);
+  }
+  await logIn(first.sign(claims({ _claim_names: { address: "src1" } })));
+});
+
+for (const [settings, expected] of [
+  [{}, [true, true, true, true, false, false]],
+  [{ missingRoles: "none" }, [false, false, true, true, false, false]],
+  [{ rolesClaim: "" }, [false, false, false, false, false, false]],
+] as const) {
+  test(`with the settings ${JSON.stringify(settings)}, roles are unknown if their claim says too little`, async (context) => {
+    const { claims, logIn } = await start(context, () => settings);
+    const areUnknown: boolean[] = [];
+    for (const groups of [undefined, null, { ops: {} }, ["ops", 7], [], "ops"]) {
+      areUnknown.push((await logIn(first.sign(claims({ groups })))).hasUnknownRoles === true);
+    }
+    assert.deepEqual(areUnknown, expected);
+  });
+}
+
+test("a slow provider delays a known key once by a second, and an unknown key works when the provider has answered", async (context) => {
+  const { provider, fixture, clock, claims, logIn } = await start(context, (issuer) => ({ keysUrl: `${issuer}/keys` }));
+  const [known, other, rotated] = await Promise.all([first.sign(claims()), first.sign(claims({ sub: "Bob" })), second.sign(claims())]);
+  await logIn(known);
+  let answer = (): void => {};
+  provider.delay = new Promise((resolve) => {
+    answer = resolve;
+  });
+  provider.keys = [first, second];
+  clock.advance(30 * MINUTE_MS);
+  const delayed = fixture.start({ kind: "jwt", secret: known });
+  await until(() => provider.requests.length === 2);
+  clock.advance(1_000);
+  await delayed;
+  await fixture.start({ kind: "jwt", secret: other });
+
+  const source = connection();
+  const timers = clock.timers;
+  for (let attempt = 0; attempt < 2; attempt++) {
+    const waiting = refusal("NOT_READY", async () => await fixture.start({ kind: "jwt", secret: rotated }, source));
+    await until(() => clock.timers > timers);
+    clock.advance(4_000);
+    await waiting;
+  }
+  assert.equal(fixture.audited.filter(({ event }) => event === "login-refused").length, 1);
+  answer();
+  assert.equal((await fixture.start({ kind: "jwt", secret: rotated }, source)).user, "oidc:Ann");
+  assert.deepEqual(fixture.warnings, []);
+});

@@ -34,7 +34,7 @@ export class LoginFixture {
       view: this.view,
       catchUp: () => this.catchUp(),
       administrators: ["root", "oidc:boss"],
-      jwt: { issuer: "", audience: "quire", keysUrl: "", userClaim: "sub", rolesClaim: "groups", ...jwt },
+      jwt: { issuer: "", audience: "quire", keysUrl: "", userClaim: "sub", rolesClaim: "groups", missingRoles: "unknown", ...jwt },
       clock: this.clock,
       time: wallTime(this.clock),
       audit: (event) => this.audited.push(event),
