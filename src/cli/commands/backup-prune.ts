@@ -5,7 +5,7 @@ import { destinationArgument, openStore, storeOptions } from "../backup/stores/o
 import { command } from "../command-line/command.js";
 import { dryRunOption, jsonOption, yesOption } from "../options/shared-options.js";
 import { durationOf } from "../options/unit-options.js";
-import { plural, print, printJson } from "../output/print.js";
+import { plural, print, printJson, printMessage } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
 
 export const backupPruneCommand = command({
@@ -32,6 +32,9 @@ export const backupPruneCommand = command({
       if (!(await isConfirmed({ question, word: "prune", yes: deleted.length === 0 }))) return;
     }
     const pruned = await pruneBackups(destination, keep, { dryRun });
+    if (destination.store.keepsDeletedFiles === true && pruned.files > 0) {
+      printMessage("The bucket keeps deleted files as old versions. Only a lifecycle rule that expires noncurrent versions frees their space.");
+    }
     if (args.json) return printJson(pruned);
     const verb = dryRun ? "Would delete" : "Deleted";
     for (const id of pruned.deleted) print(`${verb} backup ${id}.`);

@@ -1,11 +1,15 @@
-import { S3mini, S3ServiceError } from "s3mini";
+import { createHash, getFips } from "node:crypto";
+import { type AWSHeaders, S3mini } from "s3mini";
 import { QuireError } from "../../../base/errors.js";
-import { holdProcess, systemClock } from "../../../base/system-ports.js";
+import type { Clock } from "../../../base/ports.js";
+import { holdProcess, systemClock, systemRandom } from "../../../base/system-ports.js";
+import { retryDelayMs } from "../../../client/connection/retry.js";
+import { checkedResponse, S3Refusal } from "./s3-refusal.js";
 import { byKey, checkedKey, type Store, type StoredFile } from "./store.js";
 
 export interface S3Options {
-  /** The address of the service, without the bucket. */
-  readonly endpoint: string;
+  /** The URL of the bucket. */
+  readonly url: string;
   readonly region: string;
   readonly bucket: string;
   /** Empty, or a path that ends in `/`. */
@@ -14,54 +18,74 @@ export interface S3Options {
   readonly secretAccessKey: string;
 }
 
-const ATTEMPTS_MAX = 5;
-const RETRY_DELAY_MS_MIN = 200;
+/** The pauses between these attempts add up to about a minute. */
+const ATTEMPTS_MAX = 10;
+/** The limit until the service has answered once, because a wrong endpoint is then more likely than an outage. */
+const UNANSWERED_ATTEMPTS_MAX = 5;
+const DELAYS = { retryDelayMsMin: 200, retryDelayMsMax: 20_000 } as const;
 /** Enough for a chunk at 100 kB/s. */
 const REQUEST_MS_MAX = 200_000;
+const PAGE_KEYS = 1_000;
 
-/** A destination in a bucket. It contacts the endpoint and nothing else: the library looks for no credentials, and redirects are not followed. */
+/** A destination in a bucket. It contacts the URL of the bucket and nothing else: the library looks for no credentials, and redirects are not followed. */
 export class S3Store implements Store {
   readonly name: string;
+  keepsDeletedFiles = false;
   readonly #options: S3Options;
+  readonly #clock: Pick<Clock, "after">;
   readonly #s3: S3mini;
+  #hasAnswered = false;
 
-  constructor(options: S3Options) {
-    const { endpoint, region, bucket, prefix, accessKeyId, secretAccessKey } = options;
+  constructor(options: S3Options, ports: { readonly fetch: typeof fetch; readonly clock: Pick<Clock, "after"> } = { fetch, clock: systemClock }) {
+    const { url: endpoint, region, bucket, prefix, accessKeyId, secretAccessKey } = options;
     this.name = `s3://${bucket}/${prefix}`.replace(/\/$/, "");
     this.#options = options;
+    this.#clock = ports.clock;
     this.#s3 = new S3mini({
-      endpoint: `${endpoint}/${bucket}`,
+      endpoint,
       region,
       accessKeyId,
       secretAccessKey,
       requestAbortTimeout: REQUEST_MS_MAX,
-      fetch: (url, init) => fetch(url, { ...init, redirect: "manual" }),
+      fetch: async (url, init) => {
+        const response = await ports.fetch(url, { ...init, redirect: "manual" });
+        this.#hasAnswered = true;
+        return await checkedResponse(response, { isListing: new URL(String(url)).searchParams.has("list-type") });
+      },
     });
   }
 
   async put(key: string, content: Buffer): Promise<void> {
     const path = this.#path(key);
-    // An unread response would keep its connection.
-    await this.#request("write", key, async () => (await this.#s3.putObject(path, content)).arrayBuffer());
+    const checksum = checksumHeader(content);
+    await this.#request("write", key, () => this.#s3.putObject(path, content, undefined, undefined, checksum));
   }
 
   async get(key: string): Promise<Buffer | undefined> {
     const path = this.#path(key);
-    const content = await this.#request("read", key, () => this.#s3.getObjectArrayBuffer(path));
-    return content === null ? undefined : Buffer.from(content);
+    const content = await this.#request("read", key, () => this.#s3.getObjectArrayBuffer(path).catch(unlessMissing));
+    return content ? Buffer.from(content) : undefined;
   }
 
+  /** Each page has its own attempts, so that a service that throttles cannot keep a long listing from ending. */
   async list(folder: string): Promise<StoredFile[]> {
-    const path = this.#path(folder);
-    const objects = await this.#request("list", folder, () => this.#s3.listObjects("/", `${path}/`));
-    if (objects === null) throw this.#noBucket();
+    const path = `${this.#path(folder)}/`;
     const { length } = this.#options.prefix;
-    return objects.map(({ Key, Size, LastModified }) => ({ key: Key.slice(length), bytes: Size, modifiedMs: LastModified.getTime() })).sort(byKey);
+    const files: StoredFile[] = [];
+    let token: string | undefined;
+    do {
+      const page = await this.#request("list", folder, () => this.#s3.listObjectsPaged("/", path, PAGE_KEYS, token));
+      for (const { Key, Size, LastModified } of page?.objects ?? []) files.push({ key: Key.slice(length), bytes: Size, modifiedMs: LastModified.getTime() });
+      token = page?.nextContinuationToken;
+    } while (token);
+    return files.sort(byKey);
   }
 
+  /** Never deletes a version: a bucket has versions so that a mistake or an intruder cannot destroy its content. */
   async delete(key: string): Promise<void> {
     const path = this.#path(key);
-    await this.#request("delete", key, () => this.#s3.deleteObject(path));
+    const deleted = await this.#request("delete", key, () => this.#s3.deleteObject(path, { versionInfo: true }).catch(unlessMissing));
+    this.keepsDeletedFiles ||= deleted?.deleteMarker === true;
   }
 
   #path(key: string): string {
@@ -73,32 +97,47 @@ export class S3Store implements Store {
       try {
         return await send();
       } catch (thrown) {
-        const isFinal = thrown instanceof S3ServiceError && thrown.status < 500 && thrown.status !== 429 && thrown.status !== 408;
-        if (isFinal || attempt === ATTEMPTS_MAX) throw this.#failure(`cannot ${verb} ${this.name}/${key}`, thrown);
+        const refusal = thrown instanceof S3Refusal ? thrown : undefined;
+        const isLast = attempt >= (this.#hasAnswered ? ATTEMPTS_MAX : UNANSWERED_ATTEMPTS_MAX);
+        if (isLast || refusal?.isTransient === false) throw this.#failure(`cannot ${verb} ${this.name}/${key}`, thrown);
+        const delayMs = retryDelayMs(attempt, DELAYS, systemRandom) + Math.max(0, Math.min(refusal?.retryAfterMs ?? 0, DELAYS.retryDelayMsMax));
         // Timers do not keep the process alive, and some commands have no connection that would.
         const release = holdProcess();
-        await new Promise<void>((resolve) => systemClock.after(RETRY_DELAY_MS_MIN * 2 ** (attempt - 1), resolve));
+        await new Promise<void>((resolve) => this.#clock.after(delayMs, resolve));
         release();
       }
     }
   }
 
   #failure(what: string, cause: unknown): QuireError {
-    const { endpoint, region } = this.#options;
-    if (!(cause instanceof S3ServiceError)) {
+    const { url, bucket, region } = this.#options;
+    const { origin } = new URL(url);
+    if (!(cause instanceof S3Refusal)) {
       const { message, cause: inner } = cause as Error;
       const why = inner instanceof Error && message === "fetch failed" ? inner.message : message;
-      return new QuireError("BACKUP_STORE_FAILED", `${what}: ${why}; check that ${endpoint} can be reached, and run the command again`, { cause });
+      return new QuireError("BACKUP_STORE_FAILED", `${what}: ${why}; check that ${origin} can be reached, and run the command again`, { cause });
     }
-    if (cause.serviceCode === "NoSuchBucket") return this.#noBucket();
-    const answer = `${what}: ${endpoint} answered ${cause.status} ${cause.serviceCode ?? ""}`.trimEnd();
-    if (cause.status === 401 || cause.status === 403) {
-      return new QuireError("PERMISSION_DENIED", `${answer}; check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and the policy of the bucket`, { cause });
-    }
-    return new QuireError("BACKUP_STORE_FAILED", `${answer}; check the endpoint and the region, which is ${region} (AWS_REGION)`, { cause });
+    if (cause.code === "NoSuchBucket") return new QuireError("BACKUP_NOT_FOUND", `${origin} has no bucket ${bucket}; create it first`, { cause });
+    const failure = (remedy: string, reason: QuireError["reason"] = "BACKUP_STORE_FAILED"): QuireError =>
+      new QuireError(reason, `${what}: ${origin} answered ${cause.message}; ${remedy}`, { cause });
+    if (cause.isTransient) return failure(`${ATTEMPTS_MAX} attempts have failed, so run the command again later`);
+    if (cause.code === "RequestTimeTooSkewed") return failure("set the clock of this machine");
+    if (cause.code === "InvalidObjectState") return failure("bring the file back from its archive, and give the bucket no rule that archives objects");
+    if (cause.status === 401 || cause.status === 403)
+      return failure("check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and the policy of the bucket", "PERMISSION_DENIED");
+    if (cause.region !== "" && cause.region !== region) return failure(`the bucket is in ${cause.region}, so set AWS_REGION and the endpoint to that region`);
+    return failure(`check the endpoint, --s3-addressing and the region, which is ${region} (AWS_REGION)`);
   }
+}
 
-  #noBucket(): QuireError {
-    return new QuireError("BACKUP_NOT_FOUND", `${this.#options.endpoint} has no bucket ${this.#options.bucket}; create it first`);
-  }
+/** The service refuses a damaged upload by this header, and Object Lock requires one. Every service knows MD5, but Node.js lacks it in FIPS mode. */
+function checksumHeader(content: Buffer): AWSHeaders {
+  const [name, algorithm] = getFips() === 0 ? ["content-md5", "md5"] : ["x-amz-checksum-sha256", "sha256"];
+  return { [name]: createHash(algorithm).update(content).digest("base64") };
+}
+
+/** Google Cloud Storage answers 404 to the deletion of a missing object too. */
+function unlessMissing(thrown: unknown): undefined {
+  if (thrown instanceof S3Refusal && thrown.status === 404 && thrown.code !== "NoSuchBucket") return undefined;
+  throw thrown;
 }

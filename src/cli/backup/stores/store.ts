@@ -11,6 +11,8 @@ export interface StoredFile {
 export interface Store {
   /** The destination as the user has named it. */
   readonly name: string;
+  /** Whether a deletion has shown that the store keeps old versions of its files, which still take space. */
+  readonly keepsDeletedFiles?: boolean;
   /** Creates or replaces a file. It appears whole or not at all, and is durable when the call resolves. */
   put(key: string, content: Buffer): Promise<void>;
   /** Returns undefined for a missing file. */
