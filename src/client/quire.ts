@@ -30,11 +30,13 @@ import { TopicWriters } from "./produce/topic-writers.js";
 import { type ListQueuesOptions, listQueues } from "./queue/queue.js";
 import type { QueueDescription } from "./queue/queue-description.js";
 import { type ScheduleDescription, Schedules } from "./queue/schedules.js";
+import type { Worker } from "./queue/worker.js";
 import { Workers } from "./queue/workers.js";
 import { OffsetLookup } from "./read/offset-lookup.js";
 import { Schemas } from "./registry/schemas.js";
 import { type ReplyTopic, replyTopicName, unconverted } from "./request/reply-topic.js";
 import { Requester } from "./request/requester.js";
+import { Responders } from "./request/responders.js";
 import { SCHEMA_NAMES, type SchemaTopicOptions } from "./schema/schema-options.js";
 import { TopicSchema } from "./schema/topic-schema.js";
 import { json, type Serializer } from "./serializers.js";
@@ -79,6 +81,7 @@ export class Quire implements AsyncDisposable {
   readonly #workers: Workers;
   readonly #schedules: Schedules;
   readonly #requester: Requester;
+  readonly #responders: Responders;
   readonly #replyTopicOf = (topic: string): ReplyTopic => this.topic(replyTopicName(topic), { serializer: unconverted });
   readonly #groups: Groups;
   readonly #statistics: Statistics;
@@ -131,6 +134,7 @@ export class Quire implements AsyncDisposable {
       topicOfBytes: this.#topicOfBytes,
     });
     this.#requester = new Requester({ ...shared, logger: options.logger, replyTopicOf: this.#replyTopicOf });
+    this.#responders = new Responders(ports.clock);
     this.#releaseProcess = ports.hold();
   }
 
@@ -215,6 +219,7 @@ export class Quire implements AsyncDisposable {
       workers: this.#workers,
       schedules: this.#schedules,
       requester: this.#requester,
+      responders: this.#responders,
       replyTopicOf: this.#replyTopicOf,
       tracing: this.#tracing,
     });
@@ -358,9 +363,16 @@ export class Quire implements AsyncDisposable {
     return this.close();
   }
 
+  /** Closes some workers in the order in which `close` would. @internal */
+  closeWorkers(workers: readonly Worker[], timeoutMs: number | undefined): Promise<void> {
+    return this.#responders.closeLast(workers, timeoutMs);
+  }
+
   async #close({ handlersMs, recordsMs }: Readonly<Record<"handlersMs" | "recordsMs", number | undefined>>): Promise<void> {
     const givenUp = aborted(this.#givingUp.signal);
-    const handlersEnded = Promise.all([this.#consumers.close(handlersMs), this.#workers.close(handlersMs)]);
+    const consumersClosed = this.#consumers.close(handlersMs);
+    const workersClosed = this.#responders.closeLast(this.#workers.stop(), handlersMs, this.#consumers.hasAny ? consumersClosed : undefined);
+    const handlersEnded = Promise.all([consumersClosed, workersClosed]);
     // The handlers of running consumers and workers may still send records. Without them, new records are refused immediately.
     if (this.#consumers.hasAny || this.#workers.hasAny) await Promise.race([handlersEnded, givenUp]);
     this.#members.close();

@@ -25,7 +25,7 @@ import type { TopicWriters } from "./produce/topic-writers.js";
 import type { JobHandler } from "./queue/job.js";
 import { Queue } from "./queue/queue.js";
 import type { ScheduleDescription, ScheduleOptions, Schedules } from "./queue/schedules.js";
-import { resolveWorkOptions, type WorkOptions } from "./queue/work-options.js";
+import { type ResolvedWorkOptions, resolveWorkOptions, type WorkOptions } from "./queue/work-options.js";
 import type { Worker } from "./queue/worker.js";
 import type { Workers } from "./queue/workers.js";
 import type { OffsetLookup } from "./read/offset-lookup.js";
@@ -37,6 +37,7 @@ import { ensureReplyTopic, type ReplyTopic } from "./request/reply-topic.js";
 import type { RequestHandler, RequestOptions, RespondOptions } from "./request/request-options.js";
 import type { Requester } from "./request/requester.js";
 import { isOverdue, refuseRequest, respond, workOptionsOf } from "./request/responder.js";
+import type { Responders } from "./request/responders.js";
 import type { Serializer } from "./serializers.js";
 import { Table } from "./table/table.js";
 import type { TableOptions } from "./table/table-options.js";
@@ -52,6 +53,7 @@ export interface TopicParts<Value> extends ReaderParts<Value> {
   readonly schedules: Schedules;
   readonly tracing: Tracing;
   readonly requester: Requester;
+  readonly responders: Responders;
   readonly replyTopicOf: (topic: string) => ReplyTopic;
 }
 
@@ -249,7 +251,7 @@ export class Topic<Value, Input = Value> {
    * @throws QuireError the errors of `work`
    */
   async respond<Reply>(group: string, handler: RequestHandler<Value, Reply>, options: RespondOptions<Reply> = {}): Promise<Worker> {
-    const { workers, serializer, replyTopicOf, ports } = this.#parts;
+    const { workers, responders, serializer, replyTopicOf, ports } = this.#parts;
     const resolved = resolveWorkOptions(this.name, group, workOptionsOf(handler, options));
     const parts = {
       replies: replyTopicOf(this.name),
@@ -259,15 +261,15 @@ export class Topic<Value, Input = Value> {
       replySerializer: options.replySerializer,
     };
     await ensureReplyTopic(this, parts.replies);
-    return await workers.start(
-      {
-        ...resolved,
-        defersValue: true,
-        isObsolete: (job) => isOverdue(job, ports.clock),
-        reportInvalid: (job, error) => refuseRequest(parts.replies, job, error),
-      },
-      serializer,
-      (_, job) => respond(parts, job),
+    const workOptions: ResolvedWorkOptions = {
+      ...resolved,
+      defersValue: true,
+      isObsolete: (job) => isOverdue(job, ports.clock),
+      reportInvalid: (job, error) => refuseRequest(parts.replies, job, error),
+    };
+    return await responders.start<Value>(
+      (job) => respond(parts, job),
+      (run) => workers.start(workOptions, serializer, run),
     );
   }
 

@@ -1,3 +1,4 @@
+import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
 import type { RecordsCursor } from "../../wire/records-codec.js";
 import { checkNumber, refuse } from "../option-checks.js";
@@ -37,6 +38,7 @@ export class Job<Value> extends ReceivedRecord<Value> {
   /** Undefined until the handler uses `tx`. @internal */
   usedTx: Transaction | undefined;
   #controller: AbortController | undefined;
+  #stopController: AbortController | undefined;
   #abortedBy: Error | undefined;
   /** Undefined while the handler runs. */
   #verdicts: Verdicts | undefined;
@@ -63,6 +65,19 @@ export class Job<Value> extends ReceivedRecord<Value> {
       if (this.#abortedBy !== undefined) this.#controller.abort(this.#abortedBy);
     }
     return this.#controller.signal;
+  }
+
+  /**
+   * The signal for code that wraps the program's handler. Using it does not keep the job from being done. It ignores a lost lease unless the handler has used
+   * `signal`, because the handler's success may still count.
+   * @internal
+   */
+  get stopSignal(): AbortSignal {
+    if (this.#stopController === undefined) {
+      this.#stopController = new AbortController();
+      if (this.#abortedBy !== undefined) this.abort(this.#abortedBy);
+    }
+    return this.#stopController.signal;
   }
 
   /**
@@ -118,6 +133,7 @@ export class Job<Value> extends ReceivedRecord<Value> {
   abort(reason: Error): void {
     this.#abortedBy ??= reason;
     this.#controller?.abort(reason);
+    if (this.#controller !== undefined || !(reason instanceof QuireError && reason.reason === "LEASE_LOST")) this.#stopController?.abort(reason);
   }
 
   /** @internal */

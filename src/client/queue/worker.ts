@@ -37,7 +37,8 @@ export interface WorkerParts {
   readonly onEnd: () => void;
 }
 
-const CLOSE_MS = { value: 30_000, min: 0, max: 2 ** 31 - 1 };
+/** @internal */
+export const CLOSE_MS = { value: 30_000, min: 0, max: 2 ** 31 - 1 };
 /** The time for which a closing worker waits for the answers to its results, and then for the ends of its streams. */
 const ANSWERS_MS = 5_000;
 const LEAVE_MS = 500;

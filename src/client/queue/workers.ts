@@ -83,10 +83,10 @@ export class Workers {
     return worker;
   }
 
-  /** Closes all workers. `timeoutMs` is the option of `Worker.close`. */
-  async close(timeoutMs: number | undefined): Promise<void> {
+  /** Lets no further worker start, and returns the open ones. */
+  stop(): Worker[] {
     this.#isClosed = true;
-    await Promise.all([...this.#workers].map((worker) => worker.close(timeoutMs === undefined ? {} : { timeoutMs })));
+    return [...this.#workers];
   }
 
   #startTimer(): Timer {

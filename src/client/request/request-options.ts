@@ -28,6 +28,8 @@ export interface RespondOptions<Reply = unknown> extends Pick<WorkOptions, "orde
 export interface RequestContext {
   /** Aborted when the requester cancels (JOB_CANCELLED) or waits no longer (DEADLINE), or when the request goes to another responder (LEASE_LOST, CANCELLED). */
   readonly signal: AbortSignal;
+  /** `Job.stopSignal`, which is also aborted at the deadline. @internal */
+  readonly stopSignal: AbortSignal;
   readonly key: string | undefined;
   readonly headers: readonly RecordHeader[];
   /** Above 1 if an earlier responder has died or closed with this request. */

@@ -34,19 +34,16 @@ export function workOptionsOf<Reply>(handler: unknown, options: RespondOptions<R
 export async function respond<Value, Reply>(parts: ResponderParts<Value, Reply>, job: Job<Value>): Promise<void> {
   const address = addressOf(job);
   if (address instanceof QuireError) return job.deadLetter(address.message);
-  if (address === undefined) return void (await parts.handler(job.value, contextOf(job, undefined, job.signal)));
+  if (address === undefined) return void (await parts.handler(job.value, contextOf(job)));
   const leftMs = (address.deadlineMs ?? Number.POSITIVE_INFINITY) - parts.clock.wallMs();
   // A request can expire after the worker has fetched it.
   if (leftMs <= 0) return;
-  const controller = new AbortController();
-  const timer = leftMs > TIMER_MS_MAX ? undefined : calendarOf(parts.clock).after(leftMs, () => controller.abort(expired()));
-  const { signal } = job;
-  signal.addEventListener("abort", () => controller.abort(signal.reason), { once: true });
-  if (signal.aborted) controller.abort(signal.reason);
-  const reply = await callHandler(parts, job, contextOf(job, address, controller.signal));
+  const deadline = new AbortController();
+  const timer = leftMs > TIMER_MS_MAX ? undefined : calendarOf(parts.clock).after(leftMs, () => deadline.abort(expired()));
+  const reply = await callHandler(parts, job, contextOf(job, address, deadline.signal));
   timer?.cancel();
   // Either nobody waits, or the job runs again. An error caused by the signal must not overtake the reply of that run.
-  if (controller.signal.aborted) return;
+  if (deadline.signal.aborted || job.isInterrupted || (job.abortedBy !== undefined && job.stopSignal.aborted)) return;
   try {
     await sendReply(parts.replies, job, address, reply);
   } catch (thrown) {
@@ -104,13 +101,36 @@ async function sendReply<Value>(replies: ReplyTopic, job: Job<Value>, { id, part
   }
 }
 
-const contextOf = <Value>(job: Job<Value>, address: ReplyAddress | undefined, signal: AbortSignal): RequestContext => ({
-  signal,
-  key: job.key,
-  headers: job.headers,
-  attempt: job.attempt,
-  deadlineMs: address?.deadlineMs,
-  expectsReply: address !== undefined,
-});
+/** Uses the job's signal only if the handler does. The job would otherwise run again after a lost lease, although the handler has succeeded. */
+function contextOf<Value>(job: Job<Value>, address?: ReplyAddress, deadline?: AbortSignal): RequestContext {
+  let signal: AbortSignal | undefined;
+  let stopSignal: AbortSignal | undefined;
+  return {
+    get signal() {
+      signal ??= either(job.signal, deadline);
+      return signal;
+    },
+    get stopSignal() {
+      stopSignal ??= either(job.stopSignal, deadline);
+      return stopSignal;
+    },
+    key: job.key,
+    headers: job.headers,
+    attempt: job.attempt,
+    deadlineMs: address?.deadlineMs,
+    expectsReply: address !== undefined,
+  };
+}
+
+/** Returns a signal that is aborted with the first of two. */
+function either(one: AbortSignal, other: AbortSignal | undefined): AbortSignal {
+  if (other === undefined) return one;
+  const controller = new AbortController();
+  for (const signal of [one, other]) {
+    if (signal.aborted) controller.abort(signal.reason);
+    else signal.addEventListener("abort", () => controller.abort(signal.reason), { once: true });
+  }
+  return controller.signal;
+}
 
 const expired = (): QuireError => new QuireError("DEADLINE", "the requester waits no longer for the reply");
