@@ -23,7 +23,8 @@ export interface OpenedClient {
 export async function openClient(source: ClientSource, defaults: { readonly logger: Logger; readonly connectTimeoutMs?: number }): Promise<OpenedClient> {
   if (!("client" in source)) {
     if (!("brokers" in source)) refuse("brokers", "neither brokers nor client is given; pass the options of connect, or an existing client as { client }");
-    const quire = await connect({ ...defaults, ...source });
+    const given = Object.fromEntries(Object.entries(source).filter(([, value]) => value !== undefined));
+    const quire = await connect({ ...source, ...defaults, ...given });
     return { quire, close: (timeoutMs) => quire.close(limitOf(timeoutMs)) };
   }
   checkNames("an existing client", source, ["client", "closeClient"]);
@@ -32,5 +33,4 @@ export async function openClient(source: ClientSource, defaults: { readonly logg
   return { quire: client, close: async (timeoutMs) => (closeClient ? await client.close(limitOf(timeoutMs)) : undefined) };
 }
 
-/** @internal */
-export const limitOf = (timeoutMs: number | undefined): { readonly timeoutMs?: number } => (timeoutMs === undefined ? {} : { timeoutMs });
+const limitOf = (timeoutMs: number | undefined): { readonly timeoutMs?: number } => (timeoutMs === undefined ? {} : { timeoutMs });

@@ -47,12 +47,12 @@ test("the client logs through Fastify's logger", async (context) => {
   const lines: string[] = [];
   const app = Fastify({ logger: { stream: { write: (line) => void lines.push(line) } } });
   context.after(() => app.close());
-  await app.register(fastifyQuire, { brokers: cluster.addresses, logLevel: "warn" });
+  await app.register(fastifyQuire, { brokers: cluster.addresses, logLevel: "warn", logSerializers: { error: (text) => `<${text}>` } });
   const topic = app.quire.topic("failing");
   await topic.create();
   await topic.send(1);
   await topic.consume("failing", () => Promise.reject(new Error("broken")), { onFailure: "skip", retries: { attempts: 2, delayMsMin: 1 } });
-  await until(() => lines.some((line) => /"level":40.*"plugin":"quiremq".*"error":"broken"/.test(line)));
+  await until(() => lines.some((line) => /"level":40.*"plugin":"quiremq".*"error":"<broken>"/.test(line)));
   assert.doesNotMatch(lines.join(""), /"level":30/);
 });
 
@@ -78,8 +78,8 @@ test("wrong options fail the start with a remedy", async () => {
 test("the readiness route follows the client", async (context) => {
   const app = Fastify();
   context.after(() => app.close());
-  await app.register(fastifyQuire, { brokers: cluster.addresses, readinessPath: "/ready" });
-  const probe = () => app.inject("/ready").then(({ statusCode, body }) => `${statusCode} ${body}`);
+  await app.register(fastifyQuire, { brokers: cluster.addresses, prefix: "/health/", readinessPath: "/ready" });
+  const probe = () => app.inject("/health/ready").then(({ statusCode, body }) => `${statusCode} ${body}`);
   assert.equal(await probe(), '200 {"state":"ready"}');
   await cluster.kill(1);
   await until(async () => (await probe()) === '503 {"state":"disconnected"}');

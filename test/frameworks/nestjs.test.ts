@@ -5,10 +5,11 @@ import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { after, before, test } from "node:test";
 import type { INestMicroservice } from "@nestjs/common";
-import { firstValueFrom, lastValueFrom, type Observable, range } from "rxjs";
+import { firstValueFrom, from, lastValueFrom, NEVER, type Observable, range } from "rxjs";
 import type { Quire } from "../../src/client/index.js";
 import { QuireClientProxy, type QuireClientProxyOptions, QuireRecord, QuireServer } from "../../src/frameworks/nestjs/index.js";
 import { startTestCluster } from "../../src/testing/index.js";
+import { gate } from "../client/harness.js";
 import { until } from "../support/until.js";
 import { TestCluster } from "../system/test-cluster.js";
 import { clusterWithTopic } from "../testing/support.js";
@@ -181,6 +182,95 @@ test("an asynchronous handler keeps its slot until it ends, also after its signa
 
   ends[0]?.();
   await until(() => ends.length === 2);
+});
+
+for (const [kind, resultOf] of Object.entries({ promise: (ended: Promise<void>) => ended, observable: from })) {
+  test(`a handler that returns a ${kind} runs once, although the broker was away for longer than its lease`, async (t) => {
+    const { cluster: memory, quire: client, topic } = await clusterWithTopic(t, { brokers: 1 });
+    const server = new QuireServer({ client, group: "billing", events: { leaseMs: 1_000 }, requests: { leaseMs: 1_000 } });
+    const outage = gate();
+    const runs: unknown[] = [];
+    const handler = () => async (value: unknown) => runs.push(value) && resultOf(outage.opened);
+    server.addHandler(topic.name, handler(), true);
+    server.addHandler("price", handler());
+    await server.listen(assert.ifError);
+    await topic.send(1);
+    const reply = client.topic("price").request(2);
+    await until(() => runs.length === 2);
+
+    memory.kill(1);
+    await memory.clock.advance("3 seconds");
+    outage.open();
+    memory.restart(1);
+    await memory.clock.advance("10 seconds");
+
+    assert.deepEqual([runs.sort(), await reply, (await topic.queue("billing").describe()).totals.done], [[1, 2], null, 1]);
+  });
+}
+
+test("a cancelled event is done if its handler has ended, and not if it was unsubscribed", async (t) => {
+  const { cluster: memory, quire: client, topic } = await clusterWithTopic(t, { brokers: 1 });
+  const server = new QuireServer({ client, group: "billing", events: { concurrency: 2 } });
+  const cancelled = gate();
+  server.addHandler(topic.name, async (value) => (value === 1 ? await cancelled.opened : NEVER), true);
+  await server.listen(assert.ifError);
+  const jobs = [await topic.send(1), await topic.send(2)];
+  await memory.clock.advance("1 second");
+
+  for (const job of jobs) await topic.queue("billing").cancel(job);
+  await memory.clock.advance("1 second");
+  cancelled.open();
+  await memory.clock.advance("1 second");
+
+  const { running, totals } = await topic.queue("billing").describe();
+  assert.deepEqual([running, totals.done, totals.cancelled], [0, 1, 1]);
+});
+
+test("a closing server answers the request of its own running handler", async (t) => {
+  const { cluster: memory, quire: client, topic } = await clusterWithTopic(t, { brokers: 1 });
+  const server = new QuireServer({ client, group: "billing" });
+  const closing = gate();
+  server.addHandler("price", async () => 4);
+  server.addHandler(topic.name, () => closing.opened.then(() => client.topic("price").request("tea")), true);
+  await server.listen(assert.ifError);
+  await topic.send(1);
+  await memory.clock.advance("1 second");
+
+  const closed = server.close();
+  await memory.clock.advance("1 second");
+  closing.open();
+  await memory.clock.advance("1 second");
+
+  assert.equal((await topic.queue("billing").describe()).totals.done, 1);
+  await closed;
+});
+
+test("the options of all handlers of an event apply, and Nest's hooks surround them", async (t) => {
+  const { cluster: memory, quire: client, topic } = await clusterWithTopic(t, { brokers: 1 });
+  const server = new QuireServer({ client, group: "shop", events: { limits: { rate: 5 } } });
+  const steps: string[] = [];
+  server.addHandler(topic.name, async () => steps.push("handler"), true, { quire: { order: "key", limits: undefined } });
+  server.addHandler(topic.name, async () => {}, true, { quire: { order: "key", retries: { attempts: 10 } } });
+  server.setOnProcessingStartHook((_transport, _context, run) => void (steps.push("start") && run()));
+  server.setOnProcessingEndHook(() => steps.push("end"));
+  await server.listen(assert.ifError);
+  await topic.send(1);
+  await memory.clock.advance("2 seconds");
+
+  const { order, retries, limits } = await topic.queue("shop").describe();
+  assert.deepEqual([order, retries.attempts, limits.rate, steps], ["key", 10, 5, ["start", "handler", "end"]]);
+});
+
+test("listen refuses handlers and options that it would have to drop", async () => {
+  const errorOf = (...handlers: [isEvent: boolean, options?: unknown][]): Promise<string> => {
+    const server = new QuireServer({ client: quire, group: "other" });
+    for (const [isEvent, options] of handlers) server.addHandler("dropped", async () => {}, isEvent, { quire: options });
+    return new Promise((done) => void server.listen((error) => done(String(error))));
+  };
+  assert.match(await errorOf([true, { concurrency: 1 }], [true, { concurrency: 2 }]), /share one worker, but set concurrency to 1 and 2/);
+  assert.match(await errorOf([true, 10]), /are a number/);
+  assert.match(await errorOf([false, { replySerializer: {} }]), /remove replySerializer/);
+  for (const isEvent of [true, false]) assert.match(await errorOf([isEvent], [!isEvent]), /both an @EventPattern and a @MessagePattern/);
 });
 
 test("an application on a test cluster gets a delayed event and answers a request after a broker has died", async () => {

@@ -1,5 +1,5 @@
-import { fromEvent, type Observable, takeUntil } from "rxjs";
-import { QuireError } from "../../client/index.js";
+import { fromEvent, isObservable, takeUntil } from "rxjs";
+import { QuireError, type RequestContext } from "../../client/index.js";
 
 /** What a handler has produced: the values of its observable, and the error that has ended it. */
 export interface Outcome {
@@ -13,19 +13,26 @@ export const OUTCOME = "quire-nestjs-outcome";
 const VALUES_MAX = 10_000;
 
 /**
- * Calls a handler, and collects the values of its observable. The signal unsubscribes, because an endless observable would keep its slot for ever. The
- * handler's promise is awaited in any case: nothing can stop it, and it would run beside the next job of its slot.
+ * Calls a handler, and collects the values of its observable if `keepsValues`. `stopSignal` unsubscribes, because an endless observable would keep its slot for
+ * ever. The handler's promise is awaited in any case: nothing can stop it, and it would run beside the next job of its slot.
+ *
+ * @internal
  */
-export async function collect(call: () => Promise<Observable<unknown>>, signal: AbortSignal): Promise<Outcome> {
+export async function collect(call: () => unknown, delivery: Pick<RequestContext, "signal" | "stopSignal">, keepsValues: boolean): Promise<Outcome> {
+  const { stopSignal } = delivery;
+  // Using `signal` keeps the job from being done, which is right only if the handler is cut short.
+  const throwIfStopped = (): void => (stopSignal.aborted ? delivery.signal.throwIfAborted() : undefined);
   const values: unknown[] = [];
   try {
-    signal.throwIfAborted();
-    const source = await call();
-    signal.throwIfAborted();
-    await source.pipe(takeUntil(fromEvent(signal, "abort"))).forEach((value) => {
+    throwIfStopped();
+    const result = await call();
+    if (!isObservable(result)) return { values: [result] };
+    throwIfStopped();
+    await result.pipe(takeUntil(fromEvent(stopSignal, "abort"))).forEach((value) => {
       if (values.length === VALUES_MAX) throw new QuireError("RECORD_TOO_LARGE", `the handler has emitted more than ${VALUES_MAX} values; reply in pages`);
-      values.push(value);
+      if (keepsValues) values.push(value);
     });
+    throwIfStopped();
     return { values };
   } catch (thrown) {
     // JSON would leave nothing of an Error. Nest's proxy takes an error that is not truthy for a success.

@@ -95,7 +95,8 @@ export class QuireClientProxy extends ClientProxy {
     const { value, options } = recordOf(data);
     const headers = [...headerList(options.headers ?? []), { key: OUTCOME, value: "" }];
     const topic = await this.#topicOf(pattern);
-    return outcomeOf(await topic.request(value, { timeoutMs: this.#options.replyTimeoutMs, ...options, headers, signal }));
+    const timeoutMs = options.timeoutMs ?? this.#options.replyTimeoutMs;
+    return outcomeOf(await topic.request(value, { ...options, timeoutMs, headers, signal }));
   }
 
   #topicOf(pattern: ReadPacket["pattern"]): Promise<Topic<unknown>> {
@@ -114,7 +115,8 @@ export class QuireClientProxy extends ClientProxy {
     const { createTopics: _createTopics, replyTimeoutMs: _replyTimeoutMs, ...source } = this.#options;
     const opened = await openClient(source, { logger: this.#logger });
     this.#quire = opened.quire;
-    this._status$.next("connected");
+    // Nest has a status from version 11 on.
+    this._status$?.next("connected");
     return opened;
   }
 
@@ -123,7 +125,7 @@ export class QuireClientProxy extends ClientProxy {
     const opened = await this.#opening?.catch(() => undefined);
     await Promise.all(this.#emitting);
     await opened?.close(undefined);
-    this._status$.next("disconnected");
+    this._status$?.next("disconnected");
   }
 }
 

@@ -1,11 +1,11 @@
 import { EventEmitter } from "node:events";
 import { type CustomTransportStrategy, type MessageHandler, Server } from "@nestjs/microservices";
-import { ignoreElements } from "rxjs";
 import type { Job, Quire, RequestContext, RespondOptions, Topic, Worker, WorkOptions } from "../../client/index.js";
 import { refuse } from "../../client/option-checks.js";
-import { type ClientSource, limitOf, type OpenedClient, openClient } from "../client-source.js";
+import { type ClientSource, type OpenedClient, openClient } from "../client-source.js";
 import { nestLogger } from "./nest-logger.js";
-import { collect, lastValueOf, OUTCOME, type Outcome } from "./outcome.js";
+import { lastValueOf, OUTCOME, type Outcome } from "./outcome.js";
+import { PatternHandlers } from "./pattern-handlers.js";
 import { openTopic, type PatternTopicOptions, payloadSerializer, topicNameOf } from "./pattern-topics.js";
 import { QuireContext } from "./quire-context.js";
 
@@ -32,6 +32,8 @@ export class QuireServer extends Server<ServerEvents, "connected" | "disconnecte
   readonly #options: QuireServerOptions;
   readonly #listeners = new EventEmitter();
   readonly #workers: Worker[] = [];
+  /** A pattern that has both kinds of handlers. Nest would drop those of the event. */
+  #mixedRoute: string | undefined;
   #client: OpenedClient | undefined;
   #starting: Promise<unknown> | undefined;
   #closing: Promise<void> | undefined;
@@ -41,6 +43,14 @@ export class QuireServer extends Server<ServerEvents, "connected" | "disconnecte
     super();
     if (typeof options?.group !== "string") refuse("group", 'QuireServer needs a group; use the name of the service, such as { group: "billing" }');
     this.#options = options;
+  }
+
+  override addHandler(...args: Parameters<Server["addHandler"]>): void {
+    const [pattern, , isEventHandler = false] = args;
+    const route = this.normalizePattern(pattern);
+    const known = this.messageHandlers.get(route);
+    if (known !== undefined && known.isEventHandler !== isEventHandler) this.#mixedRoute = route;
+    super.addHandler(...args);
   }
 
   async listen(callback: (error?: unknown) => void): Promise<void> {
@@ -56,7 +66,7 @@ export class QuireServer extends Server<ServerEvents, "connected" | "disconnecte
     callback();
   }
 
-  /** Takes nothing new, waits for the running handlers, and closes the client. */
+  /** Takes no further events, answers requests until the running handlers have ended, and closes the client. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -75,41 +85,53 @@ export class QuireServer extends Server<ServerEvents, "connected" | "disconnecte
 
   async #start(): Promise<void> {
     const { group: _group, events: _events, requests: _requests, closeTimeoutMs: _closeTimeoutMs, createTopics, ...source } = this.#options;
+    if (this.#mixedRoute !== undefined) refuse("pattern", `${this.#mixedRoute} is both an @EventPattern and a @MessagePattern; rename one of them`);
     checkDistinctTopics([...this.messageHandlers.keys()]);
+    const patterns = [...this.messageHandlers].map(([route, first]) => ({ route, handlers: new PatternHandlers(route, first) }));
     this.#client = await openClient(source, { logger: nestLogger() });
-    for (const [route, handler] of this.messageHandlers) {
+    for (const { route, handlers } of patterns) {
       if (this.#closing !== undefined) return;
-      const worker = await this.#serve(await openTopic(this.#client.quire, route, createTopics), route, handler);
+      const worker = await this.#serve(await openTopic(this.#client.quire, route, createTopics), route, handlers);
       this.#workers.push(worker);
       // Without a listener, `emit` throws, and the rejection stays unhandled like that of every worker.
       void worker.done.catch((error) => this.#listeners.emit("error", error));
     }
-    this._status$.next("connected");
+    // Nest has a status from version 11 on.
+    this._status$?.next("connected");
   }
 
-  #serve(topic: Topic<unknown>, route: string, handler: MessageHandler): Promise<Worker> {
+  #serve(topic: Topic<unknown>, route: string, handlers: PatternHandlers): Promise<Worker> {
     const { group, events, requests } = this.#options;
-    const own: object | undefined = handler.extras?.["quire"];
-    // `Server.handleEvent` does not wait for an observable, which is also how Nest returns errors. A failed job would count as done.
     const call = (payload: unknown, delivery: Job<unknown> | RequestContext): Promise<Outcome> =>
-      collect(async () => {
-        const source = this.transformToObservable(await handler(payload, new QuireContext([route, delivery])));
-        // An event has no reply, so the limit on its values does not apply.
-        return handler.isEventHandler === true ? source.pipe(ignoreElements()) : source;
-      }, delivery.signal);
-    if (handler.isEventHandler === true) return topic.work(group, async (payload, job) => lastValueOf(await call(payload, job)), { ...events, ...own });
+      this.#process(handlers, payload, new QuireContext([route, delivery]));
+    if (handlers.isEvent) return topic.work(group, async (payload, job) => lastValueOf(await call(payload, job)), { ...events, ...handlers.options });
+    const options = { ...requests, ...handlers.options };
+    if ("replySerializer" in options) refuse("replySerializer", `the replies of ${route} are always JSON; remove replySerializer`);
     const answer = async (payload: unknown, request: RequestContext): Promise<unknown> => {
       const outcome = await call(payload, request);
       return request.expectsReply && request.headers.some(({ key }) => key === OUTCOME) ? { [OUTCOME]: outcome } : lastValueOf(outcome);
     };
-    return topic.respond(group, answer, { ...requests, ...own, replySerializer: payloadSerializer });
+    return topic.respond(group, answer, { ...options, replySerializer: payloadSerializer });
+  }
+
+  /**
+   * Calls the handlers between the hooks that instrumentation sets from Nest 11.1 on. `Server.handleEvent` does so too, but does not wait for an observable,
+   * which is also how Nest returns errors. A failed job would count as done.
+   */
+  async #process(handlers: PatternHandlers, payload: unknown, context: QuireContext): Promise<Outcome> {
+    const run = (): Promise<Outcome> => handlers.call(payload, context).finally(() => this.onProcessingEndHook?.(this.transportId, context));
+    if (this.onProcessingStartHook === undefined) return await run();
+    // The hook need not return the result of its callback.
+    return await new Promise((resolve, reject) => {
+      Promise.resolve(this.onProcessingStartHook(this.transportId, context, () => run().then(resolve, reject))).catch(reject);
+    });
   }
 
   async #close(): Promise<void> {
     const { closeTimeoutMs } = this.#options;
     await this.#starting;
-    this._status$.next("disconnected");
-    await Promise.all(this.#workers.map((worker) => worker.close(limitOf(closeTimeoutMs))));
+    this._status$?.next("disconnected");
+    await this.#client?.quire.closeWorkers(this.#workers, closeTimeoutMs);
     await this.#client?.close(closeTimeoutMs);
   }
 }
