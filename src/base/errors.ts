@@ -3,6 +3,7 @@
  *
  * A `QuireError` is an answer to the user. A broken invariant is an `InvariantError`, which stops the broker.
  */
+import { abridged } from "./shown.js";
 
 /** Status codes of gRPC by name (grpc/grpc, doc/statuscodes.md). */
 export const GrpcStatus = {
@@ -194,11 +195,12 @@ export class QuireError extends Error {
   readonly fields: readonly { readonly field: string; readonly description: string }[];
 
   constructor(reason: Reason, message: string, options: QuireErrorOptions = {}) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause });
+    // Hundreds of messages quote input, so their length is bounded here, once.
+    super(abridged(message), options.cause === undefined ? undefined : { cause: options.cause });
     this.reason = reason;
     this.details = options.details ?? {};
     this.retryAfterMs = options.retryAfterMs;
-    this.fields = options.fields ?? [];
+    this.fields = options.fields?.map(({ field, description }) => ({ field: abridged(field), description: abridged(description) })) ?? [];
   }
 
   get status(): GrpcStatusName {

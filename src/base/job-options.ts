@@ -1,6 +1,8 @@
 /** The options with which a record is delivered to queue groups. Other readers of the topic do not see them. */
+
 import { QuireError } from "./errors.js";
 import { limits, queueLimits } from "./limits.js";
+import { shown } from "./shown.js";
 
 /** 0 and the empty text mean that an option is not set. */
 export interface JobOptions {
@@ -61,7 +63,7 @@ export function checkJobOptions(options: JobOptions, nowMs: number, names: JobOp
 
 function checkRange(name: string, value: unknown, max: number): void {
   if (typeof value === "number" && Number.isInteger(value) && value >= 0 && value <= max) return;
-  refuse(name, `is ${typeof value === "string" ? JSON.stringify(value) : String(value)}; use a whole number from 0 to ${max}`);
+  refuse(name, `is ${shown(value)}; use a whole number from 0 to ${max}`);
 }
 
 function checkText(name: string, value: unknown): void {

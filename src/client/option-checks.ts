@@ -1,5 +1,7 @@
 /** Checks the options that users pass. An error about a number states its limits. An error about an unknown option says what to use instead. */
+
 import { QuireError } from "../base/errors.js";
+import { shortened, shown } from "../base/shown.js";
 import { suggest } from "../base/suggest.js";
 import { optionRemedy } from "./option-remedy.js";
 
@@ -15,7 +17,7 @@ export function checkNames(what: string, options: object, known: readonly string
   if (typeof options === "function") refuse(what, `${what} takes an object of options as its last argument, and got a function; pass the handler first`);
   if (typeof options !== "object" || options === null) refuse(what, `${what} takes an object of options: ${known.join(", ")}`);
   for (const name in options) {
-    if (!known.includes(name)) refuse(name, `${what} has no option ${JSON.stringify(name)}; ${optionRemedy(what, name) ?? alternatives(name, known)}`);
+    if (!known.includes(name)) refuse(name, `${what} has no option ${shown(name)}; ${optionRemedy(what, name) ?? alternatives(name, known)}`);
   }
 }
 
@@ -26,14 +28,11 @@ function alternatives(name: string, known: readonly string[]): string {
 
 /** @throws QuireError INVALID_SETTING */
 export function refuse(option: string, message: string): never {
-  throw new QuireError("INVALID_SETTING", message, { details: { option }, fields: [{ field: option, description: message }] });
+  throw new QuireError("INVALID_SETTING", message, { details: { option: shortened(option) }, fields: [{ field: option, description: message }] });
 }
-
-/** Formats an invalid value of a numeric option for an error message. Strings are quoted, because the string `"7"` would otherwise look like a valid number. */
-export const shownNumber = (value: unknown): string => (typeof value === "string" ? JSON.stringify(value) : String(value));
 
 /** @throws QuireError INVALID_SETTING */
 export function checkNumber(name: string, value: unknown, { min, max }: NumberOption): number {
   if (typeof value === "number" && Number.isInteger(value) && value >= min && value <= max) return value;
-  return refuse(name, `${name} is ${shownNumber(value)}; use a whole number from ${min} to ${max}`);
+  return refuse(name, `${name} is ${shown(value)}; use a whole number from ${min} to ${max}`);
 }

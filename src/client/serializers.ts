@@ -1,5 +1,6 @@
 import { isUtf8 } from "node:buffer";
 import { QuireError } from "../base/errors.js";
+import { jsonText } from "./json-text.js";
 
 /** Converts the values of a topic to bytes and back. */
 export interface Serializer<Value> {
@@ -27,7 +28,7 @@ const jsonSerializer: Serializer<unknown> = {
     if (value === null) return undefined;
     if (typeof value === "string") return needsQuotes(value) ? JSON.stringify(value) : value;
     if (value instanceof Uint8Array) return value;
-    const written = JSON.stringify(value) as string | undefined;
+    const written = jsonText("value", value);
     if (written === undefined) refuseValue(`a value of type ${typeof value}`);
     if (written === "{}" || written === "null") checkNothingIsLost(value);
     return written;

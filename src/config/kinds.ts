@@ -1,7 +1,9 @@
 /** The kinds of settings. Each kind parses values from text, JSON and YAML, checks their bounds and formats them. */
+
 import { addressProblem } from "../base/address.js";
 import { limits } from "../base/limits.js";
 import { describeBounds, isWithin, type NumberBounds } from "../base/number-bounds.js";
+import { shown } from "../base/shown.js";
 import { durationAmbiguity, formatBytes, formatDuration, numberAmbiguity, parseBytes, parseCount, parseDuration } from "./units.js";
 
 /** Describes a setting and parses its values. `T` is the type of a parsed value. */
@@ -130,7 +132,7 @@ function listOf<T>(options: { doc: string; accepts: string; parseItem: (item: st
       const value: T[] = [];
       for (const item of items) {
         const parsed = typeof item === "string" ? options.parseItem(item.trim()) : `is not a list of ${options.accepts}`;
-        if (typeof parsed === "string") return { problem: `has ${JSON.stringify(item)}, which ${parsed}` };
+        if (typeof parsed === "string") return { problem: `has ${shown(item)}, which ${parsed}` };
         value.push(parsed);
       }
       return { value };

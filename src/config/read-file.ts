@@ -1,9 +1,10 @@
-import { readFileSync } from "node:fs";
-import { type Document, parseDocument, visit } from "yaml";
+import { type Document, visit } from "yaml";
 import { QuireError } from "../base/errors.js";
+import { abridged } from "../base/shown.js";
 import { decoderOf } from "./decoder.js";
 import { markedUnicode, unmarkedUnicode } from "./unicode.js";
 import { numberAmbiguity } from "./units.js";
+import { parseYaml, readSmallFile, YamlLimitError } from "./yaml-file.js";
 
 /**
  * Reads a settings file in YAML or JSON. The text can have any Unicode encoding, but UTF-32 needs a byte-order mark.
@@ -12,18 +13,20 @@ import { numberAmbiguity } from "./units.js";
  */
 export function readSettingsFile(name: string): { name: string; content: unknown } {
   try {
-    const text = textOf(readFileSync(name));
-    const document = parseDocument(text, { prettyErrors: true, intAsBigInt: true });
-    const [error] = document.errors;
+    const text = textOf(readSmallFile(name));
+    const document = parseYaml(text, { prettyErrors: true, intAsBigInt: true });
+    const [[error], [warning]] = [document.errors, document.warnings];
     if (error !== undefined) throw error;
-    for (const warning of document.warnings) process.emitWarning(warning);
+    if (warning !== undefined) process.emitWarning(abridged(warning.message), warning.name);
     keepAmbiguousNumbers(document);
     const content: unknown = document.toJS({ reviver: keepDigits });
     if ((content ?? undefined) === undefined && !text.includes("#")) throw new Error("it is empty; write {} to use the defaults, or do not specify a file");
     return { name, content };
   } catch (thrown) {
     const why = thrown instanceof Error ? (thrown.message.split("\n")[0] ?? "") : String(thrown);
-    throw new QuireError("INVALID_SETTING", `cannot read settings from ${name}: ${why.replace(/:$/, "")}`, { cause: thrown });
+    throw new QuireError("INVALID_SETTING", `cannot read settings from ${name}: ${thrown instanceof YamlLimitError ? "it " : ""}${why.replace(/:$/, "")}`, {
+      cause: thrown,
+    });
   }
 }
 

@@ -1,5 +1,7 @@
 /** Combines the settings from the file, the environment and flags into one checked configuration, with the source of each value. */
+
 import { QuireError } from "../base/errors.js";
+import { shortened, shown } from "../base/shown.js";
 import { suggest } from "../base/suggest.js";
 import { contradictions } from "./contradictions.js";
 import { isServiceVariable } from "./service-variables.js";
@@ -27,6 +29,8 @@ const OTHER_VARIABLES = [
   "QUIRE_CONFIG",
   ...["QUIRE_", "QUIRE_SOURCE_", "QUIRE_TARGET_"].flatMap((prefix) => CONNECTION_VARIABLES.map((name) => prefix + name)),
 ];
+
+const PROBLEMS_LISTED_MAX = 20;
 
 export interface Sources {
   /**
@@ -61,13 +65,13 @@ export function resolve(sources: Sources): Resolved {
   }
   for (const { name, raw, origin } of given) {
     const parsed = settings[name].parse(raw);
-    if ("problem" in parsed) problems.push(`${name} is ${JSON.stringify(raw)} (${origin}), which ${parsed.problem}`);
+    if ("problem" in parsed) problems.push(`${name} is ${shown(raw)} (${origin}), which ${parsed.problem}`);
     else values[name] = parsed.value;
     origins[name] = origin;
   }
   const resolved = { config: nest(values), origins: origins as Record<SettingName, string> };
   if (problems.length === 0) problems.push(...contradictions(resolved));
-  if (problems.length > 0) throw new QuireError("INVALID_SETTING", problems.join("\n"), { details: { problems: problems.length } });
+  if (problems.length > 0) throw new QuireError("INVALID_SETTING", listed(problems), { details: { problems: problems.length } });
   return resolved;
 }
 
@@ -75,7 +79,13 @@ export function resolve(sources: Sources): Resolved {
 export function checkEnvironment(environment: Readonly<Record<string, string | undefined>>): void {
   const problems: string[] = [];
   fromEnvironment({ environment }, problems);
-  if (problems.length > 0) throw new QuireError("INVALID_SETTING", problems.join("\n"));
+  if (problems.length > 0) throw new QuireError("INVALID_SETTING", listed(problems));
+}
+
+/** A file that is not meant for Quire has a problem in each line. */
+function listed(problems: readonly string[]): string {
+  const more = problems.length - PROBLEMS_LISTED_MAX;
+  return [...problems.slice(0, PROBLEMS_LISTED_MAX), ...(more > 0 ? [`and ${more.toLocaleString("en")} more`] : [])].join("\n");
 }
 
 /** Returns the value of a setting as text for users. */
@@ -90,7 +100,7 @@ export function settingValue(config: Config, name: SettingName): unknown {
 
 const unknown = (what: string, wrong: string, known: readonly string[]): string => {
   const meant = suggest(wrong, known);
-  return `${what} ${wrong} is not a setting${meant === undefined ? "; `quire config` lists them all" : `; did you mean ${meant}?`}`;
+  return `${what} ${shortened(wrong)} is not a setting${meant === undefined ? "; `quire config` lists them all" : `; did you mean ${meant}?`}`;
 };
 
 function fromFile({ file }: Sources, problems: string[]): Given[] {

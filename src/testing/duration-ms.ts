@@ -1,4 +1,5 @@
-import { refuse, shownNumber } from "../client/option-checks.js";
+import { shown } from "../base/shown.js";
+import { refuse } from "../client/option-checks.js";
 
 const DAY_MS = 86_400_000;
 const YEAR_MS = 365 * DAY_MS;
@@ -18,7 +19,7 @@ export function durationMs(duration: unknown): number {
   const ms = typeof duration === "string" ? parse(duration) : duration;
   if (typeof ms === "number" && ms >= 0 && ms <= DURATION_MS_MAX) return Math.round(ms);
   const remedy = 'use milliseconds, or a text such as "10 minutes" with the unit ms, seconds, minutes, hours, days, weeks or years, from 0 to 100 years';
-  return refuse("duration", `the duration is ${shownNumber(duration)}; ${remedy}`);
+  return refuse("duration", `the duration is ${shown(duration)}; ${remedy}`);
 }
 
 function parse(text: string): number | undefined {

@@ -1,7 +1,8 @@
 import { QuireError } from "../base/errors.js";
+import { shown } from "../base/shown.js";
 import { connectWith } from "../client/connect.js";
 import type { ConnectOptions } from "../client/connect-options.js";
-import { refuse, shownNumber } from "../client/option-checks.js";
+import { refuse } from "../client/option-checks.js";
 import type { Quire } from "../client/quire.js";
 import type { Config } from "../config/settings.js";
 import { advanceCalendar } from "./advance-calendar.js";
@@ -202,7 +203,7 @@ export class MemoryCluster implements TestCluster {
   #broker(id: number): TestBroker {
     this.#checkRunning();
     const broker = typeof id === "number" ? this.#brokers[id - 1] : undefined;
-    return broker ?? refuse("broker", `the broker is ${shownNumber(id)}; use a whole number from 1 to ${this.#brokers.length}`);
+    return broker ?? refuse("broker", `the broker is ${shown(id)}; use a whole number from 1 to ${this.#brokers.length}`);
   }
 
   #livingBroker(id: number): TestBroker {

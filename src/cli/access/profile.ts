@@ -1,5 +1,5 @@
 /** Profiles: files that name a cluster, its TLS settings and a credential. */
-import { existsSync, mkdirSync, readFileSync, realpathSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, realpathSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import type { Document } from "yaml";
@@ -45,7 +45,7 @@ export async function readProfile(flag: string | undefined, environment: NodeJS.
   const chosen = flag ?? (environment["QUIRE_PROFILE"] || undefined);
   const name = chosen ?? "default";
   const path = /[\\/]|\.ya?ml$/.test(name) ? resolve(name) : join(configFolder(environment), "quire", "profiles", `${name}.yaml`);
-  const settings = existsSync(path) ? parseSettings((await readDocument(path)).toJS() ?? {}, path) : undefined;
+  const settings = existsSync(path) ? parseSettings(contentOf(await readDocument(path), path), path) : undefined;
   return { name, path, isChosen: chosen !== undefined, settings };
 }
 
@@ -90,18 +90,26 @@ function homeFolder(): string {
 }
 
 async function readDocument(path: string): Promise<Document> {
-  const { parseDocument } = await import("yaml");
-  let text: string;
+  const { parseYaml, readSmallFile, YamlLimitError } = await import("../../config/yaml-file.js");
+  let document: Document;
   try {
-    text = readFileSync(path, "utf8");
+    document = parseYaml(readSmallFile(path).toString(), { logLevel: "error" });
   } catch (thrown) {
-    throw problem(path, `cannot be read (${(thrown as NodeJS.ErrnoException).code})`);
+    throw problem(path, thrown instanceof YamlLimitError ? thrown.message : `cannot be read (${(thrown as NodeJS.ErrnoException).code})`);
   }
-  const document = parseDocument(text, { logLevel: "error" });
   const [error] = document.errors;
   // The message of the parser quotes the line, which may hold the token.
   if (error !== undefined) throw problem(path, `is not valid YAML in line ${error.linePos?.[0].line}`);
   return document;
+}
+
+function contentOf(document: Document, path: string): unknown {
+  try {
+    return document.toJS() ?? {};
+  } catch {
+    // The message quotes the alias, which may be a token that begins with a star.
+    throw problem(path, "has an alias (*name) without an anchor, or more than 100 aliases; put a value that begins with * in quotes");
+  }
 }
 
 function parseSettings(content: unknown, path: string): ProfileSettings {

@@ -1,4 +1,5 @@
 import { QuireError } from "../../base/errors.js";
+import { matcher } from "../../base/matcher.js";
 
 export interface NamePatterns {
   /** Without patterns, every name matches. */
@@ -9,11 +10,11 @@ export interface NamePatterns {
 
 /** @param patterns names of topics, in which `*` matches any text */
 export function namePatterns(patterns: readonly string[]): NamePatterns {
-  const expressions = patterns.map((pattern) => new RegExp(`^${pattern.replace(/[^\w*]/g, "\\$&").replace(/\*+/g, ".*")}$`));
+  const matchers = patterns.map(matcher);
   return {
-    matches: (name) => patterns.length === 0 || expressions.some((expression) => expression.test(name)),
+    matches: (name) => patterns.length === 0 || matchers.some((matches) => matches(name)),
     checkAllMatch(names, where) {
-      const unmatched = patterns.find((_, at) => !names.some((name) => expressions[at]?.test(name)));
+      const unmatched = patterns.find((_, at) => !names.some((name) => matchers[at]?.(name)));
       if (unmatched !== undefined)
         throw new QuireError("TOPIC_NOT_FOUND", `${where} has no topic ${unmatched}; check --topic`, { details: { topic: unmatched } });
     },

@@ -36,8 +36,8 @@ export function parseJsonRecord(line: Buffer): LineRecord {
   const fields = objectOf(parsedJson(line));
   const { timestamp, headers = [] } = fields as { timestamp?: unknown; headers?: unknown };
   if (!Array.isArray(headers)) throw notRecord("its headers are not a list");
-  const timestampMs = timestamp === undefined || timestamp === null ? undefined : Date.parse(String(timestamp));
-  if (typeof timestamp === "number" || Number.isNaN(timestampMs)) throw notRecord("its timestamp is not a time");
+  const timestampMs = typeof timestamp === "string" ? Date.parse(timestamp) : undefined;
+  if ((timestamp ?? undefined) !== undefined && !Number.isFinite(timestampMs)) throw notRecord("its timestamp is not a time");
   return {
     key: bytesIn(fields, "key") ?? undefined,
     value: bytesIn(fields, "value"),
@@ -48,6 +48,7 @@ export function parseJsonRecord(line: Buffer): LineRecord {
 
 function headerOf(fields: Fields): RecordHeader {
   if (fields["key"] === undefined) throw notRecord("a header has no key");
+  if (typeof fields["key"] === "object") throw notRecord("the key of a header is not text");
   const key = String(fields["key"]);
   const value = bytesIn(fields, "value");
   return value === null ? { key, value: Buffer.alloc(0), isNull: true } : { key, value };

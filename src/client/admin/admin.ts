@@ -4,11 +4,12 @@ import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import { checkTopicName } from "../../base/names.js";
 import { NUMBER_SETTINGS } from "../../base/number-settings.js";
 import { compactionNotEnabled } from "../../base/refusals.js";
+import { shown } from "../../base/shown.js";
 import type { TopicMessage } from "../../wire/admin-messages.js";
 import { adminService, clusterService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
-import { checkNames, refuse, shownNumber } from "../option-checks.js";
+import { checkNames, refuse } from "../option-checks.js";
 import { type ClusterDescription, clusterDescription } from "./cluster-description.js";
 import {
   type CreateTopicOptions,
@@ -184,7 +185,7 @@ function checkNumbers(options: CreateTopicOptions): void {
 
 function checkWholeNumber(name: string, value: number | undefined, min: number): void {
   if (value === undefined || (Number.isSafeInteger(value) && value >= min)) return;
-  refuse(name, `${name} is ${shownNumber(value)}; use a whole number of ${min} or more`);
+  refuse(name, `${name} is ${shown(value)}; use a whole number of ${min} or more`);
 }
 
 const snakeCase = (name: string): string => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);

@@ -4,6 +4,7 @@ import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import { limits as bounds } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
 import { operationsNotEnabled } from "../../base/refusals.js";
+import { shown } from "../../base/shown.js";
 import type { Init } from "../../wire/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import type { PartitionTargetMessage, PlanMovesRequest } from "../../wire/operations-messages.js";
@@ -11,7 +12,7 @@ import { operationsService } from "../../wire/services.js";
 import { pause } from "../abortable.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
-import { checkNames, refuse, shownNumber } from "../option-checks.js";
+import { checkNames, refuse } from "../option-checks.js";
 import {
   type BrokerProgress,
   brokerProgress,
@@ -239,7 +240,7 @@ export class Operations {
 
 /** Refuses a number that the request would change, because protobuf drops fractions and high bits. @throws QuireError INVALID_SETTING */
 function whole(name: string, value: number, min: number, max = 2 ** 31 - 1): number {
-  if (!Number.isInteger(value) || value < min || value > max) refuse(name, `${name} is ${shownNumber(value)}; use a whole number from ${min} to ${max}`);
+  if (!Number.isInteger(value) || value < min || value > max) refuse(name, `${name} is ${shown(value)}; use a whole number from ${min} to ${max}`);
   return value;
 }
 

@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { checkJobOptions, type JobOptionNames, type JobOptions } from "../../base/job-options.js";
+import { shown } from "../../base/shown.js";
 
 /** How queue groups deliver a record. Readers and consumer groups ignore these options, and get every record in its place in the log. */
 export interface SendJobOptions {
@@ -57,6 +58,6 @@ function timeOf(field: string, date: Date | undefined): number {
   if (date === undefined) return 0;
   // 0 would mean that the time is not set.
   if (date instanceof Date && !Number.isNaN(date.getTime())) return Math.max(1, date.getTime());
-  const description = `is ${typeof date === "string" ? JSON.stringify(date) : String(date)}; use a valid Date`;
+  const description = `is ${shown(date)}; use a valid Date`;
   throw new QuireError("INVALID_FIELD", `${field} ${description}`, { details: { field }, fields: [{ field, description }] });
 }

@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
+import { shortened, shown } from "../../base/shown.js";
 import type { HeaderContent } from "../../wire/records-codec.js";
 import { checkNames, refuse } from "../option-checks.js";
 import { schemaOf, type TopicSchema } from "../schema/topic-schema.js";
@@ -66,7 +67,7 @@ export function writeRequest<Value>(
     value: checkValue(serializer.serialize(value)),
     headers: headers === undefined ? NO_HEADERS : headerList(headers),
     timestampMs: timestampMs === undefined ? nowMs : checkTimestamp(timestampMs),
-    partition: typeof partition === "string" ? refuse("partition", `partition is the text ${JSON.stringify(partition)}; use a number`) : partition,
+    partition: partition === undefined ? undefined : checkPartition(partition),
     job: job === undefined ? undefined : jobOptionsOf(job, nowMs),
   };
   const schema = schemaOf(serializer);
@@ -97,9 +98,15 @@ function checkValue(value: unknown): Uint8Array | string | undefined {
   );
 }
 
+/** The writer checks the range, because it knows the partitions of the topic. */
+function checkPartition(partition: number): number {
+  if (typeof partition === "number") return partition;
+  return refuse("partition", `partition is ${typeof partition === "string" ? "the text " : ""}${shown(partition)}; use a number`);
+}
+
 function checkTimestamp(timestampMs: number): number {
   if (Number.isSafeInteger(timestampMs) && timestampMs >= 0 && timestampMs <= limits.timestampMsMax) return timestampMs;
-  return refuse("timestampMs", `timestampMs is ${timestampMs}; use whole milliseconds since 1970, at most ${limits.timestampMsMax}`);
+  return refuse("timestampMs", `timestampMs is ${shown(timestampMs)}; use whole milliseconds since 1970, at most ${limits.timestampMsMax}`);
 }
 
 function keyBytes(key: unknown): Uint8Array {
@@ -117,9 +124,12 @@ export function headerList(headers: Headers): readonly HeaderContent[] {
     ? (headers as readonly HeaderContent[])
     : Object.entries(headers as Record<string, string | Uint8Array>).map(([key, value]) => ({ key, value }));
   if (list.length > limits.headersPerRecord) refuseHeaders(`a record has ${list.length} headers; the limit is ${limits.headersPerRecord}`);
-  for (const { key, value } of list) {
+  for (const header of list) {
+    if (typeof header !== "object" || header === null) refuseHeaders(`a header in the list is ${shown(header)}; use { key, value }`);
+    const { key, value } = header;
     const isContent = typeof value === "string" || value instanceof Uint8Array;
-    if (typeof key !== "string" || !isContent) refuseHeaders(`header ${String(key)} is ${typeof value}; its key must be text, and its value text or bytes`);
+    if (typeof key === "string" && isContent) continue;
+    refuseHeaders(`header ${typeof key === "string" ? shortened(key) : shown(key)} is ${typeof value}; its key must be text, and its value text or bytes`);
   }
   return list;
 }

@@ -1,4 +1,5 @@
 import { partitionNotFound } from "../../base/refusals.js";
+import { shown } from "../../base/shown.js";
 import type { CallLimits } from "../connection/calls.js";
 import { checkNames, refuse } from "../option-checks.js";
 
@@ -58,10 +59,10 @@ export function checkReadOptions(options: ReadOptions): void {
   checkNames("read", options, READ_NAMES);
   const { from, to, partitions, outOfRange } = options;
   if (from !== undefined && !isObject(from) && from !== "earliest" && from !== "latest")
-    refuse("from", `from is ${JSON.stringify(from)}; use "earliest", "latest", a Date, { timestampMs }, { offset } or { offsets }`);
+    refuse("from", `from is ${shown(from)}; use "earliest", "latest", a Date, { timestampMs }, { offset } or { offsets }`);
   if (from instanceof Date && Number.isNaN(from.getTime())) refuse("from", "from is not a valid Date");
   if (isObject(from) && !(from instanceof Date)) checkObject("from", from, ["timestampMs", "offset", "offsets"]);
-  if (to !== undefined && !isObject(to) && to !== "latest") refuse("to", `to is ${JSON.stringify(to)}; use "latest", { offset } or { offsets }`);
+  if (to !== undefined && !isObject(to) && to !== "latest") refuse("to", `to is ${shown(to)}; use "latest", { offset } or { offsets }`);
   if (isObject(to)) checkObject("to", to, ["offset", "offsets"]);
   if (partitions !== undefined) checkPartitions(partitions);
   isUncommitted(options.isolation);

@@ -1,5 +1,6 @@
+import { shown } from "../../base/shown.js";
 import { NamedPosition, type PositionMessage } from "../../wire/messages.js";
-import { refuse, shownNumber } from "../option-checks.js";
+import { refuse } from "../option-checks.js";
 
 /**
  * A position in each partition of a topic: the first record that is kept, the end, or the first batch with a record at or after the given time. If there is no
@@ -36,11 +37,11 @@ export function toPositionMessage(
   const field = fields.find((candidate) => candidate in given);
   if (field === undefined) {
     const objects = fields.map((accepted) => `{ ${accepted} }`).join(", ");
-    return refuse(option, `${option} is ${JSON.stringify(position)}; use one of "earliest", "latest", a Date, ${objects}`);
+    return refuse(option, `${option} is ${shown(position)}; use one of "earliest", "latest", a Date, ${objects}`);
   }
   const value = given[field];
   if (!Number.isSafeInteger(value) || Number(value) < 0) {
-    return refuse(`${option}.${field}`, `${option}.${field} is ${shownNumber(value)}; use a whole number of 0 or more`);
+    return refuse(`${option}.${field}`, `${option}.${field} is ${shown(value)}; use a whole number of 0 or more`);
   }
   return field === "offset" ? { position: "offset", offset: Number(value) } : { position: "timestampMs", timestampMs: Number(value) };
 }

@@ -1,5 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { KIB } from "../../base/limits.js";
+import { abridged } from "../../base/shown.js";
+import { jsonText } from "../json-text.js";
 import { checkNames, refuse } from "../option-checks.js";
 import {
   COMPATIBILITIES,
@@ -34,7 +36,8 @@ export async function compare(previous: StoredSchema | undefined, next: StoredSc
     ...forward.map((finding) => ({ direction: "forward" as const, ...finding })),
   ];
   const distinct = [...new Map(problems.map((problem) => [JSON.stringify(problem), problem])).values()];
-  return { isCompatible: distinct.length === 0, compatibility, problems: distinct.slice(0, PROBLEMS_MAX) };
+  const listed = distinct.slice(0, PROBLEMS_MAX).map((problem) => ({ ...problem, path: abridged(problem.path), reason: abridged(problem.reason) }));
+  return { isCompatible: distinct.length === 0, compatibility, problems: listed };
 }
 
 async function findings(writer: StoredSchema, reader: StoredSchema, roles: Roles): Promise<readonly Finding[]> {
@@ -56,7 +59,7 @@ export async function toStored(source: SchemaSource, earlier: readonly StoredSch
   checkNames("schema", source, ["format", "definition", "message", "subject", "version", "registeredMs", "isNew"]);
   const { format, definition: given } = source;
   if (format !== "json-schema" && format !== "protobuf") refuse("format", `format is ${JSON.stringify(format)}; use "json-schema" or "protobuf"`);
-  const definition: unknown = format === "json-schema" && typeof given === "object" ? JSON.stringify(given) : given;
+  const definition: unknown = format === "json-schema" && typeof given === "object" ? jsonText("definition", given) : given;
   if (typeof definition !== "string") return refuse("definition", `definition is of type ${typeof given}; pass the text of the schema`);
   const bytes = Buffer.byteLength(definition);
   if (bytes > DEFINITION_BYTES_MAX)

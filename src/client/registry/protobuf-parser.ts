@@ -10,6 +10,9 @@ const FURTHER_FILES = new Map<string, readonly protobuf.INamespace[]>([
   ["google/protobuf/type.proto", [types]],
 ]);
 
+const { nestingLimit, recursionLimit } = protobuf.util;
+const TOO_DEEP = `it is nested too deeply; the limit is ${nestingLimit} levels for messages, and ${recursionLimit} for options and packages`;
+
 /**
  * Returns the message type of the records.
  *
@@ -32,7 +35,8 @@ export function parseProtobuf(text: string, message: string | undefined, formerN
     root.resolveAll();
   } catch (thrown) {
     // The library reports malformed text with errors of several classes.
-    throw new QuireError("INVALID_SCHEMA", `the Protobuf file cannot be read: ${(thrown as Error).message}`);
+    const why = (thrown as Error).message;
+    throw new QuireError("INVALID_SCHEMA", `the Protobuf file cannot be read: ${why === "max depth exceeded" ? TOO_DEEP : why}`);
   }
   const [type, other] = candidates.filter((each) => each instanceof protobuf.Type);
   // A guess could compare the wrong type, and miss a breaking change of the right one.

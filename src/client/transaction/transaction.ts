@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { limits, MIB } from "../../base/limits.js";
+import { shown } from "../../base/shown.js";
 import { isThenable } from "../consume/handler.js";
 import { checkNames, refuse } from "../option-checks.js";
 import { recordSize } from "../produce/record-size.js";
@@ -105,7 +106,7 @@ export function withValidations(returned: unknown, txOf: () => Transaction | und
 
 function checkTopic<Value, Input>(topic: Topic<Value, Input>): void {
   if (isThenable(topic)) refuse("topic", "the topic is a promise; await it, and pass its result");
-  if (typeof topic?.prepare !== "function") refuse("topic", `the topic must be the result of quire.topic(name), not ${JSON.stringify(topic)}`);
+  if (typeof topic?.prepare !== "function") refuse("topic", `the topic must be the result of quire.topic(name), not ${shown(topic)}`);
 }
 
 const usedAfterEnd = (topic: string): QuireError =>

@@ -1,9 +1,5 @@
+import { shortened, shown } from "../../base/shown.js";
 import { QuireError } from "../../client/index.js";
-
-const shown = (value: unknown): string => {
-  const text = JSON.stringify(value) ?? String(value);
-  return text.length > 100 ? `${text.slice(0, 100)}…` : text;
-};
 
 /** Refuses a field of a request. @throws QuireError INVALID_FIELD */
 export function refuseField(field: string, value: unknown, remedy: string): never {
@@ -27,7 +23,8 @@ export class Fields {
     this.#values = values;
     this.#areNumbersText = areNumbersText;
     const unknown = Object.keys(values).find((name) => !known.includes(name));
-    if (unknown !== undefined) refuseField(path + unknown, values[unknown], `there is no such field; use ${known.length === 0 ? "none" : known.join(", ")}`);
+    if (unknown !== undefined)
+      refuseField(path + shortened(unknown), values[unknown], `there is no such field; use ${known.length === 0 ? "none" : known.join(", ")}`);
   }
 
   /** Reads an object of a JSON body. */

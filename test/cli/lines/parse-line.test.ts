@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isBlank, type LineFormat, parseLine } from "../../../src/cli/lines/parse-line.js";
+import { DEEP_JSON } from "../../support/extreme-values.js";
 import { assertUsageError } from "../usage-error.js";
 
 const separator: LineFormat = { kind: "separator", separator: ":" };
@@ -13,6 +14,12 @@ test("the key is the text before a separator, or a field of a JSON object", () =
   const json = Buffer.from('{"id":7,"name":"é","nested":{}}');
   assert.deepEqual(parseLine(json, field), { key: Buffer.from("7"), value: json });
   assert.deepEqual(parseLine(json, { kind: "field", field: "name" }).key, Buffer.from("é"));
+});
+
+test("a record with a list in place of a text is refused, however deep the list is", () => {
+  const parse = (more: string) => () => parseLine(Buffer.from(`{"key":null,"value":"a",${more}}`), { kind: "record" });
+  assertUsageError(parse(`"timestamp":${DEEP_JSON}`), /its timestamp is not a time$/);
+  assertUsageError(parse(`"headers":[{"key":${DEEP_JSON},"value":"a"}]`), /the key of a header is not text$/);
 });
 
 test("a line without a key in the expected place is refused", () => {

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { text } from "../../../src/client/index.js";
 import type { ResetAnswer } from "../../../src/console/api/messages.js";
 import { connected } from "../../client/harness.js";
+import { DEEP_JSON, HUGE_TEXT } from "../../support/extreme-values.js";
 import { serveApi } from "./harness.js";
 
 test("topics are created, changed, trimmed and deleted", async (context) => {
@@ -17,6 +18,15 @@ test("topics are created, changed, trimmed and deleted", async (context) => {
   assert.deepEqual(await api.post("/topics/t/trim", { partition: 1, beforeOffset: 0 }), { status: 200, json: {} });
   assert.deepEqual(await api.post("/topics/t/delete", {}), { status: 200, json: {} });
   assert.equal(cluster.topics.size, 0);
+});
+
+test("a deep or huge field gets a short refusal", async (context) => {
+  const api = await serveApi(context, (await connected(context)).quire);
+  for (const body of [DEEP_JSON, `{"name":${DEEP_JSON}}`, `{"name":"t","settings":{"flush":${DEEP_JSON}}}`, `{"${HUGE_TEXT}":1}`, `{"name":"${HUGE_TEXT}"}`]) {
+    const response = await fetch(`${api.url}/topics`, { method: "POST", body });
+    const answer = await response.text();
+    assert.deepEqual([response.status, answer.length < 600], [400, true], answer.slice(0, 600));
+  }
 });
 
 test("a misspelt or wrong field changes nothing", async (context) => {
