@@ -38,6 +38,10 @@ export const settings = {
   join: addresses({
     doc: "Peer addresses of brokers in a running cluster, which this broker joins. With `peers` too, the founders create a cluster only if none answers here.",
   }),
+  newCluster: yesOrNo({
+    default: false,
+    doc: "Lets founders with empty data folders create a cluster at once, even if a running cluster calls them. Set it for one start only.",
+  }),
   rack: text({ default: "", lengthMax: 255, doc: "Rack of this broker. The replicas of a partition are spread over racks." }),
   machine: text({
     default: "",

@@ -2,6 +2,7 @@ import { Metadata } from "@grpc/grpc-js";
 import { NEWEST_FEATURE_LEVEL } from "../base/feature-level.js";
 import { replicaId } from "../base/ids.js";
 import type { FormationPeers, ProbeAnswer } from "../cluster/formation/formation-types.js";
+import type { FoundingPeer } from "../cluster/formation/peer-list.js";
 import type { BrokerInfo, BrokerRegistration } from "../cluster/view.js";
 import { forwardingHeaders } from "../wire/forwarding.js";
 import { probeAnswerFrom } from "./formation-messages.js";
@@ -20,6 +21,11 @@ export class GrpcFormationPeers implements FormationPeers {
 
   async probe(peerAddress: string, nodeId?: number): Promise<ProbeAnswer> {
     return probeAnswerFrom(await this.#client.call(peerAddress, peerService.Probe, {}, { nodeId, timeoutMs: TIMEOUT_MS }));
+  }
+
+  /** A probe that tells a founder about the cluster of the broker at `caller`. */
+  async call({ peerAddress, nodeId }: FoundingPeer, { caller, timeoutMs }: { readonly caller: string; readonly timeoutMs: number }): Promise<ProbeAnswer> {
+    return probeAnswerFrom(await this.#client.call(peerAddress, peerService.Probe, { caller }, { nodeId, timeoutMs }));
   }
 
   async found(peerAddress: string, foundingRecord: Buffer, nodeId?: number): Promise<void> {

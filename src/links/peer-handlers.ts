@@ -13,6 +13,7 @@ import { connectionOf } from "../wire/call-connection.js";
 import { isForwarded } from "../wire/forwarding.js";
 import type { Handlers } from "../wire/method.js";
 import { toServiceError } from "../wire/status.js";
+import type { Callers } from "./callers.js";
 import { checkClaim } from "./check-claim.js";
 import { brokerInfoFrom, featureLevelFrom, probeResponse } from "./formation-messages.js";
 import type { GrpcFormationPeers } from "./grpc-formation-peers.js";
@@ -37,6 +38,8 @@ export interface OwnStatistics {
 /** The components that answer other brokers. Each function returns undefined until this broker belongs to a cluster. */
 export interface PeerHandlersOptions {
   readonly formation: FormationHandler;
+  /** Absent if this broker ignores the calls of running clusters. */
+  readonly callers?: Callers;
   readonly network: () => PeerNetwork | undefined;
   readonly admin: () => PeerAdmin | undefined;
   /** Returns the peer address of the controller. Undefined if this broker is the controller, or knows no controller. */
@@ -55,12 +58,17 @@ export function createPeerHandlers(options: PeerHandlersOptions): Handlers<PeerS
   const accept = (kind: StreamKind, call: IncomingCall): void => {
     const network = options.network();
     if (network !== undefined) network.accept(kind, call);
+    else if (options.callers !== undefined) options.callers.refuseStream(kind, call, notInCluster());
     else call.emit("error", toServiceError(notInCluster()));
   };
   return {
     Bulk: (call) => accept("bulk", call),
     Control: (call) => accept("control", call),
-    Probe: (_call, done) => answer(done, async () => probeResponse(options.formation.onProbe())),
+    Probe: (call, done) =>
+      answer(done, async () => {
+        options.callers?.note(call.request.caller ?? "");
+        return probeResponse(options.formation.onProbe());
+      }),
     Found: (call, done) =>
       answer(done, async () => {
         await options.formation.onFound(call.request.foundingRecord);

@@ -52,7 +52,7 @@ type Empty = Record<never, never>;
 export type PeerService = {
   readonly Bulk: BidiMethod<Buffer, Buffer>;
   readonly Control: BidiMethod<Buffer, Buffer>;
-  readonly Probe: UnaryMethod<Empty, ProbeResponse>;
+  readonly Probe: UnaryMethod<{ readonly caller?: string }, ProbeResponse>;
   readonly Found: UnaryMethod<{ readonly foundingRecord: Buffer }, Empty>;
   readonly RegisterBroker: UnaryMethod<RegisterBrokerRequest, RegisterBrokerResponse>;
   readonly ChangeGroup: UnaryMethod<ChangeGroupRequest, ChangeGroupResponse>;

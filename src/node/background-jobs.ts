@@ -5,6 +5,7 @@ import type { LocalDataPlane } from "../broker/data-plane.js";
 import { ModuleTicks } from "../broker/module-ticks.js";
 import { RetentionJob } from "../broker/retention-job.js";
 import { BrokerChanges } from "../cluster/broker-changes.js";
+import { FounderCalls } from "../cluster/formation/founder-calls.js";
 import { Registration } from "../cluster/formation/registration.js";
 import { GroupExpiry } from "../cluster/group-expiry.js";
 import { LeaderBalancer } from "../cluster/leader-balancer.js";
@@ -18,6 +19,7 @@ import type { Routing } from "../routing/routing.js";
 import { transferLeader } from "../routing/topics.js";
 import type { Snapshot } from "../statistics/snapshot.js";
 import type { BrokerContext } from "./broker-context.js";
+import { callTimingOf } from "./call-timing.js";
 import { createAutoBalancer } from "./create-auto-balancer.js";
 import type { ControlPlane } from "./create-control-plane.js";
 import type { BrokerStatistics } from "./create-statistics.js";
@@ -44,7 +46,7 @@ export class BackgroundJobs {
   constructor(context: BrokerContext, parts: BackgroundJobsParts) {
     this.#jobs = [createRegistration(context, parts), createLeaderBalancer(context, parts), ...createExpiryJobs(context, parts), parts.statistics.resources];
     this.#jobs.push(parts.controlPlane.startMoveJob(parts.statistics.cluster));
-    this.#jobs.push(...createBrokerStateJobs(context, parts));
+    this.#jobs.push(...createBrokerStateJobs(context, parts), createFounderCalls(context, parts));
     const balancer = createAutoBalancer(context, parts.view, parts.controlPlane.controller, parts.statistics.cluster);
     this.#jobs.push(balancer);
     if (context.ports.processUsage === undefined) return;
@@ -69,6 +71,19 @@ function createRegistration({ self, kafka, config, formationPeers, ports, logger
     register: (broker) => formationPeers.register(self.peerAddress, broker),
     registerElsewhere: (broker) => registerElsewhere(broker, { view, config, formationPeers }),
     onRemoved: fatal,
+    clock: ports.clock,
+    logger,
+  });
+}
+
+function createFounderCalls({ self, membership, config, formationPeers, ports, logger }: BrokerContext, { view, metadata }: BackgroundJobsParts): FounderCalls {
+  const { intervalMs, timeoutMs } = callTimingOf(config);
+  return new FounderCalls({
+    view,
+    founders: () => metadata.state.sections.brokers.founders,
+    peerList: membership.founding.peerList,
+    call: (founder) => formationPeers.call(founder, { caller: self.peerAddress, timeoutMs }),
+    intervalMs,
     clock: ports.clock,
     logger,
   });

@@ -3,14 +3,17 @@ import { type Logger, type Metrics, noOpMetrics, silentLogger } from "../base/po
 import { Formation } from "../cluster/formation/formation.js";
 import { OwnCompleteness } from "../cluster/own-completeness.js";
 import type { Config } from "../config/settings.js";
+import { Callers } from "../links/callers.js";
 import { GrpcFormationPeers } from "../links/grpc-formation-peers.js";
 import { PeerClient } from "../links/peer-client.js";
 import type { PeerHandlersOptions } from "../links/peer-handlers.js";
 import { PeerServer } from "../links/peer-server.js";
+import { peerTimingOf } from "../links/peer-timing.js";
 import { brokerInfoOf, resolveAddresses } from "./addresses.js";
 import { BrokerNode } from "./broker-node.js";
 import { type BrokerPorts, systemPorts } from "./broker-ports.js";
 import { openBrokerTransport } from "./broker-transport.js";
+import { callTimingOf } from "./call-timing.js";
 import type { ReplicaManagerObserver } from "./create-replica-manager.js";
 import { openDisk } from "./disk.js";
 import { explainDiskFailure } from "./disk-failure.js";
@@ -88,11 +91,13 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
     const peerClient = new PeerClient(transport.dial, clock, transport);
     undo.push(async () => peerClient.close());
     const formationPeers = new GrpcFormationPeers(peerClient);
+    const { listenMs } = callTimingOf(config);
     const formation = await Formation.open({
       self,
       peers: addresses.founders,
       join: config.join,
       foundingObstacle: await foundingObstacle(config, ports.files),
+      listenMs,
       store: disk.membership,
       network: formationPeers,
       clock,
@@ -100,7 +105,8 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
       logger: logger.child({ part: "formation" }),
     });
     let node: BrokerNode | undefined;
-    const handlers = { formation, peers: formationPeers, ...partsForPeers(() => node) };
+    const callers = new Callers({ nodeId: self.nodeId, onCall: (from) => formation.onCall(from), clock, handshakeMs: peerTimingOf(config.timing).handshakeMs });
+    const handlers = { formation, peers: formationPeers, ...(listenMs > 0 && { callers }), ...partsForPeers(() => node) };
     const peerServer = new PeerServer(handlers, transport.createPeerServer, clock);
     await peerServer.start(addresses.peerListen);
     undo.push(() => peerServer.stop(PEER_GRACE_MS));

@@ -7,6 +7,7 @@ const PEER_PORT = 9801;
 
 /** Defaults that differ from those of a real broker. */
 const DEFAULTS: Partial<Record<SettingName, string>> = {
+  newCluster: "true",
   // Retention must act before `clock.advance` resolves.
   "retention.checkMs": "500ms",
   "disk.reserveBytes": "1MiB",

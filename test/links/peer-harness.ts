@@ -6,6 +6,7 @@ import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
 import { type NodeId, nodeId } from "../../src/base/ids.js";
 import { systemClock, systemRandom } from "../../src/base/system-ports.js";
 import type { Leadership } from "../../src/cluster/view.js";
+import type { Callers } from "../../src/links/callers.js";
 import { createPeerHandlers } from "../../src/links/peer-handlers.js";
 import { type Admission, PeerNetwork } from "../../src/links/peer-network.js";
 import { peerService } from "../../src/links/peer-service.js";
@@ -48,6 +49,8 @@ export interface TestBroker {
 }
 
 export interface TestBrokerOptions {
+  /** With this, the broker belongs to no cluster yet. */
+  readonly callers?: Callers;
   readonly clusterId?: string;
   readonly incarnation?: string;
   /** The peer address in its Hello. The default is none, like in older releases. */
@@ -101,7 +104,8 @@ export async function startBroker(id: number, options: TestBrokerOptions = {}): 
     peerService,
     createPeerHandlers({
       formation: { onProbe: refuse, onFound: refuse },
-      network: () => network,
+      network: () => (options.callers === undefined ? network : undefined),
+      ...(options.callers && { callers: options.callers }),
       admin: () => undefined,
       controllerPeerAddress: () => undefined,
       isMember: () => true,

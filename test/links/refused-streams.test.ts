@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
 import * as grpc from "@grpc/grpc-js";
+import { systemClock } from "../../src/base/system-ports.js";
+import { Callers } from "../../src/links/callers.js";
 import { encodePeerMessage, type Hello, PROTOCOL_VERSION } from "../../src/links/peer-message-codec.js";
 import { peerService } from "../../src/links/peer-service.js";
 import { openBidi } from "../../src/wire/call.js";
@@ -88,4 +90,14 @@ test("a peer that answers with a wrong Hello is dialled again and again, and log
     assert.deepEqual(a.links, []);
     server.forceShutdown();
   }
+});
+
+test("a broker without a cluster learns from a refused stream which broker expects it", async () => {
+  const calls: string[] = [];
+  const callers = new Callers({ nodeId: 1, onCall: (from) => calls.push(from), clock: systemClock, handshakeMs: 60_000 });
+  const { address } = await startBroker(1, { callers });
+  for (const changes of [{ peerAddress: "two:9801" }, { peerAddress: "" }, { peerAddress: "other:9801", toNodeId: 3 }]) {
+    assert.equal(await send(address, encodePeerMessage({ hello: { ...helloOf2, ...changes } })), "NOT_READY");
+  }
+  assert.deepEqual(calls, ["two:9801"]);
 });

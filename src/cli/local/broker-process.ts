@@ -88,14 +88,15 @@ export class BrokerProcess {
   /**
    * Starts the broker. Resolves when the broker listens for clients.
    *
+   * @param once further flags for this start only
    * @throws QuireError NOT_READY, with the last lines of output, if the broker ends before it listens
    */
-  async start(): Promise<void> {
+  async start(once: readonly string[] = []): Promise<void> {
     assert(this.#child === undefined, `broker ${this.nodeId} is not running`);
     this.#expectedToEnd = false;
     this.#lastLines = [];
     const { launcher = [], nodeArguments = [], program: main = MAIN, flags } = this.#options;
-    const [program = process.execPath, ...args] = [...launcher, process.execPath, ...MEMORY_ARGUMENTS, ...nodeArguments, main, "server", ...flags];
+    const [program = process.execPath, ...args] = [...launcher, process.execPath, ...MEMORY_ARGUMENTS, ...nodeArguments, main, "server", ...flags, ...once];
     const child = spawn(program, args, {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
       env: { UV_THREADPOOL_SIZE: "16", ...process.env },

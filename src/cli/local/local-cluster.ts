@@ -51,7 +51,8 @@ export class LocalCluster {
     for (const one of ports) cluster.#add(one, ["--peers", peers]);
     try {
       // The first failure ends the wait, because the founders of a new cluster would wait for the missing one for ever.
-      await Promise.all(cluster.brokers.map((broker) => broker.start()));
+      // Empty folders mean a new cluster here, even if a broker that had joined the last one still runs.
+      await Promise.all(cluster.brokers.map((broker) => broker.start(["--new-cluster", "true"])));
       return cluster;
     } catch (thrown) {
       await cluster.stop();

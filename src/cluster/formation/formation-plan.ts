@@ -21,6 +21,8 @@ export interface FormationSituation {
   readonly peers: readonly FoundingPeer[];
   /** The outcomes of the probes of all founders except this broker, and of all join addresses. */
   readonly probed: readonly Probed[];
+  /** The outcome of the probe of a broker that has called this one to its cluster. Undefined if none has called. */
+  readonly caller?: Probed | undefined;
   /** Why this broker must not create a cluster. It may still join one. */
   readonly foundingObstacle?: string | undefined;
 }
@@ -48,12 +50,30 @@ export type FormationStep =
  * arrives.
  *
  * The peer list is ignored if a cluster answers at a join address. That cluster may have replaced all its founders, and they must not found a second one.
+ * Without a join address, founders learn of such a cluster only from its calls (`founder-calls.ts`).
  */
-export function decideFormation({ self, peers, probed, foundingObstacle }: FormationSituation): FormationStep {
+export function decideFormation({ self, peers, probed, caller, foundingObstacle }: FormationSituation): FormationStep {
   const joinable = probed.filter(({ nodeId }) => nodeId === undefined);
   if (peers.length === 0 || joinable.some(({ answer }) => answer?.state === "formed")) return decide({ self, peers: [], probed: joinable });
   const step = decide({ self, peers, probed: probed.filter(({ nodeId }) => nodeId !== undefined) });
+  if (caller !== undefined && (step.kind === "found" || step.kind === "wait")) return answerCall(caller, { self, peers });
   return step.kind === "found" && foundingObstacle !== undefined ? { kind: "problem", why: foundingObstacle } : step;
+}
+
+/**
+ * Joins the caller's cluster if this broker has the peer list of that cluster. With another list, it may be a different broker that only has the address of a
+ * member, and its registration would retire that member's disk.
+ */
+function answerCall(caller: Probed, { self, peers }: Pick<FormationSituation, "self" | "peers">): FormationStep {
+  const formed = formedOf([caller]);
+  const [first] = typeof formed === "string" ? [] : formed;
+  const step = first && joinOrAccept(first.founding, [first.through], { self, peers, probed: [caller] });
+  if (step !== undefined && step.kind !== "problem") return step;
+  const why = step?.why ?? (typeof formed === "string" ? formed : "it does not answer now; start it, or set join to the peer address of a running broker");
+  return {
+    kind: "problem",
+    why: `the broker at ${caller.peerAddress} has called this broker to an existing cluster, but ${why}. To create another cluster instead, start all founders once with newCluster: true`,
+  };
 }
 
 /** `situation.probed` contains either founders or join addresses. */

@@ -14,7 +14,7 @@ import {
   founderOf,
   makeFoundingRecord,
 } from "./cluster-membership.js";
-import { decideFormation, type FormationStep, type Probed } from "./formation-plan.js";
+import { decideFormation, type FormationSituation, type FormationStep, type Probed } from "./formation-plan.js";
 import type { FormationHandler, FormationPeers, ProbeAnswer } from "./formation-types.js";
 import { canonicalPeerList, checkPeerList, type FoundingPeer } from "./peer-list.js";
 
@@ -26,6 +26,8 @@ export interface FormationOptions {
   readonly join: readonly string[];
   /** See `FormationSituation`. */
   readonly foundingObstacle?: string | undefined;
+  /** How long a founder waits for the call of a running cluster before it creates one. The time begins when all founders have answered. Default: 0. */
+  readonly listenMs?: number;
   readonly store: ClusterMembershipStore;
   readonly network: FormationPeers;
   readonly clock: Clock;
@@ -47,6 +49,9 @@ export class Formation implements FormationHandler {
   /** Set when the write of the membership to disk begins. From then on, this broker cannot join or found another cluster. */
   #saving: { readonly clusterId: string; readonly done: Promise<void> } | undefined;
   #registering = false;
+  /** The peer address of the last broker that has called. It is never forgotten, because a cluster that has stopped calling still exists. */
+  #caller: string | undefined;
+  #hasListened = false;
   #wake: () => void = () => undefined;
   /** The last logged reason for waiting. */
   #logged = "";
@@ -77,7 +82,7 @@ export class Formation implements FormationHandler {
 
   /** Resolves when this broker belongs to a cluster. Waits for other brokers without a time limit. @throws QuireError SHUTTING_DOWN when aborted; BROKER_REMOVED */
   async form(signal: AbortSignal): Promise<ClusterMembership> {
-    const { self, peers, foundingObstacle } = this.#options;
+    const { self, peers, foundingObstacle, random } = this.#options;
     const stop = (): void => this.#wake();
     signal.addEventListener("abort", stop);
     try {
@@ -85,19 +90,26 @@ export class Formation implements FormationHandler {
         await this.#saving?.done;
         if (this.#membership !== undefined) return this.#membership;
         if (signal.aborted) throw new QuireError("SHUTTING_DOWN", "stopped before this broker belonged to a cluster");
-        await this.#act(decideFormation({ self, peers, foundingObstacle, probed: await this.#probeAll() }));
-        if (this.#membership === undefined && !signal.aborted) await this.#pause(pauseMs);
+        const step = decideFormation({ self, peers, foundingObstacle, ...(await this.#probeAll()) });
+        const listenMs = step.kind === "found" ? this.#beginListening() : 0;
+        if (listenMs === 0) await this.#act(step);
+        if (this.#membership === undefined && !signal.aborted) await this.#pause(listenMs || pauseMs / 2 + random.below(Math.ceil(pauseMs / 2)));
       }
     } finally {
       signal.removeEventListener("abort", stop);
     }
   }
 
+  /** Notes that the broker at `peerAddress` expects this broker in its cluster. This broker then founds none, and keeps the other founders from it. */
+  onCall(peerAddress: string): void {
+    this.#caller = peerAddress;
+  }
+
   onProbe(): ProbeAnswer {
     const { self, peers } = this.#options;
     const known = { broker: self, featureLevel: NEWEST_FEATURE_LEVEL, founders: canonicalPeerList(peers) };
     if (this.#membership === undefined || this.#encodedRecord === undefined) {
-      const busy = this.#saving !== undefined || this.#registering || peers.length === 0;
+      const busy = this.#saving !== undefined || this.#registering || this.#caller !== undefined || peers.length === 0;
       return { ...known, state: busy ? "joining" : "empty" };
     }
     return { ...known, state: "formed", clusterId: this.#membership.founding.clusterId, foundingRecord: this.#encodedRecord };
@@ -107,6 +119,15 @@ export class Formation implements FormationHandler {
     const founding = decodeFoundingRecord(foundingRecord);
     if (this.#registering) throw new QuireError("CLUSTER_MISMATCH", `broker ${this.#options.self.nodeId} is already joining a cluster`);
     await this.#becomeFounder(founding);
+  }
+
+  /** Returns the time for which to wait for a call, or 0 if this broker has waited already. */
+  #beginListening(): number {
+    const { listenMs = 0 } = this.#options;
+    if (this.#hasListened || listenMs === 0) return 0;
+    this.#hasListened = true;
+    this.#log({ kind: "wait", why: `this broker creates a cluster in ${listenMs} ms, unless a running cluster calls it` });
+    return listenMs;
   }
 
   async #act(step: FormationStep): Promise<void> {
@@ -206,18 +227,20 @@ export class Formation implements FormationHandler {
     this.#encodedRecord = encodeFoundingRecord(membership.founding);
   }
 
-  async #probeAll(): Promise<Probed[]> {
+  async #probeAll(): Promise<Pick<FormationSituation, "probed" | "caller">> {
     const { peers, join, self, network } = this.#options;
     const targets = [...peers.filter((peer) => peer.nodeId !== self.nodeId), ...join.map((peerAddress) => ({ peerAddress, nodeId: undefined }))];
-    return await Promise.all(
-      targets.map(async (target): Promise<Probed> => ({ ...target, answer: await network.probe(target.peerAddress, target.nodeId).catch(() => undefined) })),
-    );
+    const probe = async (target: Omit<Probed, "answer">): Promise<Probed> => ({
+      ...target,
+      answer: await network.probe(target.peerAddress, target.nodeId).catch(() => undefined),
+    });
+    const probed = await Promise.all(targets.map(probe));
+    return { probed, caller: this.#caller === undefined ? undefined : await probe({ peerAddress: this.#caller, nodeId: undefined }) };
   }
 
   async #pause(ms: number): Promise<void> {
-    const { clock, random } = this.#options;
     await new Promise<void>((resolve) => {
-      const timer = clock.after(ms / 2 + random.below(Math.ceil(ms / 2)), resolve);
+      const timer = this.#options.clock.after(ms, resolve);
       this.#wake = () => {
         timer.cancel();
         resolve();

@@ -1,10 +1,11 @@
 import { QuireError } from "../../base/errors.js";
-import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
+import { FORMER_FOUNDERS_LEVEL, OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import { brokerNotFound, brokerRemoved } from "../../base/refusals.js";
 import type { BrokerState } from "../broker-info.js";
 import type { FoundingRecord } from "../formation/cluster-membership.js";
+import type { FoundingPeer } from "../formation/peer-list.js";
 import type { BrokerInfo, BrokerRegistration } from "../view.js";
 import { checkDomainsStay, checkEnoughStay, checkSuccessor, hasPartitionsOn } from "./check-leaving.js";
 import { raisedMeanwhile } from "./cluster-feature-level.js";
@@ -55,6 +56,8 @@ interface SavedBrokers {
   readonly voters?: readonly NodeId[];
   /** Absent until a broker is removed. */
   readonly removed?: readonly string[];
+  /** Absent until a founder is removed, and below `FORMER_FOUNDERS_LEVEL`. */
+  readonly formerFounders?: readonly (readonly [NodeId, string])[];
 }
 
 const BROKERS_CHANGED = { ...NO_CHANGE, brokers: true };
@@ -66,11 +69,13 @@ export class Brokers implements MetadataSection {
   readonly #retired = new Map<string, NodeId>();
   /** The incarnations of all disks that removed brokers have had. */
   readonly #removed = new Set<string>();
-  readonly #founders: readonly NodeId[];
+  readonly #founders: readonly FoundingPeer[];
+  /** The peer address that each removed founder had in the end. A later broker with its node id does not change it. */
+  #formerFounders = new Map<NodeId, string>();
   #voters: readonly NodeId[] | undefined;
 
   constructor({ founders }: FoundingRecord) {
-    this.#founders = founders.map(({ nodeId }) => nodeId);
+    this.#founders = founders;
     for (const { replicaId: metadataReplicaId, ...broker } of founders) this.#brokers.set(broker.nodeId, { ...broker, metadataReplicaId });
   }
 
@@ -94,7 +99,15 @@ export class Brokers implements MetadataSection {
 
   /** The brokers that should vote on the metadata. The configuration of the metadata's replica set follows a change with a delay. */
   get voters(): readonly NodeId[] {
-    return this.#voters ?? this.#founders;
+    return this.#voters ?? this.#founders.map(({ nodeId }) => nodeId);
+  }
+
+  /** All founders, including removed ones, at their last known addresses. */
+  get founders(): readonly FoundingPeer[] {
+    return this.#founders.map(({ nodeId, peerAddress }) => ({
+      nodeId,
+      peerAddress: this.#formerFounders.get(nodeId) ?? this.#brokers.get(nodeId)?.peerAddress ?? peerAddress,
+    }));
   }
 
   isRemoved(incarnation: string): boolean {
@@ -111,15 +124,17 @@ export class Brokers implements MetadataSection {
       retired: [...this.#retired],
       ...(this.#voters !== undefined && { voters: this.#voters }),
       ...(this.#removed.size > 0 && { removed: [...this.#removed] }),
+      ...(this.#formerFounders.size > 0 && { formerFounders: [...this.#formerFounders] }),
     };
   }
 
-  restore({ brokers, retired, voters, removed = [] }: SavedBrokers): void {
+  restore({ brokers, retired, voters, removed = [], formerFounders }: SavedBrokers): void {
     this.#brokers.clear();
     for (const broker of brokers) this.#brokers.set(broker.nodeId, broker);
     for (const [incarnation, nodeId] of retired) this.#retired.set(incarnation, nodeId);
     for (const incarnation of removed) this.#removed.add(incarnation);
     this.#voters = voters;
+    this.#formerFounders = new Map(formerFounders);
   }
 
   #setState({ nodeId, state, successor, keepsDomains }: SetBrokerState, { sections }: ApplyContext): Applied<undefined> {
@@ -144,9 +159,11 @@ export class Brokers implements MetadataSection {
   }
 
   #remove({ nodeId }: RemoveBroker, { sections }: ApplyContext): Applied<undefined> {
-    const { state, incarnation } = this.#get(nodeId);
+    const { state, incarnation, peerAddress } = this.#get(nodeId);
     if (state !== "leaving" || this.voters.includes(nodeId) || hasPartitionsOn(nodeId, sections.topics.all.values())) throw changedMeanwhile(nodeId);
     this.#brokers.delete(nodeId);
+    const isFounder = this.#founders.some((founder) => founder.nodeId === nodeId) && !this.#formerFounders.has(nodeId);
+    if (isFounder && sections.featureLevel.level >= FORMER_FOUNDERS_LEVEL) this.#formerFounders.set(nodeId, peerAddress);
     this.#removed.add(incarnation);
     for (const [former, owner] of this.#retired) {
       if (owner !== nodeId) continue;

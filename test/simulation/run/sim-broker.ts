@@ -30,6 +30,8 @@ export interface SimBrokerOptions {
   readonly brokers?: number;
   /** The only broker in the setting `join`. Default: all others. */
   readonly joinsThrough?: number;
+  /** Whether a founder with an empty disk waits for the call of a running cluster, like a broker with the default settings. */
+  readonly listensForCalls?: boolean;
   readonly racks: number;
   readonly pace: number;
   readonly journalBytesMax: number;
@@ -150,6 +152,7 @@ function configOf(options: SimBrokerOptions, { isFounder }: { readonly isFounder
       listen: `b${nodeId}:${CLIENT_PORT}`,
       "peer-listen": `b${nodeId}:${PEER_PORT}`,
       ...(isFounder && { peers }),
+      "new-cluster": String(options.listensForCalls !== true),
       ...(brokers > founders && { join: others.map((other) => `b${other}:${PEER_PORT}`).join(",") }),
       ...(options.joinsThrough !== undefined && { join: `b${options.joinsThrough}:${PEER_PORT}` }),
       rack: racks > 1 ? `rack-${nodeId % racks}` : "",

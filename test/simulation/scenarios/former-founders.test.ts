@@ -41,3 +41,51 @@ test("brokers find their cluster when no founder is left: after a power loss of 
       [4, 5, 6, 7, 8].map((nodeId) => [nodeId, true]),
     );
   }));
+
+function restartEmpty(broker: SimBroker): void {
+  broker.process?.die();
+  broker.disk.wipe();
+  broker.start();
+}
+
+test("removed founders with empty folders and without join enter their cluster again, and create no second one", () =>
+  Scenario.run(
+    async (scenario, { quire, topic }) => {
+      await topic.send(1);
+      const { clusterId } = await quire.cluster();
+      const successors = [4, 5, 6].map((nodeId) => scenario.join(nodeId, { through: 1 }));
+      await scenario.until(() => successors.every(isCurrent));
+      for (const founder of [1, 2, 3]) await quire.admin.removeBroker(founder, { successor: founder + 3 });
+      await scenario.until(() => scenario.removed.length === 3);
+
+      for (const founder of scenario.brokers) restartEmpty(founder);
+      await scenario.until(() => scenario.brokers.every(isCurrent));
+
+      // This client knows only the addresses of the founders.
+      const later = await scenario.connect();
+      assert.equal((await later.quire.cluster()).clusterId, clusterId);
+      assert.equal((await later.topic.send(2)).offset, 1);
+    },
+    {},
+    { listensForCalls: true },
+  ));
+
+test("founders that have all lost their disks create no second cluster beside a broker that has no quorum", () =>
+  Scenario.run(
+    async (scenario) => {
+      const survivor = scenario.join(4, { through: 1 });
+      await scenario.until(() => isCurrent(survivor));
+
+      for (const founder of scenario.brokers) restartEmpty(founder);
+      await scenario.sleep(10 * SECOND_MS);
+      survivor.process?.die();
+      await scenario.sleep(10 * SECOND_MS);
+
+      assert.deepEqual(
+        scenario.brokers.map(({ isRunning, replicas }) => [isRunning, replicas === undefined]),
+        scenario.brokers.map(() => [true, true]),
+      );
+    },
+    {},
+    { listensForCalls: true },
+  ));

@@ -28,7 +28,7 @@ export interface ScenarioClient {
   readonly process: SimProcess;
 }
 
-type BrokerChoices = Partial<Pick<SimBrokerOptions, "measures" | "racks">>;
+type BrokerChoices = Partial<Pick<SimBrokerOptions, "measures" | "racks" | "listensForCalls">>;
 
 /** Three simulated brokers, to which nothing happens but what a test does. */
 export class Scenario {
