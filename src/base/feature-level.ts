@@ -39,3 +39,6 @@ export const DOMAIN_CHECK_LEVEL = 9;
 
 /** The metadata keeps the last peer address of a removed founder. */
 export const FORMER_FOUNDERS_LEVEL = 9;
+
+/** The setting `abandonAfterMs` of queue groups, and the steps `unused` and `abandon`. */
+export const ABANDONED_QUEUES_LEVEL = 9;

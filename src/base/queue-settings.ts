@@ -17,6 +17,8 @@ export interface QueueSettings {
   readonly ratePeriodMs: number;
   readonly strict: boolean;
   readonly paused: boolean;
+  /** Absent means 0. From feature level 9 on. */
+  readonly abandonAfterMs?: number;
 }
 
 /** The defaults and bounds of the settings that are numbers. */
@@ -29,6 +31,7 @@ export const QUEUE_NUMBERS = {
   concurrencyMax: { value: 0, min: 0, max: 1_000_000 },
   rateMax: { value: 0, min: 0, max: 1_000_000_000 },
   ratePeriodMs: { value: 1_000, min: 1, max: 86_400_000 },
+  abandonAfterMs: { value: 0, min: 0, max: queueLimits.delayMs },
 } as const;
 
 /** Committed metadata may have a lower number than a request may ask for. Refusing it during a replay would give later groups other ids. */
@@ -65,7 +68,7 @@ export function checkQueueNumbers(given: Partial<QueueSettings>): void {
 
 /** Checks the settings that a metadata command would leave. @throws QuireError INVALID_SETTING, INVALID_NAME */
 export function checkQueueSettings(settings: QueueSettings, topic: string): void {
-  for (const [name, bounds] of Object.entries(STORED_NUMBERS)) checkNumber(settings, name, bounds);
+  for (const [name, bounds] of Object.entries(STORED_NUMBERS)) checkNumber({ abandonAfterMs: 0, ...settings }, name, bounds);
   const { retryDelayMsMin, retryDelayMsMax, deadLetterTopic, holdKeys, orderByKey } = settings;
   if (retryDelayMsMin > retryDelayMsMax) refuse("retryDelayMsMin", `is ${retryDelayMsMin}; it must not exceed the longest delay, ${retryDelayMsMax}`);
   if (holdKeys && !orderByKey) refuse("holdKeys", "is set, but the group is not ordered by key; set both, or neither");

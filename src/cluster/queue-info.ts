@@ -56,6 +56,8 @@ export interface ConfigureQueue {
   readonly create: "earliest" | "latest" | undefined;
   /** Settings that are left out keep their values. */
   readonly settings: Partial<QueueSettings>;
+  /** Replaces defaults if the command creates the group. From feature level 9 on. */
+  readonly defaults?: Pick<QueueSettings, "abandonAfterMs">;
 }
 
 export interface DeleteQueue {

@@ -82,7 +82,7 @@ export function groupMessage({ view, statistics }: Pick<Edge, "view" | "statisti
   };
 }
 
-export const queueMessage = ({ info, deadLetterAgeMs: _age, ...numbers }: QueueProgress): Init<QueueStatisticsMessage> => ({
+export const queueMessage = ({ info, deadLetterAgeMs: _age, unusedSinceMs: _unused, ...numbers }: QueueProgress): Init<QueueStatisticsMessage> => ({
   ...numbers,
   topic: info.topic,
   group: info.name,

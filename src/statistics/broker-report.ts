@@ -131,6 +131,8 @@ export interface QueueGroupReport {
   readonly failedPerSecond: number;
   /** The time since the last job became a dead letter. Undefined if none did since the broker's start. */
   readonly deadLetterAgeMs?: number | undefined;
+  /** In a group with `abandonAfterMs`, the time since which jobs wait while no worker asks for any. */
+  readonly unusedSinceMs?: number | undefined;
 }
 
 /** A partition that a broker leads. */

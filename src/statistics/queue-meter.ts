@@ -16,7 +16,10 @@ const SLICE_MS = 4;
 /** What the meter reads of a queue group on this broker. */
 export interface MeteredQueue extends Pick<LocalQueue, "info" | "hasDemand"> {
   readonly takers: readonly unknown[];
-  readonly dispatchers: ReadonlyMap<number, Leadership & { readonly partition: { readonly isLed: boolean } }>;
+  readonly dispatchers: ReadonlyMap<
+    number,
+    Leadership & { readonly partition: { readonly isLed: boolean }; readonly state: { readonly unusedSinceMs?: number } }
+  >;
 }
 
 export interface QueueMeterOptions<Queue> {
@@ -67,12 +70,14 @@ export class QueueMeter<Queue extends MeteredQueue = LocalQueue> {
     const isValid = last !== undefined && nowMs - last.atMs < AGE_MS_MAX && last.report.partitions.every((partition) => queue.dispatchers.has(partition));
     const jobs = isValid ? last.report : undefined;
     const { waiting = 0, delayed = 0, running = 0, retrying = 0, dead = 0, oldestWaitingMs = 0, heldKeys = 0, fullPartitions = 0 } = jobs ?? {};
+    const unusedSinceMs = led.reduce((first, { state }) => Math.min(first, state.unusedSinceMs || first), Number.POSITIVE_INFINITY);
     const report: QueueGroupReport = {
       ...{ id: queue.info.id, partitions: jobs?.partitions.length ?? 0 },
       ...{ waiting, delayed, running, retrying, dead, oldestWaitingMs, heldKeys, fullPartitions },
       // A worker that uses Take has no connection. It shows only while it holds jobs or waits for some.
       workers: Math.max(queue.takers.length, jobs?.workers.length ?? 0, Number(queue.hasDemand)),
       ...counters.recent(nowMs),
+      ...(Number.isFinite(unusedSinceMs) && { unusedSinceMs }),
     };
     return { info: queue.info, report, totals: counters.totals };
   }

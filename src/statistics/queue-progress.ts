@@ -11,7 +11,7 @@ export interface QueueProgress extends Omit<QueueGroupReport, "id" | "partitions
   readonly failedPerSecond: number | undefined;
 }
 
-type Quantity = Exclude<keyof QueueGroupReport, "deadLetterAgeMs">;
+type Quantity = Exclude<keyof QueueGroupReport, "deadLetterAgeMs" | "unusedSinceMs">;
 
 /** @param partitions the number of partitions of the group's topic */
 export function queueProgressOf(info: QueueGroupInfo, partitions: number, reports: readonly QueueGroupReport[]): QueueProgress {
@@ -19,6 +19,7 @@ export function queueProgressOf(info: QueueGroupInfo, partitions: number, report
   const most = (name: Quantity): number => reports.reduce((highest, report) => Math.max(highest, report[name]), 0);
   const unreportedPartitions = Math.max(0, partitions - sum("partitions"));
   const ages = reports.flatMap(({ deadLetterAgeMs }) => deadLetterAgeMs ?? []);
+  const unused = reports.flatMap(({ unusedSinceMs }) => unusedSinceMs ?? []);
   return {
     info,
     unreportedPartitions,
@@ -35,5 +36,6 @@ export function queueProgressOf(info: QueueGroupInfo, partitions: number, report
     donePerSecond: unreportedPartitions === 0 ? sum("donePerSecond") : undefined,
     failedPerSecond: unreportedPartitions === 0 ? sum("failedPerSecond") : undefined,
     deadLetterAgeMs: ages.length === 0 ? undefined : Math.min(...ages),
+    ...(unused.length > 0 && { unusedSinceMs: Math.min(...unused) }),
   };
 }

@@ -15,6 +15,7 @@ const JOBS_PER_ROUND = 10_000;
 /** One queue group on this broker: matches the jobs of the partitions that the broker leads with the workers that are connected to it. */
 export class LocalQueue implements DispatcherOwner {
   info: QueueGroupInfo;
+  visits = 0;
   readonly renewals = new Renewals();
   readonly watchers = new Set<JobWatcher>();
   /** By partition. */
@@ -70,6 +71,7 @@ export class LocalQueue implements DispatcherOwner {
 
   /** Connects a worker, which also renews its leases. The caller must end an earlier connection of the same worker first. */
   attach(taker: Taker): void {
+    this.visits += 1;
     this.#takers.set(taker.workerId, { taker, renewal: this.renewals.acquire(taker.workerId) });
     this.renew(taker.workerId);
     for (const { leases } of this.dispatchers.values()) leases.remind(taker);
@@ -106,6 +108,7 @@ export class LocalQueue implements DispatcherOwner {
 
   /** Calls `run` once, when jobs are available. The returned function cancels the call. */
   whenAvailable(run: () => void): () => void {
+    this.visits += 1;
     this.#waiters.add(run);
     this.#schedule();
     return () => this.#waiters.delete(run);

@@ -127,12 +127,19 @@ export class LocalQueues implements QueuePartitionOwner {
 
   /** Saves what queue groups need from expired segments. Returns the offset before which retention may delete records. */
   async beforeRetention(replica: Replica, expired: readonly SegmentInfo[]): Promise<Offset> {
-    return offset(this.#uses(replica) ? await carryForward(this.#partitionOf(replica), expired) : (expired.at(-1)?.endOffset ?? 0));
+    const end = expired.at(-1)?.endOffset ?? 0;
+    if (!this.#uses(replica)) return offset(end);
+    const partition = this.#partitionOf(replica);
+    await partition.releaseAbandoned(Math.max(end, replica.logStartOffset));
+    return offset(await carryForward(partition, expired));
   }
 
   /** Lets a pass of compaction remove the records before `end` that queue groups no longer need, and free the segments with carried records. */
   async beforeCompaction(replica: Replica, end: number): Promise<void> {
-    if (this.#uses(replica)) await carryForCompaction(this.#partitionOf(replica), end);
+    if (!this.#uses(replica)) return;
+    const partition = this.#partitionOf(replica);
+    await partition.releaseAbandoned(end);
+    await carryForCompaction(partition, end);
   }
 
   /** Discards the jobs whose records an operator is about to delete. Returns undefined if there are none. */

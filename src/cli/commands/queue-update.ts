@@ -1,4 +1,5 @@
-import type { QueueSummary } from "../../client/index.js";
+import type { QueueOptions, QueueSummary } from "../../client/index.js";
+import { formatDuration } from "../../config/units.js";
 import { queueSettingRows } from "../../console/web/model/queues.js";
 import { command } from "../command-line/command.js";
 import { connectionOptions } from "../options/connection.js";
@@ -22,14 +23,23 @@ export const queueUpdateCommand = command({
     const change = queueSettingsFrom(args);
     await withQueue(args, async (queue, before) => {
       checkQueueChange(before, change);
-      const question = `This permanently discards the jobs of queue group ${before.group} that expire, instead of keeping them as dead letters.`;
-      const beginsToDiscard = change.onExpiry === "discard" && before.onExpiry !== "discard";
-      if (beginsToDiscard && !(await isConfirmed({ question, word: before.group, yes: args.yes }))) return;
+      const question = lossesOf(before, change).join(" ");
+      if (question !== "" && !(await isConfirmed({ question, word: before.group, yes: args.yes }))) return;
       const after = await queue.update(change);
       return args.json ? printJson(after) : print(difference(before, after));
     });
   },
 });
+
+/** Returns a sentence for each way in which the change discards jobs that the group keeps now. */
+function lossesOf(before: QueueSummary, { onExpiry, abandonAfterMs = 0 }: QueueOptions): string[] {
+  const losses: string[] = [];
+  const discards = `This permanently discards the jobs of queue group ${before.group}`;
+  if (onExpiry === "discard" && before.onExpiry !== "discard") losses.push(`${discards} that expire, instead of keeping them as dead letters.`);
+  if (abandonAfterMs > 0 && abandonAfterMs < (before.abandonAfterMs ?? Number.POSITIVE_INFINITY))
+    losses.push(`${discards} that are past the topic's retention, once the group has had no worker for ${formatDuration(abandonAfterMs)}.`);
+  return losses;
+}
 
 function difference(before: QueueSummary, after: QueueSummary): string {
   const former = new Map(queueSettingRows(before));

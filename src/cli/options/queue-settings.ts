@@ -26,6 +26,7 @@ export const queueSettingOptions = {
   "dead-letter-topic": text("Topic to which dead letters are written"),
   "on-expiry": { choices: ["dead-letter", "discard"], describe: "What happens to a job that expires" },
   strict: { choices: ["yes", "no"], describe: "Whether a job is sent only after its lease is committed" },
+  "abandon-after": text("Time for which jobs may wait without a worker before retention discards them, such as 35d. 0: never"),
 } as const;
 
 /** Returns the settings that the options name. @throws QuireError INVALID_FIELD */
@@ -49,6 +50,7 @@ export function queueSettingsFrom(args: InferredOptionTypes<typeof queueSettingO
     ...ifGiven("deadLetterTopic", args["dead-letter-topic"]),
     ...ifGiven("onExpiry", args["on-expiry"] === "dead-letter" ? ("deadLetter" as const) : args["on-expiry"]),
     ...ifGiven("strict", args.strict && args.strict === "yes"),
+    ...ifGiven("abandonAfterMs", durationWithin("abandon-after", args["abandon-after"], QUEUE_NUMBERS.abandonAfterMs)),
   };
 }
 

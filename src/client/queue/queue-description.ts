@@ -3,12 +3,14 @@ import { JOB_EVENT_KINDS } from "../../wire/queue-messages.js";
 import type { QueueLimits, QueueOptions, QueueRetries } from "./work-options.js";
 
 /** A queue group with its settings. */
-export interface QueueSummary extends Required<Omit<QueueOptions, "retries" | "limits">> {
+export interface QueueSummary extends Required<Omit<QueueOptions, "retries" | "limits" | "abandonAfterMs">> {
   readonly topic: string;
   readonly group: string;
   readonly paused: boolean;
   readonly retries: Required<QueueRetries>;
   readonly limits: Required<QueueLimits>;
+  /** Absent if the group is never abandoned. */
+  readonly abandonAfterMs?: number;
 }
 
 /** A queue group with the numbers of its jobs. */
@@ -116,6 +118,7 @@ export function queueSummary({ topic, group, settings }: QueueMessage): QueueSum
     onExpiry: settings?.discardExpired === true ? "discard" : "deadLetter",
     limits: { concurrency: concurrencyMax, rate: rateMax, ratePeriodMs },
     strict: settings?.strict ?? false,
+    ...(settings?.abandonAfterMs ? { abandonAfterMs: settings.abandonAfterMs } : {}),
   };
 }
 

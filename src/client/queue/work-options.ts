@@ -26,6 +26,11 @@ export interface QueueOptions {
    * later. Always so with an order or a limit. Default: false.
    */
   readonly strict?: boolean;
+  /**
+   * The time in milliseconds for which jobs may wait without a worker, at most 366 days. After it, retention discards the group's jobs. 0: never. Setting it
+   * needs `alter` on the topic. Default: 0 if the creator of the group has that permission, otherwise 35 days.
+   */
+  readonly abandonAfterMs?: number;
 }
 
 export interface QueueRetries {
@@ -100,7 +105,7 @@ const NUMBERS = {
   blockedMsMax: { value: 300_000, min: 0, max: TIMER_MS_MAX },
 } as const;
 /** @internal */
-export const QUEUE_NAMES = ["order", "afterDeadLetter", "retries", "deadLetterTopic", "onExpiry", "limits", "strict"];
+export const QUEUE_NAMES = ["order", "afterDeadLetter", "retries", "deadLetterTopic", "onExpiry", "limits", "strict", "abandonAfterMs"];
 const WORK_NAMES = [...QUEUE_NAMES, ...Object.keys(NUMBERS), "from", "transactional", "clientId", "signal"];
 const RETRIES = { attempts: "failuresMax", delayMsMin: "retryDelayMsMin", delayMsMax: "retryDelayMsMax", lostLeases: "lostLeasesMax" } as const;
 const LIMITS = { concurrency: "concurrencyMax", rate: "rateMax", ratePeriodMs: "ratePeriodMs" } as const;
@@ -145,6 +150,7 @@ export function settingsOf({
   onExpiry,
   limits: given = {},
   strict,
+  abandonAfterMs,
 }: QueueOptions): Partial<QueueSettings> {
   if (deadLetterTopic !== undefined && typeof deadLetterTopic !== "string") refuse("deadLetterTopic", "deadLetterTopic must be the name of a topic");
   if (strict !== undefined && typeof strict !== "boolean") refuse("strict", `strict is ${JSON.stringify(strict)}; use true or false`);
@@ -154,6 +160,7 @@ export function settingsOf({
     discardExpired: isSecond("onExpiry", onExpiry, ["deadLetter", "discard"]),
     deadLetterTopic,
     strict,
+    abandonAfterMs: abandonAfterMs === undefined ? undefined : checkNumber("abandonAfterMs", abandonAfterMs, QUEUE_NUMBERS.abandonAfterMs),
     ...numbersOf("retries", retries, RETRIES),
     ...numbersOf("limits", given, LIMITS),
   };

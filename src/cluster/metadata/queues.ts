@@ -85,11 +85,11 @@ export class Queues implements MetadataSection, QueuesView {
   }
 
   /** Returns the group as the command would leave it: the present object if nothing changes. @throws QuireError the refusal of the command */
-  configured({ topic, name, create, settings: given }: ConfigureQueue, sections: MetadataSections): QueueGroupInfo {
+  configured({ topic, name, create, settings: given, defaults }: ConfigureQueue, sections: MetadataSections): QueueGroupInfo {
     const partitions = partitionsOf(topic, sections);
     const known = this.#groups.find(topic, name);
     if (known === undefined && create === undefined) throw queueNotFound(topic, name);
-    const settings = { ...(known?.settings ?? defaultQueueSettings(topic, name)), ...given };
+    const settings = { ...(known?.settings ?? { ...defaultQueueSettings(topic, name), ...defaults }), ...given };
     if (known !== undefined && settings.orderByKey !== known.settings.orderByKey) {
       const order = known.settings.orderByKey ? "ordered by key" : "not ordered by key";
       throw new QuireError("INCONSISTENT_GROUP", `queue group ${name} is ${order}, which cannot change; leave the order out, or use a new group`, {

@@ -1,7 +1,9 @@
 /** Creates, finds, describes and changes queue groups through any broker. */
 import { type CallContext, countdown } from "../../base/call-context.js";
-import { QUEUES_LEVEL } from "../../base/feature-level.js";
+import { QuireError } from "../../base/errors.js";
+import { ABANDONED_QUEUES_LEVEL, QUEUES_LEVEL } from "../../base/feature-level.js";
 import type { NodeId } from "../../base/ids.js";
+import { queueLimits } from "../../base/limits.js";
 import { metadataBehind, queueNotFound, queuesNotEnabled } from "../../base/refusals.js";
 import { sumReports } from "../../broker/queues/queue-report.js";
 import type { QueueReport } from "../../broker/queues/queues-port.js";
@@ -32,7 +34,7 @@ export async function changeQueues(routing: Routing, command: QueueCommand, cont
 /** Creates or changes a group. A group that skips the present records is returned only after it has begun in every partition, so it misses no later record. */
 export async function configureQueue(routing: Routing, request: Omit<ConfigureQueue, "kind">, context: CallContext): Promise<QueueGroupInfo> {
   const before = routing.queues.view.groupsOf(request.topic).find(({ name }) => name === request.name);
-  const { id, version } = await changeQueues(routing, { kind: "configure-queue", ...request }, context);
+  const { id, version } = await changeQueues(routing, { kind: "configure-queue", ...withAbandonment(routing, request, context) }, context);
   const group = routing.queues.view.group(id);
   if (group === undefined)
     throw routing.queues.view.isDeleted(id) ? queueNotFound(request.topic, request.name) : metadataBehind(routing.view.self, request.topic);
@@ -41,6 +43,26 @@ export async function configureQueue(routing: Routing, request: Omit<ConfigureQu
   const hasSettings = Object.keys(request.settings).length > 0;
   await Promise.all([isNew && awaitBeginning(routing, group, context), hasSettings && awaitLeaders(routing, group, version, context)]);
   return group;
+}
+
+/**
+ * A user who may not change the retention of a topic must not suspend it for ever by creating a group.
+ *
+ * @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY
+ */
+function withAbandonment({ view }: Routing, request: Omit<ConfigureQueue, "kind">, { permissions }: CallContext): Omit<ConfigureQueue, "kind"> {
+  checkReady(view);
+  if (view.featureLevel >= ABANDONED_QUEUES_LEVEL) {
+    const mayKeep = permissions?.allows({ operation: "alter", resource: "topic", name: request.topic }) ?? true;
+    return mayKeep ? request : { ...request, defaults: { abandonAfterMs: queueLimits.abandonAfterMs } };
+  }
+  const { abandonAfterMs = 0, ...settings } = request.settings;
+  if (abandonAfterMs === 0) return { ...request, settings };
+  throw new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `abandoning a queue group needs feature level ${ABANDONED_QUEUES_LEVEL}, and the cluster has level ${view.featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    { details: { featureLevel: ABANDONED_QUEUES_LEVEL } },
+  );
 }
 
 /** Waits until the partitions have begun a new group, because reports lack their jobs until then. A partition without a leader is no error. */

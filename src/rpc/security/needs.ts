@@ -60,14 +60,15 @@ export function toProgress(progress: ProgressMessage | null, lookup: Lookup): Pe
 /**
  * Every worker configures its queue group when it starts. Creating a group therefore needs only the permissions of a worker, and so does a request that changes
  * nothing. Brokers write dead letters in their own name, so naming a topic for them needs the permissions to read the jobs and to write there.
+ * `abandonAfterMs` says how long the group may suspend retention, so changing it needs the permission to change retention.
  */
 export function toConfigureQueue({ topic, name, create, settings }: Omit<ConfigureQueue, "kind">, { view, queues }: Lookup): Permission[] {
   const known = queues.view.groupsOf(topic).find((group) => group.name === name);
-  const before = known?.settings ?? defaultQueueSettings(topic, name);
+  const before = { abandonAfterMs: 0, ...(known?.settings ?? defaultQueueSettings(topic, name)) };
   const given = Object.keys(before).filter((key) => settings[key as keyof QueueSettings] !== undefined) as (keyof QueueSettings)[];
   const changes = given.filter((key) => known === undefined || settings[key] !== before[key]);
   const operation = known === undefined && create !== undefined ? "read" : changes.length > 0 ? "alter" : "describe";
-  const needed = onQueue(operation, { topic, group: name });
+  const needed = [...onQueue(operation, { topic, group: name }), ...(changes.includes("abandonAfterMs") ? [onTopic("alter", topic)] : [])];
   const { deadLetterTopic = before.deadLetterTopic } = settings;
   if (deadLetterTopic === before.deadLetterTopic) return needed;
   const toCreate = view.topic(deadLetterTopic) === undefined ? [onTopic("create", deadLetterTopic)] : [];

@@ -18,6 +18,7 @@ export const severities = {
   GROUP_BEHIND: "warning",
   GROUP_UNCONSUMED: "warning",
   SCHEDULE_HELD: "warning",
+  QUEUE_ABANDONED: "warning",
   QUEUE_FULL: "warning",
   QUEUE_NO_WORKER: "warning",
   QUEUE_KEYS_HELD: "warning",

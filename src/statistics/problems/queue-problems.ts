@@ -25,7 +25,7 @@ export function* queueProblems(findings: Findings): Iterable<Problem> {
     if (progress.waiting + progress.dead + progress.fullPartitions === 0) continue;
     const { topic, name, settings } = progress.info;
     const queue = { ...progress, title: `Queue group ${name} of topic ${topic}`, words: `${name} --topic ${topic}` };
-    const stopped = settings.paused ? undefined : (noWorker(queue, findings) ?? full(queue, findings));
+    const stopped = abandoned(queue, findings) ?? (settings.paused ? undefined : (noWorker(queue, findings) ?? full(queue, findings)));
     const isExplained = settings.paused || stopped !== undefined || queue.heldKeys > 0;
     const found = [stopped, isExplained ? undefined : behind(queue, findings), keysHeld(queue, findings) ?? deadLetters(queue, findings)];
     for (const finding of found) if (finding !== undefined) yield { ...finding, topic, group: name };
@@ -33,6 +33,21 @@ export function* queueProblems(findings: Findings): Iterable<Problem> {
 }
 
 const waits = (count: number): string => plural(count, "job waits", "jobs wait");
+
+/** Warns from a fifth of the time on, also about a paused group. */
+function abandoned({ info, title, words, unusedSinceMs }: Subject, { now }: Findings): Finding | undefined {
+  const { abandonAfterMs = 0 } = info.settings;
+  if (unusedSinceMs === undefined || abandonAfterMs === 0) return undefined;
+  const unusedMs = now.measuredMs - unusedSinceMs;
+  if (unusedMs < abandonAfterMs / 5) return undefined;
+  const effect = unusedMs < abandonAfterMs ? `in ${formatDuration(abandonAfterMs - unusedMs)}, retention begins to discard` : "retention now discards";
+  return {
+    kind: "QUEUE_ABANDONED",
+    summary: `${title} has had no worker for ${formatDuration(unusedMs)}; ${effect} its jobs`,
+    remedy: `Start its workers, keep its jobs with \`quire queue update ${words} --abandon-after 0\`, or run \`quire queue delete ${words}\``,
+    sinceMs: unusedSinceMs,
+  };
+}
 
 function noWorker({ info, title, words, waiting, workers, oldestWaitingMs, donePerSecond = 0 }: Subject, { seen }: Findings): Finding | undefined {
   if (waiting === 0 || workers > 0 || donePerSecond > 0) return undefined;

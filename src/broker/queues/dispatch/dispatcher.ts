@@ -23,6 +23,10 @@ import { isSuspect } from "./retry-rules.js";
 import { UnfitJobs } from "./unfit-jobs.js";
 
 export interface DispatcherOwner extends DispatcherGroup {
+  /** Whether some worker would take a job. */
+  readonly hasDemand: boolean;
+  /** Rises whenever a worker connects or asks for jobs. */
+  readonly visits: number;
   added(dispatcher: Dispatcher): void;
   removed(dispatcher: Dispatcher): void;
   /** Asks for a call to `advance`, and for a round of deliveries. */

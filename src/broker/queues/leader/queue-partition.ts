@@ -10,6 +10,7 @@ import type { QueueServices } from "../queue-services.js";
 import type { HeldSchedule } from "../queues-port.js";
 import { QueueState } from "../state/queue-state.js";
 import type { QueueStep } from "../state/queue-steps.js";
+import { Abandonment } from "./abandonment.js";
 import type { CachedBatch } from "./job-batch.js";
 import { JobBatches } from "./job-batches.js";
 import { JobIntake } from "./job-intake.js";
@@ -39,6 +40,7 @@ export class QueuePartition implements LedQueuePartition {
   readonly dispatchers = new Map<number, Dispatcher>();
   readonly #owner: QueuePartitionOwner;
   readonly #schedules = new Map<number, ScheduleRunner>();
+  readonly #abandonments = new WeakMap<Dispatcher, Abandonment>();
   readonly #sweeper: Sweeper;
   readonly #unwatch: () => void;
   /** The number of steps of `reconcile` that are not applied yet. */
@@ -107,8 +109,16 @@ export class QueuePartition implements LedQueuePartition {
   tick(): void {
     if (!this.isLed) return;
     this.#sweeper.tick();
-    for (const dispatcher of this.dispatchers.values()) dispatcher.tick();
+    for (const dispatcher of this.dispatchers.values()) {
+      dispatcher.tick();
+      this.#abandonmentOf(dispatcher).tick();
+    }
     this.batches.retain(this.#hasWaitingJobs);
+  }
+
+  /** Lets abandoned groups give up the records before `end`, which retention or compaction is about to examine. */
+  async releaseAbandoned(end: number): Promise<void> {
+    for (const dispatcher of [...this.dispatchers.values()]) if (dispatcher.state.unusedSinceMs !== 0) await this.#abandonmentOf(dispatcher).release(end);
   }
 
   granted(): void {
@@ -135,6 +145,12 @@ export class QueuePartition implements LedQueuePartition {
     );
     this.batches.close();
     this.#owner.closed(this);
+  }
+
+  #abandonmentOf(dispatcher: Dispatcher): Abandonment {
+    const abandonment = this.#abandonments.get(dispatcher) ?? new Abandonment(dispatcher);
+    this.#abandonments.set(dispatcher, abandonment);
+    return abandonment;
   }
 
   #reconcileSchedules(): void {

@@ -24,6 +24,14 @@ export const noTotals = (): Totals => ({
   revived: 0,
 });
 
+interface SavedGroup {
+  readonly isOrdered: boolean;
+  readonly next: number;
+  readonly totals: Totals;
+  readonly leases: readonly SavedLease[];
+  readonly unusedSinceMs?: number;
+}
+
 /** The number of offsets that a search passes over at once if all their unfinished jobs are running. */
 const STRIDE = 1_024;
 
@@ -38,6 +46,8 @@ export class GroupState {
   readonly tried = new TriedJobs();
   readonly dead = new DeadLetters();
   readonly totals = noTotals();
+  /** The time since which jobs wait while no worker asks for any. 0 otherwise, and in a group without `abandonAfterMs`. */
+  unusedSinceMs = 0;
   /** All records from this offset on are unfinished, so an append does not change the state. */
   #next: number;
   /** The unfinished records before `#next`. */
@@ -123,13 +133,14 @@ export class GroupState {
 
   write(writer: ByteWriter): void {
     const leases = [...this.leases.values()].map((lease) => lease.save());
-    writer.text(JSON.stringify({ isOrdered: this.isOrdered, next: this.#next, totals: this.totals, leases }));
+    writer.text(JSON.stringify({ isOrdered: this.isOrdered, next: this.#next, totals: this.totals, leases, unusedSinceMs: this.unusedSinceMs || undefined }));
     for (const part of [this.#unfinished, this.leased, this.tried, this.dead]) part.write(writer);
   }
 
   static read(reader: ByteReader): GroupState {
-    const { isOrdered, next, totals, leases } = JSON.parse(reader.text()) as { isOrdered: boolean; next: number; totals: Totals; leases: SavedLease[] };
+    const { isOrdered, next, totals, leases, unusedSinceMs = 0 } = JSON.parse(reader.text()) as SavedGroup;
     const group = new GroupState(isOrdered, next);
+    group.unusedSinceMs = unusedSinceMs;
     Object.assign(group.totals, totals);
     for (const saved of leases) group.leases.set(saved.id, Lease.restore(saved));
     for (const part of [group.#unfinished, group.leased, group.tried, group.dead]) part.read(reader);

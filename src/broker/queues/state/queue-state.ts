@@ -5,6 +5,7 @@ import { ChunkDirectory } from "../../compaction/chunk-directory.js";
 import type { ModuleState, ModuleStates } from "../../partition-module.js";
 import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.js";
 import type { JobsProgress } from "../../transactions/transactions-port.js";
+import { discardAbandoned } from "./abandoned-jobs.js";
 import { ByteReader, ByteWriter } from "./bytes.js";
 import { decodeCarriedRange } from "./carried-entry.js";
 import { firstPosition } from "./first-position.js";
@@ -14,7 +15,7 @@ import { type GroupObserver, GroupSteps, noResult, type StepResult } from "./gro
 import { JobIds } from "./job-ids.js";
 import { decodeJobIndex } from "./job-index.js";
 import { type Mark, Marks } from "./marks.js";
-import { decodeSteps, type QueueStep } from "./queue-steps.js";
+import { type AbandonStep, decodeSteps, type QueueStep } from "./queue-steps.js";
 
 /** A range of offsets whose needed records are in one entry of kind `carriedRecords`. */
 export interface CarriedPiece {
@@ -238,11 +239,25 @@ export class QueueState implements ModuleState {
         this.marks.sweep(0, step.before, () => false);
         this.#dropUnneededPieces();
         return undefined;
+      case "unused": {
+        const group = this.groups.get(step.group);
+        if (group !== undefined) group.unusedSinceMs = step.sinceMs;
+        return undefined;
+      }
+      case "abandon":
+        return this.#abandon({ ...step, to: Math.min(step.to, nextOffset) });
       default: {
         const group = this.groups.get(step.group);
         return group === undefined ? { ...noResult(), refused: "offsets" in step ? [...(step.offsets ?? [])] : [] } : stepsOf(step.group, group).apply(step);
       }
     }
+  }
+
+  #abandon(step: AbandonStep): StepResult {
+    const group = this.groups.get(step.group);
+    const count = group === undefined ? 0 : discardAbandoned(group, this.marks, step);
+    if (count > 0) this.observers.get(step.group)?.cleared();
+    return { ...noResult(), count };
   }
 
   #begin({ group: id, isOrdered, from }: Extract<QueueStep, { kind: "begin" }>, logStartOffset: number, nextOffset: number): void {

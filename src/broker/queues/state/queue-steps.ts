@@ -91,8 +91,20 @@ export type GroupStep =
   /** Discards all jobs that wait. */
   | { readonly kind: "drain"; readonly group: number };
 
+/** Discards the dead letters of a range, and its jobs that are due by `dueByMs`, unless a worker has used the group again. From feature level 9 on. */
+export interface AbandonStep {
+  readonly kind: "abandon";
+  readonly group: number;
+  readonly from: number;
+  readonly to: number;
+  readonly dueByMs: number;
+}
+
 export type QueueStep =
   | GroupStep
+  | AbandonStep
+  /** Sets `GroupState.unusedSinceMs`. From feature level 9 on. */
+  | { readonly kind: "unused"; readonly group: number; readonly sinceMs: number }
   | { readonly kind: "begin"; readonly group: number; readonly isOrdered: boolean; readonly from: "earliest" | "latest" }
   | { readonly kind: "end"; readonly group: number }
   /** Removes the marks of finished records in a range. With `dueByMs`, also those of records that were due by then and that no group needs. */

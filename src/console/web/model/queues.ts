@@ -57,7 +57,7 @@ export function queueCondition(queue: QueueState): ConditionText | string {
 
 /** Returns the settings of a group as rows of a table. */
 export function queueSettingRows(queue: QueueSummary): (readonly [name: string, value: string])[] {
-  const { order, afterDeadLetter, retries, limits, deadLetterTopic, onExpiry, strict } = queue;
+  const { order, afterDeadLetter, retries, limits, deadLetterTopic, onExpiry, strict, abandonAfterMs } = queue;
   const isAlwaysStrict = order === "key" || limits.concurrency > 0 || limits.rate > 0;
   return [
     ["order", order === "key" ? "by key" : "none"],
@@ -70,6 +70,7 @@ export function queueSettingRows(queue: QueueSummary): (readonly [name: string, 
     ["expired jobs", onExpiry === "discard" ? "are discarded" : "become dead letters"],
     ["dead-letter topic", deadLetterTopic],
     ["strict", strict ? "yes" : isAlwaysStrict ? "yes, because of the order or a limit" : "no"],
+    ["abandoned", abandonAfterMs === undefined ? "never" : `after ${formatExactly(abandonAfterMs)} without a worker`],
   ];
 }
 

@@ -153,6 +153,8 @@ export class PartitionObserver {
 
   #applyStep(step: Exclude<QueueStep, { kind: "begin" }>, term: number, proposedMs: number): void {
     if (step.kind === "sweep" || step.kind === "sweep-ids" || step.kind === "end-schedule" || step.kind === "omit") return;
+    // No simulated group has `abandonAfterMs`.
+    if (step.kind === "unused" || step.kind === "abandon") return;
     for (const group of this.#liveGroups()) {
       const { info, ledger } = group;
       if (step.kind !== "purge" && step.group !== info.id) continue;
