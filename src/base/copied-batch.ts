@@ -17,12 +17,16 @@ export interface CopiedBatch {
   readonly records: Buffer;
   /** The record index of the batch, which only brokers read. Empty if no record has options for queue groups. */
   readonly jobs: Buffer;
+  /** Whether compaction has removed the records for consumers, and keeps them only for queue groups. */
+  readonly hidden?: boolean | undefined;
 }
 
 /** All jobs of the queue group before the offset are finished. */
 export interface QueuePosition {
   readonly group: string;
   readonly offset: number;
+  /** The start and the end of each further range of finished jobs, in rising order. Only in writes, from feature level 9 on. */
+  readonly finished?: readonly number[];
 }
 
 export const copyLimits = {

@@ -42,3 +42,6 @@ export const FORMER_FOUNDERS_LEVEL = 9;
 
 /** The setting `abandonAfterMs` of queue groups, and the steps `unused` and `abandon`. */
 export const ABANDONED_QUEUES_LEVEL = 9;
+
+/** A copy takes finished jobs after the first unfinished one, hidden batches, and milestones (copy.proto). */
+export const WHOLE_COPIES_LEVEL = 9;

@@ -46,6 +46,12 @@ export interface Frame {
 
 export const bodyFormatOf = (kind: EntryKindCode): BodyFormatCode => (kind === EntryKind.records ? BodyFormat.quireRecords : BodyFormat.none);
 
+/** Whether the frame has records that only queue groups and backups read. To all other readers, it is a gap. */
+export const isHiddenBatch = ({ kind, batch }: Frame): boolean => kind === EntryKind.gap && batch.recordCount > 0;
+
+/** Whether the frame is a batch, hidden or not. */
+export const hasRecords = (frame: Frame): boolean => frame.kind === EntryKind.records || isHiddenBatch(frame);
+
 /** Whether the body is a `Records` message as it is, or has no records. */
 export const hasPlainBody = ({ bodyFormat, batch }: Frame): boolean => batch.compression === Compression.none && bodyFormat !== BodyFormat.kafkaBatch;
 

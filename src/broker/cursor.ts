@@ -1,5 +1,5 @@
 import { QuireError } from "../base/errors.js";
-import { endOffsetOf, type Frame } from "../base/frame.js";
+import { endOffsetOf, type Frame, isHiddenBatch } from "../base/frame.js";
 import { frameBytes } from "../base/frame-codec.js";
 import { indexPlus, type LogIndex, type Offset, offset } from "../base/ids.js";
 import { KIB } from "../base/limits.js";
@@ -248,7 +248,8 @@ export class Cursor {
       this.#position = offset(compactedOffset(replica));
       return undefined;
     }
-    let fragments = chunk.records === 0 ? [] : this.#chunks.find(chunk);
+    const { withHidden = false } = this.#at;
+    let fragments = chunk.records === 0 && !withHidden ? [] : this.#chunks.find(chunk);
     if (fragments === undefined) {
       if (disk.turn === undefined) return await this.#awaitTurn(replica, options, disk);
       fragments = await this.#chunks.load(replica.log, chunk);
@@ -256,7 +257,13 @@ export class Cursor {
       if (directory?.next(this.#position) !== chunk) return undefined;
     }
     const to = Math.min(chunk.to, compactedOffset(replica));
-    const { frames, next } = this.#chunks.take(chunk, fragments, { from: this.#position, to, bytesMax: options.bytesMax, atLeastOne: options.atLeastOne });
+    const { frames, next } = this.#chunks.take(chunk, fragments, {
+      from: this.#position,
+      to,
+      bytesMax: options.bytesMax,
+      atLeastOne: options.atLeastOne,
+      withHidden,
+    });
     this.#position = offset(next);
     return frames.length > 0 || next < to ? frames : undefined;
   }
@@ -312,7 +319,7 @@ export class Cursor {
     const taken: Frame[] = [];
     let bytes = 0;
     for (const frame of frames) {
-      if (frame.kind === EntryKind.records) {
+      if (frame.kind === EntryKind.records || (this.#at.withHidden === true && isHiddenBatch(frame))) {
         const next = endOffsetOf(frame);
         if (next > end) break;
         if (next > this.#position && frame.isTransactional && this.#at.uncommitted !== true) {

@@ -39,7 +39,7 @@ export async function captureJobs(edge: Edge, request: messages.CaptureJobsReque
   const [group, partition] = parseQueue(request);
   const from = offsetField(request.offset, "offset");
   checkLevel(edge);
-  const { finished, deadLetters, next } = await edge.dataPlane.backup.captureJobs(group, partition, from);
+  const { finished, deadLetters, next } = await edge.dataPlane.backup.captureJobs(group, partition, from, request);
   return { finished: finished.map(([first, to]) => ({ from: first, to })), deadLetters, nextOffset: next };
 }
 
@@ -56,7 +56,7 @@ export async function exportBatches(edge: Edge, request: messages.ExportBatchesR
   const offset = offsetField(request.offset, "offset");
   const endOffset = integer(request.endOffset, "end_offset", offset, Number.MAX_SAFE_INTEGER);
   checkLevel(edge);
-  return await edge.dataPlane.backup.export(at, { offset, endOffset, carried: request.carried }, context.signal);
+  return await edge.dataPlane.backup.export(at, { offset, endOffset, carried: request.carried, withHidden: request.withHidden }, context.signal);
 }
 
 const parsePartition = ({ topic, topicId, partition }: messages.BackupPartition, field: string): CopyTarget => ({

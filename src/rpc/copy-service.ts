@@ -1,6 +1,9 @@
 import { type CallContext, maySee } from "../base/call-context.js";
 import { batchEnd, copyLimits } from "../base/copied-batch.js";
-import { limits } from "../base/limits.js";
+import { QuireError } from "../base/errors.js";
+import { WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
+import { backupLimits, limits } from "../base/limits.js";
+import { metadataNotRead } from "../base/refusals.js";
 import type { CopyTarget, CopyWrite } from "../broker/copies/copies-port.js";
 import * as routing from "../routing/copies.js";
 import type { ReadCopyRequest, ReadCopyResponse, WriteCopyRequest, WriteCopyResponse } from "../wire/copy-messages.js";
@@ -21,16 +24,30 @@ export async function readCopy(edge: Edge, request: ReadCopyRequest, context: Ca
 }
 
 export async function writeCopy(edge: Edge, request: WriteCopyRequest, context: CallContext): Promise<Init<WriteCopyResponse>> {
-  const { origins, queuePositions } = request;
+  const { origins, queuePositions, milestone } = request;
   count(origins, "origins", 0, copyLimits.origins);
   for (const [i, origin] of origins.entries()) checkId(origin, `origins[${i}]`, 1);
   count(queuePositions, "queue_positions", 0, limits.groupsPerPartition);
-  for (const [i, { group, offset }] of queuePositions.entries()) {
+  for (const [i, { group, offset, finished }] of queuePositions.entries()) {
     groupName(group, `queue_positions[${i}].group`);
     offsetField(offset, `queue_positions[${i}].offset`);
+    if (finished.length % 2 !== 0) refuseField(`queue_positions[${i}].finished`, `has ${finished.length} offsets`, "give two for each range");
+    for (const [at, bound] of finished.entries()) integer(bound, `queue_positions[${i}].finished`, finished[at - 1] ?? offset, copyLimits.offset);
   }
+  const bounds = queuePositions.flatMap(({ finished }) => finished);
+  count(bounds, "queue_positions.finished", 0, 2 * backupLimits.rangesAtOnce);
+  checkId(milestone, "milestone", 0);
+  if (bounds.length > 0 || milestone !== "" || request.batches.some(({ hidden }) => hidden === true)) checkWholeCopies(edge);
   const expireBefore = offsetField(request.expireBefore, "expire_before");
-  return await routing.writeCopy(edge, { ...parseTarget(request), ...parseOffsets(request), origins, queuePositions, expireBefore }, context);
+  return await routing.writeCopy(edge, { ...parseTarget(request), ...parseOffsets(request), origins, queuePositions, expireBefore, milestone }, context);
+}
+
+/** The check comes before the request is forwarded, because an older leader would ignore the fields. @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
+function checkWholeCopies({ view: { featureLevel, ready, self } }: Edge): void {
+  if (featureLevel >= WHOLE_COPIES_LEVEL) return;
+  if (!ready) throw metadataNotRead(self);
+  const message = `finished ranges, hidden batches and milestones need feature level ${WHOLE_COPIES_LEVEL}, and the cluster has ${featureLevel}; upgrade every broker, and run quire cluster upgrade`;
+  throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel: WHOLE_COPIES_LEVEL } });
 }
 
 function parseTarget({ topic, topicId, partition }: CopyTarget): CopyTarget {

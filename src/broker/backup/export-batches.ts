@@ -19,6 +19,7 @@ import { abortedOffsets, compactedOffset, earliestOffset } from "../readable-ran
 export interface ExportRange {
   readonly offset: number;
   readonly endOffset: number;
+  readonly withHidden?: boolean;
 }
 
 export interface ExportedBatch {
@@ -43,7 +44,7 @@ export async function exportLog(
   range: ExportRange,
   signal: AbortSignal,
 ): Promise<Exported> {
-  const cursor = new Cursor(options, { topic, partition, uncommitted: true, ...AS_COPY }, toOffset(range.offset));
+  const cursor = new Cursor(options, { topic, partition, uncommitted: true, withHidden: range.withHidden === true, ...AS_COPY }, toOffset(range.offset));
   const frames = await cursor.read(backupLimits.exportBytes, true, () => !signal.aborted);
   const nextOffset = Math.min(cursor.position, range.endOffset);
   // After a trim or a compaction during the read, the partition may have forgotten that a batch is aborted.

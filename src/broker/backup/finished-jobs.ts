@@ -3,8 +3,8 @@ import type { GroupState } from "../queues/state/group-state.js";
 import type { DeadLetter, FinishedJobs } from "../queues/state/queue-steps.js";
 
 /** Returns a page of the finished jobs from `from` to `end`. `next` is the beginning of the next page, or 0. */
-export function finishedJobs(group: GroupState, from: number, end: number): FinishedJobs & { readonly next: number } {
-  const dead = group.dead.offsets.list(from, backupLimits.deadLettersAtOnce + 1);
+export function finishedJobs(group: GroupState, from: number, end: number, { withoutDeadLetters = false } = {}): FinishedJobs & { readonly next: number } {
+  const dead = withoutDeadLetters ? [] : group.dead.offsets.list(from, backupLimits.deadLettersAtOnce + 1);
   let to = Math.min(end, dead[backupLimits.deadLettersAtOnce] ?? end);
   const finished: [number, number][] = [];
   for (let first = group.nextFinished(from); first < to; ) {

@@ -70,11 +70,16 @@ export class LocalBackup {
     return await (range.carried ? exportCarried(replica, range) : exportLog(this.#options, at, range, signal));
   }
 
-  async captureJobs(group: number, partition: number, from: number): Promise<ReturnType<typeof finishedJobs>> {
+  async captureJobs(
+    group: number,
+    partition: number,
+    from: number,
+    choice: { readonly withoutDeadLetters?: boolean } = {},
+  ): Promise<ReturnType<typeof finishedJobs>> {
     const { queues } = this.#options;
     const led = queues.dispatcher(group, partition).partition;
     await confirm(this.#options, led, led.replica);
-    return finishedJobs(queues.dispatcher(group, partition).state, from, led.replica.highWatermark);
+    return finishedJobs(queues.dispatcher(group, partition).state, from, led.replica.highWatermark, choice);
   }
 
   async restoreJobs(group: number, partition: number, jobs: FinishedJobs): Promise<void> {

@@ -14,6 +14,7 @@ export interface ChunkRequest {
   readonly to: number;
   readonly bytesMax: number;
   readonly atLeastOne: boolean;
+  readonly withHidden?: boolean;
 }
 
 /** Keeps the chunks of which consumers or queue groups have read only a part, so that small reads do not read a whole chunk each. One cache serves all partitions. */
@@ -36,13 +37,17 @@ export class ChunkCache {
   }
 
   /** Returns the batches for a consumer's request, and the offset at which the next one continues. Keeps the fragments if some are left. */
-  take(chunk: Chunk, fragments: readonly Fragment[], { from, to, bytesMax, atLeastOne }: ChunkRequest): { readonly frames: Frame[]; readonly next: number } {
+  take(
+    chunk: Chunk,
+    fragments: readonly Fragment[],
+    { from, to, bytesMax, atLeastOne, withHidden }: ChunkRequest,
+  ): { readonly frames: Frame[]; readonly next: number } {
     const frames: Frame[] = [];
     let bytes = 0;
     let at = firstPosition(fragments.length, (position) => endOfFragment(fragments[position] as Fragment) > from);
     this.drop(chunk);
     for (let fragment = fragments[at]; fragment !== undefined && fragment.baseOffset < to; fragment = fragments[++at]) {
-      if (fragment.isHidden) continue;
+      if (fragment.isHidden && withHidden !== true) continue;
       const frame = frameOfFragment(fragment, chunk.index);
       bytes += frameBytes(frame);
       if (bytes > bytesMax && !(atLeastOne && frames.length === 0)) {

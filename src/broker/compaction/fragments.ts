@@ -39,7 +39,7 @@ export const endOfFragment = ({ baseOffset, recordCount }: Fragment): number => 
 export const isCompressedFragment = ({ isKafkaBatch, compression, body }: Fragment): boolean =>
   isKafkaBatch ? kafkaCompressionOf(body) !== KafkaCompression.none : compression !== Compression.none;
 
-export const fragmentOfFrame = ({ baseOffset, batch, term: termOf, acceptedTimeMs, bodyFormat, recordIndex, body }: Frame): Fragment => ({
+export const fragmentOfFrame = ({ kind, baseOffset, batch, term: termOf, acceptedTimeMs, bodyFormat, recordIndex, body }: Frame): Fragment => ({
   baseOffset,
   recordCount: batch.recordCount,
   term: termOf,
@@ -49,7 +49,7 @@ export const fragmentOfFrame = ({ baseOffset, batch, term: termOf, acceptedTimeM
   priority: batch.priority,
   compression: batch.compression,
   uncompressedBytes: batch.uncompressedBytes,
-  isHidden: false,
+  isHidden: kind === EntryKind.gap,
   isKafkaBatch: bodyFormat === BodyFormat.kafkaBatch,
   recordIndex: jobIndexOf({ recordIndex }),
   body,
@@ -60,7 +60,7 @@ export const frameOfFragment = (fragment: Fragment, index: number): Frame => ({
   version: 2,
   index: logIndex(index),
   term: term(fragment.term),
-  kind: EntryKind.records,
+  kind: fragment.isHidden ? EntryKind.gap : EntryKind.records,
   baseOffset: offset(fragment.baseOffset),
   offsetSpan: fragment.recordCount,
   acceptedTimeMs: fragment.acceptedMs,

@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import { endOffsetOf, type Frame } from "../../base/frame.js";
+import { endOffsetOf, type Frame, hasRecords } from "../../base/frame.js";
 import { frameBytes } from "../../base/frame-codec.js";
 import { indexPlus, type LogIndex, offset } from "../../base/ids.js";
 import { MIB } from "../../base/limits.js";
@@ -103,7 +103,7 @@ export class PassLog {
         await pause();
         const aborted = abortedOffsets(replica);
         const isCommitted = (frame: Frame): boolean => !(frame.isTransactional && aborted.has(endOffsetOf(frame) - 1));
-        yield frames.filter((frame) => frame.kind === EntryKind.records && frame.baseOffset < to && isCommitted(frame)).map(fragmentOfFrame);
+        yield frames.filter((frame) => hasRecords(frame) && frame.baseOffset < to && isCommitted(frame)).map(fragmentOfFrame);
       }
     } finally {
       await reading?.catch(() => undefined);

@@ -19,6 +19,7 @@ export interface CopyReadResult {
   readonly nextOffset: number;
   readonly logStartOffset: number;
   readonly endOffset: number;
+  readonly compactedOffset?: number | undefined;
   readonly origins: readonly string[];
   readonly queuePositions: readonly QueuePosition[];
 }
@@ -32,6 +33,7 @@ export interface CopyWrite extends CopyTarget {
   readonly logStartOffset: number;
   readonly queuePositions: readonly QueuePosition[];
   readonly expireBefore: number;
+  readonly milestone?: string;
 }
 
 export interface CopyWriteResult {

@@ -3,6 +3,7 @@ import { batchEnd, type CopiedBatch } from "../../base/copied-batch.js";
 import { crc32 } from "../../base/crc32.js";
 import { EntryKind } from "../../base/entry-kind.js";
 import { QuireError } from "../../base/errors.js";
+import { BodyFormat } from "../../base/frame.js";
 import { offset } from "../../base/ids.js";
 import { limits, queueLimits } from "../../base/limits.js";
 import type { RecordBatchHeader, RecordIndex } from "../../base/record-batch.js";
@@ -43,7 +44,8 @@ export function copyEntries(request: CopyWrite, replica: Replica, end: number, b
   for (const batch of request.batches) {
     skipTo(batch.baseOffset);
     const header = checkedHeader(batch, batchBytesMax);
-    entries.push({ kind: EntryKind.records, batch: header, recordIndex: recordIndexOf(request, batch, replica), body: batch.records });
+    const kind = batch.hidden === true ? EntryKind.gap : EntryKind.records;
+    entries.push({ kind, bodyFormat: BodyFormat.quireRecords, batch: header, recordIndex: recordIndexOf(request, batch, replica), body: batch.records });
     next = batchEnd(batch);
   }
   skipTo(request.endOffset);

@@ -1,5 +1,6 @@
+import { copyLimits } from "../../base/copied-batch.js";
 import { EntryKind } from "../../base/entry-kind.js";
-import { endOffsetOf, type Frame } from "../../base/frame.js";
+import { endOffsetOf, type Frame, isHiddenBatch } from "../../base/frame.js";
 import type { ModuleState, ModuleStates } from "../partition-module.js";
 import { ByteReader, ByteWriter } from "../queues/state/bytes.js";
 import { QueueState } from "../queues/state/queue-state.js";
@@ -8,11 +9,14 @@ import { AbortedOffsets } from "../transactions/participant/aborted-offsets.js";
 /** The producer epoch that marks a copied batch. No producer can send it. */
 export const COPIED_EPOCH = -1;
 
+/** The first text of an `origins` entry whose second text is a milestone. No origin is empty. */
+export const MILESTONE_MARK = "";
+
 export const isCopied = ({ batch }: Frame): boolean => batch.producerEpoch === COPIED_EPOCH;
 
 /** Whose copy a partition is, and whether anything else was written to it. */
 export class CopyState implements ModuleState {
-  /** The ids of the source topic and of its own origins. Set once, while the partition is empty. */
+  /** The ids of the source topic and of its own origins. Set once, while the partition is empty. Milestones follow them. */
   origins: readonly string[] = [];
   /** All offsets before this one were written as copies. The first other record stops it for ever. */
   copiedEnd = 0;
@@ -28,14 +32,23 @@ export class CopyState implements ModuleState {
 
   apply(entry: Frame, logStartOffset: number): void {
     if (entry.kind === EntryKind.origins) {
-      if (this.origins.length === 0 && entry.baseOffset === 0) this.origins = readOrigins(new ByteReader(entry.body));
+      const origins = readOrigins(new ByteReader(entry.body));
+      const [first, milestone = ""] = origins;
+      if (first === MILESTONE_MARK) this.origins = this.takes(milestone) ? [...this.origins, milestone] : this.origins;
+      else if (this.origins.length === 0 && entry.baseOffset === 0) this.origins = origins;
       return;
     }
     const end = endOffsetOf(entry);
     if (entry.baseOffset === this.copiedEnd) this.copiedEnd = end;
     if (entry.kind !== EntryKind.gap) return;
     this.#states.stateOf(AbortedOffsets).addGap({ from: entry.baseOffset, to: end }, logStartOffset);
-    this.#states.find(QueueState)?.omit(entry.baseOffset, end);
+    if (!isHiddenBatch(entry)) this.#states.find(QueueState)?.omit(entry.baseOffset, end);
+    else if (entry.recordIndex !== undefined) this.#states.stateOf(QueueState).apply(entry, logStartOffset);
+  }
+
+  takes(milestone: string): boolean {
+    const { origins } = this;
+    return milestone !== "" && origins.length > 0 && origins.length < copyLimits.origins && !origins.includes(milestone);
   }
 
   encode(): Buffer {

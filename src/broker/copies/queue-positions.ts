@@ -1,4 +1,4 @@
-/** The positions of queue groups, which are all of their state that a copy has. */
+/** The positions and finished jobs of queue groups, which are all of their state that a copy has. */
 import type { QueuePosition } from "../../base/copied-batch.js";
 import { EntryKind } from "../../base/entry-kind.js";
 import { QuireError } from "../../base/errors.js";
@@ -25,13 +25,14 @@ export function queuePositionsOf(replica: Replica, groups: readonly QueueGroupIn
  */
 export function queuePositionEntries(replica: Replica, groups: readonly QueueGroupInfo[], positions: readonly QueuePosition[]): Proposal[] {
   const states = findState(replica, QueueState)?.groups;
-  const steps = positions.flatMap(({ group: name, offset }): QueueStep[] => {
+  const steps = positions.flatMap(({ group: name, offset, finished = [] }): QueueStep[] => {
     const id = groups.find((group) => group.name === name)?.id;
     if (id === undefined) return [];
     const state = states?.get(id);
     if (state === undefined)
       throw new QuireError("NOT_READY", `queue group ${name} is just beginning; try again in a moment`, { details: { group: name }, retryAfterMs: 20 });
-    return state.isUnworked && state.nextUnfinished(0) < offset ? [{ kind: "follow", group: id, before: offset }] : [];
+    if (!state.isUnworked || (state.nextUnfinished(0) >= offset && finished.length === 0)) return [];
+    return [{ kind: "follow", group: id, before: offset, ...(finished.length > 0 && { offsets: finished }) }];
   });
   return steps.length === 0 ? [] : [{ kind: EntryKind.queueSteps, body: encodeSteps(steps) }];
 }

@@ -1,5 +1,6 @@
 import { type CopiedBatch, copyLimits } from "../../base/copied-batch.js";
 import { crc32 } from "../../base/crc32.js";
+import { EntryKind } from "../../base/entry-kind.js";
 import { QuireError } from "../../base/errors.js";
 import { endOffsetOf, type Frame } from "../../base/frame.js";
 import { offset } from "../../base/ids.js";
@@ -14,7 +15,7 @@ import { findState } from "../partition-state.js";
 import type { LocalQueues } from "../queues/local-queues.js";
 import type { RecordCodec } from "../queues/record-codec.js";
 import { decodeJobIndex, encodeJobIndex } from "../queues/state/job-index.js";
-import { earliestOffset, readableOffset } from "../readable-range.js";
+import { compactedOffset, earliestOffset, readableOffset } from "../readable-range.js";
 import { copiedPartition } from "./copied-partition.js";
 import type { CopyRead, CopyReadResult } from "./copies-port.js";
 import { CopyState } from "./copy-state.js";
@@ -41,6 +42,7 @@ export async function readCopy(options: ReadCopyOptions, request: CopyRead, sign
   const state = {
     logStartOffset: fetched.logStartOffset,
     endOffset: fetched.readableOffset,
+    compactedOffset: compactedOffset(replica),
     origins: findState(replica, CopyState)?.origins ?? [],
     queuePositions: request.withQueuePositions ? queuePositionsOf(replica, options.queues.view.groupsOf(request.topic)) : [],
   };
@@ -83,7 +85,7 @@ async function fetchRetained(
   }
 }
 
-export const copiedBatch = ({ baseOffset, batch, body, recordIndex }: Frame): CopiedBatch => ({
+export const copiedBatch = ({ kind, baseOffset, batch, body, recordIndex }: Frame): CopiedBatch => ({
   baseOffset,
   recordCount: batch.recordCount,
   baseTimestampMs: batch.baseTimestampMs,
@@ -94,6 +96,7 @@ export const copiedBatch = ({ baseOffset, batch, body, recordIndex }: Frame): Co
   crc32: batch.crc32,
   records: body,
   jobs: jobIndexOf({ recordIndex }) ?? NO_JOBS,
+  hidden: kind === EntryKind.gap || undefined,
 });
 
 export interface RestOptions {

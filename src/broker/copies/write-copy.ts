@@ -13,7 +13,7 @@ import { trim } from "../trim.js";
 import { copiedPartition } from "./copied-partition.js";
 import type { CopyWrite, CopyWriteResult } from "./copies-port.js";
 import { copyEntries } from "./copy-entries.js";
-import { CopyState, encodeOrigins } from "./copy-state.js";
+import { CopyState, encodeOrigins, MILESTONE_MARK } from "./copy-state.js";
 import { proposeInRow } from "./propose-in-row.js";
 import { queuePositionEntries } from "./queue-positions.js";
 
@@ -27,7 +27,7 @@ export interface WriteCopyOptions extends ProduceOptions {
  * other entry can take one of the offsets.
  */
 export async function writeCopy(options: WriteCopyOptions, request: CopyWrite, timeoutMs: number): Promise<CopyWriteResult> {
-  const { expectedEndOffset, origins } = request;
+  const { expectedEndOffset, origins, milestone = "" } = request;
   let replica = copiedPartition(options, request);
   if (origins.length > 0 && replica.highWatermark === 0 && (findState(replica, CopyState)?.origins.length ?? 0) === 0) {
     await append(options, request, { replica, entries: [{ kind: EntryKind.origins, body: encodeOrigins(origins) }], timeoutMs });
@@ -42,6 +42,7 @@ export async function writeCopy(options: WriteCopyOptions, request: CopyWrite, t
   }
   const copies = expectedEndOffset === undefined ? [] : copyEntries(request, replica, end, options.batchBytesMax);
   const entries = [...copies, ...queuePositionEntries(replica, options.queues.view.groupsOf(request.topic), request.queuePositions)];
+  if (findState(replica, CopyState)?.takes(milestone) === true) entries.push({ kind: EntryKind.origins, body: encodeOrigins([MILESTONE_MARK, milestone]) });
   if (entries.length > 0) await append(options, request, { replica, entries, timeoutMs });
   else await confirm(options, request, replica);
   if (request.expireBefore > earliestOffset(replica)) await expire(options, request, timeoutMs);

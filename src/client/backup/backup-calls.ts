@@ -101,13 +101,18 @@ export class BackupCalls {
   }
 
   /** Returns the pages as the broker has sent them, so that each fits into a call to `restoreJobs`. */
-  async captureJobs({ id: queueId, topic }: RawQueue, partition: number): Promise<FinishedJobs[]> {
+  async captureJobs(
+    { id: queueId, topic }: Pick<RawQueue, "id" | "topic">,
+    partition: number,
+    { from = 0, withoutDeadLetters = false } = {},
+  ): Promise<FinishedJobs[]> {
     const pages: FinishedJobs[] = [];
-    for (let offset = 0; ; ) {
+    for (let offset = from; ; ) {
       const { finished, deadLetters, nextOffset } = await this.#leaders.transfer({ topic, partition }, backupService.CaptureJobs, {
         queueId,
         partition,
         offset,
+        withoutDeadLetters,
       });
       if (finished.length > 0) pages.push({ finished, deadLetters });
       if (nextOffset === 0) return pages;
@@ -119,7 +124,10 @@ export class BackupCalls {
     await this.#leaders.transfer({ topic, partition }, backupService.RestoreJobs, { queueId, partition, ...jobs });
   }
 
-  async export(partition: BackupPartition, range: { readonly offset: number; readonly endOffset: number; readonly carried?: boolean }): Promise<ExportedPage> {
+  async export(
+    partition: BackupPartition,
+    range: { readonly offset: number; readonly endOffset: number; readonly carried?: boolean; readonly withHidden?: boolean },
+  ): Promise<ExportedPage> {
     const page = await this.#leaders.transfer(partition, backupService.ExportBatches, { partition, ...range });
     return { ...page, batches: storedBatches(page.batches) };
   }

@@ -37,6 +37,8 @@ export interface ReadRange extends CopiedRange {
   readonly logStartOffset: number;
   /** The offset up to which consumers can read. */
   readonly endOffset: number;
+  /** Compaction may have removed records before this offset. Undefined if the broker does not tell. */
+  readonly compactedOffset?: number | undefined;
   /** If the partition is a copy itself: the id of its source topic, and the origins of that one. */
   readonly origins: readonly string[];
   readonly queuePositions: readonly QueuePosition[];

@@ -88,6 +88,11 @@ export class CopyWriter {
     await this.#send({ queuePositions }, limits);
   }
 
+  /** Appends a text to the origins of a copy, where `Copier.read` finds it. Needs feature level 9. */
+  async addMilestone(milestone: string, limits: CallLimits = {}): Promise<void> {
+    await this.#send({ milestone }, limits);
+  }
+
   /** Removes the records before an offset for readers, like retention. Queue groups keep the records that they need. */
   async expire(expireBefore: number, limits: CallLimits = {}): Promise<void> {
     if (expireBefore > this.#logStartOffset) await this.#send({ expireBefore }, limits);

@@ -1,5 +1,5 @@
 import { QuireError, toQuireError } from "../../../base/errors.js";
-import { BodyFormat, endOffsetOf, type Frame, hasPlainBody, isCompressed } from "../../../base/frame.js";
+import { BodyFormat, endOffsetOf, type Frame, hasPlainBody, hasRecords, isCompressed } from "../../../base/frame.js";
 import { indexPlus, type LogIndex, logIndex, offset as toOffset } from "../../../base/ids.js";
 import { EntryKind, type Replica } from "../../../replica/replica-ports.js";
 import { compactedFrames } from "../../compaction/compacted-frames.js";
@@ -117,7 +117,7 @@ export class JobBatches {
       const [frame] = log.readCached(this.#tail.index, appliedIndex, 0) ?? [];
       if (frame === undefined || !hasPlainBody(frame)) return undefined;
       this.#tail = { offset: endOffsetOf(frame), index: indexPlus(frame.index, 1) };
-      if (frame.kind === EntryKind.records) return this.#keep(new AppendedBatch(frame, laidOut(frame.body, frame.batch.recordCount, this.#services.records)));
+      if (hasRecords(frame)) return this.#keep(new AppendedBatch(frame, laidOut(frame.body, frame.batch.recordCount, this.#services.records)));
     }
     return undefined;
   }
@@ -134,7 +134,7 @@ export class JobBatches {
     const bytesMax = this.#readAhead.bytesAt(index);
     const frames = await log.read(index, this.#replica.appliedIndex, bytesMax);
     this.#readAhead.add({ index, bytesMax, entries: frames.length });
-    const [first, ...others] = frames.filter(({ kind }) => kind === EntryKind.records).slice(0, READ_BATCHES_MAX);
+    const [first, ...others] = frames.filter(hasRecords).slice(0, READ_BATCHES_MAX);
     if (first === undefined) return undefined;
     const batch = await this.#decode(first);
     this.#passed(first);

@@ -85,7 +85,7 @@ export class GroupSteps {
         this.#each(step.offsets, (offset) => this.#cancel(offset));
         break;
       case "follow":
-        this.#follow(step.before);
+        this.#follow([0, step.before, ...(step.offsets ?? [])]);
         break;
       case "restore":
         this.#restore(step);
@@ -116,16 +116,21 @@ export class GroupSteps {
   }
 
   /** Changes only jobs without a lease or a history, and nothing while workers use the group. */
-  #follow(before: number): void {
+  #follow(bounds: readonly number[]): void {
     const group = this.#group;
     if (!group.isUnworked) return;
-    const end = Math.min(before, this.#context.nextOffset);
-    let from = 0;
-    for (const tried of [...group.tried.all.keys()].filter((offset) => offset < end).sort((a, b) => a - b)) {
-      group.finish(from, tried, "done");
-      from = tried + 1;
+    const tried = [...group.tried.all.keys()].sort((a, b) => b - a);
+    for (let at = 1; at < bounds.length; at += 2) {
+      let from = bounds[at - 1] as number;
+      const end = Math.min(bounds[at] as number, this.#context.nextOffset);
+      if (from > end) break;
+      for (let offset = tried.at(-1); offset !== undefined && offset < end; tried.pop(), offset = tried.at(-1)) {
+        if (offset < from) continue;
+        group.finish(from, offset, "done");
+        from = offset + 1;
+      }
+      group.finish(from, end, "done");
     }
-    group.finish(from, end, "done");
     this.#context.observer?.cleared();
   }
 

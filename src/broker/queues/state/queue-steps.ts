@@ -85,7 +85,13 @@ export type GroupStep =
   /** Finishes waiting jobs. A running job is finished when its lease ends. */
   | JobsStep<"cancel">
   /** Counts the jobs before an offset as done, because they are finished in the source of this copy. From feature level 6 on. */
-  | { readonly kind: "follow"; readonly group: number; readonly before: number }
+  | {
+      readonly kind: "follow";
+      readonly group: number;
+      readonly before: number;
+      /** The start and the end of each further range of such jobs, in rising order. From feature level 9 on. */
+      readonly offsets?: readonly number[];
+    }
   /** Finishes jobs whose records a restore will append. From feature level 6 on. */
   | (FinishedJobs & { readonly kind: "restore"; readonly group: number })
   /** Discards all jobs that wait. */
