@@ -127,10 +127,8 @@ test("the command line brings back one topic alone, or a whole cluster: records,
     (await quire(1, ["restore", folder, "--replicas", "1", "--dry-run"])).stdout,
     /shop +create +2 +1 +1 .*1 user, 1 rule and 1 quota.*Nothing was changed/s,
   );
-  for (const flags of ["--no-groups --no-access", "--groups=false --access=false"]) {
-    const plan = JSON.parse((await quire(1, ["restore", folder, ...`--replicas 1 --dry-run --json ${flags}`.split(" ")])).stdout);
-    assert.deepEqual([plan.users, plan.topics.flatMap(({ consumerGroups }: { consumerGroups: string[] }) => consumerGroups)], [0, []]);
-  }
+  for (const flags of ["--no-groups --no-access", "--groups=false --access=false"])
+    assert.match((await quire(1, ["restore", folder, ...`--replicas 1 --dry-run ${flags}`.split(" ")])).stdout, /shop +create +2 +1 +0 .* to copy\./s);
   assert.deepEqual(await target.topics(), []);
   const accessOf = ({ security }: Quire) => Promise.all([security.users(), security.rules(), security.quotas()]);
   assert.equal((await quire(1, ["restore", folder, "--topic", "chosen"])).code, 0);
@@ -140,6 +138,8 @@ test("the command line brings back one topic alone, or a whole cluster: records,
   assert.deepEqual(await recordsOf(target, "shop"), await recordsOf(source, "shop"));
   assert.deepEqual([(await target.topic("shop").describe()).settings, await offsetsOf("billing", "shop")], [settings, [40, 40]]);
   assert.deepEqual(await accessOf(target), await accessOf(source));
+  await target.security.deleteUser("ada");
+  assert.deepEqual([(await quire(1, ["restore", folder, "--replicas", "1"])).code, await target.security.users()], [0, []]);
   assert.equal((await target.topic("shop").send({}, { key: "k", partition: 0 })).offset, 100);
 
   const [chunk] = fs.readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((name) => /-[0-9a-f]{64}$/.test(name));

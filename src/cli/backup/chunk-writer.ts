@@ -27,13 +27,14 @@ export class ChunkWriter {
     const last = batches.at(-1);
     if (last === undefined) return;
     const part = encodeChunk(batches);
-    const { bytes = 0, records = 0, acceptedMsMax = 0, hasTransactions = false } = this.#summary ?? {};
+    const { bytes = 0, records = 0, acceptedMsMax = 0, hasTransactions = false, hasHidden } = this.#summary ?? {};
     this.#parts.push(part);
     this.#summary = {
       bytes: bytes + part.length,
       records: records + sumOf(batches, ({ batch }) => batch.recordCount),
       acceptedMsMax: batches.reduce((latest, { acceptedMs }) => Math.max(latest, acceptedMs), acceptedMsMax),
       hasTransactions: hasTransactions || batches.some(({ producerId }) => producerId !== 0),
+      ...((hasHidden || batches.some(({ batch }) => batch.hidden)) && { hasHidden: true }),
       last: { offset: batchEnd(last.batch) - 1, term: last.term, acceptedMs: last.acceptedMs },
     };
   }

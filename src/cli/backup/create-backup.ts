@@ -76,6 +76,7 @@ class BackupRun implements CopyRun {
   readonly chunkBytes: number;
   readonly signal: AbortSignal;
   readonly warnings = new Set<string>();
+  readonly carried: CopyRun["carried"] = new Map();
   chains: Chains = new Map();
   sizes = new Map<string, number>();
   writtenBytes = 0;
@@ -138,13 +139,12 @@ class BackupRun implements CopyRun {
     try {
       const captured = await capture(this.calls, isWanted);
       const { topics, outdated } = await this.#copy(captured);
-      if (outdated.length > 0 && !isLast) return undefined;
-      for (const { name } of outdated.filter(({ lacksJobs }) => lacksJobs)) {
-        this.warnings.add(`the backup may lack jobs of ${name} whose records were deleted while it ran; pause the queue groups, and back up again`);
-      }
-      const compacted = outdated.find(({ outdatedBy }) => outdatedBy === "compaction");
-      if (compacted === undefined) return { topics, captured };
-      throw new QuireError("NOT_READY", `compaction of ${compacted.name} has overtaken ${CAPTURES_MAX} captures; raise compactionLagMs of the topic`);
+      const [first] = outdated;
+      if (first === undefined) return { topics, captured };
+      if (!isLast) return undefined;
+      const lostJobs = `jobs of ${first.name} were finished and deleted after each of ${CAPTURES_MAX} captures; try again, or pause its queue groups meanwhile`;
+      const compacted = `compaction of ${first.name} has overtaken ${CAPTURES_MAX} captures; raise compactionLagMs of the topic`;
+      throw new QuireError("NOT_READY", first.outdatedBy === "compaction" ? compacted : lostJobs);
     } catch (thrown) {
       if (isLast || !(thrown instanceof QuireError && (thrown.reason === "TOPIC_NOT_FOUND" || thrown.reason === "GROUP_NOT_FOUND"))) throw thrown;
       return undefined;
@@ -167,10 +167,7 @@ class BackupRun implements CopyRun {
         partitions: (copies[at] ?? []).map((copy, n) => ({ ...(copied.get(copy) as PartitionBackup), kafkaGroups: partitions[n]?.kafkaGroups ?? [] })),
         schedules: schedules.filter(({ topic }) => topic === name).map(scheduleBackup),
       })),
-      // Retention only matters for unfinished jobs, which it carries out of the log.
-      outdated: copies.flatMap((ofTopic, at) =>
-        ofTopic.filter(({ outdatedBy, lacksJobs }) => lacksJobs || outdatedBy === "compaction" || (outdatedBy && topics[at]?.queues.length)),
-      ),
+      outdated: copies.flat().filter(({ outdatedBy, lacksJobs }) => lacksJobs || outdatedBy !== undefined),
     };
   }
 }

@@ -16,6 +16,8 @@ export interface Chunk extends Range {
   /** The latest time at which one of its batches was accepted. */
   readonly acceptedMsMax: number;
   readonly hasTransactions: boolean;
+  /** Set if it has records that compaction keeps only for queue groups. */
+  readonly hasHidden?: true;
   /** The last batch, by which the next backup recognizes that the partition still has the same history. */
   readonly last: { readonly offset: number; readonly term: number; readonly acceptedMs: number };
 }
@@ -33,6 +35,8 @@ export interface Chain {
   readonly compactedOffset: number;
   /** The size of the chunks after the partition was last read from its start. 0 until that read has ended. */
   readonly fullBytes: number;
+  /** Whether all chunks were read with the records that compaction keeps only for queue groups. Absent in older backups. */
+  readonly withHidden?: boolean;
 }
 
 export interface GroupOffset {

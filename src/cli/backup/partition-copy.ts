@@ -1,5 +1,6 @@
 import { batchEnd } from "../../base/copied-batch.js";
 import { QuireError } from "../../base/errors.js";
+import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
 import { formatCount } from "../../base/format.js";
 import { systemClock } from "../../base/system-ports.js";
 import type { BackupCalls, BackupPartition, CapturedPartition, ExportedPage } from "../../client/backup/backup-calls.js";
@@ -12,10 +13,12 @@ import { mayLackTombstone, usableChain } from "./usable-chain.js";
 
 /** What all partitions of a backup share. */
 export interface CopyRun {
-  readonly calls: Pick<BackupCalls, "export">;
+  readonly calls: Pick<BackupCalls, "export" | "featureLevel">;
   readonly store: Store;
   /** Updated after every chunk, so that it always says where a backup can continue. */
   readonly chains: Chains;
+  /** The carried records before `to` that this run has copied, by `chainName`. A later capture needs no others there, because jobs only get finished. */
+  readonly carried: Map<string, { readonly chunks: readonly Chunk[]; readonly to: number }>;
   /** The sizes of the chunks in the store, by their keys. */
   readonly sizes: Map<string, number>;
   readonly chunkBytes: number;
@@ -30,8 +33,8 @@ type Captured = CapturedPartition & { readonly unfinished: UnfinishedJobs };
 /** Copies one partition up to the end that the capture has found. */
 export class PartitionCopy {
   /** Set if this copy does not fit its capture any more. The next copy needs a new capture, and continues with the chunks of this one. */
-  outdatedBy: "compaction" | "retention" | undefined;
-  /** Whether a job that the capture has as unfinished had no record any more. A new capture has that job as finished or hidden. */
+  outdatedBy: "compaction" | undefined;
+  /** Whether a job that the capture has as unfinished had no record any more. A new capture has that job as finished, with its output. */
   lacksJobs = false;
   readonly #run: CopyRun;
   readonly #topic: TopicDescription;
@@ -41,7 +44,7 @@ export class PartitionCopy {
   readonly #name: string;
   readonly #settledOffset: number;
   #startOffset: number;
-  #carried: Chunk[] = [];
+  readonly #withHidden: boolean;
 
   constructor(run: CopyRun, topic: TopicDescription, partition: number, captured: Captured, capturedMs: number) {
     this.#run = run;
@@ -52,6 +55,7 @@ export class PartitionCopy {
     this.#name = chainName(topic.topicId, partition);
     this.#settledOffset = captured.open[0]?.from ?? captured.endOffset;
     this.#startOffset = captured.startOffset;
+    this.#withHidden = run.calls.featureLevel >= WHOLE_COPIES_LEVEL;
   }
 
   get name(): string {
@@ -59,31 +63,42 @@ export class PartitionCopy {
   }
 
   /** Copies the records that only queue groups keep. They disappear when their jobs are finished, so this comes first. */
-  async copyCarried(): Promise<void> {
-    const range = { from: 0, to: this.#startOffset };
-    if (this.#captured.hasCarriedRecords) this.#carried = await this.#copy(range, { carried: true });
-    else this.lacksJobs ||= this.#captured.unfinished.hasAnyIn(range);
+  copyCarried(): Promise<void> {
+    return this.#extendCarried(this.#captured.hasCarriedRecords);
   }
 
   async copyLog(): Promise<PartitionBackup> {
     const { endOffset, open, groups } = this.#captured;
-    if (this.#captured.hasHiddenJobs) this.#run.warnings.add(`the backup lacks the unfinished jobs of ${this.name} whose records compaction has replaced`);
+    if (this.#captured.hasHiddenJobs && !this.#withHidden) {
+      const remedy = "run quire cluster upgrade, and back up again";
+      this.#run.warnings.add(`the backup may lack the unfinished jobs of ${this.name} whose records compaction has replaced; ${remedy}`);
+    }
     let chain = await this.#earlierChain();
     this.#run.advance(chain.to - this.#startOffset, 0);
     for (;;) {
       try {
         chain = await this.#extend(chain);
         const tail = await this.#copy({ from: Math.max(this.#settledOffset, this.#startOffset), to: endOffset }, {});
-        return { startOffset: this.#startOffset, endOffset, carried: this.#carried, chain, tail, open, groups };
+        const carried = this.#run.carried.get(this.#name)?.chunks ?? [];
+        return { startOffset: this.#startOffset, endOffset, carried, chain, tail, open, groups };
       } catch (thrown) {
-        if (!(thrown instanceof TombstoneMissed)) this.#expired(thrown);
+        if (!(thrown instanceof TombstoneMissed)) await this.#expired(thrown);
         chain = this.#newChain();
       }
     }
   }
 
+  async #extendCarried(mayHaveRecords: boolean): Promise<void> {
+    const { chunks, to: from } = this.#run.carried.get(this.#name) ?? { chunks: [], to: 0 };
+    const range = { from, to: Math.max(from, this.#startOffset) };
+    if (!mayHaveRecords) this.lacksJobs ||= this.#captured.unfinished.hasAnyIn(range);
+    const added = mayHaveRecords ? await this.#copy(range, { carried: true }) : [];
+    this.#run.carried.set(this.#name, { chunks: [...chunks, ...added], to: range.to });
+  }
+
   #newChain(): Chain {
-    return { chunks: [], to: this.#startOffset, sinceMs: systemClock.wallMs(), version: this.#topic.version, compactedOffset: 0, fullBytes: 0 };
+    const { version } = this.#topic;
+    return { chunks: [], to: this.#startOffset, sinceMs: systemClock.wallMs(), version, compactedOffset: 0, fullBytes: 0, withHidden: this.#withHidden };
   }
 
   async #earlierChain(): Promise<Chain> {
@@ -91,6 +106,7 @@ export class PartitionCopy {
     const earlier = chains.get(this.#name);
     const startOffset = this.#startOffset;
     if (earlier !== undefined && earlier.to < startOffset) warnings.add(this.#lost(earlier.to, startOffset, "since the last backup"));
+    if (this.#captured.hasHiddenJobs && this.#withHidden && earlier?.withHidden !== true) return this.#newChain();
     const isStored = (chunk: Chunk): boolean => sizes.get(chunkKey(this.#name, chunk)) === chunk.bytes;
     const chain = usableChain(earlier, { topic: this.#topic, startOffset, settledOffset: this.#settledOffset, isStored });
     return chain !== undefined && (await this.#hasSameHistory(chain)) ? chain : this.#newChain();
@@ -100,7 +116,8 @@ export class PartitionCopy {
   async #hasSameHistory({ chunks }: Chain): Promise<boolean> {
     const last = chunks.at(-1)?.last;
     if (last === undefined || last.offset < this.#startOffset) return true;
-    const page = await this.#run.calls.export(this.#place, { offset: last.offset, endOffset: last.offset + 1 }).catch((thrown: unknown) => {
+    const range = { offset: last.offset, endOffset: last.offset + 1, withHidden: this.#withHidden };
+    const page = await this.#run.calls.export(this.#place, range).catch((thrown: unknown) => {
       if (!isOutOfRange(thrown)) throw thrown;
     });
     if (page === undefined || page.compactedOffset > last.offset) return true;
@@ -139,7 +156,7 @@ export class PartitionCopy {
     const chunks: Chunk[] = [];
     for (let offset = from; offset < to; ) {
       run.signal.throwIfAborted();
-      const page = await run.calls.export(this.#place, { offset, endOffset: to, carried });
+      const page = await run.calls.export(this.#place, { offset, endOffset: to, carried, withHidden: this.#withHidden });
       onPage?.(page, offset);
       // A record after the capture may have replaced one before it, whose key would be missing.
       if (page.replacingOffset > this.#settledOffset) this.outdatedBy = "compaction";
@@ -158,12 +175,12 @@ export class PartitionCopy {
   }
 
   /** Continues at the new start of the log if retention has overtaken the copy. Throws any other error. */
-  #expired(thrown: unknown): void {
+  async #expired(thrown: unknown): Promise<void> {
     const earliest = isOutOfRange(thrown) ? Math.min(Number(thrown.details["earliest"]), this.#captured.endOffset) : 0;
     if (!isOutOfRange(thrown) || !(earliest > this.#startOffset)) throw thrown;
     this.#run.warnings.add(this.#lost(Number(thrown.details["offset"]), earliest, "during this backup"));
     this.#startOffset = earliest;
-    this.outdatedBy ??= "retention";
+    await this.#extendCarried(true);
   }
 
   #lost(from: number, to: number, when: string): string {

@@ -40,6 +40,7 @@ export function planText(plan: RestorePlan, wantedMs: number | undefined): strin
     paragraph(pointText(plan.point, wantedMs)),
     table(["TOPIC", "ACTION", "PARTITIONS", "REPLICAS", "GROUPS", "QUEUES", "SCHEDULES", "TO COPY"], rows),
     `${plural(topics.length, "topic")} and ${formatBytes(sumOf(topics, ({ bytes }) => bytes))} to copy${access}.`,
+    ...(plan.topics.some(({ milestones }) => milestones.length > 0) ? ["The groups, schedules and users that an earlier run has completed are left out."] : []),
   ].join("\n\n");
 }
 

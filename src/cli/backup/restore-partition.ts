@@ -10,6 +10,8 @@ export interface RestoreRun {
   readonly destination: Destination;
   readonly point: RestorePoint;
   readonly signal: AbortSignal;
+  /** Set for a cluster that cannot store hidden batches. It would give their records to readers. */
+  readonly dropsHidden?: boolean;
   /** Called with the size of each chunk that is restored. */
   advance(bytes: number): void;
 }
@@ -31,7 +33,7 @@ export async function restorePartition(run: RestoreRun, chain: string, partition
     const batches = stored
       .filter((each) => belongsTo(point, partition, each) && (carried.includes(chunk) || isInLog(each)))
       .map(({ batch }) => batch)
-      .filter(({ baseOffset }) => baseOffset >= from && baseOffset < to);
+      .filter(({ baseOffset, hidden }) => baseOffset >= from && baseOffset < to && !(hidden && run.dropsHidden));
     const last = batches.at(-1);
     if (last !== undefined) await writer.write({ batches, nextOffset: batchEnd(last), logStartOffset }, { signal });
     run.advance(chunk.bytes);

@@ -1,7 +1,7 @@
 /** Decides what a restore does, and finds what would stop it, without changing anything. */
 import { RESTORE_ORIGIN_PREFIX } from "../../base/copied-batch.js";
 import { QuireError } from "../../base/errors.js";
-import { KAFKA_LEVEL } from "../../base/feature-level.js";
+import { KAFKA_LEVEL, WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
 import { checkTopicName } from "../../base/names.js";
 import type { CreateTopicOptions, Quire, TopicDescription } from "../../client/index.js";
 import type { Destination } from "./destination.js";
@@ -9,6 +9,7 @@ import { sha256 } from "./document.js";
 import { forEachLimited } from "./for-each-limited.js";
 import { kafkaGroupsOf, kafkaGroupText } from "./kafka-offsets.js";
 import { type AccessBackup, chainName, chunkKey, sumOf } from "./manifest.js";
+import { Milestone } from "./milestones.js";
 import { namePatterns } from "./name-patterns.js";
 import type { PartitionPoint, PointChunk, RestorePoint, TopicPoint } from "./restore-point.js";
 
@@ -34,14 +35,24 @@ export interface PlannedTopic {
   readonly origin: string;
   /** The size of the chunks that must still be read. */
   readonly bytes: number;
+  /** The parts that an earlier run has completed. `source` then lacks them. */
+  readonly milestones: readonly string[];
 }
 
 export interface RestorePlan {
   readonly point: RestorePoint;
   readonly topics: readonly PlannedTopic[];
+  /** Whether groups and schedules were chosen. */
+  readonly groups: boolean;
   readonly access: AccessBackup | undefined;
 }
 
+interface Inspected extends Pick<PlannedTopic, "action" | "milestones"> {
+  /** The ends of the partitions. */
+  readonly ends: readonly number[];
+}
+
+const MISSING: Inspected = { action: "create", ends: [], milestones: [] };
 const CALLS_AT_ONCE = 16;
 
 /** Returns the chunks that a partition needs if it already ends at `offset`. */
@@ -56,26 +67,29 @@ export async function planRestore(quire: Quire, destination: Destination, point:
   await checkChunks(destination, sources);
   const existing = new Map((await quire.topics()).map((topic) => [topic.name, topic]));
   const topics: PlannedTopic[] = [];
-  await forEachLimited(sources.entries(), CALLS_AT_ONCE, async ([at, source]) => {
-    const name = choices.renames.get(source.name) ?? source.name;
-    const origin = RESTORE_ORIGIN_PREFIX + sha256(Buffer.from(`${source.topicId} ${point.backup} ${point.laterBackup} ${point.timeMs}`)).slice(0, 32);
-    const options = topicOptions(source, choices.replicasMax);
+  await forEachLimited(sources.entries(), CALLS_AT_ONCE, async ([at, chosen]) => {
+    const name = choices.renames.get(chosen.name) ?? chosen.name;
+    const origin = RESTORE_ORIGIN_PREFIX + sha256(Buffer.from(`${chosen.topicId} ${point.backup} ${point.laterBackup} ${point.timeMs}`)).slice(0, 32);
+    const options = topicOptions(chosen, choices.replicasMax);
     const found = existing.get(name);
     if (found === undefined) await checkCreation(quire, name, options);
-    const { action, ends } = found === undefined ? ({ action: "create", ends: [] } as const) : await inspect(quire, found, source, origin);
+    const { action, ends, milestones } = found === undefined ? MISSING : await inspect(quire, found, chosen, origin);
+    const source = choices.groups && !milestones.includes(Milestone.groups) ? chosen : withoutGroups(chosen);
     if (ends.some((end) => end > 0)) await checkQueues(quire, name, source);
     const bytes = sumOf(
       source.partitions.flatMap((partition, n) => chunksFrom(partition, ends[n] ?? 0)),
       (chunk) => chunk.bytes,
     );
-    topics[at] = { name, source, action, options: { ...options, replicas: found?.replicas ?? options.replicas }, origin, bytes };
+    topics[at] = { name, source, action, options: { ...options, replicas: found?.replicas ?? options.replicas }, origin, bytes, milestones };
   });
   await checkGroups(quire, topics);
   await checkKafkaGroups(quire, topics);
-  return { point, topics, access: choices.access && choices.topics.length === 0 ? point.access : undefined };
+  await checkHiddenJobs(quire, topics);
+  const needsAccess = choices.access && choices.topics.length === 0 && !topics.some(({ milestones }) => milestones.includes(Milestone.access));
+  return { point, topics, groups: choices.groups, access: needsAccess ? point.access : undefined };
 }
 
-function chooseTopics({ topics }: RestorePoint, { topics: wanted, renames, groups }: RestoreChoices): TopicPoint[] {
+function chooseTopics({ topics }: RestorePoint, { topics: wanted, renames }: RestoreChoices): TopicPoint[] {
   const patterns = namePatterns(wanted);
   patterns.checkAllMatch(
     topics.map(({ name }) => name),
@@ -88,14 +102,15 @@ function chooseTopics({ topics }: RestorePoint, { topics: wanted, renames, group
     if (!chosen.some(({ name }) => name === from)) throw new QuireError("INVALID_FIELD", `--rename ${from}=${to}: ${from} is not among the restored topics`);
     if (names.indexOf(to) !== names.lastIndexOf(to)) throw new QuireError("INVALID_FIELD", `--rename ${from}=${to}: two topics would have the name ${to}`);
   }
-  if (groups) return chosen;
-  return chosen.map((topic) => ({
-    ...topic,
-    queues: [],
-    schedules: [],
-    partitions: topic.partitions.map((partition) => ({ ...partition, groups: [], kafkaGroups: [] })),
-  }));
+  return chosen;
 }
+
+const withoutGroups = (topic: TopicPoint): TopicPoint => ({
+  ...topic,
+  queues: [],
+  schedules: [],
+  partitions: topic.partitions.map((partition) => ({ ...partition, groups: [], kafkaGroups: [] })),
+});
 
 /** With fewer replicas, the quorums become majorities. */
 function topicOptions({ partitions, replicas, writeQuorum, readQuorum, settings }: TopicPoint, replicasMax = replicas): PlannedTopic["options"] {
@@ -125,22 +140,24 @@ async function checkCreation(quire: Quire, name: string, options: PlannedTopic["
   }
 }
 
-/** Returns the ends of the partitions of a topic that exists. @throws QuireError TOPIC_ALREADY_EXISTS unless the restore can use the topic */
-async function inspect(quire: Quire, found: TopicDescription, source: TopicPoint, origin: string): Promise<{ action: "fill" | "continue"; ends: number[] }> {
+/** Examines a topic that exists. @throws QuireError TOPIC_ALREADY_EXISTS unless the restore can use the topic */
+async function inspect(quire: Quire, found: TopicDescription, source: TopicPoint, origin: string): Promise<Inspected> {
   const refuse = (problem: string): never => {
     const remedy = `delete it, restore under another name with --rename ${source.name}=NAME, or choose other topics with --topic`;
     throw new QuireError("TOPIC_ALREADY_EXISTS", `topic ${found.name} exists and ${problem}; ${remedy}`, { details: { topic: found.name } });
   };
   const ends: number[] = [];
   let isBegun = false;
+  let milestones: readonly string[] = [];
   for (const [partition, latest] of await quire.topic(found.name).offsets("latest")) {
     const { origins } = await quire.copier().read({ topic: found.name, partition }, 0, { bytesMax: 0 });
     if (origins[0] !== origin && (latest > 0 || origins.length > 0)) refuse(origins.length > 0 ? "belongs to another restore or to a mirror" : "has records");
     isBegun ||= origins[0] === origin;
+    if (partition === 0) milestones = origins.slice(1);
     ends[partition] = latest;
   }
   if (found.partitions !== source.partitions.length) refuse(`has ${found.partitions} partitions instead of ${source.partitions.length}`);
-  return { action: isBegun ? "continue" : "fill", ends };
+  return { action: isBegun ? "continue" : "fill", ends, milestones };
 }
 
 /** Finished jobs can be restored only before their records. A queue group that is added afterwards would run them all again. */
@@ -176,4 +193,15 @@ async function checkKafkaGroups(quire: Quire, topics: readonly PlannedTopic[]): 
     "GROUP_NOT_EMPTY",
     `${kafkaGroupText(busy.name)} has members, so its offsets cannot be restored; stop its consumers, or use --no-groups`,
   );
+}
+
+async function checkHiddenJobs(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
+  const found = topics.find(({ source }) => source.queues.length > 0 && source.partitions.some(({ chunks }) => chunks.some(({ hasHidden }) => hasHidden)));
+  if (found === undefined) return;
+  const { featureLevel } = await quire.backupCalls();
+  if (featureLevel >= WHOLE_COPIES_LEVEL) return;
+  const problem = `${found.source.name} has jobs whose records compaction has replaced, which need feature level ${WHOLE_COPIES_LEVEL}, and the cluster has level ${featureLevel}`;
+  throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", `${problem}; run quire cluster upgrade, or use --no-groups`, {
+    details: { featureLevel: WHOLE_COPIES_LEVEL },
+  });
 }

@@ -1,5 +1,6 @@
 /** Carries out the plan of a restore. Every step can be repeated, so the same command continues after an interruption. README.md explains the order. */
 import { QuireError } from "../../base/errors.js";
+import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
 import { QUEUE_NUMBERS } from "../../base/queue-settings.js";
 import type { BackupCalls, RawQueue, RawSchedule } from "../../client/backup/backup-calls.js";
 import type { CopyWriter } from "../../client/copy/copy-writer.js";
@@ -8,6 +9,7 @@ import type { Destination } from "./destination.js";
 import { forEachLimited } from "./for-each-limited.js";
 import { restoreKafkaOffsets } from "./kafka-offsets.js";
 import { chainName, type QueueBackup, sumOf } from "./manifest.js";
+import { addMilestone, Milestone } from "./milestones.js";
 import { restorableJobs } from "./restorable-jobs.js";
 import { restoreAccess } from "./restore-access.js";
 import { type RestoreRun, restorePartition } from "./restore-partition.js";
@@ -25,6 +27,7 @@ const NO_JOBS = { finished: [], deadLetters: [] };
 /** @returns the users who need a new password or token @throws QuireError NOT_A_COPY if something else writes to a topic meanwhile; the reason of the signal */
 export async function runRestore(quire: Quire, destination: Destination, plan: RestorePlan, { signal, onProgress }: RestoreOptions): Promise<string[]> {
   const calls = await quire.backupCalls();
+  const isWhole = calls.featureLevel >= WHOLE_COPIES_LEVEL;
   const totalBytes = sumOf(plan.topics, ({ bytes }) => bytes);
   let doneBytes = 0;
   const advance = (bytes: number): void => {
@@ -36,7 +39,9 @@ export async function runRestore(quire: Quire, destination: Destination, plan: R
     await forEachLimited(stage, PARTITIONS_AT_ONCE, (topic) => topic.chooseJobs({ destination, signal }));
     await forEachLimited(stage, CALLS_AT_ONCE, (topic) => topic.begin(signal));
     const partitions = stage.flatMap((topic) => topic.planned.source.partitions.map((_, at) => [topic, at] as const));
-    await forEachLimited(partitions, PARTITIONS_AT_ONCE, ([topic, at]) => topic.fill({ destination, point: plan.point, signal, advance }, at));
+    await forEachLimited(partitions, PARTITIONS_AT_ONCE, ([topic, at]) =>
+      topic.fill({ destination, point: plan.point, signal, advance, dropsHidden: !isWhole }, at),
+    );
   }
   for (const topic of topics) await topic.setOffsets(signal);
   await restoreKafkaOffsets(calls, plan.topics, signal);
@@ -45,7 +50,11 @@ export async function runRestore(quire: Quire, destination: Destination, plan: R
     await topic.addSchedules(schedules, signal);
     await topic.startJobs(signal);
   }
-  return plan.access === undefined ? [] : await restoreAccess(quire.security, plan.access);
+  if (isWhole && plan.groups) await addMilestone(quire, plan.topics, Milestone.groups, signal);
+  if (plan.access === undefined) return [];
+  const usersWithoutSecrets = await restoreAccess(quire.security, plan.access);
+  if (isWhole) await addMilestone(quire, plan.topics, Milestone.access, signal);
+  return usersWithoutSecrets;
 }
 
 /** A group that is resumed, or whose topic gets a new record, writes expired jobs to its dead-letter topic. That topic must be complete by then. */

@@ -5,7 +5,7 @@ import { QuireError } from "../../../src/base/errors.js";
 import { plainHeader } from "../../../src/base/record-batch.js";
 import { Destination } from "../../../src/cli/backup/destination.js";
 import { type Chains, chunkKey, chunksOf } from "../../../src/cli/backup/manifest.js";
-import { PartitionCopy } from "../../../src/cli/backup/partition-copy.js";
+import { type CopyRun, PartitionCopy } from "../../../src/cli/backup/partition-copy.js";
 import { UnfinishedJobs } from "../../../src/cli/backup/unfinished-jobs.js";
 import type { ExportedPage } from "../../../src/client/backup/backup-calls.js";
 import type { TopicDescription, TopicSettings } from "../../../src/client/index.js";
@@ -21,6 +21,11 @@ class Partition {
   compactedOffset = 0;
   term = 1;
   version = 1;
+  readonly featureLevel = 9;
+  /** The offsets before the start whose records a queue group keeps. */
+  kept: number[] = [];
+  /** Stays, as during the attempts of one backup. */
+  readonly carried: CopyRun["carried"] = new Map();
   beforeRead = (_offset: number): void => {};
   readonly store = new MemoryStore();
   readonly #chains: Chains = new Map();
@@ -36,12 +41,13 @@ class Partition {
     this.compactedOffset = this.log.length;
   }
 
-  async export(_: unknown, { offset }: { offset: number }): Promise<ExportedPage> {
+  async export(_: unknown, { offset, carried }: { offset: number; carried?: boolean }): Promise<ExportedPage> {
     this.beforeRead(offset);
-    if (offset < this.startOffset) throw new QuireError("OFFSET_OUT_OF_RANGE", "expired", { details: { offset, earliest: this.startOffset } });
+    if (offset < this.startOffset && !carried) throw new QuireError("OFFSET_OUT_OF_RANGE", "expired", { details: { offset, earliest: this.startOffset } });
     const records = Buffer.from((this.log[offset] ?? "").padEnd(RECORD_BYTES));
     const batch = { ...plainHeader(records), recordCount: 1, baseOffset: offset, records, jobs: Buffer.alloc(0) };
-    const batches = this.log[offset] === undefined ? [] : [{ batch, term: this.term, acceptedMs: 1, producerId: 0, epoch: 0 }];
+    const batches =
+      this.log[offset] === undefined || (carried && !this.kept.includes(offset)) ? [] : [{ batch, term: this.term, acceptedMs: 1, producerId: 0, epoch: 0 }];
     return {
       batches,
       nextOffset: offset + 1,
@@ -54,7 +60,7 @@ class Partition {
     const destination = new Destination(this.store);
     const warnings = new Set<string>();
     let written = 0;
-    const run = { calls: this, store: this.store, chains: this.#chains, sizes: await destination.chunkSizes(), chunkBytes: 1, warnings };
+    const run = { calls: this, store: this.store, chains: this.#chains, carried: this.carried, sizes: await destination.chunkSizes(), chunkBytes: 1, warnings };
     const advance = (_: number, bytes: number): void => {
       written += Math.sign(bytes);
     };
@@ -65,11 +71,12 @@ class Partition {
       open: [],
       groups: [],
       hasTransactions: false,
-      hasCarriedRecords: false,
+      hasCarriedRecords: this.kept.length > 0,
       hasHiddenJobs: false,
       unfinished: new UnfinishedJobs([], 0),
     };
     const copy = new PartitionCopy({ ...run, advance, signal: new AbortController().signal }, topic, 0, captured, Date.now());
+    await copy.copyCarried();
     const values: string[] = [];
     for (const chunk of chunksOf(await copy.copyLog())) {
       for (const { batch } of await destination.batches(chunkKey("id/0", chunk), chunk)) values.push(batch.records.toString().trim());
@@ -102,6 +109,25 @@ test("records that expire before they are copied are reported", async () => {
   const { values, warnings } = await partition.backUp();
   assert.equal(values, "f");
   assert.match(warnings.join("\n"), /^offsets 1 to 1 of t\/0 were deleted since the last backup.*\noffsets 3 to 4 of t\/0 were deleted during this backup/);
+});
+
+test("a job that retention passes during the copy is copied from the carried records", async () => {
+  const partition = new Partition(["a", "b", "c"]);
+  partition.beforeRead = () => Object.assign(partition, { startOffset: 2, kept: [1] });
+  assert.equal((await partition.backUp()).values, "b c");
+});
+
+test("a further capture copies only the records that were carried since the one before", async () => {
+  const partition = Object.assign(new Partition(["a", "b", "c", "d"]), { startOffset: 2, kept: [0, 1] });
+  await partition.backUp();
+  Object.assign(partition, { startOffset: 3, kept: [1, 2] });
+  assert.deepEqual(await partition.backUp(), whole("a b c d", 1));
+});
+
+test("a dead letter needs its record like an unfinished job", () => {
+  const deadLetters = [{ offset: 5, attempts: 1, reason: "failed", error: "", timeMs: 0, heldKey: 0 }];
+  const jobs = new UnfinishedJobs([{ jobs: [[{ finished: [{ from: 0, to: 9 }], deadLetters }]] }], 0);
+  assert.deepEqual([jobs.hasAnyIn({ from: 0, to: 5 }), jobs.hasAnyIn({ from: 5, to: 6 }), jobs.hasAnyIn({ from: 6, to: 9 })], [false, true, false]);
 });
 
 test("a partition whose history has changed is read again", async () => {

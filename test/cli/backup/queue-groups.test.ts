@@ -29,12 +29,23 @@ async function setUp(context: TestContext, settings?: TopicSettings) {
     if (meanwhile !== undefined) context.mock.method(calls, "schedules", () => meanwhile().then(() => []), { times: 1 });
     return createBackup(quire, destination, { topics: [topic.name], full: false, signal });
   };
-  const restore = async (): Promise<Topic<number>> => {
-    const choices = { topics: [], renames: new Map([[topic.name, "restored"]]), replicasMax: 1, groups: true, access: false };
+  const restore = async ({ groups = true } = {}): Promise<Topic<number>> => {
+    const choices = { topics: [], renames: new Map([[topic.name, "restored"]]), replicasMax: 1, groups, access: false };
     await runRestore(quire, destination, await planRestore(quire, destination, await pointAt(destination, Number.POSITIVE_INFINITY), choices), { signal });
     return quire.topic("restored");
   };
-  return { clock: cluster.clock, quire, calls, topic, work, backUp, restore };
+  /** Makes the commands take the cluster for one of level 8, until the result is called. */
+  const pretendLevel8 = (): (() => void) => {
+    const { mock } = context.mock.getter(calls, "featureLevel", () => 8);
+    return () => mock.restore();
+  };
+  return { clock: cluster.clock, quire, calls, topic, work, backUp, restore, pretendLevel8 };
+}
+
+async function readOffsets(topic: Topic<number>): Promise<number[]> {
+  const offsets: number[] = [];
+  for await (const { offset } of topic.read({ from: "earliest", to: "latest" })) offsets.push(offset);
+  return offsets;
 }
 
 test("a job that is finished and deleted during a backup is in it with its output", async (context) => {
@@ -55,16 +66,96 @@ test("a job that is finished and deleted during a backup is in it with its outpu
   assert.doesNotMatch(warnings.join(), /lack/);
 });
 
-test("a backup warns about a job that compaction hides after the capture", async (context) => {
-  const { clock, topic, backUp } = await setUp(context, { cleanup: "compact" });
+for (const when of ["before", "during"]) {
+  test(`a job that compaction hides ${when} a backup is restored for its group, and not for readers`, async (context) => {
+    const { clock, topic, backUp, restore } = await setUp(context, { cleanup: "compact" });
+    for (const value of [1, 2]) await topic.send(value, { key: "k" });
+    const compact = () => clock.advance("10 minutes");
+    if (when === "before") await compact();
+    assert.deepEqual((await backUp(when === "during" ? compact : undefined)).warnings, []);
+    const restored = await restore();
+    const values: number[] = [];
+    await restored.work("run", (value) => void values.push(value));
+    await clock.advance("1 second");
+    assert.deepEqual([values, await readOffsets(restored)], [[1, 2], [1]]);
+  });
+}
+
+for (const [what, settings] of Object.entries({
+  compaction: { cleanup: "compact" },
+  retention: { cleanup: "delete", retentionMs: 60_000, segmentAgeMs: 60_000 },
+} as const)) {
+  test(`a restored hidden job keeps its delay, outlasts ${what}, and does not bring back its deleted key`, async (context) => {
+    const { clock, calls, topic, work, backUp, restore } = await setUp(context, { cleanup: "compact", tombstoneRetentionMs: 60_000 });
+    await topic.send(1, { key: "k", delayMs: 3_600_000 });
+    await topic.sendTombstone("k");
+    await work(topic);
+    await clock.advance("30 minutes");
+    assert.deepEqual(await readOffsets(topic), []);
+    await backUp();
+    const restored = await restore();
+    const { batches } = await calls.export({ topic: "restored", topicId: "", partition: 0 }, { offset: 0, endOffset: 2, withHidden: true });
+    assert.deepEqual([await readOffsets(restored), batches.map(({ batch }) => batch.hidden)], [[], [true]]);
+    await restored.update({ settings });
+    await restored.send(2, { key: "other" });
+    const values: number[] = [];
+    await restored.work("run", (value) => void values.push(value));
+    await clock.advance("20 minutes");
+    assert.deepEqual([values, await readOffsets(restored)], [[2], what === "compaction" ? [2] : []]);
+    await clock.advance("11 minutes");
+    assert.deepEqual(values, [2, 1]);
+  });
+}
+
+test("below level 9, a backup warns about hidden jobs and a restore refuses them; the next backup above it adds them", async (context) => {
+  const { clock, calls, topic, backUp, restore, pretendLevel8 } = await setUp(context, { cleanup: "compact" });
   for (const value of [1, 2]) await topic.send(value, { key: "k" });
-  const { warnings } = await backUp(() => clock.advance("10 minutes"));
-  assert.deepEqual(warnings, ["the backup lacks the unfinished jobs of numbers/0 whose records compaction has replaced"]);
+  await clock.advance("10 minutes");
+  const upgrade = pretendLevel8();
+  assert.match((await backUp()).warnings.join(), /^the backup may lack the unfinished jobs of numbers\/0 .*; run quire cluster upgrade/);
+  upgrade();
+  await backUp();
+  pretendLevel8();
+  await assert.rejects(restore(), { reason: "FEATURE_LEVEL_UNSUPPORTED", message: /or use --no-groups/ });
+  const restored = await restore({ groups: false });
+  const { batches } = await calls.export({ topic: "restored", topicId: "", partition: 0 }, { offset: 0, endOffset: 2, withHidden: true });
+  assert.deepEqual([await readOffsets(restored), batches.length], [[1], 1]);
+});
+
+test("a backup fails instead of leaving out jobs that are finished and deleted after every capture", async (context) => {
+  const { clock, calls, topic, work, backUp } = await setUp(context, { retentionMs: 60_000, segmentAgeMs: 60_000 });
+  await topic.send(1);
+  await clock.advance("3 minutes");
+  context.mock.method(calls, "schedules", async () => {
+    await work(topic);
+    await topic.send(2);
+    await clock.advance("3 minutes");
+    return [];
+  });
+  await assert.rejects(backUp(), { reason: "NOT_READY", message: /^jobs of numbers\/0 were finished and deleted after each of 5 captures/ });
+});
+
+test("a repeated restore that had ended brings back nothing that was deleted, and resumes no group", async (context) => {
+  const { quire, topic, backUp, restore } = await setUp(context);
+  await topic.send(1);
+  await topic.queue("other").create();
+  await topic.schedule("report", 1, { cron: "0 0 1 6 *" });
+  await quire.groups().reset("billing", { topics: [topic.name], to: "latest" });
+  await backUp();
+  const restored = await restore();
+  await restored.queue("run").pause();
+  await restored.queue("other").delete();
+  await restored.unschedule("report");
+  await quire.groups().delete("billing");
+  await restore();
+  const queues = (await quire.queues({ topic: "restored" })).map(({ group, paused }) => [group, paused]);
+  assert.deepEqual([queues, await quire.schedules({ topic: "restored" }), await quire.groups().list()], [[["run", true]], [], []]);
 });
 
 for (const records of [0, 1]) {
-  test(`a repeated restore of ${records} records keeps changed settings and schedules`, async (context) => {
-    const { calls, topic, backUp, restore } = await setUp(context);
+  test(`below level 9, a repeated restore of ${records} records keeps changed settings and schedules`, async (context) => {
+    const { calls, topic, backUp, restore, pretendLevel8 } = await setUp(context);
+    pretendLevel8();
     if (records > 0) await topic.send(1);
     await topic.schedule("report", 1, { cron: "0 0 1 6 *" });
     await backUp();
@@ -77,8 +168,9 @@ for (const records of [0, 1]) {
   });
 }
 
-test("a repeated restore ends its own pause, but not that of a group that has worked since", async (context) => {
-  const { quire, calls, topic, work, backUp, restore } = await setUp(context);
+test("below level 9, a repeated restore ends its own pause, but not that of a group that has worked since", async (context) => {
+  const { quire, calls, topic, work, backUp, restore, pretendLevel8 } = await setUp(context);
+  pretendLevel8();
   await topic.send(1);
   await work(topic);
   await topic.send(2);
@@ -107,21 +199,24 @@ test("a record that only a queue group has kept is restored as a job, and does n
   assert.equal((await restored.queue("run").describe()).totals.done, 1);
 });
 
-test("a dead letter is restored only with its record", async (context) => {
-  const { clock, topic, work, backUp, restore } = await setUp(context, { cleanup: "compact" });
-  const worker = await topic.work("run", (_, job) => job.deadLetter("no good"));
-  for (const value of [1, 2]) await topic.send(value, { key: "k" });
-  await clock.advance("10 minutes");
-  await worker.close();
-  // A pass in the restored topic would make the group omit the offset.
-  await topic.update({ settings: { cleanup: "delete" } });
-  await backUp();
-  const restored = await restore();
-  await restored.queue("run").retryDead("all");
-  await work(restored);
-  const { waiting, totals } = await restored.queue("run").describe();
-  assert.deepEqual([waiting, totals.done], [0, 1]);
-});
+for (const level of [8, 9]) {
+  test(`a dead letter is restored only with its record, which a backup at level ${level} ${level === 8 ? "lacks" : "has"} after compaction`, async (context) => {
+    const { clock, topic, work, backUp, restore, pretendLevel8 } = await setUp(context, { cleanup: "compact" });
+    if (level === 8) pretendLevel8();
+    const worker = await topic.work("run", (_, job) => job.deadLetter("no good"));
+    for (const value of [1, 2]) await topic.send(value, { key: "k" });
+    await clock.advance("10 minutes");
+    await worker.close();
+    // A pass in the restored topic would make the group omit the offset.
+    await topic.update({ settings: { cleanup: "delete" } });
+    await backUp();
+    const restored = await restore();
+    await restored.queue("run").retryDead("all");
+    await work(restored);
+    const { waiting, totals } = await restored.queue("run").describe();
+    assert.deepEqual([waiting, totals.done], [0, level === 8 ? 1 : 2]);
+  });
+}
 
 test("a trimmed delayed job of a topic without groups does not come back", async (context) => {
   const { clock, topic, work, backUp, restore } = await setUp(context, { retentionMs: 60_000, segmentAgeMs: 60_000 });
