@@ -12,6 +12,8 @@ export type Side = "source" | "target";
 export interface MirrorContext {
   readonly source: MirrorSource;
   readonly target: Quire;
+  /** Like `source.finishedJobs`, for the target. */
+  readonly finishedInTarget: MirrorSource["finishedJobs"];
   readonly choice: TopicChoice;
   /** Whether the settings of existing copies follow those of their sources. */
   readonly followsSettings: boolean;

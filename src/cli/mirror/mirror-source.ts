@@ -3,12 +3,19 @@ import type { QuireError } from "../../base/errors.js";
 import type { CopiedPartition, ReadCopyOptions, ReadRange } from "../../client/copy/copier.js";
 import type { GroupPosition } from "../../client/copy/group-positions.js";
 import type { QueueDescription, TopicDescription } from "../../client/index.js";
+import type { Range } from "../backup/manifest.js";
 
 export interface SourceTopic
   extends Pick<TopicDescription, "name" | "topicId" | "partitions" | "replicas" | "settings" | "createdMs">,
     Partial<Pick<TopicDescription, "writeQuorum" | "readQuorum">> {
   /** Why the description is not complete. A copy with other settings could delete records that the source keeps. */
   readonly error?: QuireError;
+}
+
+export interface QueuePartition {
+  readonly topic: string;
+  readonly group: string;
+  readonly partition: number;
 }
 
 export interface MirrorSource {
@@ -19,6 +26,8 @@ export interface MirrorSource {
   /** Returns the offset after the last acknowledged record of each partition, including the records of open transactions. */
   endOffsets(topic: string): Promise<ReadonlyMap<number, number>>;
   queues(): Promise<readonly QueueDescription[]>;
+  /** Like `FinishedJobsReader.read`. */
+  finishedJobs(at: QueuePartition, from: number): Promise<readonly Range[]>;
   readonly groups: MirroredGroups;
 }
 

@@ -2,6 +2,7 @@ import { QuireError } from "../../base/errors.js";
 import { Slots } from "../../base/slots.js";
 import { pause } from "../../client/abortable.js";
 import type { QueueDescription, TopicDescription } from "../../client/index.js";
+import { FinishedJobsReader } from "./finished-jobs.js";
 import { GroupMirror } from "./group-mirror.js";
 import { at, attempt, type MirrorContext, sideError } from "./mirror-context.js";
 import type { SourceTopic } from "./mirror-source.js";
@@ -16,7 +17,7 @@ const CAUGHT_UP_CHECK_MS = 50;
 /** The age below which an empty topic may be a copy that its mirror has not marked yet. */
 const UNMARKED_MS_MAX = 30_000;
 
-export type MirrorOptions = Omit<MirrorContext, "ranges" | "tasks" | "copied">;
+export type MirrorOptions = Omit<MirrorContext, "finishedInTarget" | "ranges" | "tasks" | "copied">;
 
 /** Keeps the chosen topics of the target like those of the source. Records are copied all the time, everything else when the caller asks for it. */
 export class Mirror {
@@ -31,7 +32,14 @@ export class Mirror {
   #postponed = new Set<string>();
 
   constructor(options: MirrorOptions) {
-    this.context = { ...options, ranges: new Slots(RANGES_MAX), tasks: new Slots(TASKS_MAX), copied: { records: 0, bytes: 0 } };
+    const jobs = new FinishedJobsReader(options.target);
+    this.context = {
+      ...options,
+      finishedInTarget: (place, from) => jobs.read(place, from),
+      ranges: new Slots(RANGES_MAX),
+      tasks: new Slots(TASKS_MAX),
+      copied: { records: 0, bytes: 0 },
+    };
     this.#groups = new GroupMirror(this.context);
   }
 

@@ -9,8 +9,13 @@ import { at, type MirrorContext } from "./mirror-context.js";
 /** The time for which an idle partition waits for records. It then checks that nobody else has written to the copy. */
 const IDLE_MS = 30_000;
 const RETRY_MS = 1_000;
-/** After this time between two ranges, the source may have restarted and lost records. The client hides such an outage, because it repeats its requests. */
+/**
+ * If this time passes from the request for one range to the arrival of the next, the source may have restarted and lost records. The client hides such an
+ * outage, because it repeats its requests.
+ */
 const OUTAGE_MS_MIN = 1_000;
+/** The time after which an idle partition is compared with its source again, which may have lost records and grown to the same end. */
+const IDLE_CHECK_MS = 300_000;
 /** After this wait for a slot, the slots may have been held by partitions without a leader. */
 const LONG_WAIT_MS_MIN = 10_000;
 
@@ -34,6 +39,8 @@ export class PartitionMirror {
   readonly #options: PartitionMirrorOptions;
   readonly #subject: string;
   #sourceEnd = 0;
+  /** When the partition was last compared with its source while it was idle. */
+  #checkedMs: number;
   /** Whether the source had never had a record when the copying began. */
   #wasSourceNew = false;
   /** An end of the source that is not copied yet, and when it was first seen. */
@@ -44,6 +51,7 @@ export class PartitionMirror {
     this.writer = options.writer;
     this.#context = context;
     this.#options = options;
+    this.#checkedMs = context.clock.monotonicMs();
     this.#subject = `${options.source.topic}/${options.source.partition}`;
   }
 
@@ -65,12 +73,9 @@ export class PartitionMirror {
 
   /** Finds the lag. A copy without lag is compared with its source now, and any other before its first write. @throws QuireError NOT_A_COPY */
   async open(): Promise<void> {
-    const { ranges } = this.#context;
     const { endOffset } = await this.look();
     this.#wasSourceNew = endOffset === 0;
-    if (this.lag > 0 || endOffset === 0) return;
-    await ranges.acquire();
-    await checkSameHistory(this.#context, this.#options, endOffset).finally(() => ranges.release());
+    if (this.lag === 0 && endOffset > 0) await this.#checkIdle(endOffset);
   }
 
   /** Resolves when the signal is aborted. */
@@ -110,12 +115,13 @@ export class PartitionMirror {
           continue;
         }
         await this.#takeSlot();
+        const askedMs = clock.monotonicMs();
         const [range] = await Promise.all([this.#read(next, {}), writing]).catch((thrown: unknown) => {
           ranges.release();
           throw thrown;
         });
         const mayFollowOutage = clock.monotonicMs() - readMs >= OUTAGE_MS_MIN;
-        readMs = clock.monotonicMs();
+        readMs = askedMs;
         writing = this.#write(range, mayFollowOutage).finally(() => ranges.release());
         // The failure is thrown where `writing` is awaited, which may be after the wait for a slot.
         writing.catch(() => {});
@@ -146,13 +152,21 @@ export class PartitionMirror {
   }
 
   async #untilRecords(offset: number): Promise<void> {
-    const { findings } = this.#context;
+    const { findings, clock } = this.#context;
     // After a problem, the first answer must come at once, because it shows that the problem is over.
     const waitMs = findings.has(this.#subject) ? 0 : IDLE_MS;
     const { endOffset } = await this.#read(offset, { bytesMax: 0, waitMs });
     if (endOffset > offset || this.#options.signal.aborted) return;
     await at("target", this.writer.findEnd());
+    if (clock.monotonicMs() - this.#checkedMs >= IDLE_CHECK_MS) await this.#checkIdle(endOffset);
     findings.solved(this.#subject);
+  }
+
+  async #checkIdle(endOffset: number): Promise<void> {
+    const { ranges, clock } = this.#context;
+    await ranges.acquire();
+    await checkSameHistory(this.#context, this.#options, endOffset).finally(() => ranges.release());
+    this.#checkedMs = clock.monotonicMs();
   }
 
   async #read(offset: number, options: ReadCopyOptions): Promise<ReadRange> {

@@ -2,12 +2,10 @@ import { isDeepStrictEqual } from "node:util";
 import { QuireError } from "../../base/errors.js";
 import { QUEUE_NUMBERS } from "../../base/queue-settings.js";
 import type { QueueDescription, QueueOptions, QueueSummary } from "../../client/index.js";
+import { copyFinishedJobs } from "./copy-finished-jobs.js";
 import { at, attempt, type MirrorContext } from "./mirror-context.js";
-import type { PartitionMirror } from "./partition-mirror.js";
 import type { TopicMirror } from "./topic-mirror.js";
 
-const SKIPPED_JOBS =
-  "has unfinished jobs that workers in the target would not get, such as retried dead letters or jobs older than the retention; finish them in the source before you switch";
 const DELETED = "was deleted in the source; delete it in the target too, where its unfinished jobs keep retention from deleting records";
 
 const optionsOf = ({ order, afterDeadLetter, retries, deadLetterTopic, onExpiry, limits, strict }: QueueSummary, prefix = ""): QueueOptions => ({
@@ -22,7 +20,7 @@ const optionsOf = ({ order, afterDeadLetter, retries, deadLetterTopic, onExpiry,
 });
 
 /**
- * Copies the queue groups of topics: their settings, and in each partition the offset before which all jobs are finished. Returns the groups, or undefined if
+ * Copies the queue groups of topics: their settings and their finished jobs. Returns the groups, or undefined if
  * they cannot be listed.
  *
  * @param previous the last list that was returned
@@ -83,7 +81,7 @@ async function mirrorTopic(
       refusal ??= thrown;
     }
   }
-  if (followed.size > 0) for (const partition of mirror.partitions) await copyPositions(context, mirror, partition, followed);
+  if (followed.size > 0) for (const partition of mirror.partitions) await copyFinishedJobs(context, { copy: mirror.copy.name, partition }, followed);
   if (refusal !== undefined) throw refusal;
 }
 
@@ -98,27 +96,4 @@ async function configure(
   if (copy !== undefined && !followsSettings) return;
   if (copy === undefined || !isDeepStrictEqual(options, optionsOf(copy))) await at("target", queue.create(options));
   if (original.paused !== (copy?.paused ?? false)) await at("target", original.paused ? queue.pause() : queue.resume());
-}
-
-/** The leader of the copy writes nothing for a group that is at its position already. */
-async function copyPositions(
-  { source, target, findings }: MirrorContext,
-  { copy }: TopicMirror,
-  partition: PartitionMirror,
-  groups: ReadonlySet<string>,
-): Promise<void> {
-  const { writer } = partition;
-  const place = { ...partition.source, topic: copy.name, topicId: copy.topicId };
-  // The target is read first, because another mirror may set newer positions at any time.
-  const present = await at("target", target.copier().read(place, 0, { bytesMax: 0, withQueuePositions: true }));
-  const { queuePositions, logStartOffset } = await partition.look(true);
-  const positions = queuePositions.filter(({ group }) => groups.has(group)).map(({ group, offset }) => ({ group, offset: Math.min(offset, writer.endOffset) }));
-  if (positions.length > 0) await at("target", writer.setQueuePositions(positions));
-  for (const { group, offset } of queuePositions.filter((position) => groups.has(position.group))) {
-    const reached = present.queuePositions.find((position) => position.group === group)?.offset ?? present.logStartOffset;
-    if (reached <= offset) continue;
-    // A group that began after compaction counts removed records as unfinished.
-    const first = offset < logStartOffset ? offset : (await at("source", source.read(partition.source, offset, { bytesMax: 1 }))).batches[0]?.baseOffset;
-    if ((first ?? reached) < reached) findings.notice(`queue group ${group} of ${partition.source.topic}`, SKIPPED_JOBS);
-  }
 }

@@ -1,15 +1,18 @@
 import type { Quire } from "../../client/index.js";
+import { FinishedJobsReader } from "./finished-jobs.js";
 import type { MirrorSource } from "./mirror-source.js";
 
 /** Returns a Quire cluster as the source of a mirror. */
 export function quireSource({ source, target }: Record<"source" | "target", Quire>): MirrorSource {
   const copier = source.copier();
+  const jobs = new FinishedJobsReader(source);
   return {
     clusterId: source.clusterId,
     topics: async (isChosen) => (await source.topics()).filter(({ name }) => isChosen(name)),
     read: (at, offset, options) => copier.read(at, offset, options),
     endOffsets: (topic) => source.topic(topic).offsets("latest"),
     queues: () => source.queues(),
+    finishedJobs: (at, from) => jobs.read(at, from),
     groups: {
       list: async () => (await source.groups().list()).map(({ name }) => name),
       inSource: async (group) => (await source.groups().describe(group)).partitions,

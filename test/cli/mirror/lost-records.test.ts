@@ -21,7 +21,10 @@ async function setUp(context: TestContext) {
     ...real,
     read({ partition }, offset, options) {
       assert.ok(++reads < 100, "the mirror reads without a pause");
-      return real.read({ topic: name, partition }, offset, options);
+      const read = (waitMs = 0) => real.read({ topic: name, partition }, offset, { ...options, waitMs });
+      const { waitMs = 0 } = options;
+      // The broker measures a wait in real time.
+      return waitMs === 0 ? read() : Promise.race([read(waitMs), new Promise<void>((resolve) => clock.after(waitMs, resolve)).then(() => read())]);
     },
   };
   const lines: string[] = [];
@@ -72,6 +75,46 @@ test("a copy that ends with unused offsets is compared before them", async (cont
   await writer.write({ batches: [], nextOffset: 4 });
   await replaceWith([1, 7, 8, 9, 10]);
   await start();
+  assert.match(lines.join("\n"), LOST);
+});
+
+test("a loss is found if the last record of the copy has an unused offset in the source", async (context) => {
+  const { quire, mirror, lines, start, replaceWith } = await setUp(context);
+  mirror.stop();
+  await replaceWith([1]);
+  await (await quire.copier().writer({ topic: "after", partition: 0 }, [])).write({ batches: [], nextOffset: 3 });
+  await start();
+  assert.match(lines.join("\n"), LOST);
+});
+
+test("a loss is found if the source has a record where the copy ends with unused offsets", async (context) => {
+  const { quire, topic, mirror, lines, start, replaceWith } = await setUp(context);
+  mirror.stop();
+  const writer = await quire.copier().writer({ topic: "copy.numbers", partition: 0 }, [(await topic.describe()).topicId]);
+  await writer.write({ batches: [], nextOffset: 3 });
+  await replaceWith([1, 2, 8, 9]);
+  await start();
+  assert.match(lines.join("\n"), /offset 2 of partition 0 has another record/);
+});
+
+for (const first of [1, 7]) {
+  test(`if compaction has removed the last copied record, an earlier one shows ${first === 1 ? "no" : "a"} loss`, async (context) => {
+    const { cluster, quire, mirror, lines, start, replaceWith, copyEnd } = await setUp(context);
+    mirror.stop();
+    await replaceWith([first]);
+    await quire.topic("after").update({ settings: { cleanup: "compact" } });
+    for (const value of [8, 9]) await quire.topic("after").send(value, { key: "k" });
+    await cluster.clock.advance("10 minutes");
+    await start();
+    assert.deepEqual([/offset 0 of partition 0 has another record/.test(lines.join()), await copyEnd()], first === 1 ? [false, 3] : [true, 2]);
+  });
+}
+
+test("an idle mirror notices a source that has grown to exactly the end of the copy", async (context) => {
+  const { cluster, clock, lines, replaceWith } = await setUp(context);
+  await replaceWith([1, 7]);
+  clock.advance(300_000);
+  await cluster.clock.advance(0);
   assert.match(lines.join("\n"), LOST);
 });
 

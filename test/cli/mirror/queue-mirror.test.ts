@@ -60,6 +60,46 @@ test("a mirror reports a retried dead letter that the target counts as done", as
   assert.equal((await copy.queue("a").describe()).waiting, 1);
 });
 
+/** Leaves the jobs 0 and 3 delayed, 2 a dead letter, and 1, 4 and 5 done. */
+async function workAroundReminders({ clock, topic }: Awaited<ReturnType<typeof setUp>>): Promise<void> {
+  await topic.sendAll([0, 1, 2, 3, 4, 5], { job: (value) => (value % 3 === 0 ? { delayMs: 60_000 } : {}) });
+  const worker = await topic.work("a", (value, job) => (value === 2 ? job.deadLetter("no good") : undefined));
+  await clock.advance("1 second");
+  await worker.close();
+}
+
+test("the jobs that are done after an unfinished one are done in the target, even in a group that was created again", async (context) => {
+  const given = await setUp(context);
+  const { clock, topic, copy, round } = given;
+  await workAroundReminders(given);
+  await topic.send(6);
+  await round();
+  await copy.queue("a").delete();
+  assert.equal(await round(), "");
+  const values: number[] = [];
+  await copy.work("a", (value) => void values.push(value as number));
+  await clock.advance("2 minutes");
+  assert.deepEqual(values, [6, 0, 3]);
+});
+
+test("a mirror reports a retried dead letter after an unfinished job", async (context) => {
+  const given = await setUp(context);
+  await workAroundReminders(given);
+  assert.equal(await given.round(), "");
+  await given.topic.queue("a").retryDead("all");
+  assert.match(await given.round(), SKIPS);
+});
+
+test("a mirror reports the done jobs that a target below level 9 would run again", async (context) => {
+  const given = await setUp(context);
+  await workAroundReminders(given);
+  const calls = await given.quire.backupCalls();
+  context.mock.getter(calls, "featureLevel", () => 8);
+  context.mock.method(given.quire, "backupCalls", async () => calls);
+  assert.match(await given.round(), /^queue group a of numbers: has done jobs that would run again in the target, .*quire cluster upgrade there$/);
+  assert.equal((await given.copy.queue("a").describe()).waiting, 4);
+});
+
 test("a mirror reports jobs that retention had passed before it began", async (context) => {
   const { clock, topic, round } = await setUp(context);
   await topic.update({ settings: { retentionMs: 60_000, segmentAgeMs: 60_000 } });

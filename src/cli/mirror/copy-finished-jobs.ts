@@ -1,0 +1,58 @@
+/** Makes the jobs that are finished in the source count as done in the copy. No job ever becomes unfinished there, so two mirrors cannot undo each other. */
+import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
+import { backupLimits } from "../../base/limits.js";
+import type { Range } from "../backup/manifest.js";
+import { without } from "./finished-jobs.js";
+import { at, type MirrorContext } from "./mirror-context.js";
+import type { PartitionMirror } from "./partition-mirror.js";
+
+const SKIPPED_JOBS =
+  "has unfinished jobs that workers in the target would not get, such as retried dead letters or jobs older than the retention; finish them in the source before you switch";
+const REPEATED_JOBS = `has done jobs that would run again in the target, because it lacks feature level ${WHOLE_COPIES_LEVEL}; run quire cluster upgrade there`;
+/** Each costs a read in every round. Only a compacted topic can have ranges that are no jobs. */
+const CHECKED_RANGES_MAX = 16;
+
+interface MirroredPartition {
+  /** The name of the topic in the target. */
+  readonly copy: string;
+  readonly partition: PartitionMirror;
+}
+
+/** A group that has finished all copied jobs needs only its position. The leader of the copy writes nothing if the group is there already. */
+export async function copyFinishedJobs(context: MirrorContext, mirrored: MirroredPartition, groups: ReadonlySet<string>): Promise<void> {
+  const { writer } = mirrored.partition;
+  const { queuePositions } = await mirrored.partition.look(true);
+  const positions = queuePositions.filter(({ group }) => groups.has(group)).map(({ group, offset }) => ({ group, offset: Math.min(offset, writer.endOffset) }));
+  const end = writer.endOffset;
+  if (positions.length > 0) await at("target", writer.setQueuePositions(positions));
+  for (const { group, offset } of positions) if (offset < end) await copyRanges(context, mirrored, group, { from: offset, to: end });
+}
+
+async function copyRanges(context: MirrorContext, { copy, partition }: MirroredPartition, group: string, { from, to }: Range): Promise<void> {
+  const { source, target, findings } = context;
+  const subject = `queue group ${group} of ${partition.source.topic}`;
+  // The target is read first, because another mirror may finish further jobs there at any time.
+  const present = await at("target", context.finishedInTarget({ ...partition.source, topic: copy, group }, from));
+  const finished = await at("source", source.finishedJobs({ ...partition.source, group }, from));
+  const missing = without(without(finished, present), [{ from: to, to: Number.POSITIVE_INFINITY }]);
+  if (await hasJobsIn(context, partition, without(present, finished))) findings.notice(subject, SKIPPED_JOBS);
+  if (missing.length === 0) return;
+  if ((await target.backupCalls()).featureLevel < WHOLE_COPIES_LEVEL) {
+    // A range at the position was finished just now, and the next position passes it.
+    if (missing.some((range) => range.from > from)) findings.notice(subject, REPEATED_JOBS);
+    return;
+  }
+  for (let first = 0; first < missing.length; first += backupLimits.rangesAtOnce) {
+    const bounds = missing.slice(first, first + backupLimits.rangesAtOnce).flatMap((range) => [range.from, range.to]);
+    await at("target", partition.writer.setQueuePositions([{ group, offset: from, finished: bounds }]));
+  }
+}
+
+/** A group that began after compaction counts removed records as unfinished. They are no jobs. */
+async function hasJobsIn({ source }: MirrorContext, partition: PartitionMirror, unfinished: readonly Range[]): Promise<boolean> {
+  for (const { from, to } of unfinished.slice(0, CHECKED_RANGES_MAX)) {
+    const { batches, logStartOffset } = await at("source", source.read(partition.source, from, { bytesMax: 1 }));
+    if (from < logStartOffset || (batches[0]?.baseOffset ?? to) < to) return true;
+  }
+  return false;
+}
