@@ -33,8 +33,8 @@ export class LimitLender {
   readonly #share = new PriorityShare();
   #starts = 1;
   #refilledMs: number;
-  /** The partition that has got the last start. */
-  #lastServed = -1;
+  /** The partition that has got the last start of each priority. */
+  readonly #lastServed = new Map<number, number>();
 
   constructor(nowMs: number) {
     this.#createdMs = nowMs;
@@ -82,13 +82,13 @@ export class LimitLender {
       const priorities = wanting.reduce((set, { demand }) => set | (1 << highestOf(demand.priorities)), 0);
       const priority = this.#share.choose(priorities);
       const chosen = wanting.filter(({ demand }) => highestOf(demand.priorities) === priority);
-      const account = chosen.find(({ demand }) => demand.partition > this.#lastServed) ?? chosen[0];
+      const account = chosen.find(({ demand }) => demand.partition > (this.#lastServed.get(priority) ?? -1)) ?? chosen[0];
       if (account === undefined) return;
       const starts = Math.min(Math.ceil(Math.floor(this.#starts) / chosen.length), account.demand.wanted - account.starts, this.#share.run(priorities));
       this.#share.served(priorities, priority, starts);
       account.starts += starts;
       this.#starts -= starts;
-      this.#lastServed = account.demand.partition;
+      this.#lastServed.set(priority, account.demand.partition);
     }
   }
 }
@@ -105,12 +105,15 @@ const FAIR_TURNS = 16;
  */
 function divideRunning(limit: number, accounts: readonly Account[], turn: number): Map<Account, number> {
   const shares = new Map<Account, number>();
-  const priorityOf = ({ demand }: Account): number => (turn % FAIR_TURNS === 0 ? 0 : demand.wanted === 0 ? 10 : highestOf(demand.priorities));
+  const isFair = turn % FAIR_TURNS === 0;
+  // Both kinds of turns are counted separately, so that each reaches every partition, whatever their number is.
+  const round = isFair ? turn / FAIR_TURNS : turn - Math.ceil(turn / FAIR_TURNS);
+  const priorityOf = ({ demand }: Account): number => (isFair ? 0 : demand.wanted === 0 ? 10 : highestOf(demand.priorities));
   const needOf = ({ demand }: Account): number => demand.running + demand.wanted;
   let left = limit;
   for (const priority of [...new Set(accounts.map(priorityOf))].sort((a, b) => b - a)) {
     const needy = accounts.filter((account) => priorityOf(account) === priority && needOf(account) > 0);
-    const first = (turn + Math.floor(turn / FAIR_TURNS)) % Math.max(1, needy.length);
+    const first = round % Math.max(1, needy.length);
     const even = left / needy.length;
     // Partitions that need less than an even share come first, so that the others get what they leave.
     const inTurn = [...needy.slice(first), ...needy.slice(0, first)].sort((a, b) => Math.min(needOf(a), even) - Math.min(needOf(b), even));

@@ -52,10 +52,10 @@ export class LocalQueue implements DispatcherOwner {
     return this.#waiters.size > 0;
   }
 
-  /** The priorities of the jobs that can be handed out now. */
+  /** The highest priority of each partition that can hand out jobs now. */
   get priorities(): PrioritySet {
     let priorities = 0;
-    for (const dispatcher of this.#ready) if (dispatcher.available > 0) priorities |= dispatcher.priorities;
+    for (const dispatcher of this.#ready) if (dispatcher.available > 0) priorities |= 1 << highestOf(dispatcher.priorities);
     return priorities;
   }
 
@@ -194,21 +194,22 @@ export class LocalQueue implements DispatcherOwner {
       const draft = drafts.get(dispatcher) ?? new LeaseDraft();
       drafts.set(dispatcher, draft);
       bytes -= draft.bytes;
-      const picked = dispatcher.pick(draft, priority, Math.min(countMax - count, this.#share.run(priorities)));
+      const before = dispatcher.priorities;
+      const picked = dispatcher.pick(draft, Math.min(countMax - count, this.#share.run(priorities)));
       this.#share.served(priorities, priority, picked);
       count += picked;
       bytes += draft.bytes;
-      if (draft.isFull || (picked === 0 && dispatcher.available > 0 && (dispatcher.priorities >> priority) & 1)) break;
+      if (draft.isFull || (picked === 0 && dispatcher.available > 0 && dispatcher.priorities === before)) break;
     }
     for (const [dispatcher, draft] of drafts) if (draft.offsets.length > 0) dispatcher.grant(draft, taker);
     return count;
   }
 
-  /** Returns the next partition in turn that has a job of the priority. */
+  /** Returns the next partition in turn whose highest priority is this one. */
   #nextWith(priority: number): Dispatcher | undefined {
     for (const dispatcher of this.#ready) {
       if (dispatcher.backlog === 0) this.#ready.delete(dispatcher);
-      else if (priority >= 0 && dispatcher.available > 0 && (dispatcher.priorities >> priority) & 1) {
+      else if (dispatcher.available > 0 && highestOf(dispatcher.priorities) === priority) {
         this.#ready.delete(dispatcher);
         this.#ready.add(dispatcher);
         return dispatcher;

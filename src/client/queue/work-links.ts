@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { PriorityShare } from "../../base/priority-share.js";
+import type { LeaseMessage } from "../../wire/queue-messages.js";
 import type { ClientOptions } from "../connect-options.js";
 import type { Metadata } from "../connection/metadata.js";
 import { retryDelayMs } from "../connection/retry.js";
@@ -62,9 +63,10 @@ export class WorkLinks {
     metadata.checkAccess(topic, onRefused);
   }
 
-  /** Notes that jobs of a priority have arrived. */
-  served(priority: number, jobs: number): void {
-    this.#share.served(this.#waitingPriorities() | (1 << priority), priority, jobs);
+  /** Notes that jobs have arrived. Those that a broker sends beside more urgent ones count as these, or they would use up the turns of the other brokers. */
+  served(link: WorkLink, { priorities, offsets }: LeaseMessage): void {
+    const priority = Math.max(link.waitingPriority, priorities[0] ?? 0);
+    this.#share.served(this.#waitingPriorities() | (1 << priority), priority, offsets.length);
   }
 
   /**

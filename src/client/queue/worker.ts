@@ -194,7 +194,7 @@ export class Worker implements AsyncDisposable {
     for (const jobs of reminders) this.#held.reminded(jobs, link);
     for (const lease of leases) {
       this.#held.received(lease, link, nowMs);
-      this.#links.served(lease.priorities[0] ?? 0, lease.offsets.length);
+      this.#links.served(link, lease);
       this.#window.received(lease.offsets.length, lease.records.length);
     }
     for (const jobs of lost) this.#held.revoked(jobs, "lost");

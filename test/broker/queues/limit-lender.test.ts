@@ -78,3 +78,23 @@ test("the rate is divided evenly, and what an idle hour has saved is a tenth of 
   }
   assert.ok(starts.every((count) => count >= 295 && count <= 315) && starts.reduce((sum, count) => sum + count) <= 910, String(starts));
 });
+
+test("the starts of a lower priority go to all of its partitions", () => {
+  const lender = new LimitLender(0);
+  const served = new Set<number>();
+  for (let nowMs = 0; nowMs < 5_000; nowMs += 25) {
+    const demands = [demand(0, { priorities: 1 << 9 }), demand(1), demand(2)];
+    for (const { partition, starts } of lender.lend(settings({ rateMax: 10 }), 3, demands, nowMs)) if (starts > 0) served.add(partition);
+  }
+  assert.equal(served.size, 3);
+});
+
+test("a limit of one job reaches each of seventeen partitions beside an urgent one", () => {
+  const lender = new LimitLender(0);
+  const served = new Set<number>();
+  for (let nowMs = 0; nowMs < 60_000; nowMs += 200) {
+    const demands = Array.from({ length: 17 }, (_, partition) => demand(partition, { priorities: partition === 0 ? 1 << 9 : 1 }));
+    for (const { partition, running } of lender.lend(settings({ concurrencyMax: 1 }), 17, demands, nowMs)) if (running > 0) served.add(partition);
+  }
+  assert.equal(served.size, 17);
+});

@@ -69,3 +69,22 @@ test("the single job of a quiet tenant overtakes the backlog of a noisy one", ()
 
     assert.ok(begun.indexOf(-1) < 30, `it is job number ${begun.indexOf(-1)}`);
   }));
+
+for (const isShared of [true, false]) {
+  test(`the low priority of two partitions on ${isShared ? "one broker" : "two brokers"} gets turns beside the urgent jobs of one`, () =>
+    Scenario.run(
+      async (scenario, { topic }) => {
+        await topic.transferLeader(0, 1);
+        await topic.transferLeader(1, isShared ? 1 : 2);
+        const kinds = [{ partition: 0, priority: 9 }, { partition: 0 }, { partition: 1 }];
+        await Promise.all(kinds.flatMap((options, kind) => numbers(100).map(() => topic.send(kind, options))));
+        const begun: number[] = [];
+
+        await topic.work(GROUP, (kind) => begun.push(kind) && scenario.sleep(60));
+        await scenario.until(() => begun.length >= 100);
+
+        for (const low of [1, 2]) assertBetween(begun.slice(30, 100).filter((kind) => kind === low).length, 3, 6);
+      },
+      { partitions: 2 },
+    ));
+}

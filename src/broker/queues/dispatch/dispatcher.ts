@@ -1,6 +1,6 @@
 import { queueLimits } from "../../../base/limits.js";
 import type { Timer } from "../../../base/ports.js";
-import type { PrioritySet } from "../../../base/priority-share.js";
+import { type PrioritySet, PriorityShare } from "../../../base/priority-share.js";
 import type { JobRecords } from "../leader/job-batch.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { Taker } from "../queues-port.js";
@@ -54,6 +54,8 @@ export class Dispatcher implements GroupObserver {
   readonly leases: GroupLeases;
   readonly counter: JobCounter;
   readonly allowance: Allowance = { running: 0, starts: 0 };
+  /** Each partition has its own. With a common one, the turns of the lower priorities could always fall to the same partition. */
+  readonly #share = new PriorityShare();
   readonly #loader: JobLoader;
   readonly #events: JobEvents;
   readonly #unfit: UnfitJobs;
@@ -137,12 +139,14 @@ export class Dispatcher implements GroupObserver {
     else services.clock.calendar.wakeAt(Math.min(lanes.nextDueMs, finder.farFirstMs), this.#wakeWhenDue);
   }
 
-  /** Adds up to `countMax` jobs of a priority to a draft. Returns how many. */
-  pick(draft: LeaseDraft, priority: number, countMax: number): number {
+  /** Adds up to `countMax` jobs of the priority whose turn it is to a draft. Returns how many. */
+  pick(draft: LeaseDraft, countMax: number): number {
+    const { priorities } = this;
+    const priority = this.#share.choose(priorities);
     const lanes = this.#queue?.lanes;
     const nowMs = this.partition.services.nowMs();
     const before = draft.offsets.length;
-    const limit = before + Math.min(countMax, this.available);
+    const limit = before + Math.min(countMax, this.available, this.#share.run(priorities));
     for (let dropped = 0; lanes !== undefined && draft.offsets.length < limit && !draft.isFull && dropped < DROPPED_MAX; ) {
       const slot = lanes.take(priority, this.state.isFull);
       if (slot === EMPTY) break;
@@ -159,6 +163,7 @@ export class Dispatcher implements GroupObserver {
     }
     this.#unfit.flush();
     const count = draft.offsets.length - before;
+    this.#share.served(priorities, priority, count);
     this.allowance.starts = Math.max(0, this.allowance.starts - count);
     return count;
   }

@@ -6,6 +6,8 @@ const WINDOW = 256;
 const COUNTERS = 1_024;
 /** The maximum number of jobs that one call parks before it returns a job of a noisy flow after all. */
 const PARKED_AT_ONCE = 2_000;
+/** The number of jobs with a history that may pass the others in a row. */
+const TRIED_TURNS_MAX = 32;
 
 /** Counts the flows of the last 256 jobs. A flow is a tenant or a key. Flows may share a counter, which only makes a quiet one take turns with the noisy ones. */
 export class RecentFlows {
@@ -31,13 +33,15 @@ export class RecentFlows {
 const counterOf = (flow: number): number => flow >>> 22;
 
 /**
- * The due jobs of one priority. They leave in their order, which keeps reads sequential, with three exceptions. Jobs with a history come first. Jobs of a
- * noisy flow are parked while other jobs wait. Flows with few jobs pass the backlogs, even if these are too many for one to be noisy.
+ * The due jobs of one priority. They leave in their order, which keeps reads sequential, with three exceptions. Jobs with a history come first, with up to
+ * half of the turns. Jobs of a noisy flow are parked while other jobs wait. Flows with few jobs pass the backlogs, even if these are too many for one to be noisy.
  */
 export class FairLane {
   readonly #slots: JobSlots;
   readonly #recent: RecentFlows;
   #tried = EMPTY;
+  /** Each job without a history earns the others one turn. Jobs that postpone themselves would otherwise take all turns for ever. */
+  #triedTurns = TRIED_TURNS_MAX;
   /** A job that was taken and put back. */
   #next = EMPTY;
   readonly #main: Arrivals;
@@ -68,18 +72,22 @@ export class FairLane {
   putBack(slot: number, isTried: boolean): void {
     if (isTried) this.#tried = this.#slots.withFirst(this.#tried, slot);
     else this.#next = slot;
+    this.#triedTurns += isTried ? 1 : -1;
     this.size += 1;
   }
 
-  /** Removes and returns the next job. The lane must not be empty. */
-  take(): number {
+  /** Removes and returns the next job. The lane must have one that fits. */
+  take(isTriedOnly: boolean): number {
     const slots = this.#slots;
     this.size -= 1;
-    if (this.#tried !== EMPTY) {
+    const hasUntried = this.#next !== EMPTY || this.#main.size + this.#turns.size > 0;
+    if (this.#tried !== EMPTY && (this.#triedTurns > 0 || isTriedOnly || !hasUntried)) {
+      this.#triedTurns = Math.max(0, this.#triedTurns - 1);
       const slot = slots.first(this.#tried);
       this.#tried = slots.withoutFirst(this.#tried);
       return slot;
     }
+    this.#triedTurns = Math.min(TRIED_TURNS_MAX, this.#triedTurns + 1);
     if (this.#next !== EMPTY) {
       const slot = this.#next;
       this.#next = EMPTY;

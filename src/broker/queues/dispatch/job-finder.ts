@@ -104,7 +104,7 @@ export class JobFinder {
       range.firstMs = Number.POSITIVE_INFINITY;
       this.#partition.state.marks.forEach(from, to, (mark) => {
         if (!mark.isDelayed || mark.timeMs <= afterMs || !this.#group.isUntouched(mark.offset)) return;
-        if (mark.timeMs <= horizonMs) this.#add(mark, mark.timeMs);
+        if (mark.timeMs <= horizonMs) this.#addMarked(mark, mark.timeMs);
         else range.firstMs = Math.min(range.firstMs, mark.timeMs);
       });
     }
@@ -137,8 +137,8 @@ export class JobFinder {
         count += 1;
         if (!this.#group.isUntouched(mark.offset)) return;
         if (!mark.isDelayed && !this.#replayUntil(Math.min(mark.timeMs, nowMs))) this.#marksNext = mark.offset;
-        else if (!mark.isDelayed) this.#add(mark, 0);
-        else if (mark.timeMs <= horizonMs) this.#add(mark, this.#waitsUntil(mark.timeMs, nowMs));
+        else if (!mark.isDelayed) this.#addMarked(mark, 0);
+        else if (mark.timeMs <= horizonMs) this.#addMarked(mark, this.#waitsUntil(mark.timeMs, nowMs));
         else firstMs = Math.min(firstMs, mark.timeMs);
       });
       this.#budget -= count;
@@ -172,8 +172,13 @@ export class JobFinder {
     last.firstMs = Math.min(last.firstMs, range.firstMs);
   }
 
-  #add({ offset, priority, key, tenant }: Pick<Mark, "offset" | "priority" | "key" | "tenant">, dueMs: number): void {
-    this.#lanes.add(offset, priority, this.#group.isOrdered ? key : 0, tenant || key, dueMs);
+  /** Without order, marked jobs do not wait for room. They take none either, because a steady flow of them would keep all other jobs out. */
+  #addMarked(mark: Mark, dueMs: number): void {
+    this.#add(mark, dueMs, !this.#group.isOrdered);
+  }
+
+  #add({ offset, priority, key, tenant }: Pick<Mark, "offset" | "priority" | "key" | "tenant">, dueMs: number, isExtra = false): void {
+    this.#lanes.add(offset, priority, this.#group.isOrdered ? key : 0, tenant || key, dueMs, isExtra);
   }
 
   /** Adds the records of a batch from `#plainNext` up to the next mark. */

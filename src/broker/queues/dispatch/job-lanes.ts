@@ -6,7 +6,7 @@ import { EMPTY, JobSlots, type SlotList } from "./job-slots.js";
 /** The look-ahead: the leader reads no further records while it has this many jobs, or this many keys of an ordered group, in memory. */
 const JOBS_MAX = 2_000_000;
 const KEYS_MAX = 200_000;
-/** The flow of jobs with a history. They come first in their priority, and are never parked. */
+/** The flow of jobs with a history. They have turns of their own, and do not count as recent jobs of a flow. */
 const TRIED = 0x7fff_ffff;
 
 /**
@@ -42,7 +42,7 @@ export class JobLanes {
 
   /** The number of further jobs that fit into the look-ahead. */
   get room(): number {
-    return Math.min(JOBS_MAX - this.slots.size, KEYS_MAX - this.#keys.size);
+    return Math.min(JOBS_MAX - this.slots.size + this.slots.extras, KEYS_MAX - this.#keys.size);
   }
 
   /** Infinity if no job waits for its time. */
@@ -60,9 +60,9 @@ export class JobLanes {
     return this.slots.countThrough(this.#keys.get(key) ?? EMPTY, offset, countMax);
   }
 
-  /** Adds a job that has not begun. `key` is 0 unless the job must wait for its key. `dueMs` is 0 if the job is due. */
-  add(offset: number, priority: number, key: number, flow: number, dueMs: number): void {
-    const slot = this.slots.create(offset, priority, key, flow);
+  /** Adds a job that has not begun. `key` is 0 unless the job must wait for its key. `dueMs` is 0 if the job is due. An extra job takes no `room`. */
+  add(offset: number, priority: number, key: number, flow: number, dueMs: number, isExtra = false): void {
+    const slot = this.slots.create(offset, priority, key, flow, isExtra);
     if (dueMs === 0) this.#admit(slot);
     else (flow === TRIED ? this.#retries : this.#delayed).push(dueMs, slot);
   }
@@ -105,12 +105,12 @@ export class JobLanes {
     if (lane === undefined || lane.size === 0 || (isTriedOnly && !lane.hasTried)) return EMPTY;
     this.#ready -= 1;
     if (lane.size === 1) this.#priorities &= ~(1 << priority);
-    return lane.take();
+    return lane.take(isTriedOnly);
   }
 
   /** The job is handed out, and keeps its key until `freeKey`. */
   begin(slot: number): void {
-    this.#recent.served(this.slots.flows[slot] as number);
+    if (!this.isTried(slot)) this.#recent.served(this.slots.flows[slot] as number);
     this.slots.delete(slot);
   }
 

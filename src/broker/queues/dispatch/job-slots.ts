@@ -6,7 +6,7 @@ const CAPACITY_MIN = 64;
 /** Without jobs, a table keeps at most this many slots. */
 const CAPACITY_IDLE_MAX = 4_096;
 
-/** The jobs that a leader has in memory for one group, in 21 bytes each. A job is the number of its slot, and is in at most one list. */
+/** The jobs that a leader has in memory for one group, in 22 bytes each. A job is the number of its slot, and is in at most one list. */
 export class JobSlots {
   offsets = new Float64Array(0);
   /** The hash of the tenant or, without one, of the key. */
@@ -14,16 +14,23 @@ export class JobSlots {
   /** The key that the job must free if it does not run. 0 if the group is not ordered, or if the job holds its key already. */
   keys = new Int32Array(0);
   priorities = new Uint8Array(0);
+  #isExtra = new Uint8Array(0);
   #nexts = new Int32Array(0);
   #free = EMPTY;
   #used = 0;
   #size = 0;
+  #extras = 0;
 
   get size(): number {
     return this.#size;
   }
 
-  create(offset: number, priority: number, key: number, flow: number): number {
+  /** The number of jobs that were created with `isExtra`. */
+  get extras(): number {
+    return this.#extras;
+  }
+
+  create(offset: number, priority: number, key: number, flow: number, isExtra = false): number {
     let slot = this.#free;
     if (slot !== EMPTY) this.#free = this.#nexts[slot] as number;
     else {
@@ -34,6 +41,8 @@ export class JobSlots {
     this.priorities[slot] = priority;
     this.keys[slot] = key;
     this.flows[slot] = flow;
+    this.#isExtra[slot] = Number(isExtra);
+    this.#extras += Number(isExtra);
     this.#size += 1;
     return slot;
   }
@@ -41,6 +50,7 @@ export class JobSlots {
   delete(slot: number): void {
     this.#nexts[slot] = this.#free;
     this.#free = slot;
+    this.#extras -= this.#isExtra[slot] as number;
     this.#size -= 1;
   }
 
@@ -93,6 +103,7 @@ export class JobSlots {
     this.flows = filled(new Int32Array(capacity), this.flows);
     this.keys = filled(new Int32Array(capacity), this.keys);
     this.priorities = filled(new Uint8Array(capacity), this.priorities);
+    this.#isExtra = filled(new Uint8Array(capacity), this.#isExtra);
     this.#nexts = filled(new Int32Array(capacity), this.#nexts);
   }
 }

@@ -123,3 +123,47 @@ test("the look-ahead of an ordered group is full at 200,000 keys", () => {
   for (let key = 1; key < 200_000; key++) lanes.add(key, 0, key, key, 0);
   assert.equal(lanes.room, 1);
 });
+
+test("jobs with a history come first, and take turns with the others if they keep returning", () => {
+  const lanes = new JobLanes();
+  for (let offset = 1; offset <= 100; offset++) lanes.add(offset, 0, 0, 0, 0);
+  lanes.addTried(0, 0, 0, 0);
+  const begun = Array.from({ length: 38 }, () => {
+    const [offset] = begin(lanes, 1);
+    if (offset === 0) lanes.addTried(0, 0, 0, 0);
+    return offset;
+  });
+  assert.deepEqual(begun, [...new Array(32).fill(0), 1, 0, 2, 0, 3, 0]);
+});
+
+test("a job that is put back keeps its turn, with or without a history", () => {
+  const lanes = new JobLanes();
+  for (let offset = 0; offset < 50; offset++) {
+    lanes.addTried(offset, 0, 0, 0);
+    lanes.add(100 + offset, 0, 0, 0, 0);
+  }
+  while (lanes.ready > 0) {
+    const slot = lanes.take(0, false);
+    const offset = lanes.slots.offsets[slot];
+    lanes.putBack(slot);
+    assert.deepEqual(begin(lanes, 1), [offset]);
+  }
+});
+
+test("retries make no tenant noisy", () => {
+  const lanes = new JobLanes();
+  for (let offset = 0; offset < 100; offset++) lanes.addTried(offset, 0, 0, 0);
+  begin(lanes);
+  // This flow would share its counter with the retries.
+  lanes.add(100, 0, 0, 0x7fff_0000, 0);
+  lanes.add(101, 0, 0, 1, 0);
+  assert.deepEqual(begin(lanes), [100, 101]);
+});
+
+test("extra jobs leave the look-ahead to the others", () => {
+  const lanes = new JobLanes();
+  for (let offset = 0; offset < 2_000_000; offset++) lanes.add(offset, 0, 0, 0, 0, true);
+  assert.equal(lanes.room, new JobLanes().room);
+  begin(lanes, 10);
+  assert.equal(lanes.slots.extras, lanes.slots.size);
+});
