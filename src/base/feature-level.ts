@@ -45,3 +45,6 @@ export const ABANDONED_QUEUES_LEVEL = 9;
 
 /** A copy takes finished jobs after the first unfinished one, hidden batches, and milestones (copy.proto). */
 export const WHOLE_COPIES_LEVEL = 9;
+
+/** Brokers with this feature level obey the delay of a job that a worker returns without beginning it. Older ones would offer the job again at once. */
+export const DELAYED_RELEASE_LEVEL = 9;

@@ -45,6 +45,8 @@ const Lease = {
   jobIds: bytesField(7),
   records: bytesField(8),
   alone: varintField(9),
+  expiresMs: bytesField(10),
+  sentMs: varintField(11),
 } as const;
 const Result = { id: varintField(1), late: bytesField(2), lost: bytesField(3), settled: bytesField(4), error: bytesField(5), leader: bytesField(6) } as const;
 const NO_BYTES = Buffer.alloc(0);
@@ -175,6 +177,8 @@ function writeLease(sink: Sink, tag: number, lease: Init<LeaseMessage>): void {
   }
   sink.bytes(Lease.records, lease.records);
   sink.bool(Lease.alone, lease.alone);
+  writePacked(sink, Lease.expiresMs, lease.expiresMs);
+  sink.integer(Lease.sentMs, lease.sentMs);
   sink.end();
 }
 
@@ -189,6 +193,8 @@ function readLease(reader: ProtoReader): LeaseMessage {
     jobIds: [],
     records: NO_BYTES,
     alone: false,
+    expiresMs: [],
+    sentMs: 0,
   };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Lease.partition) lease.partition = reader.int32();
@@ -200,6 +206,8 @@ function readLease(reader: ProtoReader): LeaseMessage {
     else if (tag === Lease.jobIds) lease.jobIds.push(reader.string());
     else if (tag === Lease.records) lease.records = reader.bytes();
     else if (tag === Lease.alone) lease.alone = reader.bool();
+    else if (isList(tag, Lease.expiresMs)) reader.integers(tag, lease.expiresMs);
+    else if (tag === Lease.sentMs) lease.sentMs = reader.integer();
     else reader.skip(tag);
   }
   return lease;

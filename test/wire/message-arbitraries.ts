@@ -131,7 +131,7 @@ const columns = { baseTimestampsMs: some(int64), earlierAttempts: some(int32), p
 export const workResponse = withOptional(
   {
     reminders: some(record(leasedJobs)),
-    leases: some(record({ ...leasedJobs, ...columns, records: bytes, alone: fc.boolean() })),
+    leases: some(record({ ...leasedJobs, ...columns, records: bytes, alone: fc.boolean(), expiresMs: some(int64), sentMs: int64 })),
     lost: some(record(leasedJobs)),
     cancelled: some(record(leasedJobs)),
     results: some(record({ id: int64, late: some(int64), lost: some(int64), settled: some(int64), error: orNull(status), leader: orNull(leader) })),

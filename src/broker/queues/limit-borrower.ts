@@ -85,9 +85,10 @@ export class LimitBorrower {
     const { allowance, leases, priorities, partition } = dispatcher;
     const { running } = leases;
     const wanted = this.#wantedBy(dispatcher);
-    const unusedStarts = allowance.starts;
+    const unusedStarts = allowance.starts + allowance.returnedStarts;
     allowance.running = Math.min(allowance.running, running + wanted);
     allowance.starts = 0;
+    allowance.returnedStarts = 0;
     return {
       partition: partition.partition,
       term: partition.term,

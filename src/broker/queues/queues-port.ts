@@ -22,6 +22,10 @@ export interface LeaseDelivery {
   readonly records: Buffer;
   /** Whether the worker must run this job while it has no other. */
   readonly alone: boolean;
+  /** 0 for a job that cannot expire. */
+  readonly expiresMs: readonly number[];
+  /** The time of the delivery; 0 if no job can expire. */
+  readonly sentMs: number;
 }
 
 export interface LeasedOffsets {

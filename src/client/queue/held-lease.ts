@@ -3,6 +3,7 @@ import type { LeaseMessage } from "../../wire/queue-messages.js";
 import { RecordsCursor } from "../../wire/records-codec.js";
 import { BodyCopier } from "../read/received-record.js";
 import type { Serializer } from "../serializers.js";
+import type { Freshness } from "./block-watch.js";
 import { attemptAt, Job } from "./job.js";
 import type { Verdicts } from "./verdicts.js";
 
@@ -19,6 +20,9 @@ export interface LeaseOwner {
 export interface LeaseSource {
   /** Whether the broker has confirmed the worker's leases so recently that they cannot have ended unnoticed. */
   isConfirmed(nowMs: number): boolean;
+  freshness(receivedMs: number, nowMs: number): Freshness;
+  /** Returns the earliest time at which the broker may have sent a message that has just been received, apart from its time in the network. */
+  earliestSentMs(receivedMs: number): number;
 }
 
 /** A job is an object only while it runs. Objects that waited for a slot or an answer would outlive garbage collections, at a quarter of a busy worker's time. */
@@ -38,6 +42,8 @@ export class HeldLease {
   readonly #owner: LeaseOwner;
   readonly #stages: Stage[];
   readonly #earlierAttempts: readonly number[];
+  /** The brokers' time minus the monotonic one, at most. The wall clock of the worker may be wrong. */
+  readonly #clockOffsetMs: number;
   /** The records, with the cursor at `#first`. Undefined when no job is buffered. */
   #unread: { readonly message: LeaseMessage; readonly cursor: RecordsCursor; readonly body: BodyCopier } | undefined;
   #first = -1;
@@ -54,6 +60,7 @@ export class HeldLease {
     this.#owner = owner;
     this.#stages = new Array<Stage>(message.offsets.length).fill("buffered");
     this.#earlierAttempts = message.earlierAttempts;
+    this.#clockOffsetMs = message.sentMs - source.earliestSentMs(receivedMs);
     this.#unread = { message, cursor: new RecordsCursor(message.records), body: new BodyCopier(message.records) };
     this.#open = message.offsets.length;
     this.#advance();
@@ -80,6 +87,14 @@ export class HeldLease {
 
   attemptAt(position: number): number {
     return attemptAt(this.#earlierAttempts, position);
+  }
+
+  /** Whether the first buffered job may have expired. */
+  mayHaveExpired(nowMs: number): boolean {
+    const message = this.#unread?.message;
+    if (message === undefined || message.sentMs === 0) return false;
+    const expiresMs = message.expiresMs[this.#first] ?? 0;
+    return expiresMs !== 0 && expiresMs <= nowMs + this.#clockOffsetMs;
   }
 
   /** Makes the first buffered job a running one. */

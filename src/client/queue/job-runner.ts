@@ -81,16 +81,15 @@ export class JobRunner {
 
   /** Returns the jobs of the leases for which `isSurplus` is true, from the oldest on. */
   releaseBuffered(isSurplus: (lease: HeldLease) => boolean): void {
-    for (let lease = this.#next(); lease !== undefined && isSurplus(lease); lease = this.#next()) {
-      this.remove(lease);
-      this.#parts.report(lease, lease.firstBuffered, RELEASE);
-    }
+    for (let lease = this.#next(); lease !== undefined && isSurplus(lease); lease = this.#next()) this.#releaseFirst(lease);
   }
 
   /** Returns the jobs that have waited too long, unless they all begin soon anyway. The brokers keep a history of each returned job until it runs again. */
   releaseOverdue(nowMs: number, startsPerMs: number): void {
     if (this.#buffered <= startsPerMs * WAIT_MS_MAX) return;
-    this.releaseBuffered((lease) => !lease.isAlone && nowMs - lease.receivedMs >= WAIT_MS_MAX);
+    this.releaseBuffered(
+      (lease) => !lease.isAlone && nowMs - lease.receivedMs >= WAIT_MS_MAX && lease.source.freshness(lease.receivedMs, nowMs) !== "unconfirmed",
+    );
   }
 
   /** Starts as many jobs as may run. */
@@ -100,6 +99,13 @@ export class JobRunner {
     this.#isStarting = true;
     for (let lease = this.#next(); lease !== undefined && this.#running < concurrency; lease = this.#next()) {
       const nowMs = clock.monotonicMs();
+      const freshness = lease.source.freshness(lease.receivedMs, nowMs);
+      // The broker decides whether the job is cancelled or has expired, and offers it again otherwise.
+      if (freshness === "stale" || lease.mayHaveExpired(nowMs)) {
+        this.#releaseFirst(lease);
+        continue;
+      }
+      if (freshness === "unconfirmed") break;
       // After a pause of this process, the lease may have ended, and the next job of the same key may have run elsewhere.
       if (!lease.source.isConfirmed(nowMs) || (lease.isAlone && (this.#running > 0 || !isSettled()))) break;
       if (nowMs - this.#beginSlice(nowMs) > SLICE_MS) break;
@@ -109,6 +115,11 @@ export class JobRunner {
       this.#run(lease, lease.begin());
     }
     this.#isStarting = false;
+  }
+
+  #releaseFirst(lease: HeldLease): void {
+    this.remove(lease);
+    this.#parts.report(lease, lease.firstBuffered, RELEASE);
   }
 
   #beginSlice(nowMs: number): number {
@@ -156,7 +167,7 @@ export class JobRunner {
   /** Gives up a running job whose handler has not ended in time when the worker closes. */
   interrupt(lease: HeldLease, job: Job<unknown>, reason: Error): void {
     job.abort(reason);
-    this.#end(lease, job, INTERRUPTED);
+    this.#end(lease, job, interrupted(job));
   }
 
   #end(lease: HeldLease, job: Job<unknown>, result: JobResult): void {
@@ -172,7 +183,9 @@ export class JobRunner {
 /** The records of a job that was cancelled or lost are not sent, even if its handler has ignored the signal. */
 const isDiscarded = ({ abortedBy, usedTx }: Job<unknown>): boolean => abortedBy !== undefined && usedTx !== undefined;
 
+const interrupted = (job: Job<unknown>): JobResult => (job.isBeingValidated ? RELEASE : INTERRUPTED);
+
 const success = (job: Job<unknown>): JobResult => job.chosen ?? (job.isInterrupted || isDiscarded(job) ? INTERRUPTED : DONE);
 
 const failure = (job: Job<unknown>, thrown: unknown): JobResult =>
-  job.chosen ?? (job.isInterrupted ? INTERRUPTED : { outcome: "fail", error: errorText(thrown) });
+  job.chosen ?? (job.isInterrupted ? interrupted(job) : { outcome: "fail", error: errorText(thrown) });

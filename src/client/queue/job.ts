@@ -33,6 +33,8 @@ export class Job<Value> extends ReceivedRecord<Value> {
   readonly position: number;
   /** The result that the handler has chosen. @internal */
   chosen: JobResult | undefined;
+  /** Whether the job is on its way to the handler, which has not seen it. @internal */
+  isBeingValidated = false;
   /** @internal */
   reportedProgress: number | undefined;
   /** Undefined until the handler uses `tx`. @internal */

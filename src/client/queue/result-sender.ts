@@ -1,3 +1,4 @@
+import { DELAYED_RELEASE_LEVEL } from "../../base/feature-level.js";
 import { InFlightMap } from "../../base/in-flight-map.js";
 import { queueLimits } from "../../base/limits.js";
 import { OUTCOMES, type SettlementResult } from "../../wire/queue-messages.js";
@@ -29,6 +30,7 @@ interface SettledJobs {
 
 export interface ResultSenderParts {
   readonly toLeader: (partition: number) => WorkLink | undefined;
+  readonly featureLevel: () => number;
   readonly onVerdict: (lease: HeldLease, position: number, result: JobResult, verdict: JobVerdict) => void;
   readonly onRefused: (partition: number, leader: SettlementResult["leader"]) => void;
 }
@@ -97,7 +99,7 @@ export class ResultSender {
       const id = this.#nextId++;
       this.#unanswered.set(id, settlement);
       const error = result.error?.slice(0, queueLimits.errorLength);
-      settlement.link.settle({ id, partition, leaseId, offsets, outcome: OUTCOMES.indexOf(result.outcome), error, delayMs: result.delayMs });
+      settlement.link.settle({ id, partition, leaseId, offsets, outcome: OUTCOMES.indexOf(this.#outcomeOf(result)), error, delayMs: result.delayMs });
       return false;
     });
   }
@@ -134,6 +136,11 @@ export class ResultSender {
   close(): void {
     for (const settlement of [...this.#unsent.splice(0), ...this.#refused.splice(0), ...this.#unanswered.values()]) this.#judge(settlement, () => "unknown");
     this.#unanswered.clear();
+  }
+
+  /** An older cluster delays only retries. An attempt too many is better than a job that returns in a loop. */
+  #outcomeOf({ outcome, delayMs }: JobResult): JobResult["outcome"] {
+    return outcome === "release" && delayMs !== undefined && this.#parts.featureLevel() < DELAYED_RELEASE_LEVEL ? "retry" : outcome;
   }
 
   #judge({ jobs, offsets, result }: Settlement, answerFor: (offset: number) => JobVerdict): void {

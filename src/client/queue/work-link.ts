@@ -7,6 +7,7 @@ import { queueService } from "../../wire/services.js";
 import { fromGrpcError } from "../../wire/status.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { Connections } from "../connection/connections.js";
+import { BlockWatch, type Freshness } from "./block-watch.js";
 import type { Congestion } from "./congestion.js";
 import type { LeaseSource } from "./held-lease.js";
 
@@ -36,6 +37,7 @@ export class WorkLink implements LeaseSource {
   /** The time at which the last jobs have arrived. */
   servedMs = 0;
   readonly #parts: WorkLinkParts;
+  readonly #blocks = new BlockWatch();
   #call: grpc.ClientDuplexStream<Init<WorkRequest>, WorkResponse> | undefined;
   #creditTotal = 0;
   #sentCreditTotal = 0;
@@ -80,13 +82,23 @@ export class WorkLink implements LeaseSource {
     return !this.#isClosed && nowMs < this.#confirmedMs + this.#parts.open.leaseMs;
   }
 
+  freshness(receivedMs: number, nowMs: number): Freshness {
+    this.#blocks.awake(nowMs, this.#confirmedMs);
+    return this.#blocks.freshness(receivedMs, this.#confirmedMs);
+  }
+
+  earliestSentMs(receivedMs: number): number {
+    return this.#confirmedMs < this.#blocks.endMs ? this.#confirmedMs : receivedMs;
+  }
+
   settle(settlement: Init<SettlementMessage>): void {
     this.#settlements.push(settlement);
   }
 
   /** Sends the settlements, the credit if it has changed, and a ping if one is due. */
   flush(nowMs: number, open?: WorkOpen): void {
-    const isPingDue = nowMs - this.#pingMs >= Math.min(this.#parts.open.leaseMs / 3, PING_MS_MAX);
+    this.#blocks.awake(nowMs, this.#confirmedMs);
+    const isPingDue = this.#pingMs < this.#blocks.endMs || nowMs - this.#pingMs >= Math.min(this.#parts.open.leaseMs / 3, PING_MS_MAX);
     if (this.#call === undefined || !(isPingDue || this.#settlements.length > 0 || this.#creditTotal !== this.#sentCreditTotal)) return;
     if (isPingDue) this.#pingMs = Math.floor(nowMs);
     this.#sentCreditTotal = this.#creditTotal;
@@ -140,6 +152,7 @@ export class WorkLink implements LeaseSource {
     call.on("data", (response: WorkResponse) => {
       if (this.#isClosed) return;
       this.#silentMs = 0;
+      this.#blocks.awake(ports.clock.monotonicMs(), this.#confirmedMs);
       if (response.pong !== 0) this.#confirmedMs = response.pong - 1;
       this.waitingPriority = response.waitingPriority ?? -1;
       for (const { offsets } of response.leases) this.#count(offsets.length, ports.clock.monotonicMs());

@@ -87,6 +87,7 @@ export class Worker implements AsyncDisposable {
     const toLeader = (partition: number): WorkLink | undefined => this.#links.toLeader(partition);
     this.#results = new ResultSender({
       toLeader,
+      featureLevel: () => metadata.cache.featureLevel,
       onVerdict: (lease, position, result, verdict) => this.#judged(lease, position, result, verdict),
       onRefused: (partition, leader) => leader !== null && metadata.hint(topic, partition, leader),
     });
@@ -96,7 +97,7 @@ export class Worker implements AsyncDisposable {
       results: this.#results,
       onVerdict: (lease, position, result, verdict) => this.#judged(lease, position, result, verdict),
       onChange: () => this.#committed(),
-      onFailure: (error) => this.#fail(error),
+      onFailure: (error) => this.#leaveWith(error),
     });
     const report = (lease: HeldLease, position: number, result: JobResult): void => this.#report(lease, position, result);
     this.#runner = new JobRunner({ clock: ports.clock, concurrency, timeoutMs, run, report, isSettled: () => this.#isSettled });
@@ -173,6 +174,14 @@ export class Worker implements AsyncDisposable {
 
   #committed(): void {
     if (this.#phase === "working") this.#runner.start();
+    this.#flushSoon();
+  }
+
+  /** Ends a worker whose streams still work. It returns its jobs, because the end of their leases would count as an attempt. */
+  #leaveWith(error: QuireError): void {
+    this.#failure ??= error;
+    void this.close();
+    this.#interruptAll(error);
     this.#flushSoon();
   }
 

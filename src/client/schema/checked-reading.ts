@@ -3,14 +3,14 @@ import { type QuireError, toQuireError } from "../../base/errors.js";
 import type { Logger } from "../../base/ports.js";
 import { abortable } from "../abortable.js";
 import type { Handler } from "../consume/handler.js";
-import type { Job } from "../queue/job.js";
+import type { Job, JobResult } from "../queue/job.js";
 import type { ResolvedWorkOptions } from "../queue/work-options.js";
 import type { ReceivedBatch, ReceivedRecord } from "../read/received-record.js";
 import { warnVisibly } from "../warn-visibly.js";
 import type { TopicSchema, Verdict } from "./topic-schema.js";
 
-/** The time after which a job of a newer version is offered again. */
-const NEWER_JOB_DELAY_MS = 5_000;
+/** The result of a job of a newer version, which another worker may understand. */
+const LEFT_FOR_NEWER: JobResult = { outcome: "release", delayMs: 5_000 };
 
 const whenKnown = (verdict: Verdict, next: (error: QuireError | undefined) => unknown): unknown =>
   verdict instanceof Promise ? verdict.then(next) : next(verdict);
@@ -39,10 +39,13 @@ export function checkedJobs(
     if (newer !== undefined) {
       if (!hasWarned) warnVisibly(logger, { group, error: newer }, "returning jobs with a newer schema version to the queue");
       hasWarned = true;
-      return job.retryAfter(NEWER_JOB_DELAY_MS);
+      job.chosen = LEFT_FOR_NEWER;
+      return undefined;
     }
+    job.isBeingValidated = true;
     return whenKnown(schema.checkReceived(job), (error) => {
       if (job.abortedBy !== undefined) job.signal.throwIfAborted();
+      job.isBeingValidated = false;
       if (error === undefined) return run(job);
       const dispose = (): unknown =>
         schema.onInvalid === "refuse" ? job.deadLetter(error.message) : schema.dispose(job, error, group, job.lease.isTransactional ? job.tx : undefined);

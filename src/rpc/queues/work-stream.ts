@@ -112,7 +112,7 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
   deliver(lease: LeaseDelivery): void {
     this.#used += lease.offsets.length;
     const idBytes = lease.jobIds.reduce((sum, { length }) => sum + 3 * length, 0);
-    if (!this.#isStopped) this.#add(lease.records.length + idBytes + lease.offsets.length * 3 * OFFSET_BYTES).leases.push(lease);
+    if (!this.#isStopped) this.#add(lease.records.length + idBytes + (3 * lease.offsets.length + lease.expiresMs.length) * OFFSET_BYTES).leases.push(lease);
   }
 
   revoke(jobs: LeasedOffsets, why: "lost" | "cancelled"): void {

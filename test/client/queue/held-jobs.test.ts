@@ -7,7 +7,8 @@ import { bytes } from "../../../src/client/serializers.js";
 import { RecordsEncoder } from "../../../src/wire/records-codec.js";
 
 const JOBS = { partition: 0, leaseId: 7, offsets: [3] };
-const source = (isConfirmed: boolean): LeaseSource => ({ isConfirmed: () => isConfirmed });
+const PLAIN = { alone: false, expiresMs: [], sentMs: 0 };
+const source = (isConfirmed: boolean): LeaseSource => ({ isConfirmed: () => isConfirmed, freshness: () => "current", earliestSentMs: (ms) => ms });
 
 /** Returns what a worker does with a lease from the broker that it takes for the leader. */
 function receive(from: LeaseSource, before: (held: HeldJobs) => void = () => {}): string | undefined {
@@ -17,7 +18,7 @@ function receive(from: LeaseSource, before: (held: HeldJobs) => void = () => {})
   before(held);
   const encoder = new RecordsEncoder(256);
   encoder.append(undefined, Buffer.from("1"), 0, []);
-  held.received({ ...JOBS, records: encoder.take(), baseTimestampsMs: [0], earlierAttempts: [], priorities: [], jobIds: [], alone: false }, from, 0);
+  held.received({ ...JOBS, records: encoder.take(), baseTimestampsMs: [0], earlierAttempts: [], priorities: [], jobIds: [], ...PLAIN }, from, 0);
   return done.at(-1);
 }
 
@@ -38,7 +39,7 @@ test("jobs that are lost or cancelled while they wait do not run, and the others
   const offsets = [10, 11, 12, 13, 14];
   for (const offset of offsets) encoder.append(undefined, Buffer.from(`job ${offset}`), 0, []);
   const columns = { baseTimestampsMs: [], earlierAttempts: [], priorities: [], jobIds: [] };
-  held.received({ ...JOBS, offsets, records: encoder.take(), ...columns, alone: false }, source(true), 0);
+  held.received({ ...JOBS, offsets, records: encoder.take(), ...columns, ...PLAIN }, source(true), 0);
   held.revoked({ ...JOBS, offsets: [12] }, "cancelled");
   held.revoked({ ...JOBS, offsets: [10, 14] }, "lost");
 
@@ -67,7 +68,7 @@ test("a tick visits the leases only while one of them may be orphaned", (context
   };
   const encoder = new RecordsEncoder(256);
   encoder.append(undefined, Buffer.from("1"), 0, []);
-  const message = { ...JOBS, records: encoder.take(), baseTimestampsMs: [0], earlierAttempts: [], priorities: [], jobIds: [], alone: false };
+  const message = { ...JOBS, records: encoder.take(), baseTimestampsMs: [0], earlierAttempts: [], priorities: [], jobIds: [], ...PLAIN };
   for (let leaseId = 0; leaseId < 100; leaseId++) held.received({ ...message, leaseId }, leader, 0);
   assert.equal(lookupsOfTick(), 1);
 

@@ -1,7 +1,6 @@
 import { queueLimits } from "../../../base/limits.js";
 import type { Timer } from "../../../base/ports.js";
 import { type PrioritySet, PriorityShare } from "../../../base/priority-share.js";
-import type { JobRecords } from "../leader/job-batch.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { Taker } from "../queues-port.js";
 import type { Finish, GroupState } from "../state/group-state.js";
@@ -53,7 +52,7 @@ export class Dispatcher implements GroupObserver {
   readonly totalsAtStart: GroupState["totals"];
   readonly leases: GroupLeases;
   readonly counter: JobCounter;
-  readonly allowance: Allowance = { running: 0, starts: 0 };
+  readonly allowance: Allowance = { running: 0, starts: 0, returnedStarts: 0 };
   /** Each partition has its own. With a common one, the turns of the lower priorities could always fall to the same partition. */
   readonly #share = new PriorityShare();
   readonly #loader: JobLoader;
@@ -219,6 +218,7 @@ export class Dispatcher implements GroupObserver {
     this.leases.progress.delete(offset);
     const { attempts: attempt, error, dueMs, deadReason } = job;
     if (why === "failed" || why === "lost") this.#events.add(why, offset, { attempt, error: why === "failed" ? error : "" });
+    if (why === "released") this.allowance.returnedStarts += 1;
     if (deadReason !== undefined) return this.#deadLetters.add(offset);
     this.counter.noteWaiting(job);
     this.#events.add("waiting", offset, { attempt, dueMs });
@@ -247,6 +247,7 @@ export class Dispatcher implements GroupObserver {
   }
 
   #granted(freedKeys: readonly number[]): void {
+    this.allowance.returnedStarts += freedKeys.length;
     for (const key of freedKeys) this.keyFreed(key);
     if (this.#queue === undefined) this.wake();
   }
@@ -280,22 +281,21 @@ export class Dispatcher implements GroupObserver {
       this.#loader.load(offset, "next", lanes);
       return "unread";
     }
-    if (this.#isUnfit(batch, offset, job?.mayExpire === false ? 0 : nowMs)) return "dropped";
+    const at = batch.positionOf(offset);
+    const expiresMs = job?.mayExpire === false ? 0 : (batch.job(at)?.expiresMs ?? 0);
+    if (this.#isUnfit(offset, batch.problem(at), expiresMs !== 0 && expiresMs <= nowMs)) return "dropped";
     if (job !== undefined && isSuspect(job, this.group.info.settings)) {
       if (draft.offsets.length > 0) return "alone";
       draft.isAlone = true;
     }
-    draft.add(batch, offset, slots.priorities[slot] as number, slots.keys[slot] as number, job?.attempts ?? 0);
+    draft.add(batch, offset, slots.priorities[slot] as number, slots.keys[slot] as number, job?.attempts ?? 0, expiresMs);
     leases.granting.add(offset);
     return "added";
   }
 
-  #isUnfit(batch: JobRecords, offset: number, nowMs: number): boolean {
-    const at = batch.positionOf(offset);
-    const problem = batch.problem(at);
-    const expiresMs = batch.job(at)?.expiresMs ?? 0;
+  #isUnfit(offset: number, problem: string | undefined, hasExpired: boolean): boolean {
     if (problem !== undefined) this.#unfit.unreadable(offset, problem);
-    else if (expiresMs !== 0 && expiresMs <= nowMs) this.#unfit.expired(offset);
+    else if (hasExpired) this.#unfit.expired(offset);
     else return false;
     return true;
   }

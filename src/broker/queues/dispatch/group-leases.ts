@@ -23,7 +23,7 @@ export interface GroupLeasesParts {
   readonly group: DispatcherGroup;
   readonly state: GroupState;
   readonly events: JobEvents;
-  /** Called when a lease is applied, with the keys of its jobs that were finished before. */
+  /** Called when a lease is applied, with the key, or 0, of each of its jobs that was finished before. */
   readonly granted: (freedKeys: readonly number[]) => void;
   readonly wake: () => void;
 }
@@ -76,7 +76,7 @@ export class GroupLeases {
     const deliver = (refused: readonly number[]): void => {
       taker.reserve(-draft.offsets.length, -draft.bytes);
       if (refused.length === draft.offsets.length) return;
-      const delivery = draft.takeDelivery(partition.partition, id, refused);
+      const delivery = draft.takeDelivery(partition.partition, id, refused, partition.services.nowMs());
       partition.services.traffic.sent(partition.replica.replicaSetId, delivery.offsets.length, delivery.records.length);
       taker.deliver(delivery);
     };
@@ -102,7 +102,7 @@ export class GroupLeases {
     const mayBeUncommitted = isLate && !isStrict(settings) && termOfLease(lease) > 0;
     const rules = this.#rules();
     // The next attempt would be due in 1970. The worker keeps the lease, and sends the result again.
-    if (rules.nowMs === 0 && (outcome === "fail" || (outcome === "retry" && settlement.delayMs > 0))) return done(timeUnknown());
+    if (rules.nowMs === 0 && (outcome === "fail" || ((outcome === "retry" || outcome === "release") && settlement.delayMs > 0))) return done(timeUnknown());
     // Each failed job has a time of its own for the next attempt.
     const parts = outcome === "fail" ? offsets.map((offset) => [offset]) : [offsets];
     const sum: StepResult = { count: 0, refused: [], late: [] };

@@ -29,6 +29,7 @@ export class LeaseDraft {
   readonly #priorities: number[] = [];
   readonly #keys: number[] = [];
   readonly #earlierAttempts: number[] = [];
+  readonly #expiresMs: number[] = [];
   #isSorted = true;
   bytes = 0;
   isAlone = false;
@@ -39,8 +40,8 @@ export class LeaseDraft {
     return this.isAlone || this.isClosed || this.bytes >= LeaseDraft.BYTES_MAX || this.offsets.length >= queueLimits.jobsAtOnce;
   }
 
-  /** `key` is the key that the job has taken in an ordered group, or 0. */
-  add(batch: JobRecords, offset: number, priority: number, key: number, earlierAttempts: number): void {
+  /** `key` is the key that the job has taken in an ordered group, or 0. `expiresMs` is 0 if the job cannot expire. */
+  add(batch: JobRecords, offset: number, priority: number, key: number, earlierAttempts: number, expiresMs = 0): void {
     const position = batch.positionOf(offset);
     const at = this.offsets.push(offset) - 1;
     if (at > 0 && offset < (this.offsets[at - 1] as number)) this.#isSorted = false;
@@ -50,6 +51,7 @@ export class LeaseDraft {
     note(this.#priorities, at, priority, 0);
     note(this.#keys, at, key, 0);
     note(this.#earlierAttempts, at, earlierAttempts, 0);
+    note(this.#expiresMs, at, expiresMs, 0);
     this.bytes += JOB_BYTES + batch.size(position) + (batch.job(position)?.jobId.length ?? 0);
   }
 
@@ -70,8 +72,8 @@ export class LeaseDraft {
    * Returns the jobs for the worker, without the `refused` ones. May be called once: the draft lets go of its batches, because it may live until its grant is
    * committed, and their buffers would grow old meanwhile.
    */
-  takeDelivery(partition: number, leaseId: number, refused: readonly number[]): LeaseDelivery {
-    if (refused.length > 0) return this.#without(new Set(refused)).takeDelivery(partition, leaseId, []);
+  takeDelivery(partition: number, leaseId: number, refused: readonly number[], nowMs: number): LeaseDelivery {
+    if (refused.length > 0) return this.#without(new Set(refused)).takeDelivery(partition, leaseId, [], nowMs);
     const baseTimestampsMs: number[] = [];
     const jobIds: string[] = [];
     const slices = this.#runs.splice(0).map(({ batch, first, last }) => {
@@ -91,6 +93,8 @@ export class LeaseDraft {
       jobIds,
       records: slices.length === 1 ? (slices[0] as Buffer) : Buffer.concat(slices),
       alone: this.isAlone,
+      expiresMs: this.#expiresMs,
+      sentMs: this.#expiresMs.length > 0 ? nowMs : 0,
     };
   }
 
@@ -99,7 +103,8 @@ export class LeaseDraft {
     rest.isAlone = this.isAlone;
     const batches = this.#runs.splice(0).flatMap(({ batch, first, last }) => Array<JobRecords>(last - first + 1).fill(batch));
     this.offsets.forEach((offset, at) => {
-      if (!refused.has(offset)) rest.add(batches[at] as JobRecords, offset, this.#priorities[at] ?? 0, this.#keys[at] ?? 0, this.#earlierAttempts[at] ?? 0);
+      if (!refused.has(offset))
+        rest.add(batches[at] as JobRecords, offset, this.#priorities[at] ?? 0, this.#keys[at] ?? 0, this.#earlierAttempts[at] ?? 0, this.#expiresMs[at]);
     });
     return rest;
   }

@@ -22,6 +22,7 @@ export const isSuspect = ({ lostLeases }: TriedJob, { lostLeasesMax }: QueueSett
 export function fateOf({ outcome, error, delayMs }: Pick<Settlement, "outcome" | "error" | "delayMs">, job: TriedJob, rules: Rules): Fate {
   const cut = error.slice(0, queueLimits.errorLength);
   if (outcome === "retry") return { ending: "postponed", dueMs: delayMs === 0 ? 0 : rules.nowMs + delayMs };
+  if (outcome === "release" && delayMs > 0) return { ending: "released", dueMs: rules.nowMs + delayMs };
   if (outcome === "deadLetter") return { ending: "failed", error: cut, deadReason: "rejected" };
   if (outcome !== "fail") return { ending: outcome === "done" ? "done" : "released" };
   if (job.failures + 1 >= rules.settings.failuresMax) return { ending: "failed", error: cut, deadReason: "failed" };

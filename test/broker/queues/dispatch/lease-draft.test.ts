@@ -26,7 +26,7 @@ function mixedDraft() {
   draft.add(appended, 10, 0, 0, 0);
   draft.add(appended, 11, 0, 77, 0);
   draft.add(appended, 12, 5, 0, 0);
-  draft.add(appended, 14, 0, 0, 0);
+  draft.add(appended, 14, 0, 0, 0, 8_000);
   draft.add(carried, 0, 0, 0, 2);
   draft.add(carried, 1, 0, 0, 0);
   return draft;
@@ -36,7 +36,7 @@ test("a delivery has everything about each job at the job's place, without the r
   for (const refused of [[], [10], [11], [14, 1]]) {
     const offsets = [10, 11, 12, 14, 0, 1];
     const kept = <Value>(values: Value[]) => values.filter((_, at) => !refused.some((offset) => offset === offsets[at]));
-    assert.deepEqual(mixedDraft().takeDelivery(3, 9, refused), {
+    assert.deepEqual(mixedDraft().takeDelivery(3, 9, refused, 7_000), {
       partition: 3,
       leaseId: 9,
       offsets: kept(offsets),
@@ -46,18 +46,20 @@ test("a delivery has everything about each job at the job's place, without the r
       jobIds: kept(["", "", "id", "", "", ""]),
       records: Buffer.from(kept([..."abcexy"]).join("")),
       alone: false,
+      expiresMs: refused.includes(14) ? [] : kept([0, 0, 0, 8_000, 0, 0]),
+      sentMs: refused.includes(14) ? 0 : 7_000,
     });
   }
 });
 
 test("a list that says nothing about any delivered job is empty", () => {
-  const { earlierAttempts, priorities, jobIds } = mixedDraft().takeDelivery(3, 9, [12, 0]);
+  const { earlierAttempts, priorities, jobIds } = mixedDraft().takeDelivery(3, 9, [12, 0], 0);
   assert.deepEqual([earlierAttempts, priorities, jobIds], [[], [], []]);
 });
 
 test("after its delivery, a draft still knows what its grant needs", () => {
   const draft = mixedDraft();
-  draft.takeDelivery(3, 9, [11]);
+  draft.takeDelivery(3, 9, [11], 0);
   assert.deepEqual(draft.sorted(), { offsets: [0, 1, 10, 11, 12, 14], priorities: [0, 0, 0, 0, 5, 0], keys: [0, 0, 0, 77, 0, 0] });
   assert.deepEqual([draft.keyOf(11), draft.keyOf(1)], [77, 0]);
 });

@@ -22,3 +22,18 @@ test("twice the rate is found, and a small burst is not", () => {
   assert.equal(problemOf(3, 300), undefined);
   assert.ok(problemOf(1, 50));
 });
+
+test("a returned job gives back its start, and no more", () => {
+  const problemOf = (returned: number): unknown => {
+    const limits = new GroupLimits({ concurrencyMax: 0, rateMax: 10, ratePeriodMs: 1_000 });
+    limits.addPartition(0, () => 0);
+    for (let nowMs = 0; nowMs < 3_000; nowMs += 100) {
+      limits.granted(0, 3, nowMs);
+      limits.returned(returned, nowMs + 10);
+    }
+    return limits.rateProblem();
+  };
+
+  assert.equal(problemOf(2), undefined);
+  assert.ok(problemOf(1));
+});

@@ -17,8 +17,8 @@ interface Partition {
 export class GroupLimits {
   readonly #settings: Pick<QueueSettings, "concurrencyMax" | "rateMax" | "ratePeriodMs">;
   readonly #partitions = new Map<number, Partition>();
-  /** The times at which the leases of single jobs were proposed. */
-  readonly #startsMs: number[] = [];
+  /** The jobs that were leased, and as negative numbers those that have not begun after all, with the times at which the steps were proposed. */
+  readonly #starts: { readonly jobs: number; readonly atMs: number }[] = [];
 
   constructor(settings: Pick<QueueSettings, "concurrencyMax" | "rateMax" | "ratePeriodMs">) {
     this.#settings = settings;
@@ -32,7 +32,7 @@ export class GroupLimits {
   granted(partition: number, jobs: number, proposedMs: number): Problem | undefined {
     const { concurrencyMax, rateMax } = this.#settings;
     (this.#partitions.get(partition) as Partition).grantedMs = proposedMs;
-    if (rateMax > 0) this.#startsMs.push(...new Array<number>(jobs).fill(proposedMs));
+    if (rateMax > 0) this.#starts.push({ jobs, atMs: proposedMs });
     const counted = [...this.#partitions].filter(([, { grantedMs }]) => Math.abs(proposedMs - grantedMs) < COUNTED_MS);
     if (concurrencyMax === 0 || counted.reduce((sum, [, { running }]) => sum + running(), 0) <= concurrencyMax) return undefined;
     return {
@@ -42,14 +42,19 @@ export class GroupLimits {
     };
   }
 
+  /** This many jobs were released. Their starts may be used again. */
+  returned(jobs: number, proposedMs: number): void {
+    if (this.#settings.rateMax > 0 && jobs > 0) this.#starts.push({ jobs: -jobs, atMs: proposedMs });
+  }
+
   /** Checks every period between two starts. The controller and each partition may have saved a burst. */
   rateProblem(): Problem | undefined {
     const { rateMax, ratePeriodMs } = this.#settings;
     const perMs = rateMax / ratePeriodMs;
     const burst = (1 + BURST_MS * perMs) * (1 + this.#partitions.size);
     let [excess, lastMs] = [0, 0];
-    for (const startMs of this.#startsMs.toSorted((a, b) => a - b)) {
-      excess = Math.max(0, excess - (startMs - lastMs) * perMs * CLOCK_RATE_MAX) + 1;
+    for (const { jobs, atMs: startMs } of this.#starts.toSorted((a, b) => a.atMs - b.atMs)) {
+      excess = Math.max(0, excess - (startMs - lastMs) * perMs * CLOCK_RATE_MAX) + jobs;
       lastMs = startMs;
       if (excess <= burst) continue;
       const expected = `${rateMax} jobs in ${ratePeriodMs} ms, and at most ${Math.floor(burst)} more`;

@@ -158,10 +158,12 @@ export class PartitionObserver {
     for (const group of this.#liveGroups()) {
       const { info, ledger } = group;
       if (step.kind !== "purge" && step.group !== info.id) continue;
+      const { running } = ledger;
       if (step.kind === "end") group.hasEnded = true;
       else ledger.apply(step, term);
-      if (step.kind === "grant")
-        this.#report(`group ${info.name}`, this.#facts.groups.get(info.id)?.limits.granted(this.number, step.offsets.length, proposedMs));
+      const limits = this.#facts.groups.get(info.id)?.limits;
+      if (step.kind === "grant") this.#report(`group ${info.name}`, limits?.granted(this.number, ledger.running - running, proposedMs));
+      if (step.kind === "settle" && step.ending === "released") limits?.returned(running - ledger.running, proposedMs);
     }
   }
 
