@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import { BodyFormat, endOffsetOf, type Frame } from "../../base/frame.js";
+import { BodyFormat, type Frame } from "../../base/frame.js";
 import { frameBytes } from "../../base/frame-codec.js";
 import { offset } from "../../base/ids.js";
 import { MIB } from "../../base/limits.js";
@@ -78,8 +78,12 @@ export class FetchHandler {
       const partition = wanted[at] as Wanted;
       if (outcome instanceof QuireError) partition.data.errorCode = readErrorCode(outcome);
       else if (!this.#isStillWanted(partition, call)) partition.data.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER;
-      else if (outcome.nextOffset > partition.offset) await this.#fill(partition, outcome, load);
-      else setRange(partition.data, outcome);
+      else {
+        setRange(partition.data, outcome);
+        const { frames, nextOffset } = outcome;
+        if (frames.length > 0) await this.#fill(partition, frames, load);
+        else if (nextOffset > partition.offset) partition.data.batches.push(gapMarker({ from: partition.offset, to: nextOffset }, call.version));
+      }
     }
     if (load.records > 0) {
       consumer.bytesPerRecord = Math.ceil(load.bytes / load.records);
@@ -117,10 +121,8 @@ export class FetchHandler {
     return this.#edge.routing.view.topic(topic)?.topicId === topicId && (permissions?.allows({ operation: "read", resource: "topic", name: topic }) ?? true);
   }
 
-  async #fill({ topic, topicId, partition, data }: Wanted, fetched: FetchedPartition, load: Load): Promise<void> {
-    setRange(data, fetched);
-    let end = 0;
-    for (const frame of fetched.frames) {
+  async #fill({ topic, topicId, partition, data }: Wanted, frames: readonly Frame[], load: Load): Promise<void> {
+    for (const frame of frames) {
       if (load.bytes > 0 && load.bytes >= load.bytesMax) return;
       if (load.records >= load.recordsMax) return;
       let bytes = frame.body;
@@ -142,9 +144,7 @@ export class FetchHandler {
       load.bytes += bytes.length;
       load.storedBytes += frameBytes(frame);
       load.records += frame.batch.recordCount;
-      end = endOffsetOf(frame);
     }
-    if (end < fetched.nextOffset) data.batches.push({ baseOffset: fetched.nextOffset - 1, leaderEpoch: -1, bytes: gapMarker() });
   }
 
   /** A small batch is converted without a pause, and a response may have thousands of them. */

@@ -57,3 +57,11 @@ test("other work runs while a fetch converts many small batches", async (context
   assert.ok(conversions.mock.callCount() < count / 2, `${conversions.mock.callCount()} batches were converted in one turn`);
   assert.equal((await fetched).length, count);
 });
+
+test("a response that ends before a compacted record has only batches that were written", async () => {
+  const cluster = await CompactedCluster.start();
+  for (const key of ["a", "busy", "b", "busy"]) await cluster.write(`${key}=${"v".repeat(10 * KIB)}`);
+  await cluster.compact();
+  const fetch = consumerOf(cluster, 15 * KIB);
+  assert.deepEqual([await fetch(0), await fetch(1), await fetch(3)], [[0], [2], [3]]);
+});
