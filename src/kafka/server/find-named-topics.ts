@@ -4,6 +4,7 @@ import type { TopicInfo } from "../../cluster/view.js";
 import { createTopic } from "../../routing/topics.js";
 import { ErrorCode } from "../protocol/error-codes.js";
 import type { KafkaCall, KafkaEdge } from "./api.js";
+import { KAFKA_INTERNAL_TOPICS } from "./kafka-internal-topics.js";
 import { toErrorCode } from "./to-error-code.js";
 
 /** The number of missing topics for which one request asks the controller, and the number that it creates. The client asks again for the others. */
@@ -31,7 +32,7 @@ export async function findNamedTopics(
   if (missing.length > 0) await topicLookup.catchUp(missing.slice(0, LOOKUPS_MAX), call).catch(toErrorCode);
   if (mayCreate && edge.settings.autoCreateTopics) {
     const permitted: string[] = [];
-    for (const name of missing.filter((name) => view.topic(name) === undefined)) {
+    for (const name of missing.filter((name) => view.topic(name) === undefined && !KAFKA_INTERNAL_TOPICS.has(name))) {
       const may = await call.may("create", "topic", name);
       absent.set(name, may ? ErrorCode.LEADER_NOT_AVAILABLE : ErrorCode.TOPIC_AUTHORIZATION_FAILED);
       if (may) permitted.push(name);

@@ -4,6 +4,7 @@ import { limits } from "../../../base/limits.js";
 import { checkTopicName } from "../../../base/names.js";
 import type { TopicRequest } from "../../../cluster/view.js";
 import type { CreatableTopic } from "../../protocol/generated/create-topics.js";
+import { KAFKA_INTERNAL_TOPICS } from "../../server/kafka-internal-topics.js";
 import { ConfigOperation, changeOf } from "../configs/config-change.js";
 import { type ClusterDefaults, defaultState } from "../configs/topic-configs.js";
 import { refuse } from "../refusal.js";
@@ -14,9 +15,14 @@ const DEFAULT = -1;
 /** @throws QuireError for a request that the controller need not see */
 export function topicRequestOf(topic: CreatableTopic, defaults: ClusterDefaults): TopicRequest {
   checkTopicName(topic.name);
+  if (KAFKA_INTERNAL_TOPICS.has(topic.name)) {
+    refuse("INVALID_REQUEST", `${topic.name} is an internal topic of Kafka, which Quire does not have or need; leave it out`);
+  }
   const shape = topic.assignments.length === 0 ? countedShape(topic, defaults) : assignedShape(topic);
   const state = defaultState({ ...defaults, replicas: shape.replicas });
-  const edits = topic.configs.map((config) => ({ ...config, configOperation: ConfigOperation.set }));
+  // Unlike AlterConfigs, Kafka's CreateTopics takes the last value of a repeated name.
+  const configs = new Map(topic.configs.map((config) => [config.name, config]));
+  const edits = [...configs.values()].map((config) => ({ ...config, configOperation: ConfigOperation.set }));
   return { name: topic.name, ...shape, ...changeOf(edits, state, state) };
 }
 
