@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { ApiVersionsClient } from "../../src/kafka/client/generated/api-versions.js";
 import { DescribeClusterClient } from "../../src/kafka/client/generated/describe-cluster.js";
+import { DescribeConfigsClient } from "../../src/kafka/client/generated/describe-configs.js";
 import { MetadataClient } from "../../src/kafka/client/generated/metadata.js";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.js";
 import { ALL_CODECS } from "../kafka/protocol/generated/all-codecs.js";
@@ -60,6 +61,12 @@ test("each broker names all brokers with their advertised Kafka addresses, as do
   assert.match(stdout, new RegExp(`KAFKA.*${cluster.address(2)}.*${ADVERTISED}`, "s"));
 });
 
+test("a broker's configuration names its advertised address", async () => {
+  const resources = [{ resourceType: 4, resourceName: "3", configurationKeys: ["advertised.listeners"] }];
+  const { results } = await (await cluster.connect(3)).send(DescribeConfigsClient, 4, { resources });
+  assert.equal(results[0]?.configs[0]?.value, `CLIENT://${ADVERTISED}`);
+});
+
 test("topics are found by name and by id, and missing ones are created only on request", async () => {
   const connection = await cluster.connect(3);
   const ask = async (topics: { name?: string | null; topicId?: string }[], allowAutoTopicCreation = false) =>
@@ -70,6 +77,8 @@ test("topics are found by name and by id, and missing ones are created only on r
   const [byId, unknown] = await ask([orders?.topicId, "11111111-1111-1111-1111-111111111111"].map((topicId = "") => ({ name: null, topicId })));
   assert.deepEqual([byId?.name, unknown?.errorCode], ["orders", ErrorCode.UNKNOWN_TOPIC_ID]);
   assert.equal((await ask([{ name: "fresh" }], true))[0]?.partitions.length, 1);
+  for (const name of ["__consumer_offsets", "__transaction_state"])
+    assert.equal((await ask([{ name }], true))[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   const all = await connection.send(MetadataClient, 0, { topics: [] });
   assert.deepEqual(
     all.topics.map(({ name }) => name),

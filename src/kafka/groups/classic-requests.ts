@@ -89,7 +89,10 @@ function toJoinRequest(request: JoinGroupRequest, { version, clientId, caller }:
 
 async function join(coordinator: KafkaGroupCoordinator, groupId: string, request: JoinRequest): Promise<JoinAnswer> {
   const isNew = request.memberId === "";
-  const group = checkJoinRequest(request) ?? (isNew ? coordinator.open(groupId, "classic", ClassicMembership) : classicGroupOf(coordinator, groupId));
+  const group =
+    checkGroupId(groupId) ??
+    checkJoinRequest(request) ??
+    (isNew ? coordinator.open(groupId, "classic", ClassicMembership) : classicGroupOf(coordinator, groupId));
   return "refusal" in group ? group : await group.join(request);
 }
 

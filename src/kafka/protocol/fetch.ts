@@ -52,6 +52,8 @@ export const FETCH_BY_ID_FROM = 13;
 export const READ_COMMITTED = 1;
 
 const FLEXIBLE_FROM = 12;
+/** With these session epochs, a request lists all its partitions, whichever session it names. */
+const FULL_FETCH_EPOCHS = [0, -1];
 /** A batch begins with its base offset, the length of the rest, and its leader epoch. */
 const BATCH_LENGTH_END = 12;
 const BATCH_EPOCH_END = 16;
@@ -70,8 +72,9 @@ export const Fetch: ApiCodec<FetchRequest, FetchResponse> = {
     const minBytes = reader.int32();
     const maxBytes = reader.int32();
     const isolationLevel = reader.int8();
-    const sessionId = version >= 7 ? reader.int32() : 0;
-    if (version >= 7) reader.int32(); // session epoch
+    const namedSession = version >= 7 ? reader.int32() : 0;
+    // kafka-go names the session -1 in a full request.
+    const sessionId = version >= 7 && !FULL_FETCH_EPOCHS.includes(reader.int32()) ? namedSession : 0;
     const topics = reader.array(() => readTopic(reader, version, () => readPartition(reader, version)));
     if (version >= 7) reader.array(() => readTopic(reader, version, () => reader.int32())); // topics to forget
     if (version >= 11) reader.string(); // rack

@@ -7,6 +7,7 @@ import { topicEntries } from "../../../src/kafka/admin/configs/config-entries.js
 import { LONG_MAX } from "../../../src/kafka/admin/configs/config-values.js";
 import { type ConfigChange, defaultState, TOPIC_CONFIGS, type TopicState } from "../../../src/kafka/admin/configs/topic-configs.js";
 import { outcomeOf } from "../../../src/kafka/admin/refusal.js";
+import { topicRequestOf } from "../../../src/kafka/admin/topics/topic-request.js";
 import { ErrorCode } from "../../../src/kafka/protocol/error-codes.js";
 import { settings } from "../../cluster/examples.js";
 
@@ -23,6 +24,7 @@ test("Kafka's values for 'never' and 'at once' keep their meaning, within Quire'
     ["retention.ms", LONG_MAX, { retentionMs: 0 }],
     ["retention.ms", "0", { retentionMs: 1_000 }],
     ["retention.ms", " 60000 ", { retentionMs: 60_000 }],
+    ["retention.bytes", "-2", { retentionBytes: 0 }],
     ["retention.bytes", "0", { retentionBytes: 2 ** 20 }],
     ["segment.bytes", "2147483647", { segmentBytes: 2 ** 30 }],
     ["delete.retention.ms", "0", { tombstoneRetentionMs: 1_000 }],
@@ -113,4 +115,21 @@ test("a client that sends back what it has read can raise segment.ms, and a smal
 
 test("the audit log does not get the value of an unknown configuration", () => {
   assert.deepEqual(auditedConfigs([edit("ssl.key.password", "secret"), edit("retention.ms", "1")]), [{ name: "retention.ms", value: "1", operation: "set" }]);
+});
+
+test("the deletion of an unknown configuration changes nothing", () => {
+  assert.deepEqual(changeOf([edit("confluent.tier.enable", null, ConfigOperation.delete)], defaults, defaults), {});
+});
+
+const newTopic = (name: string, configs: { name: string; value: string }[] = []) =>
+  topicRequestOf({ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs }, defaults);
+
+test("a new topic gets the last value of a repeated configuration", () => {
+  const configs = ["5000", "7000"].map((value) => ({ name: "retention.ms", value }));
+  assert.deepEqual(newTopic("orders", configs).settings, { retentionMs: 7_000 });
+});
+
+test("a new topic cannot have the name of one of Kafka's internal topics", () => {
+  assert.throws(() => newTopic("__consumer_offsets"), refusedWith(ErrorCode.INVALID_REQUEST, /internal topic of Kafka/));
+  assert.equal(newTopic("__debezium-heartbeat").name, "__debezium-heartbeat");
 });

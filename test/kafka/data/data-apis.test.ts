@@ -12,7 +12,7 @@ import type { KafkaConnection } from "../../../src/kafka/client/kafka-connection
 import { ErrorCode } from "../../../src/kafka/protocol/error-codes.js";
 import { writeBatchHeader } from "../../../src/kafka/records/batch-header.js";
 import { KafkaCluster } from "../../support/kafka-cluster.js";
-import { kafkaBatch, kafkaRecord, resealed } from "../../support/kafka-records.js";
+import { kafkaBatch, kafkaRecord, recordsOfKafkaBatch, resealed } from "../../support/kafka-records.js";
 import { until } from "../../support/until.js";
 
 const { Kafka, logLevel } = kafkajs;
@@ -208,6 +208,22 @@ test("a consumer of committed records waits for an open transaction, and a marke
   const { records } = await waiting;
   assert.ok(records);
   assert.deepEqual([readInt64BE(records, At.baseOffset), records.readInt16BE(At.attributes) & KafkaAttribute.control], [1, KafkaAttribute.control]);
+  // kafka-go would deliver a control record at or after its position.
+  const older = (await fetch(connection, "aborted", 1, { version: 10, isolationLevel: 1 })).records ?? assert.fail("no marker");
+  assert.deepEqual([readInt64BE(older, At.baseOffset), older.readInt32BE(At.lastOffsetDelta), recordsOfKafkaBatch(older).length], [0, 1, 1]);
+});
+
+test("a full fetch may name any session, and an incremental one is refused", async () => {
+  const connection = await newTopic("sessions");
+  const topics = [{ topic: "sessions", partitions: [{ partition: 0, partitionMaxBytes: 1_000 }] }];
+  for (const [sessionId, sessionEpoch, code] of [
+    [-1, -1, ErrorCode.NONE],
+    [7, 0, ErrorCode.NONE],
+    [7, 1, ErrorCode.FETCH_SESSION_ID_NOT_FOUND],
+  ] as const) {
+    const { errorCode, responses } = await connection.send(FetchClient, 11, { sessionId, sessionEpoch, topics });
+    assert.deepEqual([errorCode, responses.length], [code, code === ErrorCode.NONE ? 1 : 0]);
+  }
 });
 
 test("a search by time looks beyond an open transaction only for a consumer of uncommitted records", async (context) => {

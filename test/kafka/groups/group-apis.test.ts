@@ -272,3 +272,7 @@ test("FindCoordinator answers each key by itself, and names the limit of a group
   assert.equal(errorOf(await send(FindCoordinatorClient, 1, { key: "id", keyType: 1 })), "TRANSACTIONAL_ID_AUTHORIZATION_FAILED");
   assert.equal(errorOf(await send(JoinGroupClient, 5, { ...JOIN, groupId: "" })), "INVALID_GROUP_ID");
 });
+
+test("a join without a group id is refused for that, before its other fields are checked", async () => {
+  assert.equal(errorOf(await broker().send(JoinGroupClient, 1, {})), "INVALID_GROUP_ID");
+});

@@ -38,3 +38,10 @@ test("channel binding, another identity and malformed messages are refused", asy
     await assert.rejects(async () => await begin()(first), { reason: "CREDENTIALS_REFUSED" });
   }
 });
+
+test("a client that has named itself as the authorization id may repeat the plain header, but no other", async () => {
+  const exchange = begin();
+  await exchange(FIRST.replace("n,,", "n,a=user,"));
+  assert.ok("credentials" in (await exchange(FINAL)));
+  await assert.rejects(async () => await exchange(FINAL.replace("biws", btoa("n,a=admin,"))), { reason: "CREDENTIALS_REFUSED" });
+});

@@ -55,11 +55,12 @@ function checkedByName(edits: readonly ConfigEdit[]): ReadonlyMap<string, Config
   const byName = new Map<string, ConfigEdit>();
   for (const edit of edits) {
     const { name } = edit;
-    if (!NAMES.includes(name)) {
+    // As in Kafka, a configuration that the topic does not have is deleted already.
+    if (!NAMES.includes(name) && edit.configOperation !== ConfigOperation.delete) {
       const similar = suggest(shortened(name), NAMES);
       refuse("INVALID_CONFIG", `${shown(name)} is not a topic configuration; ${similar ? `did you mean ${similar}?` : "leave it out"}`, "INVALID_SETTING");
     }
-    if (byName.has(name)) refuse("INVALID_REQUEST", `the request names ${name} more than once; name it once`);
+    if (byName.has(name)) refuse("INVALID_REQUEST", `the request names ${shortened(name)} more than once; name it once`);
     byName.set(name, edit);
   }
   return byName;

@@ -42,7 +42,9 @@ export function brokerEntries(edge: KafkaEdge): ConfigEntry[] {
     const value = given === null ? null : String(given);
     return { name, value, readOnly: true, configSource: source, configType: ConfigType[type], synonyms: [{ name, value, source }], documentation: null };
   };
+  const address = edge.addressOf(view.self);
   return [
+    entry("advertised.listeners", "string", address === undefined ? null : `CLIENT://${address.host}:${address.port}`, Source.brokerFile),
     entry("broker.id", "int", view.self, Source.brokerFile),
     entry("node.id", "int", view.self, Source.brokerFile),
     entry("broker.rack", "string", view.broker(view.self)?.rack || null, Source.brokerFile),

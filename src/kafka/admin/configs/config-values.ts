@@ -16,7 +16,8 @@ export const refuseValue = ({ name, text }: Given, remedy: string): never =>
 
 /** A value beyond 2^53 is rounded. Every such value is above Quire's bounds. */
 export function wholeNumber(given: Given, min: number): number {
-  if (!/^[+-]?\d{1,19}$/.test(given.text) || Number(given.text) < min) refuseValue(given, `use a whole number of at least ${min}`);
+  if (!/^[+-]?\d{1,19}$/.test(given.text) || Number(given.text) < min)
+    refuseValue(given, `use a whole number${Number.isFinite(min) ? ` of at least ${min}` : ""}`);
   return Number(given.text);
 }
 

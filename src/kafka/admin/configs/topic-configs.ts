@@ -74,7 +74,8 @@ const MAPPED: readonly TopicConfig[] = [
   row("retention.bytes", "long", "log.retention.bytes", {
     doc: "Quire's retentionBytes.",
     show: ({ settings }) => String(settings.retentionBytes || -1),
-    set: (given) => change({ retentionBytes: limitOrZero(wholeNumber(given, -1), topicBounds.retentionBytes) }),
+    // Every negative size means "no limit" in Kafka.
+    set: (given) => change({ retentionBytes: limitOrZero(Math.max(-1, wholeNumber(given, Number.NEGATIVE_INFINITY)), topicBounds.retentionBytes) }),
   }),
   row("segment.bytes", "int", "log.segment.bytes", {
     doc: "Quire's segmentBytes.",
@@ -161,7 +162,7 @@ const UNMAPPED: readonly TopicConfig[] = [
   // One hour is the default of Kafka 4, which tools copy with the others.
   fixed("message.timestamp.after.max.ms", "long", "log.message.timestamp.after.max.ms", [LONG_MAX, "3600000"], ANY_TIMESTAMP),
   fixed("message.timestamp.difference.max.ms", "long", "", [LONG_MAX], ANY_TIMESTAMP),
-  fixed("max.decompressed.message.bytes", "int", "", ["2147483639"], "Quire does not unpack a batch when it arrives"),
+  fixed("max.decompressed.message.bytes", "int", "", ["2147483639"], "Quire does not unpack every batch when it arrives"),
   fixed("unclean.leader.election.enable", "boolean", "unclean.leader.election.enable", ["false"], "Quire elects no leader that lacks committed records"),
   fixed("remote.storage.enable", "boolean", "", ["false"], "Quire keeps all records on the brokers' disks"),
   ignored("compression.type", "string", "compression.type", "producer", ["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"]),

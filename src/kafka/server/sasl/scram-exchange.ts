@@ -37,8 +37,10 @@ export function scramExchange(
 
 function finish(hash: ScramParameters["hash"], { user, header, nonce, transcript }: Begun, message: string): SaslStep {
   const [, withoutProof, binding, finalNonce = "", proof = ""] = CLIENT_FINAL.exec(message) ?? [];
+  // Kafka does not check the binding, so a client may repeat the plain header although it has named an authorization id.
+  const isBound = [header, "n,,"].some((each) => binding === Buffer.from(each).toString("base64"));
   // Before version 2.6.1, librdkafka repeats its own nonce in front.
-  if (binding !== Buffer.from(header).toString("base64") || !finalNonce.endsWith(nonce)) {
+  if (!isBound || !finalNonce.endsWith(nonce)) {
     throw credentialsRefused("the last message of SCRAM is malformed, or belongs to another login");
   }
   const signed = { message: `${transcript},${withoutProof}`, proof: Buffer.from(proof, "base64") };
