@@ -63,6 +63,10 @@ export function checkBatch(batch: OfferedBatch, { recordBytesMax, batchBytesMax 
   };
 }
 
+/** Whether an uncompressed batch of Quire's format leaves its largest timestamp to the broker. */
+export const omitsLargestTimestamp = ({ maxTimestampMs, compression, kafka }: OfferedBatch): boolean =>
+  maxTimestampMs === 0 && compression === Compression.none && kafka === undefined;
+
 function checkCompression(code: number): CompressionCode {
   for (const known of Object.values(Compression)) if (known === code) return known;
   return refuse("UNSUPPORTED", "compression", `this broker does not know compression ${code}; use 0 (none), 1 (gzip), 2 (lz4) or 3 (zstd)`, {

@@ -32,7 +32,7 @@ import { KafkaConversions } from "./kafka-conversions.js";
 import { defaultKafkaGroupSettings, type KafkaGroupSettings } from "./kafka-groups/kafka-groups-port.js";
 import { LocalKafkaGroups } from "./kafka-groups/local-kafka-groups.js";
 import { produceInTransaction } from "./kafka-transactions/produce-in-transaction.js";
-import { confirmedRange, type ListedOffset, listOffset } from "./list-offsets.js";
+import { confirmedRange, type ListedOffset, type ListOptions, listOffset } from "./list-offsets.js";
 import { LocalReader } from "./local-reader.js";
 import { BatchMergers } from "./merge/batch-merger.js";
 import { ModuleLeaderships } from "./module-leaderships.js";
@@ -46,6 +46,7 @@ import { LocalQueues } from "./queues/local-queues.js";
 import type { QueueOptions } from "./queues/queue-services.js";
 import { ReadMetrics } from "./read-metrics.js";
 import { ReadPace } from "./read-pace.js";
+import { RecordTimes } from "./record-times.js";
 import { ServedPartitions } from "./served-partitions.js";
 import { LocalTransactions } from "./transactions/local-transactions.js";
 import type { TransactionOptions } from "./transactions/transaction-services.js";
@@ -88,6 +89,7 @@ export class LocalDataPlane implements DataPlane {
   readonly #readCopy: ReadCopyOptions;
   readonly #writeCopy: WriteCopyOptions;
   readonly #groupOffsets: LocalGroupOffsets;
+  readonly #list: ListOptions;
   readonly #confirm: ConfirmOptions;
 
   constructor(options: DataPlaneOptions) {
@@ -99,6 +101,7 @@ export class LocalDataPlane implements DataPlane {
     this.pace = new ReadPace(clock);
     this.#inflight = new InflightBytes(inflightBytesMax, clock);
     this.#confirm = { partitions: this.#partitions, deadlines: this.#deadlines, confirmMsMax: CONFIRM_MS_MAX };
+    this.#list = { ...this.#confirm, times: new RecordTimes(options.records, clock) };
     const logger = options.logger.child({ part: "queues" });
     const chunks = new ChunkCache(options.records);
     this.queues = new LocalQueues({
@@ -175,7 +178,7 @@ export class LocalDataPlane implements DataPlane {
   }
 
   listOffset(at: ReadTarget, position: Position | TimeFrom, signal?: AbortSignal): Promise<ListedOffset> {
-    return withConfirmedRange(this.#confirm, at, () => listOffset(this.#confirm, at, position, signal));
+    return withConfirmedRange(this.#confirm, at, () => listOffset(this.#list, at, position, signal));
   }
 
   async trim(at: TopicPartition, before: Offset): Promise<Offset> {

@@ -10,8 +10,14 @@ import { type Fragment, fragmentOfFrame } from "./compaction/fragments.js";
 import { findFragment } from "./compaction/read-chunk.js";
 import { type ConfirmOptions, confirm } from "./confirm-read.js";
 import type { OffsetRange, Position, ReadTarget, TimeFrom } from "./data-plane-port.js";
+import { findUnderstatedBatch, type TimeSearch, throwIfCancelled } from "./find-understated-batch.js";
 import { findState } from "./partition-state.js";
 import { abortedOffsets, compactedOffset, earliestOffset, offsetRange, readableOffset } from "./readable-range.js";
+import type { RecordTimes } from "./record-times.js";
+
+export interface ListOptions extends ConfirmOptions {
+  readonly times: RecordTimes;
+}
 
 export interface ListedOffset {
   readonly offset: Offset;
@@ -24,7 +30,7 @@ export interface ListedOffset {
  * Returns the offset of a position. For `latest` and for timestamps, the answer is linearizable: it takes into account all records that were committed
  * before the call.
  */
-export async function listOffset(options: ConfirmOptions, at: ReadTarget, position: Position | TimeFrom, signal?: AbortSignal): Promise<ListedOffset> {
+export async function listOffset(options: ListOptions, at: ReadTarget, position: Position | TimeFrom, signal?: AbortSignal): Promise<ListedOffset> {
   const { replica } = options.partitions.serving(at);
   switch (position.kind) {
     case "earliest":
@@ -37,7 +43,7 @@ export async function listOffset(options: ConfirmOptions, at: ReadTarget, positi
       return { offset: checkExists(at, replica, position.offset), timestampMs: undefined, term: replica.term };
     case "timestamp":
       await confirm(options, at, replica);
-      return { ...(await atTimestamp(at, replica, position, signal)), term: replica.term };
+      return { ...(await atTimestamp(options.times, at, replica, position, signal)), term: replica.term };
     default:
       return unreachable(position);
   }
@@ -58,16 +64,13 @@ function checkExists(at: TopicPartition, replica: Replica, requested: Offset): O
   });
 }
 
-interface TimeSearch {
-  readonly timestampMs: number;
-  /** Whether aborted batches count. */
-  readonly uncommitted: boolean;
+interface BoundedSearch extends TimeSearch {
   /** The offset after the last record that the caller may read. */
   readonly end: Offset;
-  readonly signal: AbortSignal | undefined;
 }
 
 async function atTimestamp(
+  times: RecordTimes,
   { uncommitted = false }: ReadTarget,
   replica: Replica,
   { timestampMs, from = offset(0) }: TimeFrom,
@@ -75,14 +78,16 @@ async function atTimestamp(
 ): Promise<Omit<ListedOffset, "term">> {
   const end = uncommitted ? replica.highWatermark : readableOffset(replica);
   const start = offset(Math.max(from, earliestOffset(replica)));
-  const found = start < end ? await findBatch(replica, { timestampMs, uncommitted, end, signal }, start) : undefined;
+  const search = { timestampMs, uncommitted, end, signal };
+  const indexed = start < end ? await findBatch(replica, search, start) : undefined;
+  const found = (await findUnderstatedBatch(times, replica, search, { from: start, to: Math.min(indexed?.baseOffset ?? end, end) })) ?? indexed;
   // The answer must not reveal records that consumers cannot read yet.
   if (found === undefined || found.baseOffset >= end) return { offset: end, timestampMs: undefined };
   return { offset: offset(Math.max(found.baseOffset, from, earliestOffset(replica))), timestampMs: found.maxTimestampMs };
 }
 
 /** Searches the chunks and then the batches after them. Compaction may move records from the latter to the former meanwhile, and a trim may delete them. */
-async function findBatch(replica: Replica, search: TimeSearch, start: Offset): Promise<Fragment | undefined> {
+async function findBatch(replica: Replica, search: BoundedSearch, start: Offset): Promise<Fragment | undefined> {
   const isLate = ({ maxTimestampMs }: { readonly maxTimestampMs: number }): boolean => maxTimestampMs >= search.timestampMs;
   const hasBatchAt = (from: Offset): boolean => from >= Math.max(compactedOffset(replica), earliestOffset(replica));
   for (let from = start; ; from = offset(Math.max(from, earliestOffset(replica)))) {
@@ -106,7 +111,8 @@ async function findBatch(replica: Replica, search: TimeSearch, start: Offset): P
  *
  * @throws QuireError CANCELLED
  */
-async function findFrame(replica: Replica, { timestampMs, uncommitted, end, signal }: TimeSearch, start: Offset): Promise<Frame | undefined> {
+async function findFrame(replica: Replica, search: BoundedSearch, start: Offset): Promise<Frame | undefined> {
+  const { timestampMs, uncommitted, end } = search;
   const { log } = replica;
   for (let from = indexPlus(log.logStart.index, 1); ; ) {
     const found = await log.findTimestamp(timestampMs, from);
@@ -123,7 +129,7 @@ async function findFrame(replica: Replica, { timestampMs, uncommitted, end, sign
     }
     const last = frames.at(-1);
     if (last === undefined) return undefined;
-    if (signal?.aborted === true) throw new QuireError("CANCELLED", "the search was cancelled by its caller");
+    throwIfCancelled(search);
     from = indexPlus(last.index, 1);
   }
 }

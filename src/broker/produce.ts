@@ -10,7 +10,7 @@ import type { RecordBatchHeader } from "../base/record-batch.js";
 import { metadataNotRead } from "../base/refusals.js";
 import type { ClusterView, TopicPartition } from "../cluster/view.js";
 import { type Committed, EntryKind, type Placed, type Replica } from "../replica/replica-ports.js";
-import { checkBatch } from "./check-batch.js";
+import { checkBatch, omitsLargestTimestamp } from "./check-batch.js";
 import { checkKeys } from "./compaction/check-keys.js";
 import { type ConfirmOptions, confirm } from "./confirm-read.js";
 import type { ProduceRequest, ProduceResult } from "./data-plane-port.js";
@@ -24,6 +24,7 @@ import { type Admission, type PendingBatch, SequenceCheck } from "./producers/se
 import type { IndexedBatch, JobIntake } from "./queues/leader/job-intake.js";
 import type { LocalQueues } from "./queues/local-queues.js";
 import type { RecordCodec } from "./queues/record-codec.js";
+import { largestTimestampMs } from "./record-times.js";
 import { checkTransactional } from "./transactions/check-transactional.js";
 import type { LocalTransactions } from "./transactions/local-transactions.js";
 import type { AdmittedTransaction } from "./transactions/transactions-port.js";
@@ -178,6 +179,8 @@ function admit(options: ProduceOptions, request: ProduceRequest, transaction: Ad
   // Until the view is ready, it has the topic's settings of an old snapshot, which must refuse no batch for good.
   if (bytes > batchBytesMax && bytes <= options.batchBytesMax && !options.view.ready) throw metadataNotRead(options.view.self);
   const batch = checkBatch(request.batch, { recordBytesMax: options.recordBytesMax, batchBytesMax });
+  if (omitsLargestTimestamp(request.batch))
+    Object.assign(batch, { maxTimestampMs: largestTimestampMs(batch.baseTimestampMs, options.records.cursor(request.batch.body)) });
   const merger = options.mergers.of(replica);
   const mayWait = merger.makeWay(request, batch, options.view.featureLevel >= MERGED_BATCHES_LEVEL ? batchBytesMax : 0);
   if (mayWait instanceof Error) throw partitions.explain(request, mayWait);

@@ -96,7 +96,8 @@ for (const [late, what, timestampOf] of [
         Array.from({ length }, (_, at) => timestampOf(at)),
         late,
       );
-    assert.equal(await readsOf(150), await readsOf(45));
+    // In both logs, the last MiB is some segments away from the first one, and ends at the same place in its segment.
+    assert.equal(await readsOf(150), await readsOf(75));
   });
 }
 

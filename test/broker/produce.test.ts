@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../src/base/errors.js";
 import { nodeId, replicaId, type Term, term } from "../../src/base/ids.js";
-import type { AcksName } from "../../src/base/record-batch.js";
+import { type AcksName, plainHeader } from "../../src/base/record-batch.js";
 import type { DataPlane, OfferedBatch, ProduceResult } from "../../src/broker/data-plane-port.js";
+import { RecordsEncoder } from "../../src/wire/records-codec.js";
 import { batchOf } from "../support/batches.js";
 import { settle } from "../support/fake-clock.js";
 import { refusal } from "../support/refusals.js";
@@ -256,4 +257,13 @@ test("a retry has its own deadline, and the original continues", async () => {
   replica.commitAll();
   assert.equal((await original).baseOffset, 0);
   assert.equal(dataPlane.inflightBytes, 0);
+});
+
+test("an uncompressed batch that omits its largest timestamp is stored with it", async () => {
+  const { dataPlane, replica } = fixture();
+  const encoder = new RecordsEncoder();
+  for (const deltaMs of [0, 70, -5]) encoder.append(undefined, "v", deltaMs);
+  const body = encoder.take();
+  await produce(dataPlane, { batch: { ...plainHeader(body, { recordCount: 3, baseTimestampMs: 100, maxTimestampMs: 0 }), body } });
+  assert.equal(replica.frames[0]?.batch.maxTimestampMs, 170);
 });

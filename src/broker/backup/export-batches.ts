@@ -11,10 +11,12 @@ import { PassState } from "../compaction/pass-state.js";
 import { AS_COPY, copiedBatch, type RestOptions, restOf } from "../copies/read-copy.js";
 import { Cursor, type CursorOptions } from "../cursor.js";
 import { findState } from "../partition-state.js";
+import type { RecordCodec } from "../queues/record-codec.js";
 import { type CarriedRecord, decodeCarriedRecords } from "../queues/state/carried-entry.js";
 import { encodeJobIndex } from "../queues/state/job-index.js";
 import { QueueState } from "../queues/state/queue-state.js";
 import { abortedOffsets, compactedOffset, earliestOffset } from "../readable-range.js";
+import { largestTimestampMs } from "../record-times.js";
 
 export interface ExportRange {
   readonly offset: number;
@@ -69,7 +71,7 @@ const moved = (by: string, offset: number): QuireError =>
   new QuireError("NOT_READY", `${by} has just moved the record at offset ${offset}; try again in a moment`, { retryAfterMs: 20 });
 
 /** Returns the needed records of one entry with carried records. @throws QuireError LOG_CORRUPT; NOT_READY if retention has moved them during the read */
-export async function exportCarried(replica: Replica, { offset, endOffset }: ExportRange): Promise<Exported> {
+export async function exportCarried({ records: codec }: RestOptions, replica: Replica, { offset, endOffset }: ExportRange): Promise<Exported> {
   const state = findState(replica, QueueState);
   const piece = state?.pieces.find(({ to }) => to > offset);
   if (state === undefined || piece === undefined || piece.from >= endOffset) return { batches: [], nextOffset: endOffset };
@@ -85,7 +87,7 @@ export async function exportCarried(replica: Replica, { offset, endOffset }: Exp
   const isWanted = (at: number): boolean => at >= from && at < to && (state.groups.size > 0 || state.nextNeeded(at) === at);
   const records = decodeCarriedRecords(frame.body).filter((record) => isWanted(record.offset) && record.bytes.length > 0);
   const some = records.slice(0, backupLimits.carriedAtOnce);
-  return { batches: some.map(fromCarried), nextOffset: records[some.length]?.offset ?? to };
+  return { batches: some.map((record) => fromCarried(record, codec)), nextOffset: records[some.length]?.offset ?? to };
 }
 
 const fromFrame = (frame: Frame): ExportedBatch => ({
@@ -96,8 +98,9 @@ const fromFrame = (frame: Frame): ExportedBatch => ({
   epoch: frame.isTransactional ? frame.batch.producerEpoch : 0,
 });
 
-function fromCarried({ offset, baseTimestampMs, acceptedMs, job, bytes }: CarriedRecord): ExportedBatch {
-  const header = plainHeader(bytes, { recordCount: 1, baseTimestampMs, maxTimestampMs: baseTimestampMs });
+function fromCarried({ offset, baseTimestampMs, acceptedMs, job, bytes }: CarriedRecord, codec: RecordCodec): ExportedBatch {
+  const maxTimestampMs = largestTimestampMs(baseTimestampMs, codec.cursor(bytes));
+  const header = plainHeader(bytes, { recordCount: 1, baseTimestampMs, maxTimestampMs });
   const jobs = job === undefined ? Buffer.alloc(0) : encodeJobIndex({ occurrence: undefined, jobs: [{ ...job, position: 0 }] });
   return { batch: { ...header, baseOffset: offset, records: bytes, jobs }, term: 0, acceptedMs, producerId: 0, epoch: 0 };
 }

@@ -67,7 +67,7 @@ export class LocalBackup {
   /** The leadership is confirmed for each request, because a replaced leader may lack the marker that has aborted a batch. */
   async export(at: CopyTarget, range: ExportRange & { readonly carried: boolean }, signal: AbortSignal): Promise<Exported> {
     const replica = await this.#confirmed(at);
-    return await (range.carried ? exportCarried(replica, range) : exportLog(this.#options, at, range, signal));
+    return await (range.carried ? exportCarried(this.#options, replica, range) : exportLog(this.#options, at, range, signal));
   }
 
   async captureJobs(

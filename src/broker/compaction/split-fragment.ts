@@ -1,6 +1,7 @@
 import { KIB } from "../../base/limits.js";
 import { Compression } from "../../base/record-batch.js";
 import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../queues/state/job-index.js";
+import { timestampAfter } from "../record-times.js";
 import type { Fragment } from "./fragments.js";
 import type { ScannedRecords } from "./scanned-records.js";
 
@@ -45,7 +46,7 @@ function partOf(fragment: Fragment, records: ScannedRecords, { first, end, isHid
     term: fragment.term,
     acceptedMs: fragment.acceptedMs,
     baseTimestampMs: fragment.baseTimestampMs,
-    maxTimestampMs: Math.min(fragment.maxTimestampMs, fragment.baseTimestampMs + deltaMs),
+    maxTimestampMs: timestampAfter(fragment.baseTimestampMs, deltaMs),
     priority: fragment.priority,
     compression: Compression.none,
     uncompressedBytes: body.length,

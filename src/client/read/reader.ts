@@ -91,15 +91,13 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
         if (this.#isClosed) return undefined;
         const fetched = session.shift();
         if (fetched !== undefined) {
-          if (filter?.skips(fetched) !== true) {
-            const pending = decompressor.body(fetched, session.first);
-            const body = pending instanceof Promise ? await pending : pending;
-            const first = filter?.firstOffset(fetched, body) ?? fetched.from;
-            if (first < fetched.to) {
-              const batch = new ReceivedBatch({ topic, ...fetched, from: first }, fetched.batch, body, serializer);
-              if (schema === undefined) yield batch;
-              else yield* this.#checked(schema, batch);
-            }
+          const pending = decompressor.body(fetched, session.first);
+          const body = pending instanceof Promise ? await pending : pending;
+          const first = filter?.firstOffset(fetched, body) ?? fetched.from;
+          if (first < fetched.to) {
+            const batch = new ReceivedBatch({ topic, ...fetched, from: first }, fetched.batch, body, serializer);
+            if (schema === undefined) yield batch;
+            else yield* this.#checked(schema, batch);
           }
           session.release(fetched);
         } else {

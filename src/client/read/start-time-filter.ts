@@ -17,18 +17,14 @@ export class StartTimeFilter {
     this.#timestampMs = timestampMs;
   }
 
-  /** Returns whether all records of the batch are skipped, according to its header. */
-  skips({ partition, batch }: FetchedBatch): boolean {
-    return !this.#begun.has(partition) && Math.max(batch.maxTimestampMs, batch.baseTimestampMs) < this.#timestampMs;
-  }
-
   /**
    * Returns the first offset to read in the batch, or `to` if all of its records are skipped. After the first record to read was found, no further records of
    * the partition are skipped.
    */
   firstOffset({ partition, batch, from, to }: FetchedBatch, body: BatchBody): number {
-    // If `body` is an error, the batch is not skipped, so that its iteration throws this error.
-    if (this.#begun.has(partition) || !Buffer.isBuffer(body)) return from;
+    if (this.#begun.has(partition)) return from;
+    // A header may understate the largest timestamp, so it counts only for an unreadable batch. The iteration of a late one throws its error.
+    if (!Buffer.isBuffer(body)) return Math.max(batch.maxTimestampMs, batch.baseTimestampMs) < this.#timestampMs ? to : from;
     const first = Math.max(from, this.#find(batch, body));
     if (first >= to) return to;
     this.#begun.add(partition);

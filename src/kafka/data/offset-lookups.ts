@@ -8,7 +8,7 @@ import { ErrorCode } from "../protocol/error-codes.js";
 import { READ_COMMITTED } from "../protocol/fetch.js";
 import type { ListOffsetsRequest, ListOffsetsResponse } from "../protocol/generated/list-offsets.js";
 import type { OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse } from "../protocol/generated/offset-for-leader-epoch.js";
-import { findTimestamp } from "../records/find-timestamp.js";
+import { findTimestamp, type TimedOffset } from "../records/find-timestamp.js";
 import type { KafkaCall } from "../server/api.js";
 import { readErrorCode } from "./read-error-code.js";
 import { topicRefusal } from "./topic-refusal.js";
@@ -24,6 +24,8 @@ interface Found {
   readonly timestamp: number;
   readonly leaderEpoch: number;
 }
+
+type Search = (timestampMs: number, from?: number) => Promise<Found>;
 
 const NOT_FOUND: Found = { offset: -1, timestamp: -1, leaderEpoch: -1 };
 
@@ -42,7 +44,7 @@ export async function listOffsets(routing: Routing, request: ListOffsetsRequest,
     }
     // Later versions ask for offsets of tiered storage with these values. Some clients send them in any version.
     if (timestamp < LARGEST_TIMESTAMP) return { errorCode: ErrorCode.UNSUPPORTED_VERSION };
-    const search = (timestampMs: number): Promise<Found> => firstRecordFrom(routing, at, timestampMs, call);
+    const search: Search = (timestampMs, from = 0) => firstRecordFrom(routing, at, { timestampMs, offset: from }, call);
     return await (timestamp === LARGEST_TIMESTAMP ? recordWithLargestTimestamp(search) : search(timestamp));
   });
   return {
@@ -76,17 +78,17 @@ export async function offsetForLeaderEpoch(
 async function firstRecordFrom(
   { dataPlane, clock }: Routing,
   at: TopicPartition & { readonly uncommitted: boolean },
-  timestampMs: number,
+  { timestampMs, offset: start }: TimedOffset,
   { signal, remainingMs }: KafkaCall,
 ): Promise<Found> {
-  for (let from = offset(0), bytesMax = 1; remainingMs() > 0; bytesMax = MIB) {
+  for (let from = offset(start), bytesMax = 1; remainingMs() > 0; bytesMax = MIB) {
     const batch = await dataPlane.listOffset(at, { kind: "timestamp", timestampMs, from }, signal);
     if (batch.timestampMs === undefined) return NOT_FOUND;
     const { frames, nextOffset } = await dataPlane.fetch({ ...at, offset: batch.offset, bytesMax, bytesMin: 0, waitMsMax: 0 }, signal);
     // A read that is cancelled while it waits for the disk returns nothing, although the batch exists.
     if (frames.length === 0 && signal.aborted) throw new QuireError("CANCELLED", "the search was cancelled by its caller");
     if (frames.length === 0) return NOT_FOUND;
-    for (const frame of frames.filter((frame) => frame.batch.maxTimestampMs >= timestampMs)) {
+    for (const frame of frames) {
       const record = await findTimestamp(frame, { offset: batch.offset, timestampMs }, clock);
       if (record !== undefined) return { offset: record.offset, timestamp: record.timestampMs, leaderEpoch: batch.term };
     }
@@ -96,11 +98,11 @@ async function firstRecordFrom(
 }
 
 /** Searches by bisection. The largest timestamp of a segment or a batch may belong to a record that is trimmed, aborted or not committed. */
-async function recordWithLargestTimestamp(search: (timestampMs: number) => Promise<Found>): Promise<Found> {
+async function recordWithLargestTimestamp(search: Search): Promise<Found> {
   let largest = await search(0);
   for (let ceiling: number = limits.timestampMsMax; largest !== NOT_FOUND && largest.timestamp < ceiling; ) {
     const middle = largest.timestamp + Math.ceil((ceiling - largest.timestamp) / 2);
-    const found = await search(middle);
+    const found = await search(middle, largest.offset);
     if (found === NOT_FOUND) ceiling = middle - 1;
     else largest = found;
   }

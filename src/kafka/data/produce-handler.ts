@@ -8,6 +8,7 @@ import { isMissing } from "../../routing/topic-lookup.js";
 import { limitFailureLog, type ReportFailure } from "../../tls/failure-log.js";
 import { ErrorCode } from "../protocol/error-codes.js";
 import { type PartitionResult, PRODUCE_VERSION_MIN, type ProduceRequest, type ProduceResponse } from "../protocol/produce.js";
+import { LargestTimestamps } from "../records/largest-timestamps.js";
 import { type OfferedKafkaBatch, offerKafkaBatch } from "../records/offer-kafka-batch.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
 import { produceTransactional } from "../transactions/produce-transactional.js";
@@ -29,16 +30,18 @@ interface Line {
 
 type Outcome = ProduceResult | Error;
 
-/** Answers Produce. The batches of a connection reach the data plane in their order, also when some wait for a permission or for memory. */
+/** Answers Produce. The batches of a connection reach the data plane in their order, also when some wait for a permission, for memory or for their unpacking. */
 export class ProduceHandler {
   readonly #edge: KafkaEdge;
   readonly #metrics: EdgeMetrics;
   readonly #logRefusal: ReportFailure;
+  readonly #timestamps: LargestTimestamps;
   readonly #lines = new WeakMap<object, Line>();
 
   constructor(edge: KafkaEdge) {
     this.#edge = edge;
     this.#metrics = new EdgeMetrics(edge.metrics);
+    this.#timestamps = new LargestTimestamps(edge.routing.clock);
     this.#logRefusal = limitFailureLog(edge.routing.clock, (fields) => edge.logger.warn(fields, "refused a batch of a Kafka client"));
   }
 
@@ -106,18 +109,23 @@ export class ProduceHandler {
 
   /** Returns a promise if the batch has not reached the data plane yet. */
   #write(request: ProduceRequest, call: KafkaCall, { topic, partition, records }: Written, done: (outcome: Outcome) => void): Promise<void> | undefined {
-    try {
-      const batch = offerKafkaBatch(records ?? NO_RECORDS);
-      this.#checkProducer(batch, call);
-      call.charge({ bytesInPerSecond: batch.body.length, recordsInPerSecond: batch.recordCount });
+    const fail = (thrown: unknown): void => done(thrown instanceof InvariantError ? thrown : toQuireError(thrown));
+    const pass = (batch: OfferedKafkaBatch): Promise<void> | undefined => {
       const timeoutMs = request.timeoutMs > 0 ? Math.min(request.timeoutMs, TIMEOUT_MS_MAX) : TIMEOUT_MS_DEFAULT;
       const write = { topic, partition, acks: ACKS[request.acks] ?? "quorum", timeoutMs, batch };
       if (batch.isTransactional) return produceTransactional(this.#edge, request.transactionalId, write, call, done);
       this.#edge.routing.dataPlane.produce(write, done);
+      return undefined;
+    };
+    try {
+      const batch = offerKafkaBatch(records ?? NO_RECORDS);
+      this.#checkProducer(batch, call);
+      call.charge({ bytesInPerSecond: batch.body.length, recordsInPerSecond: batch.recordCount });
+      return batch.lacksMaxTimestamp ? this.#timestamps.complete(batch).then(pass).catch(fail) : pass(batch);
     } catch (thrown) {
-      done(thrown instanceof InvariantError ? thrown : toQuireError(thrown));
+      fail(thrown);
+      return undefined;
     }
-    return undefined;
   }
 
   /** Kafka's clients never get the id of a named producer, and a batch with that id and a higher epoch would fence its owner. */

@@ -19,6 +19,8 @@ export interface OfferedKafkaBatch extends OfferedBatch {
   readonly kafka: KafkaRecords;
   /** Whether the producer has marked the batch as part of a transaction. */
   readonly isTransactional: boolean;
+  /** Whether `maxTimestampMs` is only a lower bound, which `LargestTimestamps` must replace. */
+  readonly lacksMaxTimestamp: boolean;
 }
 
 /**
@@ -33,10 +35,12 @@ export function offerKafkaBatch(bytes: Buffer): OfferedKafkaBatch {
   const recordCount = checkContent(bytes);
   const attributes = kafkaAttributesOf(bytes);
   const firstMs = checkTimestamp(readInt64BE(bytes, At.baseTimestamp));
-  const statedMaxMs = checkTimestamp(readInt64BE(bytes, At.maxTimestamp));
-  const baseMs = attributes & KafkaAttribute.logAppendTime ? statedMaxMs : firstMs;
-  // Some clients leave the largest timestamp to the broker.
-  const kafka = kafkaCompressionOf(bytes) === KafkaCompression.none ? walk(bytes) : { ...UNKNOWN, maxTimestampMs: Math.max(baseMs, statedMaxMs) };
+  const statedMaxMs = readInt64BE(bytes, At.maxTimestamp);
+  const baseMs = attributes & KafkaAttribute.logAppendTime ? checkTimestamp(statedMaxMs) : firstMs;
+  const isCompressed = kafkaCompressionOf(bytes) !== KafkaCompression.none;
+  // Kafka replaces the stated number, so clients need not set it. sarama 1.38 sends -1.
+  const isMaxPossible = statedMaxMs >= Math.max(1, baseMs) && statedMaxMs <= limits.timestampMsMax;
+  const kafka = isCompressed ? { ...UNKNOWN, maxTimestampMs: isMaxPossible ? statedMaxMs : baseMs } : walk(bytes);
   // The times of a frame are never negative, so a record without a timestamp gets a negative delta.
   const maxTimestampMs = Math.max(0, kafka.maxTimestampMs);
   // Kafka's "no producer" is -1 and Quire's is 0. Clients fill the other two fields differently then.
@@ -55,6 +59,7 @@ export function offerKafkaBatch(bytes: Buffer): OfferedKafkaBatch {
     body: bytes,
     kafka,
     isTransactional: (attributes & KafkaAttribute.transactional) !== 0,
+    lacksMaxTimestamp: isCompressed && !isMaxPossible,
   };
 }
 

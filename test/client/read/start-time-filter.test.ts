@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { QuireError } from "../../../src/base/errors.js";
 import { text } from "../../../src/client/index.js";
+import type { FetchedBatch } from "../../../src/client/read/partition-subscription.js";
+import { StartTimeFilter } from "../../../src/client/read/start-time-filter.js";
+import { keyedBatch } from "../../broker/compaction/compacted-cluster.js";
 import { connected } from "../harness.js";
 
 for (const compression of ["none", "gzip"] as const)
@@ -28,4 +32,15 @@ test("a reading from a future time skips all records until the first one of that
     if (read.length === 2) break;
   }
   assert.deepEqual(read, ["1000", "400"]);
+});
+
+test("a batch is skipped by its records, and by its header only if it cannot be read", () => {
+  const { batch, body } = keyedBatch(["a=1", "b=2", "c=3"], { timestampMs: 100 });
+  const fetched = { partition: 0, from: 0, to: 3, batch: { ...batch, baseOffset: 0, maxTimestampMs: 100 } } as unknown as FetchedBatch;
+  const damage = new QuireError("CORRUPT_BATCH", "damaged");
+  assert.equal(new StartTimeFilter(101).firstOffset(fetched, body), 1);
+  assert.deepEqual(
+    [100, 101].map((timestampMs) => new StartTimeFilter(timestampMs).firstOffset(fetched, damage)),
+    [0, 3],
+  );
 });

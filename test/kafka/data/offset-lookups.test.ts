@@ -7,10 +7,13 @@ import { plainHeader } from "../../../src/base/record-batch.js";
 import { systemClock } from "../../../src/base/system-ports.js";
 import { listOffsets } from "../../../src/kafka/data/offset-lookups.js";
 import { ErrorCode } from "../../../src/kafka/protocol/error-codes.js";
+import { offerKafkaBatch } from "../../../src/kafka/records/offer-kafka-batch.js";
 import type { KafkaCall } from "../../../src/kafka/server/api.js";
 import type { Routing } from "../../../src/routing/routing.js";
 import { RecordsEncoder } from "../../../src/wire/records-codec.js";
+import { CompactedCluster, AT as PRICES } from "../../broker/compaction/compacted-cluster.js";
 import { AT, fixture } from "../../broker/fixture.js";
+import { kafkaBatch, kafkaRecord } from "../../support/kafka-records.js";
 
 test("after a batch whose late record is trimmed, a search by time reads only the batch with the answer", async (t) => {
   const { dataPlane, replica } = fixture();
@@ -45,4 +48,26 @@ test("a search by time that is cancelled while it waits for the disk fails, and 
   const request = { isolationLevel: 0, topics: [{ name: AT.topic, partitions: [{ partitionIndex: 0, timestamp: 150 }] }] };
   const { topics } = await listOffsets({ dataPlane, clock: systemClock } as unknown as Routing, request as Parameters<typeof listOffsets>[1], call);
   assert.deepEqual(topics?.[0]?.partitions, [{ partitionIndex: 0, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }]);
+});
+
+test("a search by time finds the exact record in a stored Kafka batch whose header lacks the largest timestamp", async () => {
+  const cluster = await CompactedCluster.start({ cleanup: "delete" });
+  for (const timestamps of [
+    [100, 130, 110],
+    [120, 190, 150],
+  ]) {
+    const records = timestamps.map((timestampMs) => kafkaRecord(null, "v", timestampMs));
+    // Earlier releases passed the batch on as it is here.
+    const batch = offerKafkaBatch(kafkaBatch(records, { packing: "gzip", maxTimestampMs: -1 }));
+    await new Promise((resolve) => cluster.dataPlane.produce({ ...PRICES, acks: "quorum", timeoutMs: 1_000, batch }, resolve));
+  }
+  const call = { signal: new AbortController().signal, remainingMs: () => 1_000 } as unknown as KafkaCall;
+  const partitions = [101, 131, 191, -3].map((timestamp) => ({ partitionIndex: 0, timestamp }));
+  const request = { isolationLevel: 0, topics: [{ name: PRICES.topic, partitions }] };
+  const routing = { dataPlane: cluster.dataPlane, clock: systemClock } as unknown as Routing;
+  const { topics } = await listOffsets(routing, request as Parameters<typeof listOffsets>[1], call);
+  assert.deepEqual(
+    topics?.[0]?.partitions?.map(({ offset, timestamp }) => `${offset} ${timestamp}`),
+    ["1 130", "4 190", "-1 -1", "4 190"],
+  );
 });

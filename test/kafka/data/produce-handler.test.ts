@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KafkaAttribute } from "../../../src/base/kafka-batch.js";
-import { noOpMetrics } from "../../../src/base/ports.js";
+import { noOpMetrics, silentLogger } from "../../../src/base/ports.js";
 import type { ProduceRequest as Write } from "../../../src/broker/data-plane-port.js";
 import { ProduceHandler } from "../../../src/kafka/data/produce-handler.js";
+import { ErrorCode } from "../../../src/kafka/protocol/error-codes.js";
 import type { KafkaCall, KafkaEdge } from "../../../src/kafka/server/api.js";
 import { FakeClock, settle } from "../../support/fake-clock.js";
-import { kafkaBatch, kafkaRecord } from "../../support/kafka-records.js";
+import { ALL_PACKINGS, kafkaBatch, kafkaRecord } from "../../support/kafka-records.js";
 
 const transactionalBatch = (sequence: number): Buffer =>
   kafkaBatch([kafkaRecord(null, "a")], { attributes: KafkaAttribute.transactional, producer: [7, 0, sequence] });
@@ -35,4 +36,26 @@ test("the batches of a transaction keep their order when the rule for its id arr
   endCatchUp(true);
   await Promise.all([first, second]);
   assert.deepEqual(sequences, [0, 1]);
+});
+
+test("a compressed batch without a possible largest timestamp gets the true one, and is not overtaken while it is unpacked", async () => {
+  const stored: number[] = [];
+  const produce = ({ batch }: Write, done: (outcome: object) => void) => done({ baseOffset: stored.push(batch.maxTimestampMs) - 1 });
+  const routing = { clock: new FakeClock(), dataPlane: { inflightBytes: 0, inflightBytesMax: 1, produce } };
+  const handler = new ProduceHandler({ routing, metrics: noOpMetrics, logger: silentLogger } as unknown as KafkaEdge);
+  const call = { version: 11, connection: {}, caller: { address: "127.0.0.1:1" }, charge() {} } as unknown as KafkaCall;
+  const timed = (...timestamps: number[]) => timestamps.map((timestampMs) => kafkaRecord(null, "a", timestampMs));
+  const batches = [
+    ...ALL_PACKINGS.map((packing, at) => kafkaBatch(timed(50, 100 + at, 70), { packing, maxTimestampMs: -1 })),
+    ...[10, -7, 2 ** 62].flatMap((maxTimestampMs) => (["gzip", "none"] as const).map((packing) => kafkaBatch(timed(50, 90, 10), { packing, maxTimestampMs }))),
+    kafkaBatch(timed(50), { packing: "gzip", maxTimestampMs: -1, damage: (bytes) => bytes.subarray(0, -3) }),
+    kafkaBatch(timed(7)),
+  ];
+  const responses = await Promise.all(
+    batches.map((records) =>
+      handler.produce({ transactionalId: null, acks: -1, timeoutMs: 1_000, topics: [{ name: "orders", partitions: [{ index: 0, records }] }] }, call),
+    ),
+  );
+  assert.deepEqual(stored, [100, 101, 102, 103, 104, 105, 90, 90, 90, 90, 90, 90, 7]);
+  assert.equal(responses.at(-2)?.topics[0]?.partitions[0]?.errorCode, ErrorCode.INVALID_RECORD);
 });
