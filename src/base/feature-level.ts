@@ -40,6 +40,9 @@ export const DOMAIN_CHECK_LEVEL = 9;
 /** The metadata keeps the last peer address of a removed founder. */
 export const FORMER_FOUNDERS_LEVEL = 9;
 
+/** Jobs whose different keys have one hash run side by side. A leader of a lower level would free the hash when the first of them ends. */
+export const DISTINCT_KEYS_LEVEL = 9;
+
 /** The setting `abandonAfterMs` of queue groups, and the steps `unused` and `abandon`. */
 export const ABANDONED_QUEUES_LEVEL = 9;
 

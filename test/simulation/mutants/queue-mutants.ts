@@ -93,13 +93,18 @@ const inOrder: readonly Mutant[] = [
     "const waits = isStrict(group.info.settings);",
     "const waits = group.info.settings.strict;",
   ]),
-  mutant("a new leader forgets the keys of running jobs", [DISPATCHER, "lease.jobs.keys ?? []", "[]"]),
-  mutant("a new leader forgets the keys of jobs that wait for a retry", [DISPATCHER, "lanes.holdKey(job.key);", ";"]),
-  mutant("a new leader forgets the keys that dead letters hold", [DISPATCHER, "lanes.holdKey(heldKey);", ";"]),
+  mutant("a new leader forgets the keys of running jobs", [DISPATCHER, "jobs.keys?.forEach(", "[].forEach("]),
+  mutant("a new leader forgets the keys of jobs that wait for a retry", [DISPATCHER, "lanes.keys.hold(job.key, offset);", ";"]),
+  mutant("a new leader forgets the keys that dead letters hold", [DISPATCHER, "lanes.keys.hold(heldKey, offset);", ";"]),
+  mutant("a job whose key is not read yet passes the holders of its hash", [
+    "broker/queues/dispatch/key-order.js",
+    "isHeld(bucket) && (fingerprint === UNKNOWN || hasUnknownHolder(bucket))",
+    "false",
+  ]),
   mutant("a dead letter frees its key before it is written", [
     DISPATCHER,
     "return this.#deadLetters.add(offset);",
-    "return this.#deadLetters.add(offset), this.keyFreed(job.holdsKey ? job.key : 0);",
+    "return this.#deadLetters.add(offset), this.keyFreed(job.holdsKey ? job.key : 0, offset);",
   ]),
   mutant("a dead letter is finished without its topic's acknowledgement", [
     "broker/queues/dispatch/dead-letter-writer.js",

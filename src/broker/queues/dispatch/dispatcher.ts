@@ -10,13 +10,14 @@ import type { TriedJob } from "../state/tried-jobs.js";
 import { DeadLetterWriter } from "./dead-letter-writer.js";
 import type { Allowance, DispatcherGroup } from "./dispatcher-group.js";
 import { expiresByItself } from "./expires-by-itself.js";
-import { GroupLeases } from "./group-leases.js";
+import { GroupLeases, type GroupLeasesParts } from "./group-leases.js";
 import { JobCounter } from "./job-counter.js";
 import { JobEvents } from "./job-events.js";
 import { JobFinder } from "./job-finder.js";
 import { JobLanes } from "./job-lanes.js";
 import { JobLoader } from "./job-loader.js";
 import { EMPTY } from "./job-slots.js";
+import { KeyReader } from "./key-reader.js";
 import type { LeaseDraft } from "./lease-draft.js";
 import { isSuspect } from "./retry-rules.js";
 import { UnfitJobs } from "./unfit-jobs.js";
@@ -58,6 +59,7 @@ export class Dispatcher implements GroupObserver {
   readonly #loader: JobLoader;
   readonly #events: JobEvents;
   readonly #unfit: UnfitJobs;
+  readonly #keyReader: KeyReader;
   readonly #deadLetters: DeadLetterWriter;
   /** Undefined if they must be built again. */
   #queue: { readonly lanes: JobLanes; readonly finder: JobFinder } | undefined;
@@ -77,8 +79,9 @@ export class Dispatcher implements GroupObserver {
     this.#loader = new JobLoader(partition, state, () => this.wake());
     this.#events = new JobEvents(partition, this.#loader.excerpts, group.watchers);
     this.#unfit = new UnfitJobs(partition, group, state, () => this.wake());
+    this.#keyReader = new KeyReader({ partition, state, loader: this.#loader, unfit: this.#unfit, wake: () => this.wake() });
     this.#deadLetters = new DeadLetterWriter(partition, group, state, this.#loader.excerpts);
-    this.leases = new GroupLeases({ partition, group, state, events: this.#events, granted: (freedKeys) => this.#granted(freedKeys), wake: () => this.wake() });
+    this.leases = new GroupLeases({ partition, group, state, events: this.#events, granted: (refused) => this.#granted(refused), wake: () => this.wake() });
     this.counter = new JobCounter(partition, state);
     this.#lookUntilMs = partition.services.clock.monotonicMs() + FIRST_LOOK_MS;
     partition.state.observers.set(group.info.id, this);
@@ -128,6 +131,7 @@ export class Dispatcher implements GroupObserver {
     const loaded = this.#loader.takeAhead();
     const isHeldUp = this.#unfit.isFull || this.state.isFull;
     const next = isHeldUp ? (lanes.admitDue(nowMs, DROPPED_MAX) ? "done" : "again") : finder.advance(nowMs, loaded);
+    this.#keyReader.advance(lanes);
     this.#unfit.flush();
     if (next === "again") this.wake();
     else if (next !== "done") this.#loader.load(next, "ahead", lanes);
@@ -171,8 +175,8 @@ export class Dispatcher implements GroupObserver {
     this.leases.grant(draft, taker);
     this.partition.granted();
     this.#loader.granted();
-    // The look-ahead has room again.
-    if (this.#queue?.finder.isWaitingForRoom === true) this.wake();
+    // The look-ahead has room again, or the keys of waiting jobs may be read.
+    if (this.#queue !== undefined && (this.#queue.finder.isWaitingForRoom || this.#queue.lanes.keys.asked.size > 0)) this.wake();
   }
 
   /** Called every second. */
@@ -180,6 +184,8 @@ export class Dispatcher implements GroupObserver {
     const nowMs = this.partition.services.nowMs();
     this.#queue?.finder.tick(nowMs);
     this.#queue?.lanes.slots.shrink();
+    this.#queue?.lanes.keys.shrink();
+    this.#keyReader.tick();
     this.#loader.tick(this.group.info.settings.paused ? undefined : this.#queue?.lanes, nowMs);
     if (expiresByItself(this.partition.replica, this.group.info.settings)) this.#unfit.expireMarked(nowMs, this.leases.granting);
     // Jobs that were finished without running stay in the lanes until they are taken, which needs a worker.
@@ -226,9 +232,9 @@ export class Dispatcher implements GroupObserver {
     this.wake();
   }
 
-  keyFreed(key: number): void {
+  keyFreed(key: number, offset: number): void {
     if (key === 0) return;
-    this.#queue?.lanes.freeKey(key);
+    this.#queue?.lanes.keys.free(key, offset);
     this.wake();
   }
 
@@ -246,21 +252,21 @@ export class Dispatcher implements GroupObserver {
     this.wake();
   }
 
-  #granted(freedKeys: readonly number[]): void {
-    this.allowance.returnedStarts += freedKeys.length;
-    for (const key of freedKeys) this.keyFreed(key);
+  #granted(refused: Parameters<GroupLeasesParts["granted"]>[0]): void {
+    this.allowance.returnedStarts += refused.length;
+    for (const { key, offset } of refused) this.keyFreed(key, offset);
     if (this.#queue === undefined) this.wake();
   }
 
   #build(): { readonly lanes: JobLanes; readonly finder: JobFinder } {
     const { state } = this;
     const lanes = new JobLanes();
-    if (state.isOrdered) for (const lease of state.leases.values()) for (const key of lease.jobs.keys ?? []) lanes.holdKey(key);
-    for (const { heldKey } of state.dead.holding.values()) lanes.holdKey(heldKey);
-    for (const job of state.tried.all.values()) if (job.holdsKey) lanes.holdKey(job.key);
+    if (state.isOrdered) for (const { jobs } of state.leases.values()) jobs.keys?.forEach((key, at) => lanes.keys.hold(key, jobs.offsets[at] as number));
+    for (const [offset, { heldKey }] of state.dead.holding) lanes.keys.hold(heldKey, offset);
+    for (const [offset, job] of state.tried.all) if (job.holdsKey) lanes.keys.hold(job.key, offset);
     const waiting = [...state.tried.all].filter(([offset]) => state.isWaiting(offset)).sort(([a], [b]) => a - b);
     for (const [offset, job] of waiting) addTried(lanes, offset, job);
-    return { lanes, finder: new JobFinder(this.partition, state, lanes, this.#unfit) };
+    return { lanes, finder: new JobFinder(this.partition, state, lanes, this.#unfit, this.#keyReader) };
   }
 
   #consider(draft: LeaseDraft, lanes: JobLanes, slot: number, nowMs: number): "added" | "dropped" | "unread" | "alone" {
@@ -290,6 +296,8 @@ export class Dispatcher implements GroupObserver {
     }
     draft.add(batch, offset, slots.priorities[slot] as number, slots.keys[slot] as number, job?.attempts ?? 0, expiresMs);
     leases.granting.add(offset);
+    // The record is at hand now. The next job of the key would cost a read.
+    if (lanes.keys.lacksFingerprint(slot)) lanes.keys.identify(offset, this.#keyReader.fingerprintOf(batch, at), slots.keys[slot]);
     return "added";
   }
 

@@ -23,8 +23,8 @@ export interface GroupLeasesParts {
   readonly group: DispatcherGroup;
   readonly state: GroupState;
   readonly events: JobEvents;
-  /** Called when a lease is applied, with the key, or 0, of each of its jobs that was finished before. */
-  readonly granted: (freedKeys: readonly number[]) => void;
+  /** Called when a lease is applied, with its jobs that were finished before. A key is 0 unless the job had taken it. */
+  readonly granted: (refused: readonly { readonly key: number; readonly offset: number }[]) => void;
   readonly wake: () => void;
 }
 
@@ -153,7 +153,7 @@ export class GroupLeases {
 
   #granted(draft: LeaseDraft, lease: Pick<Lease, "worker" | "id">, refused: readonly number[]): void {
     forEachRun(draft.offsets, (from, to) => this.granting.delete(from, to));
-    this.#parts.granted(refused.map((offset) => draft.keyOf(offset)));
+    this.#parts.granted(refused.map((offset) => ({ key: draft.keyOf(offset), offset })));
     if (refused.length === draft.offsets.length) this.ended(lease);
     const waiting = this.#proposed.get(lease.id) ?? [];
     this.#proposed.delete(lease.id);

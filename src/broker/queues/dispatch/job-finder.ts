@@ -4,6 +4,7 @@ import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { GroupState } from "../state/group-state.js";
 import type { Mark } from "../state/marks.js";
 import type { JobLanes } from "./job-lanes.js";
+import type { KeyReader } from "./key-reader.js";
 
 /** The number of jobs that one call to `advance` examines, which takes a few milliseconds. */
 const JOBS_PER_SLICE = 8_192;
@@ -38,6 +39,7 @@ export class JobFinder {
   readonly #group: GroupState;
   readonly #lanes: JobLanes;
   readonly #unfit: Unfit;
+  readonly #keys: KeyReader;
   /** The offsets before which all marked and all other records were examined. */
   #marksNext = 0;
   #plainNext = 0;
@@ -50,11 +52,12 @@ export class JobFinder {
    */
   #isReplaying: boolean;
 
-  constructor(partition: LedQueuePartition, group: GroupState, lanes: JobLanes, unfit: Unfit) {
+  constructor(partition: LedQueuePartition, group: GroupState, lanes: JobLanes, unfit: Unfit, keys: KeyReader) {
     this.#partition = partition;
     this.#group = group;
     this.#lanes = lanes;
     this.#unfit = unfit;
+    this.#keys = keys;
     this.#isReplaying = group.isOrdered;
   }
 
@@ -177,8 +180,8 @@ export class JobFinder {
     this.#add(mark, dueMs, !this.#group.isOrdered);
   }
 
-  #add({ offset, priority, key, tenant }: Pick<Mark, "offset" | "priority" | "key" | "tenant">, dueMs: number, isExtra = false): void {
-    this.#lanes.add(offset, priority, this.#group.isOrdered ? key : 0, tenant || key, dueMs, isExtra);
+  #add({ offset, priority, key, tenant }: Pick<Mark, "offset" | "priority" | "key" | "tenant">, dueMs: number, isExtra: boolean, fingerprint?: number): void {
+    this.#lanes.add(offset, priority, this.#group.isOrdered ? key : 0, tenant || key, dueMs, isExtra, fingerprint);
   }
 
   /** Adds the records of a batch from `#plainNext` up to the next mark. */
@@ -197,8 +200,13 @@ export class JobFinder {
       const problem = batch.problem(at);
       if (job?.isDuplicate === true) this.#unfit.duplicate(offset);
       else if (problem !== undefined) this.#unfit.unreadable(offset, problem);
-      else if (job !== undefined) this.#add({ offset, priority: job.priority, key: job.key, tenant: job.tenant }, this.#waitsUntil(job.dueMs, nowMs));
-      else this.#lanes.add(offset, 0, group.isOrdered ? batch.key(at) : 0, batch.key(at), 0);
+      else if (job === undefined) this.#lanes.add(offset, 0, group.isOrdered ? batch.key(at) : 0, batch.key(at), 0, false, this.#keys.fingerprintOf(batch, at));
+      else
+        this.#add(
+          { offset, priority: job.priority, key: job.key, tenant: job.tenant },
+          this.#waitsUntil(job.dueMs, nowMs), false,
+          this.#keys.fingerprintOf(batch, at),
+        );
     }
     this.#budget -= to - from;
     this.#plainNext = to;

@@ -1,7 +1,8 @@
 import type { PrioritySet } from "../../../base/priority-share.js";
 import { DueHeap } from "./due-heap.js";
 import { FairLane, RecentFlows } from "./fair-lane.js";
-import { EMPTY, JobSlots, type SlotList } from "./job-slots.js";
+import { EMPTY, JobSlots } from "./job-slots.js";
+import { KeyOrder, UNKNOWN } from "./key-order.js";
 
 /** The look-ahead: the leader reads no further records while it has this many jobs, or this many keys of an ordered group, in memory. */
 const JOBS_MAX = 2_000_000;
@@ -16,10 +17,10 @@ const TRIED = 0x7fff_ffff;
  */
 export class JobLanes {
   readonly slots = new JobSlots();
+  /** The keys that a job in a lane or a begun job holds, each with the jobs that wait for it. */
+  readonly keys = new KeyOrder(this.slots, (slot) => this.#enter(slot));
   readonly #delayed = new DueHeap(this.slots);
   readonly #retries = new DueHeap(this.slots);
-  /** The keys that a job in a lane or a begun job holds, each with the jobs that wait for it. */
-  readonly #keys = new Map<number, SlotList>();
   readonly #lanes: (FairLane | undefined)[] = [];
   readonly #recent = new RecentFlows();
   #priorities: PrioritySet = 0;
@@ -42,7 +43,7 @@ export class JobLanes {
 
   /** The number of further jobs that fit into the look-ahead. */
   get room(): number {
-    return Math.min(JOBS_MAX - this.slots.size + this.slots.extras, KEYS_MAX - this.#keys.size);
+    return Math.min(JOBS_MAX - this.slots.size + this.slots.extras, KEYS_MAX - this.keys.size);
   }
 
   /** Infinity if no job waits for its time. */
@@ -55,14 +56,10 @@ export class JobLanes {
     return this.#delayed.offsetsUntil(timeMs, countMax);
   }
 
-  /** Estimates how many jobs of its key run before a job, up to `countMax`. */
-  countPredecessors({ key, offset }: { readonly key: number; readonly offset: number }, countMax: number): number {
-    return this.slots.countThrough(this.#keys.get(key) ?? EMPTY, offset, countMax);
-  }
-
   /** Adds a job that has not begun. `key` is 0 unless the job must wait for its key. `dueMs` is 0 if the job is due. An extra job takes no `room`. */
-  add(offset: number, priority: number, key: number, flow: number, dueMs: number, isExtra = false): void {
+  add(offset: number, priority: number, key: number, flow: number, dueMs: number, isExtra = false, fingerprint = UNKNOWN): void {
     const slot = this.slots.create(offset, priority, key, flow, isExtra);
+    if (key !== 0) this.keys.setFingerprint(slot, fingerprint);
     if (dueMs === 0) this.#admit(slot);
     else (flow === TRIED ? this.#retries : this.#delayed).push(dueMs, slot);
   }
@@ -75,20 +72,6 @@ export class JobLanes {
   /** Whether the slot comes from `addTried`. */
   isTried(slot: number): boolean {
     return this.slots.flows[slot] === TRIED;
-  }
-
-  /** Notes that a job which has begun under an earlier leader holds the key. */
-  holdKey(key: number): void {
-    if (key !== 0) this.#keys.set(key, this.#keys.get(key) ?? EMPTY);
-  }
-
-  /** Passes the key to the next job that waits for it. */
-  freeKey(key: number): void {
-    const list = this.#keys.get(key) ?? EMPTY;
-    if (list === EMPTY) return void this.#keys.delete(key);
-    const slot = this.slots.first(list);
-    this.#keys.set(key, this.slots.withoutFirst(list));
-    this.#enter(slot);
   }
 
   /** Lets up to `countMax` jobs pass on: retries that are due at `nowMs`, and delayed jobs that are due at `delayedMs`. Returns whether none is left. */
@@ -108,7 +91,7 @@ export class JobLanes {
     return lane.take(isTriedOnly);
   }
 
-  /** The job is handed out, and keeps its key until `freeKey`. */
+  /** The job is handed out, and keeps its key until `KeyOrder.free`. */
   begin(slot: number): void {
     if (!this.isTried(slot)) this.#recent.served(this.slots.flows[slot] as number);
     this.slots.delete(slot);
@@ -116,8 +99,9 @@ export class JobLanes {
 
   drop(slot: number): void {
     const key = this.slots.keys[slot] as number;
+    const offset = this.slots.offsets[slot] as number;
     this.slots.delete(slot);
-    if (key !== 0) this.freeKey(key);
+    if (key !== 0) this.keys.free(key, offset);
   }
 
   putBack(slot: number): void {
@@ -125,13 +109,8 @@ export class JobLanes {
   }
 
   #admit(slot: number): void {
-    const key = this.slots.keys[slot] as number;
-    if (key !== 0) {
-      const waiting = this.#keys.get(key);
-      this.#keys.set(key, waiting === undefined ? EMPTY : this.slots.withLast(waiting, slot));
-      if (waiting !== undefined) return;
-    }
-    this.#enter(slot);
+    if (this.slots.keys[slot] === 0) this.#enter(slot);
+    else this.keys.admit(slot);
   }
 
   #enter(slot: number): void {

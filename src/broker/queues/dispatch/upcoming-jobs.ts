@@ -35,7 +35,7 @@ export function upcomingJobs({ group, lanes }: WaitingJobs, batch: JobBatch, { f
   const counts = new Map<number, number>();
   const turns: number[][] = [];
   for (const { offset, sequence } of candidates.sort((a, b) => a.dueMs - b.dueMs)) {
-    const turn = counts.get(sequence) ?? lanes.countPredecessors({ key: sequence, offset }, countMax);
+    const turn = counts.get(sequence) ?? lanes.keys.countPredecessors({ key: sequence, offset }, countMax);
     counts.set(sequence, turn + 1);
     turns[turn] ??= [];
     turns[turn].push(offset);

@@ -16,8 +16,8 @@ export interface GroupObserver {
   finished(offset: number, how: Finish, job: TriedJob | undefined): void;
   /** The job waits again, or is on its way to the dead letters. */
   returned(offset: number, why: Ending | "condemned" | "revived", job: TriedJob): void;
-  /** No job holds this key any more. */
-  keyFreed(key: number): void;
+  /** The job no longer holds its key, which has this hash. */
+  keyFreed(key: number, offset: number): void;
   leaseEnded(lease: Lease): void;
   /** These running jobs are discarded. */
   purged(lease: Lease, offsets: readonly number[]): void;
@@ -207,7 +207,7 @@ export class GroupSteps {
     lease.remove(first, to - from);
     for (let offset = from, position = first; observer !== undefined && offset < to; offset++, position++) {
       observer.finished(offset, "done", undefined);
-      if (lease.keyAt(position) !== 0) observer.keyFreed(lease.keyAt(position));
+      if (lease.keyAt(position) !== 0) observer.keyFreed(lease.keyAt(position), offset);
     }
     return true;
   }
@@ -272,7 +272,7 @@ export class GroupSteps {
 
   #forget(offset: number): boolean {
     const letter = this.#group.dead.remove(offset);
-    if (letter !== undefined && letter.heldKey !== 0) this.#context.observer?.keyFreed(letter.heldKey);
+    if (letter !== undefined && letter.heldKey !== 0) this.#context.observer?.keyFreed(letter.heldKey, offset);
     return letter !== undefined;
   }
 
@@ -336,7 +336,7 @@ export class GroupSteps {
     this.#group.finish(offset, offset + 1, how);
     observer?.finished(offset, how, job);
     const key = job?.holdsKey === true ? job.key : leasedKey;
-    if (key !== 0) observer?.keyFreed(key);
+    if (key !== 0) observer?.keyFreed(key, offset);
     return true;
   }
 }

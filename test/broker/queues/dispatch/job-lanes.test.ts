@@ -88,13 +88,13 @@ test("a noisy flow keeps about a tenth of the jobs while many others wait", () =
 
 test("a job waits for its key, whatever its priority, and a dropped job passes the key on", () => {
   const lanes = new JobLanes();
-  lanes.holdKey(5);
+  lanes.keys.hold(5, 100);
   [0, 9, 0].forEach((priority, offset) => lanes.add(offset, priority, 5, 5, 0));
   lanes.add(3, 0, 6, 6, 0);
   assert.deepEqual(begin(lanes), [3]);
-  lanes.freeKey(5);
+  lanes.keys.free(5, 100);
   assert.deepEqual(begin(lanes), [0]);
-  lanes.freeKey(5);
+  lanes.keys.free(5, 0);
   lanes.drop(lanes.take(9, false));
   assert.deepEqual(begin(lanes), [2]);
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { EntryKind } from "../../../../src/base/entry-kind.js";
-import { QUEUES_LEVEL } from "../../../../src/base/feature-level.js";
+import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
 import { KIB, MIB } from "../../../../src/base/limits.js";
 import { plainHeader } from "../../../../src/base/record-batch.js";
 import { systemRandom } from "../../../../src/base/system-ports.js";
@@ -55,7 +55,7 @@ async function backlog(context: TestContext, { orderByKey = false, jobAt }: Back
     }
     return leases;
   };
-  view.featureLevel = QUEUES_LEVEL;
+  view.featureLevel = NEWEST_FEATURE_LEVEL;
   view.changed();
   await pass(0);
   return { queues: dataPlane.queues, replica, clock, reads, pass, take };

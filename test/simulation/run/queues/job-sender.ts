@@ -1,5 +1,6 @@
 import { bytes, type SendJobOptions } from "../../../../src/client/index.js";
 import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
+import { collidingKeys } from "../../../support/colliding-keys.js";
 import { digestOf, type HistoryRecorder, outcomeOf } from "../history-recorder.js";
 import type { ClientLife } from "../sim-client.js";
 import type { QueueObserver } from "./queue-observer.js";
@@ -16,6 +17,8 @@ export interface JobSenderOptions {
 const OPEN_SENDS_MAX = 100;
 /** Such a job is not due within a run, so retention carries it forward. */
 const FAR_MS = 86_400_000;
+/** Three keys each share a hash, so that the order of a key does not rest on it. */
+const KEYS = Array.from({ length: 17 }, (_, hash) => collidingKeys(3, hash)).flat();
 
 /** Sends jobs with unique values and the options of the plan, whatever their outcome. */
 export async function sendJobs(life: ClientLife, { plan, random, recorder, observer }: JobSenderOptions): Promise<void> {
@@ -27,7 +30,7 @@ export async function sendJobs(life: ClientLife, { plan, random, recorder, obser
 
   const send = async (partition: number): Promise<void> => {
     const value = `${client}-${count++}`;
-    const key = random.oneIn(10) ? undefined : `k${random.below(plan.keys)}`;
+    const key = random.oneIn(10) ? undefined : KEYS[random.below(plan.keys) % KEYS.length];
     const body = Buffer.from(value.padEnd(random.below(random.oneIn(30) ? 20_000 : 100), "."));
     const sentMs = observer.time.nowMs();
     const options = drawOptions(random, plan, sentMs);
