@@ -10,7 +10,7 @@ const FORGOTTEN_MS = 30_000;
 /** The time for which the division of the limit between partitions that want more than their share stays the same. */
 const TURN_MS = 200;
 /** Starts that nobody has wanted are saved for at most this time. */
-export const BURST_MS = 100;
+const BURST_MS = 100;
 
 interface Account {
   demand: Demand;
@@ -65,6 +65,11 @@ export class LimitLender {
       account.starts = 0;
       return { partition, running, starts };
     });
+  }
+
+  /** Returns how much time may pass until the next call to `lend` without the loss of a start. */
+  pauseMs({ rateMax, ratePeriodMs }: QueueSettings): number {
+    return Math.max(BURST_MS, Math.ceil(((1 - this.#starts) * ratePeriodMs) / rateMax));
   }
 
   /** A token bucket. Its starts go to the partitions in turn. */

@@ -18,7 +18,7 @@ import { BatchCache } from "./leader/batch-cache.js";
 import { carryForCompaction, carryForward } from "./leader/carry-forward.js";
 import type { JobIntake } from "./leader/job-intake.js";
 import { QueuePartition, type QueuePartitionOwner } from "./leader/queue-partition.js";
-import { BURST_MS, LimitLender } from "./limit-lender.js";
+import { LimitLender } from "./limit-lender.js";
 import { LocalQueue } from "./local-queue.js";
 import { type QueueOptions, type QueueServices, queueTime } from "./queue-services.js";
 import { queuesModule } from "./queues-module.js";
@@ -157,11 +157,12 @@ export class LocalQueues implements QueuePartitionOwner {
     const lender = this.#lenders.byGroup.get(group) ?? new LimitLender(clock.monotonicMs());
     this.#lenders.byGroup.set(group, lender);
     const { calendar } = clock;
+    const loans = lender.lend(settings, view.topic(topic)?.partitions ?? 0, demands, clock.monotonicMs(), calendar && clock.wallMs());
     // The clock of a test cluster must stop for each start, because a leap saves only a few of them.
     if (calendar !== undefined && settings.rateMax > 0 && demands.some(({ wanted }) => wanted > 0)) {
-      calendar.wakeAt(clock.wallMs() + Math.max(BURST_MS, Math.ceil(settings.ratePeriodMs / settings.rateMax)), lender.stopClock);
+      calendar.wakeAt(clock.wallMs() + lender.pauseMs(settings), lender.stopClock);
     }
-    return lender.lend(settings, view.topic(topic)?.partitions ?? 0, demands, clock.monotonicMs(), calendar && clock.wallMs());
+    return loans;
   }
 
   groupOf(info: QueueGroupInfo): LocalQueue {

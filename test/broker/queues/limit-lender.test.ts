@@ -98,3 +98,10 @@ test("a limit of one job reaches each of seventeen partitions beside an urgent o
   }
   assert.equal(served.size, 17);
 });
+
+test("a test cluster that stops between two starts does not put off the next one", () => {
+  const lender = new LimitLender(0);
+  const limit = settings({ rateMax: 1, ratePeriodMs: 2_048 });
+  for (const nowMs of [0, 1_024]) lender.lend(limit, 1, [demand(0)], nowMs);
+  assert.equal(lender.pauseMs(limit), 1_024);
+});
