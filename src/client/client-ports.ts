@@ -1,6 +1,7 @@
 import type { Clock, Random } from "../base/ports.js";
 import type { Dial } from "../wire/transport.js";
 import type { StartMemberHost } from "./consume/member-messages.js";
+import type { Isolation } from "./queue/isolation.js";
 
 /** The ports through which the client uses time, randomness, the network, its process and threads. The simulation replaces them. */
 export interface ClientPorts {
@@ -13,4 +14,6 @@ export interface ClientPorts {
   readonly processName: () => string;
   /** Starts the member host, which joins groups and sends heartbeats for this client's consumers. Default: a host in the client's own thread. */
   readonly startMemberHost?: StartMemberHost;
+  /** Shared by all clients of the process. Default: one for this client. @internal */
+  readonly isolation?: Isolation;
 }

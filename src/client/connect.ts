@@ -4,10 +4,16 @@ import type { ClientPorts } from "./client-ports.js";
 import { loadCompressor } from "./compression/batch-compressor.js";
 import { type ConnectOptions, resolveOptions } from "./connect-options.js";
 import { startMemberThread } from "./consume/start-member-thread.js";
+import { Isolation } from "./queue/isolation.js";
 import { Quire } from "./quire.js";
 
 /** Connects through the real network. `load-and-connect.ts` has the public function. */
 export const connect = (options: ConnectOptions): Promise<Quire> => connectWith(options, systemClientPorts);
+
+/** A process may load several copies of this package. The number must rise when the methods of `Isolation` change. */
+const ISOLATION = Symbol.for("quiremq.isolation.1");
+const shared = globalThis as { [ISOLATION]?: Isolation };
+shared[ISOLATION] ??= new Isolation(systemClock);
 
 /** @internal */
 export const systemClientPorts: ClientPorts = {
@@ -17,6 +23,7 @@ export const systemClientPorts: ClientPorts = {
   hold: holdProcess,
   processName,
   startMemberHost: startMemberThread,
+  isolation: shared[ISOLATION],
 };
 
 /** Connects to a cluster. Tests and the simulation pass their own `ports`, such as the clock and the network. @internal */

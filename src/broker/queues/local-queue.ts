@@ -193,10 +193,13 @@ export class LocalQueue implements DispatcherOwner {
       if (dispatcher === undefined) break;
       const draft = drafts.get(dispatcher) ?? new LeaseDraft();
       drafts.set(dispatcher, draft);
+      draft.hasCompany = count > draft.offsets.length;
       bytes -= draft.bytes;
       const before = dispatcher.priorities;
       const picked = dispatcher.pick(draft, Math.min(countMax - count, this.#share.run(priorities)));
       this.#share.served(priorities, priority, picked);
+      // A partition whose next job must run alone keeps its turn.
+      if (!draft.isClosed && this.#ready.delete(dispatcher)) this.#ready.add(dispatcher);
       count += picked;
       bytes += draft.bytes;
       if (draft.isFull || (picked === 0 && dispatcher.available > 0 && dispatcher.priorities === before)) break;
@@ -209,11 +212,7 @@ export class LocalQueue implements DispatcherOwner {
   #nextWith(priority: number): Dispatcher | undefined {
     for (const dispatcher of this.#ready) {
       if (dispatcher.backlog === 0) this.#ready.delete(dispatcher);
-      else if (dispatcher.available > 0 && highestOf(dispatcher.priorities) === priority) {
-        this.#ready.delete(dispatcher);
-        this.#ready.add(dispatcher);
-        return dispatcher;
-      }
+      else if (dispatcher.available > 0 && highestOf(dispatcher.priorities) === priority) return dispatcher;
     }
     return undefined;
   }

@@ -5,17 +5,17 @@ import type { Clock } from "../../base/ports.js";
 import { isThenable } from "../consume/handler.js";
 import { errorText } from "./error-text.js";
 import type { HeldLease } from "./held-lease.js";
+import type { Isolation } from "./isolation.js";
 import type { Job, JobResult } from "./job.js";
 import { DONE, RELEASE } from "./result-sender.js";
 
 export interface JobRunnerParts {
   readonly clock: Clock;
+  readonly isolation: Isolation;
   readonly concurrency: number;
   readonly timeoutMs: number;
   readonly run: (job: Job<unknown>) => unknown;
   readonly report: (lease: HeldLease, position: number, result: JobResult) => void;
-  /** Whether every reported result is answered. */
-  readonly isSettled: () => boolean;
 }
 
 /** The time after which the runner lets the event loop send results and receive messages. */
@@ -23,6 +23,8 @@ const SLICE_MS = 5;
 /** A job that has waited this long for a free slot is returned, because another worker may be idle. */
 const WAIT_MS_MAX = 250;
 const INTERRUPTED: JobResult = { outcome: "retry", delayMs: 0 };
+/** The result of a suspect for which the process has no time now. The broker then offers it to the next worker in turn. */
+const DECLINED: JobResult = { outcome: "release", delayMs: 1_000 };
 
 /** Calls the handler for the jobs that a worker has received, in their order, up to `concurrency` at a time. */
 export class JobRunner {
@@ -32,8 +34,6 @@ export class JobRunner {
   #buffered = 0;
   #running = 0;
   #counts = { started: 0, ended: 0 };
-  /** The lease of the job that must run while the worker has no other, from its arrival until its handler has ended. */
-  #alone: HeldLease | undefined;
   /** The time at which the runner has begun to start jobs in this turn of the event loop. */
   #sliceMs: number | undefined;
   #isStarting = false;
@@ -48,7 +48,7 @@ export class JobRunner {
 
   /** The jobs that wait or run. Infinity while the worker must get no further ones. */
   get held(): number {
-    return this.#alone === undefined ? this.#buffered + this.#running : Number.POSITIVE_INFINITY;
+    return this.#parts.isolation.isReserved ? Number.POSITIVE_INFINITY : this.#buffered + this.#running;
   }
 
   /** The jobs that wait. */
@@ -64,11 +64,9 @@ export class JobRunner {
   }
 
   add(lease: HeldLease): void {
-    if (this.#alone !== undefined) return lease.offsets.forEach((_, position) => this.#parts.report(lease, position, RELEASE));
-    if (lease.isAlone) {
-      this.releaseBuffered(() => true);
-      this.#alone = lease;
-    }
+    const { isolation, report } = this.#parts;
+    if (isolation.isReserved) return lease.offsets.forEach((_, position) => report(lease, position, RELEASE));
+    if (lease.isAlone && !isolation.reserve(lease)) return report(lease, 0, DECLINED);
     this.#buffer.push(lease);
     this.#buffered += lease.offsets.length;
   }
@@ -76,7 +74,7 @@ export class JobRunner {
   /** Takes one job of a lease out of the buffer. The caller must change its stage. */
   remove(lease: HeldLease): void {
     this.#buffered -= 1;
-    if (this.#alone === lease) this.#alone = undefined;
+    if (lease.isAlone) this.#parts.isolation.end(lease);
   }
 
   /** Returns the jobs of the leases for which `isSurplus` is true, from the oldest on. */
@@ -92,10 +90,18 @@ export class JobRunner {
     );
   }
 
+  /** Begins a waiting suspect if the other workers have become quiet, and returns it if it has waited too long. */
+  checkSuspect(): void {
+    if (this.#next()?.isAlone !== true) return;
+    this.start();
+    const lease = this.#next();
+    if (lease?.isAlone === true && this.#parts.isolation.hasWaitEnded) this.#releaseFirst(lease, DECLINED);
+  }
+
   /** Starts as many jobs as may run. */
   start(): void {
     if (this.#isStarting) return;
-    const { clock, concurrency, isSettled } = this.#parts;
+    const { clock, concurrency, isolation } = this.#parts;
     this.#isStarting = true;
     for (let lease = this.#next(); lease !== undefined && this.#running < concurrency; lease = this.#next()) {
       const nowMs = clock.monotonicMs();
@@ -107,8 +113,9 @@ export class JobRunner {
       }
       if (freshness === "unconfirmed") break;
       // After a pause of this process, the lease may have ended, and the next job of the same key may have run elsewhere.
-      if (!lease.source.isConfirmed(nowMs) || (lease.isAlone && (this.#running > 0 || !isSettled()))) break;
+      if (!lease.source.isConfirmed(nowMs) || (lease.isAlone && !isolation.mayBegin)) break;
       if (nowMs - this.#beginSlice(nowMs) > SLICE_MS) break;
+      if (lease.isAlone) isolation.begin();
       this.#buffered -= 1;
       this.#running += 1;
       this.#counts.started += 1;
@@ -117,9 +124,9 @@ export class JobRunner {
     this.#isStarting = false;
   }
 
-  #releaseFirst(lease: HeldLease): void {
+  #releaseFirst(lease: HeldLease, result = RELEASE): void {
     this.remove(lease);
-    this.#parts.report(lease, lease.firstBuffered, RELEASE);
+    this.#parts.report(lease, lease.firstBuffered, result);
   }
 
   #beginSlice(nowMs: number): number {
@@ -174,7 +181,7 @@ export class JobRunner {
     if (!job.isRunning) return;
     this.#running -= 1;
     this.#counts.ended += 1;
-    if (this.#alone === lease) this.#alone = undefined;
+    if (lease.isAlone) this.#parts.isolation.end(lease);
     this.#parts.report(lease, job.position, isDiscarded(job) && result !== job.chosen ? { ...result, discards: true } : result);
     this.start();
   }

@@ -13,6 +13,7 @@ import type { Serializer } from "../serializers.js";
 import type { Committer } from "../transaction/committer.js";
 import { HeldJobs } from "./held-jobs.js";
 import type { HeldLease } from "./held-lease.js";
+import type { Isolation } from "./isolation.js";
 import type { Job, JobResult } from "./job.js";
 import { JobCommits } from "./job-commits.js";
 import { JobRunner } from "./job-runner.js";
@@ -30,6 +31,7 @@ export interface WorkerParts {
   readonly metadata: Metadata;
   readonly connections: Connections;
   readonly committer: Committer;
+  readonly isolation: Isolation;
   readonly id: string;
   readonly queueId: number;
   readonly serializer: Serializer<unknown>;
@@ -67,7 +69,7 @@ export class Worker implements AsyncDisposable {
   /** @internal */
   constructor(options: ResolvedWorkOptions, parts: WorkerParts) {
     const { topic, concurrency, timeoutMs, leaseMs, clientId, signal } = options;
-    const { ports, metadata, id, queueId, serializer, run } = parts;
+    const { ports, metadata, id, queueId, serializer, run, isolation } = parts;
     this.id = id;
     this.#options = options;
     this.#parts = parts;
@@ -100,7 +102,7 @@ export class Worker implements AsyncDisposable {
       onFailure: (error) => this.#leaveWith(error),
     });
     const report = (lease: HeldLease, position: number, result: JobResult): void => this.#report(lease, position, result);
-    this.#runner = new JobRunner({ clock: ports.clock, concurrency, timeoutMs, run, report, isSettled: () => this.#isSettled });
+    this.#runner = new JobRunner({ clock: ports.clock, isolation, concurrency, timeoutMs, run, report });
     this.#held = new HeldJobs({
       topic,
       leaseMs,
@@ -111,6 +113,13 @@ export class Worker implements AsyncDisposable {
       sourceOf: toLeader,
       onProgress: () => this.#flushSoon(),
     });
+    this.#cleanUps.push(
+      isolation.add({
+        hasJobs: () => this.#runner.running + this.#runner.buffered > 0,
+        isQuiet: () => this.#runner.running === 0 && this.#isSettled,
+        onChange: () => this.#isolationChanged(),
+      }),
+    );
     this.#cleanUps.push(metadata.onChange(() => this.#follow(0)));
     if (signal !== undefined) this.#cleanUps.push(onAbort(signal, () => void this.close()));
     this.#follow(0);
@@ -155,6 +164,8 @@ export class Worker implements AsyncDisposable {
     const { buffered, running } = this.#runner;
     this.#window.tick({ elapsedMs, ...this.#runner.takeCounts(), buffered, running, isAwaited: this.#links.hasWaitingJobs });
     this.#runner.releaseOverdue(this.#parts.ports.clock.monotonicMs(), this.#window.startsPerMs);
+    this.#parts.isolation.tick();
+    if (this.#phase === "working") this.#runner.checkSuspect();
     this.#held.checkOrphans(runningMs);
     this.#follow(runningMs);
     this.#flush(true);
@@ -169,6 +180,11 @@ export class Worker implements AsyncDisposable {
     const tx = result === DONE && typeof job === "object" ? job.usedTx : undefined;
     if (tx === undefined || tx.records.length === 0) this.#results.add(lease, position, result);
     else this.#commits.add(lease, position, tx);
+    this.#flushSoon();
+  }
+
+  #isolationChanged(): void {
+    if (this.#parts.isolation.isReserved) this.#runner.releaseBuffered(() => true);
     this.#flushSoon();
   }
 
@@ -241,7 +257,7 @@ export class Worker implements AsyncDisposable {
     this.#isFlushScheduled = true;
     this.#parts.ports.clock.soon(() => {
       this.#isFlushScheduled = false;
-      this.#flush(false);
+      this.#flush(this.#parts.isolation.isReserved);
     });
   }
 

@@ -10,6 +10,7 @@ import type { Serializer } from "../serializers.js";
 import type { Tracing } from "../tracing/tracing.js";
 import { checkTransactionsEnabled } from "../transaction/check-transactions-enabled.js";
 import type { TransactionRunner } from "../transaction/transaction-runner.js";
+import { Isolation } from "./isolation.js";
 import type { Job, JobHandler } from "./job.js";
 import { TICK_MS } from "./job-window.js";
 import { type ResolvedWorkOptions, rethrowWithOptionName } from "./work-options.js";
@@ -29,11 +30,13 @@ const ALIVE_MS = 100;
 export class Workers {
   readonly #parts: WorkersParts;
   readonly #workers = new Set<Worker>();
+  readonly #isolation: Isolation;
   #timer: Timer | undefined;
   #isClosed = false;
 
   constructor(parts: WorkersParts) {
     this.#parts = parts;
+    this.#isolation = parts.ports.isolation ?? new Isolation(parts.ports.clock);
   }
 
   get hasAny(): boolean {
@@ -69,6 +72,7 @@ export class Workers {
     const call = checked === undefined ? unchecked : (job: Job<unknown>): unknown => (options.isObsolete?.(job) === true ? undefined : checked(job));
     const worker: Worker = new Worker(options, {
       ...this.#parts,
+      isolation: this.#isolation,
       id,
       queueId,
       serializer: serializer as Serializer<unknown>,

@@ -5,6 +5,7 @@ import { MIB } from "../../../src/base/limits.js";
 import { connectWith } from "../../../src/client/connect.js";
 import { startLocalMemberHost } from "../../../src/client/consume/local-member-host.js";
 import type { ConnectOptions, CreateTopicOptions, Queue, Quire, Topic } from "../../../src/client/index.js";
+import { Isolation } from "../../../src/client/queue/isolation.js";
 import { EPOCH_MS, Machine } from "../../../src/testing/kernel/machine.js";
 import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
 import { SimNetwork } from "../../../src/testing/network/sim-network.js";
@@ -39,6 +40,7 @@ export class Scenario {
   /** The node ids of the brokers that have ended because they were removed. */
   readonly removed: number[] = [];
   readonly #choices: BrokerChoices;
+  readonly #isolations = new Map<SimProcess, Isolation>();
   #clients = 0;
 
   private constructor(choices: BrokerChoices) {
@@ -84,11 +86,14 @@ export class Scenario {
     return this.brokers.find(({ replicas }) => replicas?.get(first)?.serving);
   }
 
-  async connect(options: Omit<ConnectOptions, "brokers"> = {}): Promise<ScenarioClient> {
-    const process = new Machine({ world: this.world, name: `client-${++this.#clients}` }).start();
+  /** Connects a client in a new process, or in that of another client. */
+  async connect(options: Omit<ConnectOptions, "brokers"> = {}, beside?: ScenarioClient): Promise<ScenarioClient> {
+    const process = beside?.process ?? new Machine({ world: this.world, name: `client-${++this.#clients}` }).start();
+    const isolation = this.#isolations.get(process) ?? new Isolation(process.clock);
+    this.#isolations.set(process, isolation);
     const { clock, random, hold } = process;
     const { dial } = this.network.portsOf(process);
-    const ports = { clock, random, hold, dial, processName: () => process.name, startMemberHost: startLocalMemberHost({ clock, random, dial }) };
+    const ports = { clock, random, hold, dial, isolation, processName: () => process.name, startMemberHost: startLocalMemberHost({ clock, random, dial }) };
     const quire = await connectWith({ ...options, brokers: this.brokers.map(({ address }) => address) }, ports);
     const topic = quire.topic<number>(TOPIC);
     return { quire, topic, queue: topic.queue(GROUP), process };

@@ -291,7 +291,7 @@ export class Dispatcher implements GroupObserver {
     const expiresMs = job?.mayExpire === false ? 0 : (batch.job(at)?.expiresMs ?? 0);
     if (this.#isUnfit(offset, batch.problem(at), expiresMs !== 0 && expiresMs <= nowMs)) return "dropped";
     if (job !== undefined && isSuspect(job, this.group.info.settings)) {
-      if (draft.offsets.length > 0) return "alone";
+      if (draft.offsets.length > 0 || draft.hasCompany) return "alone";
       draft.isAlone = true;
     }
     draft.add(batch, offset, slots.priorities[slot] as number, slots.keys[slot] as number, job?.attempts ?? 0, expiresMs);

@@ -35,6 +35,8 @@ export class LeaseDraft {
   isAlone = false;
   /** Whether the next job needs a lease of its own. */
   isClosed = false;
+  /** Whether the worker gets jobs of other partitions together with these. */
+  hasCompany = false;
 
   get isFull(): boolean {
     return this.isAlone || this.isClosed || this.bytes >= LeaseDraft.BYTES_MAX || this.offsets.length >= queueLimits.jobsAtOnce;
