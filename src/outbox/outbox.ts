@@ -4,7 +4,7 @@ import type { Key } from "../client/produce/send-options.js";
 import type { Quire } from "../client/quire.js";
 import type { Topic } from "../client/topic.js";
 import { Transaction, type TransactionSendOptions } from "../client/transaction/transaction.js";
-import { rowValues, WRITTEN_COLUMNS } from "./record-row.js";
+import { rowValues, WRITTEN_COLUMNS, WRITTEN_VALUES } from "./record-row.js";
 import { Relay } from "./relay.js";
 import { type RelayOptions, resolveRelayOptions } from "./relay-options.js";
 import { rowsOf, type SqlClient, type SqlPool } from "./sql-client.js";
@@ -52,7 +52,7 @@ export class Outbox {
     const { table = "quire_outbox", notify = true } = options;
     if (typeof notify !== "boolean") refuse("notify", `notify is ${JSON.stringify(notify)}; use true or false`);
     this.#names = tableNames(table);
-    const insert = `INSERT INTO ${this.#names.records} (${WRITTEN_COLUMNS}) SELECT $1, $2, $3, $4, $5, $6, $7
+    const insert = `INSERT INTO ${this.#names.records} (${WRITTEN_COLUMNS}) SELECT ${WRITTEN_VALUES}
       WHERE $8::text IS NULL OR $8 = txid_current()::text RETURNING 1`;
     this.#insert = notify ? `WITH inserted AS (${insert}) SELECT pg_notify('${this.#names.channel}', '') FROM inserted` : insert;
   }
@@ -103,7 +103,7 @@ export class Outbox {
     const { records } = this.#names;
     const [totals] = await rowsOf<{ pending: string; age: string | null }>(
       database,
-      `SELECT count(*)::text AS pending, round(extract(epoch FROM clock_timestamp() - min(created_at)) * 1000)::text AS age
+      `SELECT count(*)::text AS pending, (extract(epoch FROM clock_timestamp() - min(created_at)) * 1000)::bigint::text AS age
        FROM ${records} WHERE delivered_at IS NULL`,
     );
     const undeliverable = await rowsOf<UndeliverableRecord>(

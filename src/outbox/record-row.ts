@@ -4,7 +4,7 @@ import type { JobOptions } from "../base/job-options.js";
 import { checkTopicName } from "../base/names.js";
 import type { WriteRequest } from "../client/produce/topic-writer.js";
 
-/** A row as the relay selects it. Numbers and JSON are text, because an application may have replaced the parsers of `pg` for their types. */
+/** The row of a record. Numbers and JSON are text. */
 export interface RecordRow {
   readonly id: string;
   readonly topic: string;
@@ -16,26 +16,42 @@ export interface RecordRow {
   readonly timestamp_ms: string;
 }
 
+/** The result of `READ_COLUMNS`, with bytes in base64. */
+export type SelectedRow = Omit<RecordRow, "key" | "value" | "timestamp_ms"> & Record<"key" | "value", string | null> & Record<"timestamp", string>;
+
 export const WRITTEN_COLUMNS = "topic, partition, key, value, headers, job, timestamp_ms";
-export const READ_COLUMNS = "id::text, topic, partition::text, key, value, headers::text, job::text, timestamp_ms::text";
+export const WRITTEN_VALUES = "$1, $2, decode($3, 'base64'), decode($4, 'base64'), $5, $6, $7";
+export const READ_COLUMNS = `id::text, topic, partition::text, encode(key, 'base64') AS key, encode(value, 'base64') AS value, headers::text, job::text,
+  timestamp_ms::text AS timestamp`;
 
 /** The third element of a header that tracing has added. The relay leaves such headers out if the topic has no room for them. */
 const TRACE = "trace";
 
-const column = (content: Uint8Array | string | undefined): Buffer | null => (content === undefined ? null : Buffer.from(content));
+const base64 = (content: Uint8Array | string | undefined): string | null => (content === undefined ? null : Buffer.from(content).toString("base64"));
+const bytesOf = (column: string | null): Buffer | null => (column === null ? null : Buffer.from(column, "base64"));
 
-/** Returns the values of `WRITTEN_COLUMNS`. */
+/** The encoding of the session or the database could change or refuse other characters. */
+const asciiJson = (value: unknown): string => JSON.stringify(value).replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
+
+/** Returns the parameters of `WRITTEN_VALUES`. */
 export const rowValues = (topic: string, { partition, key, value, headers, job, timestampMs, untraced }: WriteRequest): unknown[] => [
   topic,
   partition ?? null,
-  column(key),
-  column(value),
-  JSON.stringify(
-    headers.map((header, at) => [header.key, Buffer.from(header.value).toString("base64"), ...(at < (untraced?.headers ?? headers).length ? [] : [TRACE])]),
+  base64(key),
+  base64(value),
+  asciiJson(
+    headers.map((header, at) => [header.key, base64(header.value), ...(at < (untraced?.headers ?? headers).length ? [] : [TRACE])]),
   ),
-  job === undefined ? null : JSON.stringify(job),
+  job === undefined ? null : asciiJson(job),
   timestampMs,
 ];
+
+export const decodedRow = ({ key, value, timestamp, ...others }: SelectedRow): RecordRow => ({
+  ...others,
+  key: bytesOf(key),
+  value: bytesOf(value),
+  timestamp_ms: timestamp,
+});
 
 /** @throws QuireError INVALID_NAME or INVALID_FIELD if the row was changed by hand */
 export function recordOf(row: RecordRow): WriteRequest {

@@ -1,6 +1,6 @@
 import { QuireError } from "../base/errors.js";
 import type { Candidate } from "./choose-records.js";
-import { READ_COLUMNS, type RecordRow } from "./record-row.js";
+import { decodedRow, READ_COLUMNS, type RecordRow, type SelectedRow } from "./record-row.js";
 import { rowsOf, type SqlClient } from "./sql-client.js";
 import type { TableNames } from "./table-names.js";
 import type { Ticket } from "./tickets.js";
@@ -29,7 +29,7 @@ export type Closing =
   | { readonly kind: "pending" }
   | { readonly kind: "refused"; readonly error: string; readonly retryMs: number };
 
-type StateRow = Record<"ticket_topic" | "delivery" | "ticket" | "ticket_topic_id" | "lease_left_ms", string> & Record<"record_ids" | "relay", string | null>;
+type StateRow = Record<"topic" | "delivery" | "ticket" | "topicid" | "lease", string> & Record<"ids" | "relay", string | null>;
 
 const MS = "interval '1 millisecond'";
 
@@ -49,14 +49,14 @@ export class RelayTables {
   async state(): Promise<OutboxState> {
     const { state } = this.#names;
     const [row] = await this.#rows<StateRow>(
-      `SELECT ticket_topic, delivery::text, array_to_string(record_ids, ',') AS record_ids, ticket::text, ticket_topic_id, relay,
-         (extract(epoch FROM greatest(lease_until, now()) - now()) * 1000)::text AS lease_left_ms FROM ${state}`,
+      `SELECT ticket_topic AS topic, delivery::text, array_to_string(record_ids, ',') AS ids, ticket::text, ticket_topic_id AS topicid, relay,
+         ceil(extract(epoch FROM greatest(lease_until, now()) - now()) * 1000)::bigint::text AS lease FROM ${state}`,
     );
     if (row === undefined) throw new QuireError("INVALID_SETTING", `table ${state} has lost its row; insert one with a new topic name as ticket_topic`);
     const newest = Number(row.delivery);
-    const ticket = { topicId: row.ticket_topic_id, offset: Number(row.ticket) };
-    const open = row.record_ids === null ? undefined : { number: newest, recordIds: row.record_ids.split(","), ticket };
-    return { ticketTopic: row.ticket_topic, newest, open, relay: row.relay, leaseLeftMs: Number(row.lease_left_ms) };
+    const ticket = { topicId: row.topicid, offset: Number(row.ticket) };
+    const open = row.ids === null ? undefined : { number: newest, recordIds: row.ids.split(","), ticket };
+    return { ticketTopic: row.topic, newest, open, relay: row.relay, leaseLeftMs: Number(row.lease) };
   }
 
   /** Takes or renews the lease. Returns false if another relay has it. */
@@ -93,8 +93,9 @@ export class RelayTables {
     );
   }
 
-  records({ recordIds }: Delivery): Promise<RecordRow[]> {
-    return this.#rows(`SELECT ${READ_COLUMNS} FROM ${this.#names.records} WHERE id = ANY ($1) ORDER BY position`, [recordIds]);
+  async records({ recordIds }: Delivery): Promise<RecordRow[]> {
+    const rows = await this.#rows<SelectedRow>(`SELECT ${READ_COLUMNS} FROM ${this.#names.records} WHERE id = ANY ($1) ORDER BY position`, [recordIds]);
+    return rows.map(decodedRow);
   }
 
   /** Returns false if another relay has closed the delivery. */

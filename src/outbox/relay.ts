@@ -76,7 +76,7 @@ export class Relay implements AsyncDisposable {
 
   async #connect(): Promise<Session> {
     const { signal } = this.#closing;
-    const connection = await RelayConnection.open(this.#pool, this.#names.channel, () => this.#isActive && this.#woken.abort(), signal);
+    const connection = await RelayConnection.open(this.#pool, this.#names.channel, () => this.#isActive && this.#woken.abort(), systemClock, signal);
     try {
       const tables = new RelayTables(connection, this.#names);
       const { ticketTopic } = await abortable(tables.state(), signal);

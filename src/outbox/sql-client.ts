@@ -15,6 +15,16 @@ export interface SqlPool {
   connect(): Promise<SqlPoolClient>;
 }
 
-/** @internal */
-export const rowsOf = async <Row>(client: SqlClient, text: string, values: unknown[] = []): Promise<Row[]> =>
-  (await client.query({ text, values })).rows as Row[];
+/** Takes the place of the application's type parsers. In binary mode, `pg` passes bytes, and those of a text are its UTF-8. */
+const TEXT_PARSERS = { getTypeParser: () => String };
+
+/**
+ * Returns the rows of a statement, whatever the application has configured. The statement must therefore cast each column that is used to text, in a form
+ * that no setting of the session changes, and name it with one word, because some applications convert names to camel case.
+ *
+ * @internal
+ */
+export async function rowsOf<Row>(client: SqlClient, text: string, values: unknown[] = []): Promise<Row[]> {
+  const query = { text, values, types: TEXT_PARSERS };
+  return (await client.query(query)).rows as Row[];
+}

@@ -107,3 +107,32 @@ test("a record without room for trace headers in its topic is delivered without 
   for await (const { headers } of topic.read({ to: "latest" })) names.push(headers.map(({ key }) => key));
   assert.deepEqual(names, [[], [], ["traceparent"]]);
 });
+
+const DRIVERS: Readonly<Record<string, pg.PoolConfig & { binary?: true }>> = {
+  "replaces every type parser": { types: { getTypeParser: () => () => "parsed" } as pg.CustomTypesConfig },
+  "uses binary mode": { binary: true },
+  "changes the formats of its sessions": {
+    options: "-c bytea_output=escape -c DateStyle=German -c IntervalStyle=sql_standard -c TimeZone=Asia/Kathmandu -c extra_float_digits=-15",
+  },
+};
+for (const [what, config] of Object.entries(DRIVERS)) {
+  test(`a record and the status are unchanged if the application ${what}`, { skip }, async (context) => {
+    const configured = server.pool(config);
+    const scene = await Scene.create(context, quire, configured);
+    const content = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
+    const headers = [{ key: "größe😀", value: content }];
+    await scene.commit(async (client) => {
+      await client.query("SET LOCAL client_encoding = 'LATIN1'");
+      await scene.outbox.send(client, scene.topic, content, { key: content, headers, timestampMs: 1_234 });
+    });
+    await scene.write(["7"]);
+    assert.equal((await scene.outbox.status(configured)).pending, 2);
+
+    await scene.relay();
+    await scene.untilPending(0);
+
+    assert.deepEqual([await scene.values(), scene.errors], [[content, "7"], []]);
+    for await (const record of scene.topic.read({ to: { offset: 1 } }))
+      assert.deepEqual([record.keyBytes, record.headers, record.timestampMs], [content, headers, 1_234]);
+  });
+}
