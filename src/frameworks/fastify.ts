@@ -1,5 +1,5 @@
 /** The entry point `quiremq/fastify`. It imports only types of Fastify. */
-import type { FastifyInstance, FastifyPluginAsync, RegisterOptions } from "fastify";
+import type { FastifyInstance, FastifyPluginAsync, FastifyPluginCallback, RegisterOptions } from "fastify";
 import type { Quire } from "../client/index.js";
 import { type ClientSource, openClient } from "./client-source.js";
 
@@ -29,8 +29,9 @@ async function register(app: FastifyInstance, options: FastifyQuireOptions & Reg
   app.addHook("onClose", () => close(closeTimeoutMs));
   app.decorate("quire", quire);
   if (readinessPath === undefined) return;
-  const addRoute = async (scope: FastifyInstance): Promise<void> => {
+  const addRoute: FastifyPluginCallback = (scope, _options, done) => {
     scope.get(readinessPath, (_request, reply) => reply.code(quire.isReady ? 200 : 503).send({ state: quire.state }));
+    done();
   };
   // Fastify applies a prefix only to a plugin with a scope of its own. A probe comes every few seconds, and would fill the log.
   await app.register(addRoute, { prefix, logLevel: "warn" });

@@ -39,9 +39,7 @@ export const rowValues = (topic: string, { partition, key, value, headers, job, 
   partition ?? null,
   base64(key),
   base64(value),
-  asciiJson(
-    headers.map((header, at) => [header.key, base64(header.value), ...(at < (untraced?.headers ?? headers).length ? [] : [TRACE])]),
-  ),
+  asciiJson(headers.map((header, at) => [header.key, base64(header.value), ...(at < (untraced?.headers ?? headers).length ? [] : [TRACE])])),
   job === undefined ? null : asciiJson(job),
   timestampMs,
 ];

@@ -1,5 +1,5 @@
 import { EventEmitter } from "node:events";
-import { type CustomTransportStrategy, type MessageHandler, Server } from "@nestjs/microservices";
+import { type CustomTransportStrategy, Server } from "@nestjs/microservices";
 import type { Job, Quire, RequestContext, RespondOptions, Topic, Worker, WorkOptions } from "../../client/index.js";
 import { refuse } from "../../client/option-checks.js";
 import { type ClientSource, type OpenedClient, openClient } from "../client-source.js";
