@@ -93,4 +93,6 @@ export interface QueuesAdmin {
   changeQueues(command: QueueCommand): Promise<QueueChange>;
   /** Returns the term in which this broker is the controller. */
   controllerTerm(): number;
+  /** Resolves when a quorum has confirmed that this broker is still the controller, and its metadata has every acknowledged change. */
+  confirmController(): Promise<void>;
 }

@@ -1,8 +1,10 @@
-import type { CallContext } from "../base/call-context.js";
+import { type CallContext, countdown } from "../base/call-context.js";
+import { QuireError, toQuireError } from "../base/errors.js";
+import { OPERATIONS_LEVEL } from "../base/feature-level.js";
 import { metadataBehind } from "../base/refusals.js";
 import type { TopicInfo } from "../cluster/view.js";
 import { awaitView } from "./await-view.js";
-import { askVersion } from "./operations/ask-controller.js";
+import { askController, askVersion, CATCH_UP_MS_MAX } from "./operations/ask-controller.js";
 import type { TopicVersion } from "./operations/controller-request.js";
 import type { Routing } from "./routing.js";
 import { findTopic } from "./topics.js";
@@ -23,6 +25,24 @@ export async function catchUpWithTopic(routing: Routing, name: string, context: 
   const { view } = routing;
   const { newest, remainingMs } = await askVersion(routing, { kind: "topic-version", name }, context);
   const isCurrent = (): boolean => newest == null || showsVersion(routing, name, newest);
+  if (!isCurrent()) await awaitView(routing, remainingMs(), context.signal, isCurrent);
+  if (!isCurrent()) throw metadataBehind(view.self, name);
+}
+
+/**
+ * Like `catchUpWithTopic`, but needs the answer of a controller that a quorum has just confirmed. Does nothing below feature level 6.
+ *
+ * @throws QuireError NOT_READY
+ */
+export async function confirmTopic(routing: Routing, name: string, context: CallContext): Promise<void> {
+  const { view, clock } = routing;
+  if (view.featureLevel < OPERATIONS_LEVEL) return;
+  const remainingMs = countdown(clock, Math.min(CATCH_UP_MS_MAX, context.remainingMs() * 0.5));
+  const newest = await askController(routing, { kind: "topic-version", name, confirmed: true }, { ...context, remainingMs }).catch((thrown: unknown) => {
+    const cause = toQuireError(thrown);
+    throw new QuireError("NOT_READY", `broker ${view.self} cannot confirm the partitions of topic ${name} with a controller: ${cause.message}`, { cause });
+  });
+  const isCurrent = (): boolean => (newest === null ? view.topic(name) === undefined : showsVersion(routing, name, newest));
   if (!isCurrent()) await awaitView(routing, remainingMs(), context.signal, isCurrent);
   if (!isCurrent()) throw metadataBehind(view.self, name);
 }

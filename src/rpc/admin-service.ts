@@ -2,6 +2,7 @@ import { type CallContext, maySee } from "../base/call-context.js";
 import { isInternalTopic } from "../base/coordinator-topic.js";
 import { limits } from "../base/limits.js";
 import { raiseClusterFeatureLevel } from "../routing/feature-level.js";
+import { confirmTopic } from "../routing/newest-topic.js";
 import * as routing from "../routing/topics.js";
 import type {
   CreateTopicRequest,
@@ -35,7 +36,8 @@ export async function createTopic(edge: Edge, request: CreateTopicRequest, conte
 
 export async function getTopic(edge: Edge, request: GetTopicRequest, context: CallContext): Promise<Init<GetTopicResponse>> {
   const name = topicName(request.name, "name");
-  // A partition can have records before this broker knows it. `Table.sync` relies on this answer to find all of them.
+  // A partition can have records before this broker knows it.
+  if (request.confirmed) await confirmTopic(edge, name, context);
   await edge.topicLookup.catchUp([name], context);
   const topic = await routing.findTopic(edge, name, context);
   const message = topicMessage(routing.describeTopic(edge.view, topic));

@@ -113,7 +113,7 @@ export function createLocalBroker(context: TestContext, { nodeId = 1, inflightBy
     groupsAdmin: groups,
     queues: dataPlane.queues,
     transactions: dataPlane.transactions,
-    queuesAdmin: { ...noQueuesAdmin, controllerTerm },
+    queuesAdmin: { ...noQueuesAdmin, controllerTerm, confirmController: async () => void controllerTerm() },
     accessAdmin: view.access,
     operationsAdmin: { ...noOperationsAdmin, newestGroupVersion },
     coordinator,

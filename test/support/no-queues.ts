@@ -22,4 +22,4 @@ export const noQueues: Omit<QueueOptions, "view" | "clock" | "time"> & Transacti
   logger: silentLogger,
 };
 
-export const noQueuesAdmin: QueuesAdmin = { changeQueues: unused, controllerTerm: unused };
+export const noQueuesAdmin: QueuesAdmin = { changeQueues: unused, controllerTerm: unused, confirmController: unused };

@@ -63,8 +63,9 @@ export class Admin {
     }
   }
 
-  async getTopic(name: string, { replicaStates = false, ...limits }: DescribeTopicOptions): Promise<TopicDescription> {
-    const { topic } = await this.#metadata.calls.call(adminService.GetTopic, { name, replicaStates }, pickLimits(limits));
+  /** @param confirmed whether to wait for a broker that is sure to know all partitions */
+  async getTopic(name: string, { replicaStates = false, ...limits }: DescribeTopicOptions, confirmed = false): Promise<TopicDescription> {
+    const { topic } = await this.#metadata.calls.call(adminService.GetTopic, { name, replicaStates, confirmed }, pickLimits(limits));
     return topicDescription(current(topic, "topic"));
   }
 

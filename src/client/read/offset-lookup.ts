@@ -53,11 +53,15 @@ export class OffsetLookup {
       const asked = partitions.filter((partition) => !offsets.has(partition)).slice(0, QUERIES_PER_REQUEST);
       const queries = asked.map((partition) => ({ topic, partition, position, uncommitted: this.#uncommitted }));
       const remainingMs = Math.max(1, deadlineMs - clock.monotonicMs());
-      const { answers } = await this.#metadata.calls
-        .call(fetchService.ListOffsets, { queries }, { ...limits, timeoutMs: remainingMs })
-        .catch((error: unknown) => {
-          throw failure !== undefined && error instanceof QuireError && error.reason === "DEADLINE" ? failure : error;
-        });
+      // A broker that forwards the request to a leader that is cut off waits until the time limit. A search by time can need that long.
+      const timeoutMs = position.position === "timestampMs" ? remainingMs : Math.min(remainingMs, attempt * this.#options.requestTimeoutMs);
+      const response = await this.#metadata.calls.call(fetchService.ListOffsets, { queries }, { ...limits, timeoutMs }).catch((error: unknown) => {
+        if (!(error instanceof QuireError) || limits.signal?.aborted === true) throw error;
+        if (error.reason !== "DEADLINE" || failure === undefined) failure = error;
+        if (timeoutMs === remainingMs || signal.aborted || !mayRetryRead(error)) throw failure;
+      });
+      if (response === undefined) continue;
+      const { answers } = response;
       failure = undefined;
       for (const [at, partition] of asked.entries()) {
         const answer = answers[at];

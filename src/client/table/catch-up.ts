@@ -40,7 +40,7 @@ export class CatchUp<Value> {
 
   /** Resolves when the table has all records that were committed before the call. @throws QuireError DEADLINE, TOPIC_NOT_FOUND */
   toEnd(limits: CallLimits): Promise<void> {
-    return this.#within(limits, "", (signal) => this.#check(signal));
+    return this.#within(limits, "", (signal) => this.#check(signal, true));
   }
 
   /** Resolves when the table has a record that was just written, or a later one of its key. @throws QuireError DEADLINE, TOPIC_NOT_FOUND */
@@ -74,12 +74,13 @@ export class CatchUp<Value> {
     }
   }
 
-  async #check(signal: AbortSignal): Promise<void> {
+  /** @param needsAllPartitions false for the checks of known partitions, which then work without a controller */
+  async #check(signal: AbortSignal, needsAllPartitions = false): Promise<void> {
     const { topic, offsets } = this.#parts;
     const feed = this.#feed;
     for (;;) {
       const asked = feed.now();
-      const tombstoneRetentionMs = await this.#ask(() => this.#describe(signal), signal);
+      const tombstoneRetentionMs = await this.#ask(() => this.#describe(signal, needsAllPartitions), signal);
       const partitions = feed.partitions.slice();
       const passes = partitions.map(({ pass }) => pass);
       const { restarts } = feed;
@@ -125,13 +126,15 @@ export class CatchUp<Value> {
   }
 
   /** Begins to read new partitions, and returns the present `tombstoneRetentionMs`. @throws QuireError TOPIC_NOT_FOUND */
-  async #describe(signal: AbortSignal): Promise<number> {
-    const { topic, admin, options } = this.#parts;
-    const { topicId, partitions, settings } = await admin.getTopic(topic, { timeoutMs: options.deliveryTimeoutMs, signal });
+  async #describe(signal: AbortSignal, needsAllPartitions: boolean): Promise<number> {
+    const { topic, admin, metadata, options } = this.#parts;
+    const { topicId, partitions, settings } = await admin.getTopic(topic, { timeoutMs: options.deliveryTimeoutMs, signal }, needsAllPartitions);
     this.#topicId ??= topicId;
     if (topicId !== this.#topicId) {
       throw new QuireError("TOPIC_NOT_FOUND", `topic ${topic} was deleted, and another one has its name now; open a new table`, { details: { topic } });
     }
+    // The metadata stream may come from a broker that is cut off, and never name the leaders of the new partitions.
+    if (partitions > this.#feed.partitions.length) await metadata.topic(topic, { signal }, partitions - 1);
     this.#feed.include(partitions);
     return tombstoneRetentionOf(settings);
   }
@@ -146,7 +149,7 @@ export class CatchUp<Value> {
       const why =
         this.#repetitions - repetitions > this.#feed.partitions.length
           ? "reading it takes more than half of the time for which tombstones stay; raise the topic's tombstoneRetentionMs"
-          : "an open transaction or a partition without a leader may hold it up";
+          : "an open transaction, a partition without a leader or a cluster without a controller may hold it up";
       ended.abort(new QuireError("DEADLINE", `${outcome}the table of topic ${topic} has not caught up within ${limitMs} ms (timeoutMs); ${why}`));
     });
     const signals = signal === undefined ? [this.#stop] : [this.#stop, signal];

@@ -19,6 +19,9 @@ export const queuesAdmin = (leader: MetadataLeader, { machine, logger }: Pick<Co
     return change;
   },
   controllerTerm: () => leader.check().term,
+  async confirmController() {
+    await leader.check().readIndex();
+  },
 });
 
 const MESSAGES: Record<QueueCommand["kind"], string> = {

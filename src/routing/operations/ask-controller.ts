@@ -11,7 +11,7 @@ import { cancelMoves, movePage, startMoves } from "./moves.js";
 import { setBrokerState } from "./set-broker-state.js";
 
 /** The maximum time for the answer of the controller and for the missing changes together. */
-const CATCH_UP_MS_MAX = 2_000;
+export const CATCH_UP_MS_MAX = 2_000;
 
 /** @throws QuireError NOT_READY, FEATURE_LEVEL_UNSUPPORTED */
 export function checkOperationsEnabled(view: ClusterView): void {
@@ -75,6 +75,7 @@ export async function answerAsController(routing: Routing, request: ControllerRe
     case "group-version":
       return await admin.newestGroupVersion(request.name);
     case "topic-version":
+      if (request.confirmed === true) await routing.queuesAdmin.confirmController();
       return topicVersion(routing, request.name);
     default:
       return unreachable(request);

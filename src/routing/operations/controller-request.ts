@@ -16,7 +16,8 @@ export type ControllerRequest =
   | ({ readonly kind: "cancel-moves" } & MoveSelection)
   | { readonly kind: "throttle-moves"; readonly bytesPerSecond: number }
   | { readonly kind: "group-version"; readonly name: string }
-  | { readonly kind: "topic-version"; readonly name: string };
+  /** With `confirmed`, a controller that has been replaced does not answer. Earlier releases ignore it. */
+  | { readonly kind: "topic-version"; readonly name: string; readonly confirmed?: true };
 
 /** Identifies a state of a topic and of its queue groups. */
 export interface TopicVersion {
