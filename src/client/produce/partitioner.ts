@@ -2,18 +2,24 @@ import { partitionOfKey } from "../../base/murmur2.js";
 import type { Random } from "../../base/ports.js";
 
 const HANDOVER_MS_MAX = 5;
+/** A partition or leader gets no further records while it has this many more unanswered batches than it would have at the pace of the fastest one. */
+export const SURPLUS_BATCHES_MAX = 4;
+
+/** The leader of each partition. */
+type Leaders = readonly { readonly nodeId: number }[];
 
 /**
  * Chooses a partition for each record of a topic. A record with a key goes to the same partition as with Kafka's default partitioner. Records without a key go
  * to one partition until they fill a batch, which makes batches large, and then to another one (the sticky partitioner of KIP-480, as improved by KIP-794).
  *
  * The next sticky partition is chosen from two random ones: the one with fewer unanswered batches (Mitzenmacher, The Power of Two Choices in Randomized Load
- * Balancing). Partitions of equal speed therefore get about the same number of records. A slow partition gets fewer, so it cannot fill the send buffer while
- * the others are idle.
+ * Balancing). Partitions of equal speed therefore get about the same number of records. Both choices can be slow, however, and even a small share of the
+ * records would fill the send buffer behind a very slow broker. A partition or leader with a backlog is therefore passed over.
  */
 export class Partitioner {
   readonly #random: Random;
   readonly #pendingBatches: (partition: number) => number;
+  readonly #leadersUnderLoad: () => Leaders | undefined;
   #sticky = -1;
   /** The size in bytes of the records without a key since the sticky partition was chosen. */
   #bytes = 0;
@@ -21,10 +27,14 @@ export class Partitioner {
   #hasShare = false;
   #batchBeganMs = 0;
 
-  /** @param pendingBatches returns how many batches of a partition are not answered yet */
-  constructor(random: Random, pendingBatches: (partition: number) => number) {
+  /**
+   * @param pendingBatches returns how many batches of a partition are not answered yet
+   * @param leadersUnderLoad returns undefined while too few bytes are unanswered for a backlog, which saves a visit to every partition
+   */
+  constructor(random: Random, pendingBatches: (partition: number) => number, leadersUnderLoad: () => Leaders | undefined = () => undefined) {
     this.#random = random;
     this.#pendingBatches = pendingBatches;
+    this.#leadersUnderLoad = leadersUnderLoad;
   }
 
   /** The current partition of records without a key; -1 before the first such record. */
@@ -73,7 +83,30 @@ export class Partitioner {
     this.#hasShare = false;
     if (this.#sticky < 0 || partitions < 2) return;
     const [one, two] = [this.#other(partitions), this.#other(partitions)];
-    this.#sticky = this.#pendingBatches(two) < this.#pendingBatches(one) ? two : one;
+    const chosen = this.#pendingBatches(two) < this.#pendingBatches(one) ? two : one;
+    const leaders = this.#leadersUnderLoad();
+    this.#sticky = leaders === undefined ? chosen : this.#withoutBacklog(chosen, leaders);
+  }
+
+  /** Returns `chosen`, or the partition with the fewest batches among those without a backlog. That can be the current one. */
+  #withoutBacklog(chosen: number, leaders: Leaders): number {
+    const loads = new Map<number, { partitions: number; batches: number }>();
+    const partitions = leaders.map(({ nodeId }, partition) => {
+      const batches = this.#pendingBatches(partition);
+      const leader = loads.get(nodeId) ?? { partitions: 0, batches: 0 };
+      loads.set(nodeId, leader);
+      leader.partitions += 1;
+      leader.batches += batches;
+      return { partition, batches, leader };
+    });
+    const fewest = partitions.reduce((min, { batches }) => Math.min(min, batches), Number.POSITIVE_INFINITY);
+    // Leaders count too, because one batch in each of many partitions can fill the buffer.
+    const meanMin = Math.min(...[...loads.values()].map((leader) => leader.batches / leader.partitions));
+    const free = partitions.filter(({ batches, leader }) => Math.max(batches - fewest, leader.batches - leader.partitions * meanMin) < SURPLUS_BATCHES_MAX);
+    if (free.length === 0 || free.some(({ partition }) => partition === chosen)) return chosen;
+    const freeFewest = free.reduce((min, { batches }) => Math.min(min, batches), Number.POSITIVE_INFINITY);
+    const best = free.filter(({ batches }) => batches === freeFewest);
+    return best[this.#random.below(best.length)]?.partition ?? chosen;
   }
 
   #other(partitions: number): number {

@@ -53,6 +53,8 @@ export class SendWindow {
   #bytes = 0;
   /** The latest time at which a batch has entered that is now acknowledged. */
   #overtakerMs = Number.NEGATIVE_INFINITY;
+  /** The delay of that batch. */
+  #overtakerDelayMs = 0;
   #waiting: { readonly opened: Promise<void>; readonly open: () => void } | undefined;
   #timer: Timer | undefined;
   #openedMs = Number.NEGATIVE_INFINITY;
@@ -89,8 +91,9 @@ export class SendWindow {
     if (outcome === "acknowledged") this.#acknowledgedMs.set(entry.partition, nowMs);
     if (outcome === "acknowledged" && !entry.isStalled) {
       const pinned = { oldestMs, waitedByteMs: this.#pinned.takeWaitedByteMs(nowMs) };
-      this.#overtakerMs = Math.max(this.#overtakerMs, enteredMs);
+      if (enteredMs > this.#overtakerMs) [this.#overtakerMs, this.#overtakerDelayMs] = [enteredMs, nowMs - enteredMs];
       this.#controller.acknowledged({ bytes, loadBytes, delayMs: nowMs - enteredMs, remainingBytes: this.#bytes, pinned }, nowMs);
+      this.#findStalled(nowMs);
     }
     if (this.#bytes < this.#controller.refillBytes) this.#open();
   }
@@ -142,10 +145,12 @@ export class SendWindow {
 
   #findStalled(nowMs: number): void {
     const overdueMs = nowMs - OVERDUE_DELAYS * this.#controller.expectedDelayMs;
+    // The expected delay grows with the backlog of a slow partition that still answers, so its batches would never be overdue.
+    const unpinnedOverdueMs = Math.max(overdueMs, nowMs - OVERDUE_DELAYS * Math.max(this.#controller.goalMs, this.#overtakerDelayMs));
     for (const entry of this.#entries) {
-      if (entry.enteredMs > overdueMs || entry.enteredMs >= this.#overtakerMs) return;
+      if (entry.enteredMs > unpinnedOverdueMs || entry.enteredMs >= this.#overtakerMs) return;
       const isAnswering = (this.#acknowledgedMs.get(entry.partition) ?? overdueMs) > overdueMs;
-      if (!entry.isPinned || !isAnswering) this.#stall(entry.partition, nowMs);
+      if (!entry.isPinned || (entry.enteredMs <= overdueMs && !isAnswering)) this.#stall(entry.partition, nowMs);
     }
   }
 

@@ -11,7 +11,7 @@ import type { Verdict } from "../schema/topic-schema.js";
 import { AdaptiveLinger } from "./adaptive-linger.js";
 import type { Completion, OutgoingRecord } from "./outgoing-batch.js";
 import type { AppendOptions, PartitionProducer } from "./partition-producer.js";
-import { Partitioner } from "./partitioner.js";
+import { Partitioner, SURPLUS_BATCHES_MAX } from "./partitioner.js";
 import type { Producer } from "./producer.js";
 import { RECORD_ENVELOPE_BYTES, recordSize, recordSizeAtMost } from "./record-size.js";
 import { RouteLookups } from "./route-lookups.js";
@@ -66,7 +66,11 @@ export class TopicWriter {
     this.#producer = producer;
     this.window = options.sendDelayTargetMs === 0 ? undefined : new SendWindow(options, ports.clock);
     this.#adaptiveLinger = new AdaptiveLinger(options.batchBytes);
-    this.#partitioner = new Partitioner(ports.random, (partition) => this.#partitions[partition]?.size ?? 0);
+    this.#partitioner = new Partitioner(
+      ports.random,
+      (partition) => this.#partitions[partition]?.size ?? 0,
+      () => (producer.buffer.bytes < SURPLUS_BATCHES_MAX * options.batchBytes ? undefined : metadata.cache.topic(topic)?.partitions),
+    );
     this.#lookups = new RouteLookups(topic, options, metadata, producer.buffer);
     this.#validations = new ValidationQueue(topic, options, ports.clock);
   }

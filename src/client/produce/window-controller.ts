@@ -93,12 +93,12 @@ export class WindowController {
    * and syncs, instead of one for each acknowledgement.
    */
   get refillBytes(): number {
-    return this.#bytes * (1 - this.#options.targetMs / 2 / this.#goalMs);
+    return this.#bytes * (1 - this.#options.targetMs / 2 / this.goalMs);
   }
 
   /** The time in milliseconds in which a batch is normally acknowledged at present. */
   get expectedDelayMs(): number {
-    return Math.max(this.#goalMs, this.#recentDelayMs);
+    return Math.max(this.goalMs, this.#recentDelayMs);
   }
 
   /** @param nowMs the monotonic time of the acknowledgement */
@@ -117,7 +117,8 @@ export class WindowController {
     else this.#continueProbe(this.#probe, round, nowMs);
   }
 
-  get #goalMs(): number {
+  /** The delay in milliseconds at which the window aims. */
+  get goalMs(): number {
     return this.#baseMs + this.#options.targetMs;
   }
 
@@ -143,11 +144,11 @@ export class WindowController {
     this.#baseMs = loadBytes <= bytesMin ? delayMs : Math.min(this.#baseMs, delayMs);
     const isDue = nowMs >= this.#nextProbeMs && loadBytes >= this.#bytes * USED_PART;
     const rate = loadBytes / delayMs;
-    const wantedBytes = rate * this.#goalMs;
+    const wantedBytes = rate * this.goalMs;
     const halfwayBytes = (Math.min(this.#bytes, loadBytes) + wantedBytes) / 2;
-    this.#longRounds = delayMs > this.#goalMs ? this.#longRounds + 1 : 0;
+    this.#longRounds = delayMs > this.goalMs ? this.#longRounds + 1 : 0;
     // Only a long delay shrinks the window. A low rate alone can mean that the program has little to send.
-    if (this.#longRounds > 1 || delayMs > this.#goalMs * OUTLIER_FACTOR) this.#resize(Math.min(this.#bytes, halfwayBytes));
+    if (this.#longRounds > 1 || delayMs > this.goalMs * OUTLIER_FACTOR) this.#resize(Math.min(this.#bytes, halfwayBytes));
     else if (delayMs < this.#baseMs + targetMs * IDLE_PART) this.#resize(Math.max(this.#bytes, wantedBytes, 2 * loadBytes));
     else if (this.#longRounds === 0) this.#resize(Math.max(this.#bytes, (this.#bytes + wantedBytes) / 2));
     this.#peakBytes = Math.max(this.#peakBytes, this.#bytes);
@@ -169,7 +170,7 @@ export class WindowController {
     this.#probe = undefined;
     this.#longRounds = 0;
     this.#baseMs = round.delayMs;
-    this.#resize(Math.min(rate * this.#goalMs, probe.bytesMax));
+    this.#resize(Math.min(rate * this.goalMs, probe.bytesMax));
     this.#peakBytes = this.#bytes;
   }
 

@@ -38,6 +38,11 @@ class Flood {
     return new Flood(scenario, quire.topic(topic.name, { serializer: text }), () => quire.close());
   }
 
+  /** The number of records without an acknowledgement. */
+  get backlog(): number {
+    return this.#takenMs.length - this.acknowledged;
+  }
+
   /** Sends for 8 s. Returns the records per second until the last acknowledgement, and the median delay of the last 2 s. */
   async measure(iterable: "synchronous" | "asynchronous" = "synchronous"): Promise<{ rate: number; medianMs: number }> {
     let isStopped = false;
@@ -121,6 +126,33 @@ test("a slow leader that gets a sixth of the keys slows sendAll down, and does n
     isStopped = true;
     await sending;
   }, SIX));
+
+for (const [partitions, rateMin] of [
+  [2, 180],
+  [30, 400],
+] as const) {
+  test(`records without keys pass a very slow leader, and do not fill the send buffer (${partitions} partitions)`, () =>
+    Scenario.run(
+      async (scenario) => {
+        const flood = await Flood.connect(scenario);
+        let isStopped = false;
+        const sending = flood.send(flood.values(() => isStopped));
+        await scenario.sleep(4 * SECOND_MS);
+        const link = scenario.network.link("client-2", scenario.leader?.process?.machine.name ?? "");
+        link.bytesPerMs = 12;
+        await scenario.sleep(4 * SECOND_MS);
+        const before = flood.acknowledged;
+        await scenario.sleep(4 * SECOND_MS);
+        const [backlog, rate] = [flood.backlog, (flood.acknowledged - before) / 4];
+        // The buffer holds 1,000 records, and each fast link passes 240 per second.
+        assert.ok(backlog <= 250 && rate >= rateMin, JSON.stringify({ backlog, rate }));
+        link.bytesPerMs = BYTES_PER_MS;
+        isStopped = true;
+        await sending;
+      },
+      { partitions },
+    ));
+}
 
 test("partitions that do not answer stop the others only when they have filled the send buffer, and a failover loses nothing", () =>
   Scenario.run(async (scenario) => {
