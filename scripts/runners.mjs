@@ -1,10 +1,10 @@
 // `npm run test:runners`: installs the packed package into a new project, like a user, and runs a test with a test cluster in node:test, Vitest and Jest.
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readCommandLine } from "./lib/command-line.mjs";
-import { root, run } from "./lib/project.mjs";
+import { packedProject } from "./lib/packed-project.mjs";
+import { root } from "./lib/project.mjs";
 
 /** Long enough for a busy machine. */
 const TIMEOUT_MS = 120_000;
@@ -20,14 +20,9 @@ const RUNNERS = {
 readCommandLine("npm run test:runners\n\nRuns a test with the packed package in node:test, Vitest and Jest. Has no options.");
 await import("./build.mjs");
 
-const project = mkdtempSync(join(tmpdir(), "quire-runners-"));
-process.on("exit", () => rmSync(project, { recursive: true, force: true }));
-cpSync(join(root, "test", "testing", "runners"), project, { recursive: true });
+const project = packedProject(join(root, "test", "testing", "runners"));
 const manual = readFileSync(join(root, "docs", "testing.md"), "utf8");
 for (const [, name, program] of manual.matchAll(/^```js\n\/\/ (\S+)\n(.*?)^```/gms)) writeFileSync(join(project, name), program);
-run("npm", ["pack", "--ignore-scripts", "--pack-destination", project], { quiet: true });
-const tarballs = readdirSync(project).flatMap((name) => (name.endsWith(".tgz") ? [join(project, name)] : []));
-run("npm", ["install", "--prefix", project, "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund", ...tarballs], { quiet: true });
 // A test cluster must work without native modules.
 for (const name of ["classic-level", "lz4-napi"]) rmSync(join(project, "node_modules", name), { recursive: true });
 
