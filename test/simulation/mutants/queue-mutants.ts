@@ -13,6 +13,8 @@ const SCHEDULES = "broker/queues/leader/schedule-runner.js";
 
 const LEASE_SCENARIOS = "test/simulation/scenarios/leases.test.ts";
 const LIMIT_SCENARIOS = "test/simulation/scenarios/limits.test.ts";
+const UNBEGUN_SCENARIOS = "test/simulation/scenarios/unbegun-jobs.test.ts";
+const SUSPECT_SCENARIOS = "test/simulation/scenarios/suspect-jobs.test.ts";
 const TIME_SCENARIOS = "test/simulation/scenarios/time.test.ts";
 const STATE_TESTS = "test/broker/queues/state/queue-state.test.ts";
 
@@ -85,6 +87,10 @@ const inLeases: readonly Mutant[] = [
     ]),
   ),
   leftTo(LEASE_SCENARIOS, mutant("a job that kills its workers does not run alone", [RETRIES, "lostLeases > 0 && ", "false && "])),
+  leftTo(SUSPECT_SCENARIOS, mutant("a suspect runs beside other workers", ["client/queue/isolation.js", "worker.isQuiet()", "true"])),
+  leftTo(UNBEGUN_SCENARIOS, mutant("a fetched job begins after its expiry", ["client/queue/job-runner.js", " || lease.mayHaveExpired(nowMs)", ""])),
+  leftTo(UNBEGUN_SCENARIOS, mutant("a block of the event loop goes unnoticed", ["client/queue/block-watch.js", ">= BLOCKED_MS", ">= Infinity"])),
+  leftTo(UNBEGUN_SCENARIOS, mutant("a returned job uses up the rate", [DISPATCHER, 'why === "released"', "false"])),
 ];
 
 const inOrder: readonly Mutant[] = [
