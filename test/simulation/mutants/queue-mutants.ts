@@ -168,7 +168,7 @@ const inLimits: readonly Mutant[] = [
   ),
   leftTo(
     "test/broker/queues/dispatch/job-lanes.test.ts",
-    mutant("the look-ahead has no bound", ["broker/queues/dispatch/job-lanes.js", "KEYS_MAX - this.#keys.size", "KEYS_MAX"]),
+    mutant("the look-ahead has no bound", ["broker/queues/dispatch/job-lanes.js", "KEYS_MAX - this.keys.size", "KEYS_MAX"]),
   ),
   leftTo(
     LIMIT_SCENARIOS,

@@ -84,10 +84,11 @@ test("Take returns a suspect without the jobs of other partitions", () =>
   Scenario.run(
     async (scenario, client) => {
       const { topic, queue, process } = client;
-      for (const partition of [0, 1]) await topic.transferLeader(partition, 1);
       await addSuspects(scenario, client, 1);
+      for (const partition of [0, 1]) await topic.transferLeader(partition, 1);
       await topic.send(1, { partition: 1, priority: 9 });
       await queue.resume();
+      await scenario.sleep(SECOND_MS);
       const channel = scenario.network.portsOf(process).dial(scenario.brokers[0]?.address ?? "", {});
       const deadline = process.clock.wallMs() + 10 * SECOND_MS;
       await channel.ready(deadline);
