@@ -51,7 +51,11 @@ async function groupWith(bodies: readonly Buffer[], featureLevel: number) {
   const cluster = { writeDeadLetters: async () => {} } as unknown as QueueCluster;
   const { dataPlane, view, replica, clock } = fixture({ queues: () => queues, queueCluster: () => cluster });
   const recordIndex = { bytes: encodeJobIndex({ occurrence: undefined, jobs: [{ ...PLAIN, priority: 1, key: HASH }] }), crc32: 0 };
-  for (const body of bodies) replica.propose({ kind: EntryKind.records, batch: plainHeader(body, { recordCount: 1 }), body, recordIndex }, () => {});
+  for (const body of bodies)
+    replica.propose(
+      { kind: EntryKind.records, batch: plainHeader(body, { recordCount: 1, baseTimestampMs: 0, maxTimestampMs: 0 }), body, recordIndex },
+      () => {},
+    );
   replica.commitAll();
   view.featureLevel = featureLevel;
   view.changed();
