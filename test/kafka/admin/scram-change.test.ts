@@ -49,6 +49,13 @@ test("a password that Quire sets or removes revokes the credentials of both mech
   await isRefused("third");
 });
 
+test("a salted password of another length is stored, as in Kafka, and is no password itself", async () => {
+  const { fixture, alter, isRefused } = setUp();
+  alter({ ...upsertion("ann", 2, "first"), saltedPassword: Buffer.from("not from PBKDF2") });
+  assert.match(fixture.view.access.user("ann")?.password?.sha512 ?? "", /^SCRAM-SHA-512\$/);
+  await isRefused("not from PBKDF2");
+});
+
 test("an invalid alteration is refused with Kafka's code", () => {
   const valid = upsertion("ann", 1, "secret");
   const cases: [string, Alteration[], number][] = [
@@ -56,7 +63,7 @@ test("an invalid alteration is refused with Kafka's code", () => {
     ["ann", [{ ...valid, iterations: 4_095 }], ErrorCode.UNACCEPTABLE_CREDENTIAL],
     ["ann", [{ ...valid, iterations: 16_385 }], ErrorCode.UNACCEPTABLE_CREDENTIAL],
     ["ann", [{ ...valid, salt: Buffer.alloc(0) }], ErrorCode.UNACCEPTABLE_CREDENTIAL],
-    ["ann", [{ ...valid, mechanism: 2 }], ErrorCode.UNACCEPTABLE_CREDENTIAL],
+    ["ann", [{ ...valid, saltedPassword: Buffer.alloc(0) }], ErrorCode.UNACCEPTABLE_CREDENTIAL],
     ["ann", [{ ...valid, mechanism: 0 }], ErrorCode.UNSUPPORTED_SASL_MECHANISM],
     ["ann", [valid, valid], ErrorCode.DUPLICATE_RESOURCE],
     ["ann", [{ name: "ann", mechanism: 1 }], ErrorCode.RESOURCE_NOT_FOUND],

@@ -7,8 +7,8 @@ import type { ScramCredentialDeletion, ScramCredentialUpsertion } from "../../pr
 import { refuse, shown } from "../refusal.js";
 
 export const MECHANISMS = [
-  { mechanism: 1, hash: "sha256", keyBytes: 32 },
-  { mechanism: 2, hash: "sha512", keyBytes: 64 },
+  { mechanism: 1, hash: "sha256" },
+  { mechanism: 2, hash: "sha512" },
 ] as const;
 
 /** Kafka's bounds. The upper one also bounds the work of a login with PLAIN or gRPC. */
@@ -36,11 +36,12 @@ export function verifiersOf(user: string, alterations: readonly Alteration[], pr
   return verifiers;
 }
 
-function newVerifier({ iterations, salt, saltedPassword }: ScramCredentialUpsertion, { hash, keyBytes }: (typeof MECHANISMS)[number]): string {
+function newVerifier({ iterations, salt, saltedPassword }: ScramCredentialUpsertion, { hash }: (typeof MECHANISMS)[number]): string {
   const unacceptable = (message: string): never => refuse("UNACCEPTABLE_CREDENTIAL", message);
   const { min, max } = ITERATIONS;
   if (iterations < min || iterations > max) unacceptable(`the credential has ${iterations} iterations; use ${min} to ${max}`);
   if (salt.length === 0 || salt.length > SALT_BYTES_MAX) unacceptable(`the salt has ${salt.length} bytes; use 1 to ${SALT_BYTES_MAX}`);
-  if (saltedPassword.length !== keyBytes) unacceptable(`the salted password has ${saltedPassword.length} bytes; this mechanism needs ${keyBytes}`);
+  // Kafka accepts any length. Anyone could prove an empty one.
+  if (saltedPassword.length === 0) unacceptable("the salted password is empty; send the result of PBKDF2 for the password and the salt");
   return verifierOf(saltedPassword, { hash, iterations, salt: salt.toString("base64") });
 }
