@@ -37,6 +37,9 @@ export const MERGED_BATCHES_LEVEL = 8;
 /** A removal that leaves too few machines or racks is refused, unless the operator allows it. Brokers of lower levels would drop that permission. */
 export const DOMAIN_CHECK_LEVEL = 9;
 
+/** Full tables of producers and of their names keep room for every user. Brokers of lower levels would forget or refuse other producers than their peers. */
+export const PRODUCER_SHARES_LEVEL = 9;
+
 /** The metadata keeps the last peer address of a removed founder. */
 export const FORMER_FOUNDERS_LEVEL = 9;
 

@@ -68,6 +68,8 @@ export const limits = {
   namedProducers: 10_000,
   /** Maximum number of producer ids that one request can reserve. */
   producerIdsAtOnce: 1_000,
+  /** Maximum number of producer ids that one port of a broker gives to one user in a second. Administrators have no limit. */
+  producerIdsPerSecond: 2_000,
   /** Upper bound for the sequences and epochs of a producer. A producer must begin a new epoch before its sequences reach this value. */
   sequenceMax: 0x7fff_ffff,
   /** Default of `journal.appendBytesMax`, the maximum size of an append that is written to the journal. */
@@ -138,7 +140,7 @@ export const transactionLimits = {
   producerIdleMs: 3_600_000,
   /** Time for which an idle producer is reused. A commit with a forgotten one has an unknown outcome, and a full coordinator forgets long before `producerIdleMs`. */
   producerReuseMs: 60_000,
-  /** Above this number, a coordinator forgets the producer that has been idle longest. */
+  /** Above this number, a coordinator forgets the longest idle producers of the users who have the most. */
   producersPerCoordinator: 10_000,
   /** Maximum number of committed transactions of one coordinator whose markers are not in all participants yet. */
   committingPerCoordinator: 50_000,

@@ -151,6 +151,10 @@ export class LocalView implements ClusterView, GroupsView {
     return this.#machine.state.sections.producers.named.get(producerId)?.name;
   }
 
+  isProducerIdReserved(producerId: number): boolean {
+    return this.#machine.state.sections.producers.isReserved(producerId);
+  }
+
   partition({ topic, partition }: TopicPartition): StoredPartition | undefined {
     return this.topic(topic)?.assignments[partition];
   }

@@ -148,6 +148,8 @@ export interface ClusterView {
   topic(name: string): TopicInfo | undefined;
   /** Returns the name of a producer; undefined for a producer without a name. */
   producerName(producerId: number): string | undefined;
+  /** Whether the controller has handed out this id, which has no owner. */
+  isProducerIdReserved(producerId: number): boolean;
   partition(at: TopicPartition): PartitionInfo | undefined;
   partitionOf(replicaSetId: ReplicaSetId): { topic: TopicInfo; partition: PartitionInfo } | undefined;
   leader(replicaSetId: ReplicaSetId): PartitionLeader | undefined;
@@ -191,9 +193,10 @@ export interface ClusterAdmin {
   reserveProducerIds(count: number): Promise<ProducerInfo>;
   /**
    * Starts a new instance of a named producer. Returns the producer's id and new epochs, which fence the former instance.
+   * @param owner the user who asks, only from feature level 9 on
    * @throws QuireError INVALID_NAME, QUOTA_EXCEEDED
    */
-  initProducer(name: string): Promise<ProducerInfo>;
+  initProducer(name: string, owner?: string): Promise<ProducerInfo>;
 }
 
 export interface ProducerInfo {

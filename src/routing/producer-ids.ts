@@ -1,6 +1,9 @@
 import { type CallContext, countdown, ownCall } from "../base/call-context.js";
+import { COORDINATOR_PARTITIONS, coordinatorOf } from "../base/coordinator-topic.js";
 import { QuireError } from "../base/errors.js";
+import { PRODUCER_SHARES_LEVEL } from "../base/feature-level.js";
 import { limits } from "../base/limits.js";
+import { ownedId, SERIAL_NUMBERS } from "../base/producer-owner.js";
 import type { ProducerInfo } from "../cluster/view.js";
 import type { Routing } from "./routing.js";
 import { fenceEarlier } from "./transactions/transaction-steps.js";
@@ -22,17 +25,28 @@ export class ProducerIds {
     this.#routing = routing;
   }
 
-  /** Returns an unused id. Reserves more ids at the controller when this broker has none left. */
-  async take(): Promise<ProducerInfo> {
-    while (this.#next === this.#end) {
+  /**
+   * Returns the first of `count` consecutive unused ids. Reserves more ids at the controller when this broker has too few left.
+   *
+   * @param owner the only user who may write with the ids; undefined for all users
+   */
+  async take(owner: string | undefined, count = 1): Promise<ProducerInfo> {
+    while (this.#end - this.#next < count) {
       this.#fetching ??= this.#fetchBlock().finally(() => {
         this.#fetching = undefined;
       });
       await this.#fetching;
     }
-    const producerId = this.#next;
-    this.#next += 1;
-    return { producerId, epoch: 0, epochs: limits.sequenceMax };
+    const first = this.#next;
+    this.#next += count;
+    if ((first % SERIAL_NUMBERS) + count > SERIAL_NUMBERS) return await this.take(owner, count);
+    return { producerId: ownedId(first, owner), epoch: 0, epochs: limits.sequenceMax };
+  }
+
+  /** Returns an unused id that belongs to a coordinator, and uses up one for each coordinator. Participants find the coordinator by the id. */
+  async takeFor(coordinator: number, owner: string | undefined): Promise<number> {
+    const { producerId: first } = await this.take(owner, COORDINATOR_PARTITIONS);
+    return first + ((coordinator - coordinatorOf(first).partition + COORDINATOR_PARTITIONS) % COORDINATOR_PARTITIONS);
   }
 
   /** Reserves `count` consecutive ids at the controller, and returns the first. */
@@ -48,12 +62,12 @@ export class ProducerIds {
 
   /** Starts a new instance of a named producer. Returns the producer's id and new epochs, which fence the former instance. */
   initNamed(name: string, context: CallContext): Promise<ProducerInfo> {
-    const { admin, forwarder } = this.#routing;
+    const { admin, forwarder, view } = this.#routing;
     return forwarder.run(context, {
       to: "controller",
       writes: true,
       local: async () => {
-        const instance = await admin.initProducer(name);
+        const instance = await admin.initProducer(name, view.featureLevel >= PRODUCER_SHARES_LEVEL ? context.caller.principal : undefined);
         await fenceEarlier(this.#routing, instance, context);
         return instance;
       },

@@ -6,6 +6,7 @@ import { type AcksName, plainHeader } from "../base/record-batch.js";
 import { walkRecords } from "../base/records-walk.js";
 import type { OfferedBatch } from "../broker/data-plane-port.js";
 import * as routing from "../routing/append.js";
+import { producerIdRefusal } from "../security/producer-id-refusal.js";
 import type { AppendRecord, AppendRequest, AppendResponse } from "../wire/data-messages.js";
 import type { Init } from "../wire/messages.js";
 import { RecordsEncoder } from "../wire/records-codec.js";
@@ -26,6 +27,8 @@ interface ParsedAppend {
 /** Writes records that the client has not encoded. All records of a partition become one batch. */
 export async function append(edge: Edge, request: AppendRequest, context: CallContext): Promise<Init<AppendResponse>> {
   const parsed = parseAppend(request, edge.time.now().latestMs);
+  const refusal = producerIdRefusal(context, request.producerId, edge.view);
+  if (refusal !== undefined) throw refusal;
   const { topic, partition, records } = parsed;
   const parts =
     partition === undefined ? await routing.partitionRecords(edge, topic, records, context) : [{ partition, positions: records.map((_, i) => i), records }];
@@ -43,7 +46,7 @@ export async function append(edge: Edge, request: AppendRequest, context: CallCo
   const [first] = refusals;
   // If the appends to all partitions fail for the same reason, the call itself fails.
   if (first !== undefined && refusals.length === parts.length && refusals.every(({ reason }) => reason === first.reason)) throw first;
-  for (const refusal of refusals) metrics.refused(refusal);
+  for (const each of refusals) metrics.refused(each);
   const answer = (request.byPartition ? answerByPartition : answerByRecord)(answered, records.length);
   // The records of a transaction have one partition.
   const outcome = answered[0]?.outcome;

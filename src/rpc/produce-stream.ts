@@ -4,6 +4,7 @@ import { limits, MIB, queueLimits } from "../base/limits.js";
 import type { ProduceRequest as LocalProduceRequest, ProduceResult as LocalProduceResult } from "../broker/data-plane-port.js";
 import { OutcomeOrder, type PendingBatch } from "../routing/outcome-order.js";
 import { Runs } from "../routing/runs.js";
+import { producerIdRefusal } from "../security/producer-id-refusal.js";
 import type { Init, ProduceBatch, ProduceRequest, ProduceResponse, ProduceResult } from "../wire/messages.js";
 import { statusBytes, toStatus } from "../wire/status.js";
 import { answerOf, type Edge, leaderAfter, selfAsLeader } from "./edge.js";
@@ -127,7 +128,9 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
       pending.settle(this.#refusal(pending, toQuireError(thrown)));
       return;
     }
-    const denied = stepRefusal(this.#stream.context, streamSteps.Produce.batches, message, this.#edge);
+    const { context } = this.#stream;
+    const denied =
+      stepRefusal(context, streamSteps.Produce.batches, message, this.#edge) ?? producerIdRefusal(context, request.batch.producerId, this.#edge.view);
     if (denied !== undefined) {
       pending.settle(this.#refusal(pending, denied));
       return;

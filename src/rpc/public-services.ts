@@ -7,6 +7,7 @@ import { answerPeer } from "../routing/queues/peer-requests.js";
 import { StartOffsets } from "../routing/start-offsets.js";
 import { answerTransactionPeer } from "../routing/transactions/peer-requests.js";
 import { WholeTransactions } from "../routing/transactions/whole-transactions.js";
+import { ProducerIdRate } from "../security/quotas/producer-id-rate.js";
 import type { Handlers } from "../wire/method.js";
 import {
   accessPeerService,
@@ -107,6 +108,7 @@ export function addPeerServices(server: Pick<RpcServer, "addService">, edge: Edg
 export function addPublicServices(server: Pick<RpcServer, "addService">, edge: Edge, calls: CallPipeline, subscribeMemory: SubscribeMemory): void {
   const { reads, writes, add } = registry(server, edge, calls);
   const producerIds = new ProducerIds(edge);
+  const idRate = new ProducerIdRate(edge.clock);
   const startOffsets = new StartOffsets(edge);
   const wholeTransactions = new WholeTransactions(edge, producerIds);
   const feed = new MetadataFeed(edge.view, edge.clock);
@@ -114,7 +116,7 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
   add(produceService, {
     Produce: calls.bidi((stream) => new ProduceStream(edge, stream)),
     Append: writes(APPEND_MS, append),
-    InitProducer: writes(LOOKUP_MS, (_edge, request, context) => initProducer(producerIds, request, context)),
+    InitProducer: writes(LOOKUP_MS, (_edge, request, context) => initProducer(producerIds, idRate, request, context)),
   });
   add(fetchService, {
     Fetch: reads(FETCH_DEADLINE_MS, fetch),
@@ -134,7 +136,7 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
   });
   add(transactionService, {
     Transact: writes(APPEND_MS, (_edge, request, context) => transact(edge, wholeTransactions, request, context)),
-    RegisterProducer: reads(APPEND_MS, (_edge, request, context) => transactions.registerProducer(edge, producerIds, request, context)),
+    RegisterProducer: reads(APPEND_MS, (_edge, request, context) => transactions.registerProducer(edge, { ids: producerIds, rate: idRate }, request, context)),
     AddProgress: writes(APPEND_MS, transactions.addProgress),
     EndTransaction: writes(APPEND_MS, transactions.endTransaction),
     EndTransactions: calls.bidi((stream) => new EndStream(edge, stream)),

@@ -71,7 +71,10 @@ export class UserPermissions implements Permissions {
   }
 }
 
-function permissionDenied({ principal: user, hasUnknownRoles }: UserPermissionsOptions["caller"], { operation, resource, name: given, via }: Permission): QuireError {
+function permissionDenied(
+  { principal: user, hasUnknownRoles }: UserPermissionsOptions["caller"],
+  { operation, resource, name: given, via }: Permission,
+): QuireError {
   // The name is not checked yet, and may be as long as a request.
   const name = given.slice(0, limits.topicNameLength + 1);
   const named = name === "" && via !== undefined ? `the ${resource} of ${via}` : `${resource} ${JSON.stringify(name)}`;

@@ -128,6 +128,10 @@ export class FakeView implements ClusterView {
   topic(name: string): TopicInfo | undefined {
     return this.#topics.get(name);
   }
+  isProducerIdReserved(): boolean {
+    return true;
+  }
+
   producerName(): string | undefined {
     return undefined;
   }

@@ -250,6 +250,28 @@ test("the token of a deleted queue group does not fail the other results of a Se
   );
 });
 
+test("no user writes with the producer id of another one, or with one that a named producer could get", async () => {
+  const [owner, other] = [await userWith("write topic shop"), await userWith("all topic *", "all group *", "all producer *")];
+  const records = [{ value: Buffer.from("1") }];
+  const stream = other.open("ProduceService.Produce", undefined, await leaderOf("shop"));
+  const [batch] = (await ask("FetchService.Fetch", { topic: "shop", offset: (await admin.topic("shop").send("last", { partition: 0 })).offset })).batches;
+  const { producerId: first } = await owner.ask("ProduceService.InitProducer", { count: 3 }, 1);
+  for (const broker of [0, 1, 2]) {
+    const write = { topic: "shop", partition: 0, records, producerId: first + broker };
+    await assert.rejects(other.ask("ProduceService.Append", { ...write, producerEpoch: 5 }, broker), { ...DENIED, message: /was not issued to user/ });
+    stream.send({ batches: [{ topic: "shop", batch: { ...batch, baseOffset: 0, term: 0, producerId: write.producerId, producerEpoch: 5, baseSequence: 0 } }] });
+    assert.equal(fromStatus((await stream.next()).results[0].error).reason, "PERMISSION_DENIED");
+    await owner.ask("ProduceService.Append", write, broker);
+    await owner.ask("TransactionService.Transact", { topics: [{ topic: "shop", partition: 0, records }] }, broker);
+  }
+  stream.call.cancel();
+  const { producerId } = await owner.ask("TransactionService.RegisterProducer", {});
+  await assert.rejects(other.ask("ProduceService.Append", { topic: "shop", partition: 0, records, producerId, transactional: true }), DENIED);
+  const progress = { offsets: [{ group: "billing", topic: "shop", generation: 1, offset: 1 }] };
+  await assert.rejects(other.ask("TransactionService.AddProgress", { producerId, epoch: 9, progress }), DENIED);
+  await assert.rejects(other.ask("ProduceService.Append", { topic: "shop", partition: 0, records, producerId: 2 ** 30 }), { reason: "NOT_READY" });
+});
+
 test("only its owner and users who may alter the cluster can end a transaction", async () => {
   const [owner, other, operator] = [await userWith("write topic shop"), await userWith("all topic *"), await userWith("alter cluster")];
   const { producerId } = await owner.ask("TransactionService.RegisterProducer", { timeoutMs: 600_000 });

@@ -23,7 +23,8 @@ export interface NewInstance {
 }
 
 export type IdStep =
-  | ({ readonly kind: "init" } & NewInstance)
+  /** With `isFair`, from feature level 9 on, a full coordinator keeps room for every user, and a producer id without an owner is replaced. */
+  | ({ readonly kind: "init"; readonly isFair?: true | undefined } & NewInstance)
   /** Begins a transaction unless one is open, and adds participants to it. */
   | ({ readonly kind: "add"; readonly participants: readonly number[] } & KafkaProducer)
   /** The decision of the producer. It has no effect on a transaction after `epochMax`, which has begun while the request waited. */

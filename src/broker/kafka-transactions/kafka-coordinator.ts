@@ -1,6 +1,7 @@
 import { assert } from "../../base/assert.js";
 import { EntryKind } from "../../base/entry-kind.js";
 import { QuireError } from "../../base/errors.js";
+import { PRODUCER_SHARES_LEVEL } from "../../base/feature-level.js";
 import { type TransactionId, transactionName } from "../../base/transaction-id.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
@@ -60,7 +61,8 @@ export class KafkaCoordinator {
 
   /** Starts an instance. Resolves when no partition accepts anything from earlier ones. @throws QuireError PRODUCER_FENCED, CONFLICT, QUOTA_EXCEEDED */
   async init(instance: NewInstance): Promise<KafkaInstance> {
-    const result = await this.#request({ kind: "init", ...instance });
+    const isFair = this.#services.view.featureLevel >= PRODUCER_SHARES_LEVEL || undefined;
+    const result = await this.#request({ kind: "init", ...instance, isFair });
     assert(typeof result === "object", "an accepted init step returns the instance");
     if (result.hasAborted) this.#count("aborted");
     await this.#untilDelivered(instance.transactionalId);

@@ -1,10 +1,11 @@
 import { unreachable } from "../../base/assert.js";
 import type { Frame } from "../../base/frame.js";
 import { limits, transactionLimits } from "../../base/limits.js";
+import { hasOwner, hasReserve } from "../../base/producer-owner.js";
 import type { TransactionId } from "../../base/transaction-id.js";
 import type { ModuleState } from "../partition-module.js";
 import { decodeSteps } from "../transactions/steps-codec.js";
-import type { IdResult, IdStep, KafkaInstance, KafkaProducer, NewInstance } from "./id-steps.js";
+import type { IdResult, IdStep, KafkaInstance, KafkaProducer } from "./id-steps.js";
 
 /** The highest of Kafka's epochs that a client gets. Clients treat the next one as an overflow. */
 export const PRODUCER_EPOCH_MAX = 0x7ffe;
@@ -45,6 +46,8 @@ export class TransactionalIds implements ModuleState {
   /** The results of the steps in the last applied entry, for the leader that has proposed it. */
   results: readonly IdResult[] = [];
   readonly #byProducerId = new Map<number, TransactionalId>();
+  /** The number of ids of each owner. */
+  readonly #owned = new Map<string | undefined, number>();
 
   get isEmpty(): boolean {
     return this.all.size === 0;
@@ -85,6 +88,7 @@ export class TransactionalIds implements ModuleState {
     this.all.clear();
     this.active.clear();
     this.#byProducerId.clear();
+    this.#owned.clear();
   }
 
   #applyStep(step: IdStep, nowMs: number): IdResult {
@@ -107,16 +111,18 @@ export class TransactionalIds implements ModuleState {
     }
   }
 
-  #init({ transactionalId, timeoutMs, spareId, replaces, owner }: NewInstance, nowMs: number): IdResult {
+  #init({ transactionalId, timeoutMs, spareId, replaces, owner, isFair }: Extract<IdStep, { kind: "init" }>, nowMs: number): IdResult {
     const known = this.all.get(transactionalId);
-    if (known === undefined && !this.#makeRoom(nowMs)) return "full";
+    if (known === undefined && !(isFair ? this.#makeRoomFor(owner, nowMs) : this.#makeRoom(nowMs))) return "full";
     if (known !== undefined && replaces !== undefined && !isSame(known, replaces)) {
       return isSame(known.replaced, replaces) ? { producerId: known.producerId, producerEpoch: known.producerEpoch, hasAborted: false } : "fenced";
     }
     const transaction = known?.transaction;
     const hasAborted = transaction !== undefined && transaction.isCommitted === undefined;
     if (hasAborted) transaction.isCommitted = false;
-    const { nextEpoch, ...instance } = successorOf(known, spareId);
+    // Every user can write with an id from an earlier release. A running producer keeps its id.
+    const getsOwner = isFair && replaces === undefined && known !== undefined && !hasOwner(known.producerId) && hasOwner(spareId);
+    const { nextEpoch, ...instance } = successorOf(getsOwner ? undefined : known, spareId);
     if (known !== undefined) this.#remove(known);
     const progress = { firstEpoch: nextEpoch, nextEpoch, isFenced: false, hasCommitted: false, transaction, usedMs: nowMs };
     this.#insert({ transactionalId, ...instance, timeoutMs, owner, replaced: replaces, ...progress });
@@ -179,6 +185,24 @@ export class TransactionalIds implements ModuleState {
     return this.all.size < transactionLimits.producersPerCoordinator;
   }
 
+  /** Like `makeRoom`, but a user displaces no id of a user with fewer ids, and a user with few ids may exceed the limit. */
+  #makeRoomFor(owner: string | undefined, nowMs: number): boolean {
+    const { producersPerCoordinator: limit, producerIdleMs } = transactionLimits;
+    if (this.all.size < limit) return true;
+    const owned = this.#countOf(owner);
+    for (const id of this.all.values()) {
+      if (id.usedMs + producerIdleMs > nowMs) break;
+      if (id.transaction !== undefined || this.#countOf(id.owner) < owned) continue;
+      this.#remove(id);
+      return true;
+    }
+    return hasReserve({ size: this.all.size, owned, limit });
+  }
+
+  #countOf(owner: string | undefined): number {
+    return this.#owned.get(owner) ?? 0;
+  }
+
   #use(id: TransactionalId, nowMs: number): void {
     id.usedMs = nowMs;
     this.all.delete(id.transactionalId);
@@ -188,10 +212,13 @@ export class TransactionalIds implements ModuleState {
   #insert(id: TransactionalId): void {
     this.all.set(id.transactionalId, id);
     this.#byProducerId.set(id.producerId, id);
+    this.#owned.set(id.owner, this.#countOf(id.owner) + 1);
     if (id.transaction !== undefined) this.active.set(id.transaction.producerId, id);
   }
 
-  #remove({ transactionalId, producerId }: TransactionalId): void {
+  #remove({ transactionalId, producerId, owner }: TransactionalId): void {
+    if (this.#countOf(owner) > 1) this.#owned.set(owner, this.#countOf(owner) - 1);
+    else this.#owned.delete(owner);
     this.all.delete(transactionalId);
     this.#byProducerId.delete(producerId);
   }

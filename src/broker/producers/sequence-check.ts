@@ -1,6 +1,7 @@
 import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
+import { ownerMarkOf } from "../../base/producer-owner.js";
 import { encodeProducersEntry } from "../../base/producers-entry.js";
 import type { RecordBatchHeader } from "../../base/record-batch.js";
 import { type Committed, EntryKind } from "../../replica/replica-ports.js";
@@ -8,6 +9,7 @@ import type { LedPartition, ModuleLeadership, ModuleServices } from "../partitio
 import { AbortedOffsets } from "../transactions/participant/aborted-offsets.js";
 import { isAtOrBefore, kafkaSequenceAfter } from "./kafka-sequences.js";
 import { type ProducerState, ProducerTable, sequenceAfter, type WrittenBatch } from "./producer-table.js";
+import { producersToForget } from "./producers-to-forget.js";
 
 type Outcome = Committed | Error;
 type Sequences = Pick<WrittenBatch, "baseSequence" | "recordCount">;
@@ -39,8 +41,6 @@ export type Admission =
 const TIMES_PER_EXPIRY = 8;
 /** The maximum number of producers that one entry removes, which limits the size of the entry. */
 const FORGOTTEN_PER_ENTRY_MAX = 10_000;
-/** When the table is full, one entry removes 1 / `PRODUCERS_PER_FORGOTTEN` of the producers, which makes room for several new ones. */
-const PRODUCERS_PER_FORGOTTEN = 64;
 
 /**
  * Checks the batches of idempotent producers in one partition, during one term of its leader. Each batch is compared with the applied entries and with this
@@ -153,19 +153,15 @@ export class SequenceCheck implements ModuleLeadership {
     if (isDue || expired.length > 0) this.#propose(latestMs, expired.slice(0, FORGOTTEN_PER_ENTRY_MAX));
   }
 
-  /** Makes room for a new producer: if the table is full, removes the producers that have been idle for the longest time. */
+  /** Makes room for a new producer: if the table is full, removes idle producers of the users who have the most. */
   #makeRoom(): void {
     const { settings, time } = this.#services;
     const { perPartitionMax } = settings.producers;
     let newcomers = 0;
     for (const [id, { length }] of this.#pending) if (length > 0 && this.#table.get(id) === undefined) newcomers += 1;
     if (this.#table.size + newcomers - this.#leaving.size < perPartitionMax) return;
-    const forgotten: number[] = [];
-    const forgottenMax = Math.min(FORGOTTEN_PER_ENTRY_MAX, Math.ceil(perPartitionMax / PRODUCERS_PER_FORGOTTEN));
-    for (const [id] of this.#table.entries()) {
-      if (forgotten.length === forgottenMax) break;
-      if (this.#mayLeave(id)) forgotten.push(id);
-    }
+    const idle = Array.from(this.#table.entries(), ([id]) => id).filter((id) => this.#mayLeave(id));
+    const forgotten = producersToForget(idle, perPartitionMax, ownerMarkOf).slice(0, FORGOTTEN_PER_ENTRY_MAX);
     if (forgotten.length > 0) this.#propose(time.now().latestMs, forgotten);
   }
 

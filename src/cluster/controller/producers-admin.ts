@@ -27,10 +27,10 @@ export const producersAdmin = (
     }
     return await leader.propose({ kind: "reserve-producer-ids", count });
   },
-  async initProducer(name) {
+  async initProducer(name, owner) {
     leader.check();
     checkProducerName(name);
-    const producer = await leader.propose({ kind: "init-producer", name });
+    const producer = await leader.propose({ kind: "init-producer", name, ...(owner !== undefined && { owner }) });
     logger.info({ producer: name, ...producer }, "named producer initialized; its former instance is fenced");
     return producer;
   },

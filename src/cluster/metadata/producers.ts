@@ -2,6 +2,7 @@ import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { TRANSACTIONS_LEVEL } from "../../base/feature-level.js";
 import { limits } from "../../base/limits.js";
+import { hasReserve } from "../../base/producer-owner.js";
 import type { ProducerInfo } from "../view.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
 
@@ -20,6 +21,8 @@ interface ReserveProducerIds {
 interface InitProducer {
   readonly kind: "init-producer";
   readonly name: string;
+  /** The user who asks. From feature level 9 on. */
+  readonly owner?: string | undefined;
 }
 
 /** Dates the last use of named producers with the time of the command. Ids without a name are ignored. From feature level 4 on. */
@@ -41,10 +44,12 @@ export interface NamedProducer {
   readonly epoch: number;
   /** The last recorded use, in cluster time. Undefined until a use is recorded at feature level 4; the name is not forgotten before that. */
   readonly usedMs: number | undefined;
+  /** The user who has first used the name. It only counts the names of each user, and grants nothing. */
+  readonly owner?: string;
 }
 
 /** A row has no `usedMs` below feature level 4, so that snapshots keep the bytes of earlier releases. */
-type NamedRow = readonly [name: string, producerId: number, epoch: number, usedMs?: number];
+type NamedRow = readonly [name: string, producerId: number, epoch: number, usedMs?: number, owner?: string];
 
 /**
  * The counter for producer ids, and the named producers. Names are part of the cluster metadata because every partition leader must know the newest epoch of
@@ -61,8 +66,8 @@ export class Producers implements MetadataSection {
       result: { producerId: this.#reserve(count), epoch: 0, epochs: limits.sequenceMax },
       change: NO_CHANGE,
     }),
-    "init-producer": ({ name }: InitProducer, { sections, acceptedTimeMs }: ApplyContext): Applied<ProducerInfo> => ({
-      result: this.#init(name, sections.featureLevel.level >= TRANSACTIONS_LEVEL ? acceptedTimeMs : undefined),
+    "init-producer": (command: InitProducer, { sections, acceptedTimeMs }: ApplyContext): Applied<ProducerInfo> => ({
+      result: this.#init(command, sections.featureLevel.level >= TRANSACTIONS_LEVEL ? acceptedTimeMs : undefined),
       change: NO_CHANGE,
     }),
     "record-producer-use": ({ producerIds }: RecordProducerUse, { acceptedTimeMs }: ApplyContext): Applied<undefined> => {
@@ -87,6 +92,10 @@ export class Producers implements MetadataSection {
     return this.#byId;
   }
 
+  isReserved(producerId: number): boolean {
+    return producerId < this.#nextId;
+  }
+
   /** Returns the named producers whose last use is dated before this time. */
   usedBefore(timeMs: number): readonly NamedProducer[] {
     return [...this.#byId.values()].filter(({ usedMs }) => usedMs !== undefined && usedMs < timeMs);
@@ -104,7 +113,7 @@ export class Producers implements MetadataSection {
   /** Also accepts a snapshot from before idempotent producers existed, which lacks the field `producers`. */
   restore({ producers: [nextId, named] = [1, []] }: ReturnType<Producers["save"]>): void {
     this.#nextId = nextId;
-    for (const [name, producerId, epoch, usedMs] of named) this.#set({ name, producerId, epoch, usedMs });
+    for (const [name, producerId, epoch, usedMs, owner] of named) this.#set({ name, producerId, epoch, usedMs, ...(owner !== undefined && { owner }) });
   }
 
   #reserve(count: number): number {
@@ -114,9 +123,9 @@ export class Producers implements MetadataSection {
     return first;
   }
 
-  #init(name: string, nowMs: number | undefined): ProducerInfo {
+  #init({ name, owner }: InitProducer, nowMs: number | undefined): ProducerInfo {
     const known = this.#byName.get(name);
-    if (known === undefined && this.#byName.size >= limits.namedProducers) {
+    if (known === undefined && !this.#hasRoomFor(owner)) {
       throw new QuireError(
         "QUOTA_EXCEEDED",
         `the cluster has ${this.#byName.size} named producers; the limit is ${limits.namedProducers}: use the same producer name in each run, or no name; from feature level ${TRANSACTIONS_LEVEL} on, the cluster forgets names that are unused for producers.expireMs`,
@@ -130,8 +139,17 @@ export class Producers implements MetadataSection {
       });
     }
     const producer = { producerId: known?.producerId ?? this.#reserve(1), epoch };
-    this.#set({ name, ...producer, usedMs: dateOfUse(known, nowMs) });
+    // A snapshot has no owner for a name without a date.
+    const first = owner !== undefined && nowMs !== undefined && { owner };
+    this.#set({ ...(known ?? first), name, ...producer, usedMs: dateOfUse(known, nowMs) });
     return { ...producer, epochs: EPOCHS_PER_INIT };
+  }
+
+  #hasRoomFor(owner: string | undefined): boolean {
+    const { size } = this.#byName;
+    const limit = limits.namedProducers;
+    if (size < limit) return true;
+    return owner !== undefined && hasReserve({ size, owned: [...this.#byName.values()].filter((each) => each.owner === owner).length, limit });
   }
 
   #set(producer: NamedProducer): void {
@@ -144,5 +162,7 @@ export class Producers implements MetadataSection {
 const dateOfUse = (known: NamedProducer | undefined, nowMs: number | undefined): number | undefined =>
   nowMs === undefined ? undefined : Math.max(known?.usedMs ?? 0, nowMs);
 
-const rowOf = ({ name, producerId, epoch, usedMs }: NamedProducer): NamedRow =>
-  usedMs === undefined ? [name, producerId, epoch] : [name, producerId, epoch, usedMs];
+function rowOf({ name, producerId, epoch, usedMs, owner }: NamedProducer): NamedRow {
+  if (usedMs === undefined) return [name, producerId, epoch];
+  return owner === undefined ? [name, producerId, epoch, usedMs] : [name, producerId, epoch, usedMs, owner];
+}

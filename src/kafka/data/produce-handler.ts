@@ -6,6 +6,7 @@ import type { ProduceResult } from "../../broker/data-plane-port.js";
 import { EdgeMetrics } from "../../routing/edge-metrics.js";
 import { isMissing } from "../../routing/topic-lookup.js";
 import { limitFailureLog, type ReportFailure } from "../../tls/failure-log.js";
+import { producerIdRefusal } from "../../security/producer-id-refusal.js";
 import { ErrorCode } from "../protocol/error-codes.js";
 import { type PartitionResult, PRODUCE_VERSION_MIN, type ProduceRequest, type ProduceResponse } from "../protocol/produce.js";
 import { LargestTimestamps } from "../records/largest-timestamps.js";
@@ -129,8 +130,12 @@ export class ProduceHandler {
   }
 
   /** Kafka's clients never get the id of a named producer, and a batch with that id and a higher epoch would fence its owner. */
-  #checkProducer({ producerId }: OfferedKafkaBatch, call: KafkaCall): void {
-    const name = producerId === 0 ? undefined : this.#edge.routing.view.producerName(producerId);
+  #checkProducer({ producerId, isTransactional }: OfferedKafkaBatch, call: KafkaCall): void {
+    const { view } = this.#edge.routing;
+    // The id in a transaction belongs to its transactional id, which `produceTransactional` checks.
+    const foreign = isTransactional ? undefined : producerIdRefusal(call, producerId, view);
+    if (foreign !== undefined) throw foreign;
+    const name = producerId === 0 ? undefined : view.producerName(producerId);
     const refusal = name === undefined ? undefined : call.permissions?.refusal([{ operation: "write", resource: "producer", name, via: `id ${producerId}` }]);
     if (refusal !== undefined) throw refusal;
   }

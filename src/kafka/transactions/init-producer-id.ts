@@ -1,6 +1,7 @@
-import { COORDINATOR_PARTITIONS, coordinatorOf } from "../../base/coordinator-topic.js";
+import { COORDINATOR_PARTITIONS } from "../../base/coordinator-topic.js";
 import { QuireError } from "../../base/errors.js";
 import { transactionLimits } from "../../base/limits.js";
+import { transactionalOwner } from "../../base/producer-owner.js";
 import { ErrorCode } from "../protocol/error-codes.js";
 import type { InitProducerIdRequest, InitProducerIdResponse } from "../protocol/generated/init-producer-id.js";
 import type { KafkaCall } from "../server/api.js";
@@ -14,27 +15,20 @@ export async function initProducerId(edge: TransactionEdge, request: InitProduce
   // No producer has the id 0. @platformatic/kafka sends it instead of -1, and its next instance must not be taken for a retry of this request.
   const replaces = producerId <= 0 ? undefined : { producerId, producerEpoch };
   if (producerId < 0 !== producerEpoch < 0) return refused(ErrorCode.INVALID_REQUEST);
-  if (transactionalId === null) return await initIdempotent(edge);
+  if (transactionalId === null) return await initIdempotent(edge, call);
   return await edge.withId<InitProducerIdResponse>(call, { transactionalId, fencedFrom: 4 }, refused, async (coordinator, at) => {
     checkTimeout(timeoutMs);
-    const spareId = await takeIdOf(edge, at.partition);
-    return await coordinator.init({ transactionalId, timeoutMs, spareId, replaces, owner: call.caller.principal });
+    await edge.idRate.take(call, COORDINATOR_PARTITIONS);
+    const owner = call.caller.principal;
+    const spareId = await edge.producerIds.takeFor(at.partition, owner === undefined ? undefined : transactionalOwner(transactionalId));
+    return await coordinator.init({ transactionalId, timeoutMs, spareId, replaces, owner });
   });
 }
 
-/** Returns an unused producer id that belongs to a coordinator. Participants find the coordinator by the producer id. */
-async function takeIdOf({ producerIds }: TransactionEdge, partition: number): Promise<number> {
-  for (;;) {
-    // The ids are consecutive. Two requests that took single ids in turn could each get only those that the other one needs.
-    const taken = await Promise.all(Array.from({ length: COORDINATOR_PARTITIONS }, () => producerIds.take()));
-    const found = taken.find(({ producerId }) => coordinatorOf(producerId).partition === partition);
-    if (found !== undefined) return found.producerId;
-  }
-}
-
-async function initIdempotent({ producerIds }: TransactionEdge): Promise<InitProducerIdResponse> {
+async function initIdempotent({ producerIds, idRate }: TransactionEdge, call: KafkaCall): Promise<InitProducerIdResponse> {
   try {
-    return { producerId: (await producerIds.take()).producerId, producerEpoch: 0 };
+    await idRate.take(call);
+    return { producerId: (await producerIds.take(call.caller.principal)).producerId, producerEpoch: 0 };
   } catch (thrown) {
     if (!(thrown instanceof QuireError)) throw thrown;
     // After the other passing errors, Java's client looks for the coordinator of a transactional id that it does not have.

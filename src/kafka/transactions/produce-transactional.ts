@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { transactionLimits } from "../../base/limits.js";
+import { hasOtherOwner, transactionalOwner } from "../../base/producer-owner.js";
 import type { ProduceRequest, ProduceResult } from "../../broker/data-plane-port.js";
 import { describeId, idRefusal } from "../../broker/kafka-transactions/id-errors.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
@@ -19,8 +20,8 @@ export function produceTransactional(
     done(new QuireError("INVALID_TRANSACTION", "a batch of a transaction needs a producer id, and its request a transactional id; set transactional.id"));
     return undefined;
   }
-  // No coordinator knows such an id, and each question would carry it.
-  if (transactionalId.length > transactionLimits.transactionalIdBytes) {
+  // No coordinator knows such an id, and each question would carry it. The refusal of a foreign producer id would hold up the batches of its owner.
+  if (transactionalId.length > transactionLimits.transactionalIdBytes || hasOtherOwner(request.batch.producerId, transactionalOwner(transactionalId))) {
     done(idRefusal("unknown", transactionalId));
     return undefined;
   }

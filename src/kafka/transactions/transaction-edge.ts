@@ -3,6 +3,7 @@ import type { KafkaCoordinator } from "../../broker/kafka-transactions/kafka-coo
 import type { TopicPartition } from "../../cluster/view.js";
 import type { ProducerIds } from "../../routing/producer-ids.js";
 import type { Routing } from "../../routing/routing.js";
+import { ProducerIdRate } from "../../security/quotas/producer-id-rate.js";
 import { ErrorCode } from "../protocol/error-codes.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
 import { toErrorCode } from "../server/to-error-code.js";
@@ -16,12 +17,14 @@ const LOG_PAUSE_MS = 10_000;
 export class TransactionEdge {
   readonly routing: Routing;
   readonly producerIds: ProducerIds;
+  readonly idRate: ProducerIdRate;
   readonly #edge: KafkaEdge;
   #loggedMs = Number.NEGATIVE_INFINITY;
 
   constructor(edge: KafkaEdge) {
     this.routing = edge.routing;
     this.producerIds = edge.producerIds;
+    this.idRate = new ProducerIdRate(edge.routing.clock);
     this.#edge = edge;
   }
 

@@ -13,20 +13,17 @@ import { askLeader } from "./peer-requests.js";
 
 /** Provides unused producer ids. */
 export interface IdSource {
-  take(): Promise<ProducerInfo>;
+  take(owner: string | undefined): Promise<ProducerInfo>;
+  takeFor(coordinator: number, owner: string | undefined): Promise<number>;
 }
 
 /** Returns a new producer id for transactions. A producer with a name gets the coordinator of the name's id, where the next instance fences it. */
 export async function registerProducer(routing: Routing, ids: IdSource, wanted: Omit<Registration, "producerId">, context: CallContext): Promise<number> {
   await ensureCoordinators(routing, context);
-  const { named } = wanted;
-  for (;;) {
-    const { producerId } = await ids.take();
-    const at = coordinatorOf(producerId);
-    if (named !== undefined && at.partition !== coordinatorOf(named.producerId).partition) continue;
-    await askLeader(routing, { kind: "register", ...at, ...wanted, owner: recorded(routing, wanted.owner), producerId }, context);
-    return producerId;
-  }
+  const { named, owner } = wanted;
+  const producerId = named === undefined ? (await ids.take(owner)).producerId : await ids.takeFor(coordinatorOf(named.producerId).partition, owner);
+  await askLeader(routing, { kind: "register", ...coordinatorOf(producerId), ...wanted, owner: recorded(routing, owner), producerId }, context);
+  return producerId;
 }
 
 /**

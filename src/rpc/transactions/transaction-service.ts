@@ -1,11 +1,13 @@
 import { type CallContext, maySee } from "../../base/call-context.js";
-import { coordinatorOf } from "../../base/coordinator-topic.js";
+import { COORDINATOR_PARTITIONS, coordinatorOf } from "../../base/coordinator-topic.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { limits, transactionLimits } from "../../base/limits.js";
 import type { TransactionId } from "../../base/transaction-id.js";
 import * as progress from "../../routing/transactions/add-progress.js";
 import * as list from "../../routing/transactions/list-transactions.js";
 import * as steps from "../../routing/transactions/transaction-steps.js";
+import { producerIdRefusal } from "../../security/producer-id-refusal.js";
+import type { ProducerIdRate } from "../../security/quotas/producer-id-rate.js";
 import type { Empty, Init } from "../../wire/messages.js";
 import { transactionService } from "../../wire/services.js";
 import { toStatus } from "../../wire/status.js";
@@ -21,7 +23,7 @@ const ANONYMOUS = "";
 
 export async function registerProducer(
   edge: Edge,
-  ids: steps.IdSource,
+  { ids, rate }: { readonly ids: steps.IdSource; readonly rate: ProducerIdRate },
   request: messages.RegisterProducerRequest,
   context: CallContext,
 ): Promise<Init<messages.RegisterProducerResponse>> {
@@ -35,6 +37,7 @@ export async function registerProducer(
     namedProducerId === 0
       ? undefined
       : parseId({ producerId: namedProducerId, epoch: request.namedProducerEpoch }, "named_producer_id", "named_producer_epoch");
+  await rate.take(context, named === undefined ? 1 : COORDINATOR_PARTITIONS);
   const producerId = await steps.registerProducer(edge, ids, { timeoutMs, description, named, owner: context.caller.principal }, context);
   return { producerId, coordinator: leaderOf(edge.view, coordinatorOf(producerId)) };
 }
@@ -43,6 +46,8 @@ export async function addProgress(edge: Edge, request: messages.AddProgressReque
   const id = parseId(request);
   const parsed = parseProgress(request.progress, 1);
   edge.transactions.checkEnabled();
+  const refusal = producerIdRefusal(context, id.producerId, edge.view);
+  if (refusal !== undefined) throw refusal;
   const outcomes = await progress.addProgress(edge, id, parsed, context);
   return {
     results: outcomes.map((outcome, at) => {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { transactionLimits } from "../../../src/base/limits.js";
+import { ownedId } from "../../../src/base/producer-owner.js";
 import type { IdResult, IdStep, KafkaInstance } from "../../../src/broker/kafka-transactions/id-steps.js";
 import { PRODUCER_EPOCH_MAX, TransactionalIds } from "../../../src/broker/kafka-transactions/transactional-ids.js";
 import { encodeSteps } from "../../../src/broker/transactions/steps-codec.js";
@@ -70,4 +71,23 @@ test("a full coordinator refuses a new id until the oldest one has been idle for
   const tooMany = Array.from({ length: participants + 1 }, (_, n) => n);
   assert.deepEqual(apply(ids, [init(1, undefined, "new"), add(instance(6, 0), tooMany)]), ["full", "full"]);
   assert.deepEqual(apply(ids, [init(1, undefined, "new"), add(instance(6, 0))], 1_000 + producerIdleMs), [started(1, 0), "unknown"]);
+});
+
+const fairInit = (owner: string, spareId: number, transactionalId = "id", replaces?: KafkaInstance): IdStep =>
+  ({ ...init(spareId, replaces, transactionalId), owner, isFair: true }) as IdStep;
+
+test("a user who fills a coordinator neither locks out other users nor displaces their idle ids, also after a snapshot", () => {
+  const filled = new TransactionalIds();
+  const { producersPerCoordinator, producerIdleMs } = transactionLimits;
+  apply(filled, [fairInit("ada", 6), ...Array.from({ length: producersPerCoordinator - 1 }, (_, n) => fairInit("eve", 12 + 6 * n, `eve-${n}`))]);
+  const ids = new TransactionalIds();
+  ids.decode(filled.encode());
+  assert.deepEqual(apply(ids, [fairInit("eve", 1, "more"), fairInit("bob", 2, "bob")]), ["full", started(2, 0)]);
+  assert.deepEqual(apply(ids, [fairInit("eve", 1, "more"), add(instance(6, 0))], 1_000 + producerIdleMs), [started(1, 0), "done"]);
+});
+
+test("the next instance replaces a producer id without an owner, and a running producer keeps it", () => {
+  const [first, second] = [ownedId(12, "id"), ownedId(18, "id")];
+  const steps = [init(6), fairInit("ada", first, "id", instance(6, 0)), fairInit("ada", first), add(instance(6, 1)), fairInit("ada", second)];
+  assert.deepEqual(apply(new TransactionalIds(), steps), [started(6, 0), started(6, 1), started(first, 0), "unknown", started(first, 1)]);
 });

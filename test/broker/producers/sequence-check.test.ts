@@ -4,6 +4,7 @@ import fc from "fast-check";
 import { QuireError } from "../../../src/base/errors.js";
 import { type Offset, offset, replicaSetId } from "../../../src/base/ids.js";
 import { limits } from "../../../src/base/limits.js";
+import { ownedId } from "../../../src/base/producer-owner.js";
 import { decodeProducersEntry } from "../../../src/base/producers-entry.js";
 import type { RecordBatchHeader } from "../../../src/base/record-batch.js";
 import type { ModuleServices } from "../../../src/broker/partition-module.js";
@@ -184,6 +185,13 @@ test("a full partition forgets the producer that was idle for the longest time w
   assert.deepEqual(partition.applyEntries(), [2]);
   partition.commit(header(4, 0, 0), pending);
   assert.equal(partition.table.size, 3);
+});
+
+test("a full partition forgets a producer of the user who has the most, even if that of another user is older", () => {
+  const partition = new Partition(4);
+  for (const id of [ownedId(1, "ada"), ...[2, 3, 4].map((number) => ownedId(number, "eve"))]) partition.write(header(id, 0, 0));
+  partition.begin(header(ownedId(5, "eve"), 0, 0));
+  assert.deepEqual(partition.applyEntries(), [ownedId(2, "eve")]);
 });
 
 interface Step {

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { EntryKind } from "../../../src/base/entry-kind.js";
 import { transactionLimits } from "../../../src/base/limits.js";
+import { encodeSteps } from "../../../src/broker/transactions/steps-codec.js";
 import type { NamedInstance } from "../../../src/broker/transactions/transactions-port.js";
 import { TransactionLog } from "./transaction-log.js";
 
@@ -41,4 +43,18 @@ test("an idle producer is forgotten and commits nothing more, while its undelive
   commit(1, 0);
   register(2, undefined, 1_000 + transactionLimits.producerIdleMs);
   assert.deepEqual([commit(1, 0), commit(1, 1)], ["committed", "unknown"]);
+});
+
+test("a user who floods a coordinator displaces only its own producers, unless the steps are from below feature level 9", () => {
+  for (const [isFair, expected] of [
+    [true, "commits"],
+    [undefined, "unknown"],
+  ] as const) {
+    const { log, commit } = coordinator();
+    const owners = ["ada", ...Array.from({ length: transactionLimits.producersPerCoordinator + 500 }, () => "eve")];
+    const steps = owners.map((owner, at) => JSON.stringify({ kind: "register", producerId: at + 1, timeoutMs: 1_000, description: "", owner, isFair }));
+    log.apply(EntryKind.coordinatorSteps, encodeSteps(steps), { acceptedTimeMs: 1_000 });
+    assert.deepEqual([commit(1, 0), commit(2, 0)], [expected, "unknown"]);
+    assert.ok(log.coordinator.producers.size <= transactionLimits.producersPerCoordinator);
+  }
 });

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { QuireError } from "../../../src/base/errors.js";
 import { type LogIndex, METADATA_REPLICA_SET } from "../../../src/base/ids.js";
+import { PRODUCER_SHARES_LEVEL } from "../../../src/base/feature-level.js";
 import { limits } from "../../../src/base/limits.js";
 import { decodeCommand, encodeCommand } from "../../../src/cluster/metadata/metadata-command.js";
 import { MetadataMachine } from "../../../src/cluster/metadata/metadata-machine.js";
@@ -255,4 +256,14 @@ test("the number of named producers is limited, and so are the initializations o
   const most = Math.floor(limits.sequenceMax / EPOCHS_PER_INIT);
   for (let n = 0; n < most; n++) lives.apply({ kind: "init-producer", name: "often" });
   assert.throws(() => lives.apply({ kind: "init-producer", name: "often" }), refusal("QUOTA_EXCEEDED"));
+});
+
+test("a user who has all producer names gets no more, and other users still get some, also after a snapshot", () => {
+  const filled = new MetadataState(founding(1, 2, 3));
+  filled.apply({ kind: "raise-feature-level", featureLevel: PRODUCER_SHARES_LEVEL, incarnations: ["disk-1", "disk-2", "disk-3"] });
+  for (let n = 0; n < limits.namedProducers; n++) filled.apply({ kind: "init-producer", name: `p${n}`, owner: "eve" }, 1_000);
+  const state = new MetadataState(founding(1, 2, 3));
+  state.restore(filled.snapshot());
+  assert.throws(() => state.apply({ kind: "init-producer", name: "one-more", owner: "eve" }), refusal("QUOTA_EXCEEDED"));
+  assert.equal((state.apply({ kind: "init-producer", name: "billing", owner: "ada" }).result as ProducerInfo).epoch, 0);
 });

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KafkaAttribute } from "../../../src/base/kafka-batch.js";
 import { noOpMetrics, silentLogger } from "../../../src/base/ports.js";
+import { ownedId, transactionalOwner } from "../../../src/base/producer-owner.js";
 import type { ProduceRequest as Write } from "../../../src/broker/data-plane-port.js";
 import { ProduceHandler } from "../../../src/kafka/data/produce-handler.js";
 import { ErrorCode } from "../../../src/kafka/protocol/error-codes.js";
@@ -58,4 +59,25 @@ test("a compressed batch without a possible largest timestamp gets the true one,
   );
   assert.deepEqual(stored, [100, 101, 102, 103, 104, 105, 90, 90, 90, 90, 90, 90, 7]);
   assert.equal(responses.at(-2)?.topics[0]?.partitions[0]?.errorCode, ErrorCode.INVALID_RECORD);
+});
+
+test("a batch needs a producer id of its user, or in a transaction one of its transactional id", async () => {
+  const write = (...rest: unknown[]) => (rest.at(-1) as (outcome: object) => void)({ baseOffset: 0 });
+  const dataPlane = { inflightBytes: 0, inflightBytesMax: 1, produce: write, produceInTransaction: write };
+  const routing = { clock: new FakeClock(), view: { producerName() {} }, dataPlane };
+  const handler = new ProduceHandler({ routing, metrics: noOpMetrics } as unknown as KafkaEdge);
+  const permissions = { allows: () => true, refusal: () => new Error("the user may not alter the cluster") };
+  const call = { version: 11, connection: {}, caller: { principal: "eve" }, permissions, charge() {} } as unknown as KafkaCall;
+  const codeOf = async (owner: string, transactionalId: string | null): Promise<unknown> => {
+    const attributes = transactionalId === null ? 0 : KafkaAttribute.transactional;
+    const records = kafkaBatch([kafkaRecord(null, "a")], { attributes, producer: [ownedId(7, owner), 0, 0] });
+    const topics = [{ name: "orders", partitions: [{ index: 0, records }] }];
+    return (await handler.produce({ transactionalId, acks: -1, timeoutMs: 1_000, topics }, call))?.topics?.[0]?.partitions?.[0]?.errorCode;
+  };
+  const billing = transactionalOwner("billing");
+  assert.deepEqual([await codeOf("eve", null), await codeOf(billing, "billing")], [ErrorCode.NONE, ErrorCode.NONE]);
+  for (const owner of ["ada", billing]) {
+    assert.equal(await codeOf(owner, null), ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
+    assert.equal(await codeOf(owner, "other"), ErrorCode.INVALID_PRODUCER_ID_MAPPING);
+  }
 });

@@ -11,7 +11,10 @@ export interface SigningKey {
 export async function signingKey(kid: string | undefined, alg = "ES256"): Promise<SigningKey> {
   const { publicKey, privateKey } = await generateKeyPair(alg);
   const id = kid === undefined ? {} : { kid };
-  return { jwk: { ...(await exportJWK(publicKey)), ...id }, sign: (claims, header) => new SignJWT(claims).setProtectedHeader({ alg, ...id, ...header }).sign(privateKey) };
+  return {
+    jwk: { ...(await exportJWK(publicKey)), ...id },
+    sign: (claims, header) => new SignJWT(claims).setProtectedHeader({ alg, ...id, ...header }).sign(privateKey),
+  };
 }
 
 /** An OpenID Connect provider on the loopback interface, which serves its discovery document and the keys that a test sets. */

@@ -3,12 +3,14 @@ import type { Frame } from "../../../base/frame.js";
 import { transactionLimits } from "../../../base/limits.js";
 import { type TransactionId, transactionName } from "../../../base/transaction-id.js";
 import type { ModuleState } from "../../partition-module.js";
+import { producersToForget } from "../../producers/producers-to-forget.js";
 import { decodeSteps } from "../steps-codec.js";
 import type { NamedInstance, Registration } from "../transactions-port.js";
 
 /** The steps in an entry of kind `coordinatorSteps`. */
 export type CoordinatorStep =
-  | ({ readonly kind: "register" } & Registration)
+  /** With `isFair`, from feature level 9 on, a full coordinator forgets producers of the users who have the most. */
+  | ({ readonly kind: "register"; readonly isFair?: true | undefined } & Registration)
   /** Fences the producers of the earlier instances of a name. */
   | ({ readonly kind: "fence" } & NamedInstance)
   | ({ readonly kind: "commit"; readonly participants: readonly number[]; readonly user?: string | undefined } & TransactionId)
@@ -102,12 +104,20 @@ export class CoordinatorState implements ModuleState {
     }
   }
 
-  #register({ producerId, timeoutMs, description, named, owner }: Registration, nowMs: number): Decision {
+  #register({ producerId, timeoutMs, description, named, owner, isFair }: Extract<CoordinatorStep, { kind: "register" }>, nowMs: number): Decision {
     if (named !== undefined && named.epoch < (this.#fences.get(named.producerId)?.epoch ?? 0)) return "fenced";
     if (this.producers.has(producerId)) return "done";
+    if (isFair) this.#forgetOfLargestOwners(nowMs);
     makeRoom(this.producers, nowMs);
     this.producers.set(producerId, { producerId, timeoutMs, description, named, owner, nextEpoch: 0, committedEpoch: -1, isFenced: false, usedMs: nowMs });
     return "done";
+  }
+
+  #forgetOfLargestOwners(nowMs: number): void {
+    const { producersPerCoordinator: limit, producerIdleMs } = transactionLimits;
+    const [oldest] = this.producers.values();
+    if (this.producers.size < limit || (oldest?.usedMs ?? 0) + producerIdleMs <= nowMs) return;
+    for (const { producerId } of producersToForget([...this.producers.values()], limit, ({ owner }) => owner)) this.producers.delete(producerId);
   }
 
   #fence({ producerId, epoch }: NamedInstance, nowMs: number): void {
@@ -138,7 +148,7 @@ export class CoordinatorState implements ModuleState {
   }
 }
 
-/** Producer ids are easy to guess. Another user could otherwise commit a part of a transaction. */
+/** Readers see producer ids. Another user could otherwise commit a part of a transaction. */
 export const isForeign = (producer: Pick<Registration, "owner"> | undefined, user: string | undefined): boolean =>
   user !== undefined && producer?.owner !== undefined && producer.owner !== user;
 

@@ -1,6 +1,7 @@
 import { assert } from "../../../base/assert.js";
 import { EntryKind } from "../../../base/entry-kind.js";
 import { QuireError } from "../../../base/errors.js";
+import { PRODUCER_SHARES_LEVEL } from "../../../base/feature-level.js";
 import { replicaSetId, type Term } from "../../../base/ids.js";
 import { transactionLimits } from "../../../base/limits.js";
 import { type TransactionId, transactionName } from "../../../base/transaction-id.js";
@@ -66,7 +67,8 @@ export class Coordinator {
   /** @throws QuireError PRODUCER_FENCED */
   async register({ producerId, timeoutMs, description, named, owner }: Registration): Promise<Term> {
     const isReplaced = named !== undefined && named.epoch < (this.#services.producerEpoch(named.producerId) ?? 0);
-    if (isReplaced || (await this.#writer.write({ kind: "register", producerId, timeoutMs, description, named, owner })) === "fenced") throw fenced(producerId);
+    const isFair = this.#services.view.featureLevel >= PRODUCER_SHARES_LEVEL || undefined;
+    if (isReplaced || (await this.#writer.write({ kind: "register", producerId, timeoutMs, description, named, owner, isFair })) === "fenced") throw fenced(producerId);
     return this.term;
   }
 
