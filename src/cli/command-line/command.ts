@@ -3,7 +3,7 @@ import type { Argv, CommandModule, InferredOptionTypes, Options } from "yargs";
 import { QuireError } from "../../base/errors.js";
 import { numberAmbiguity } from "../../config/units.js";
 import { refuseAmbiguity } from "../options/unit-options.js";
-import { EXIT_CODES_HELP, reportError } from "./exit-codes.js";
+import { EXIT_CODES_HELP } from "./exit-codes.js";
 import { withoutMark } from "./operands.js";
 import { commandWords, missingCommand, usageErrorHandler } from "./usage-errors.js";
 
@@ -14,6 +14,16 @@ const EMPTY_IS_ZERO = /^(bench .+|consume|dev|produce|topic create|topic explain
 
 /** The key of the unparsed command line among the parsed arguments. No option can have this name. */
 export const UNPARSED = "=unparsed";
+
+/** The key of the function that receives the `ChosenCommand`. */
+export const ON_CHOSEN = "=onChosen";
+
+/** The command that a command line names, with its arguments. */
+export interface ChosenCommand {
+  wantsJson(): boolean;
+  /** Makes the checks that yargs lacks, and returns the function that runs the command. @throws QuireError INVALID_FIELD */
+  check(): () => Promise<void>;
+}
 
 interface CommandSpec<P extends OptionTable, O extends OptionTable> {
   /** All words of the command and its arguments: `topic create <topic>`. */
@@ -46,23 +56,24 @@ export function command<const P extends OptionTable, const O extends OptionTable
       for (const [example, what] of spec.examples ?? []) y.example(`# ${what}\n${example}`, "");
       return y;
     },
-    handler: async (args) => {
+    handler: (args) => {
       // yargs formats the help text when it has called a handler, in case the handler fails. This one never does, and formatting takes a tenth of a start.
       parser?.wrap(null);
       for (const name of Object.keys(spec.options)) parser?.hide(name);
-      try {
-        checkGivenOnce(args, spec.options);
-        parseSwitches(args, spec.options);
-        parseNumbers(args, spec.options, EMPTY_IS_ZERO.test(words));
-        for (const name of Object.keys(spec.positionals ?? {})) {
-          const given = args[name];
-          if (given !== undefined) args[name] = Array.isArray(given) ? given.map(withoutMark) : withoutMark(String(given));
-        }
-        // The cast is safe, because yargs, `checkGivenOnce` and `parseNumbers` have checked all arguments.
-        await spec.run(args as unknown as InferredOptionTypes<P> & InferredOptionTypes<O>);
-      } catch (thrown) {
-        reportError(thrown, { json: args["json"] === true });
-      }
+      (args[ON_CHOSEN] as (chosen: ChosenCommand) => void)({
+        wantsJson: () => args["json"] === true,
+        check() {
+          checkGivenOnce(args, spec.options);
+          parseSwitches(args, spec.options);
+          parseNumbers(args, spec.options, EMPTY_IS_ZERO.test(words));
+          for (const name of Object.keys(spec.positionals ?? {})) {
+            const given = args[name];
+            if (given !== undefined) args[name] = Array.isArray(given) ? given.map(withoutMark) : withoutMark(String(given));
+          }
+          // The cast is safe, because yargs, `checkGivenOnce` and `parseNumbers` have checked all arguments.
+          return () => spec.run(args as unknown as InferredOptionTypes<P> & InferredOptionTypes<O>);
+        },
+      });
     },
   };
 }

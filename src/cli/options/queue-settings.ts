@@ -21,11 +21,12 @@ export const queueSettingOptions = {
   "rate-period": text("The period of --rate, such as 1min"),
   "after-dead-letter": {
     choices: ["pass", "hold"],
+    requiresArg: true,
     describe: "In a group that is ordered by key: whether the later jobs of a key pass a dead letter, or wait",
   },
   "dead-letter-topic": text("Topic to which dead letters are written"),
-  "on-expiry": { choices: ["dead-letter", "discard"], describe: "What happens to a job that expires" },
-  strict: { choices: ["yes", "no"], describe: "Whether a job is sent only after its lease is committed" },
+  "on-expiry": { choices: ["dead-letter", "discard"], requiresArg: true, describe: "What happens to a job that expires" },
+  strict: { choices: ["yes", "no"], requiresArg: true, describe: "Whether a job is sent only after its lease is committed" },
   "abandon-after": text("Time for which jobs may wait without a worker before retention discards them, such as 35d. 0: never"),
 } as const;
 

@@ -24,14 +24,18 @@ export const replicationOptions = {
 } as const;
 
 export const flushOptions = {
-  flush: { choices: ["batch", "interval"] as const, describe: "Sync records to disk before they are acknowledged (batch), or at intervals" },
+  flush: { choices: ["batch", "interval"] as const, requiresArg: true, describe: "Sync records to disk before they are acknowledged (batch), or at intervals" },
   "flush-interval": text("With --flush interval: maximum time before a record is synced, such as 1s"),
 } as const;
 
 export const topicSettingOptions = {
   "retention-time": text("How long records are kept, such as 7d. 0: without limit"),
   "retention-size": text("Size above which a partition deletes its oldest records, such as 10GiB. 0: no limit"),
-  cleanup: { choices: CLEANUPS, describe: "Remove old records by retention (delete), keep the latest record of each key (compact), or do both" },
+  cleanup: {
+    choices: CLEANUPS,
+    requiresArg: true,
+    describe: "Remove old records by retention (delete), keep the latest record of each key (compact), or do both",
+  },
   "compaction-lag": text("With compaction: minimum age of a record that is removed, such as 1h. Default: 0"),
   "tombstone-retention": text("With compaction: how long readers can still see that a key was deleted. Default: 24h"),
   "segment-size": text("Size at which the next segment file begins, such as 128MiB"),
