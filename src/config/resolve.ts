@@ -112,6 +112,8 @@ function fromFile({ file }: Sources, problems: string[]): Given[] {
   const origin = file.origin ?? `file ${file.name}`;
   return flatten(file.content, "").flatMap(([name, raw]) => {
     if (isSettingName(name)) return [{ name, raw, origin }];
+    // YAML reads a section whose lines are all comments as null.
+    if (raw === null && settingNames.some((known) => known.startsWith(`${name}.`))) return [];
     problems.push(`${origin}: ${unknown("setting", name, settingNames)}`);
     return [];
   });

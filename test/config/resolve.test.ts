@@ -60,6 +60,11 @@ test("a section in the file may be nested or dotted", () => {
   assert.equal(resolve(file({ "produce.recordBytesMax": "64KiB" })).config.produce.recordBytesMax, 65_536);
 });
 
+test("a section may be empty, but a setting may not", () => {
+  assert.equal(refusal(file({ http: null })), "accepted");
+  assert.match(refusal(file({ http: { readOnly: null } })), /http.readOnly is null/);
+});
+
 test("every setting can come from the file, the environment and a flag", () => {
   for (const name of settingNames) {
     // To require TLS explicitly needs a certificate.
