@@ -46,6 +46,9 @@ export const FORMER_FOUNDERS_LEVEL = 9;
 /** Jobs whose different keys have one hash run side by side. A leader of a lower level would free the hash when the first of them ends. */
 export const DISTINCT_KEYS_LEVEL = 9;
 
+/** The grants of a queue group with a rate name their time, from which a new controller continues. */
+export const RATE_MEMORY_LEVEL = 9;
+
 /** The setting `abandonAfterMs` of queue groups, and the steps `unused` and `abandon`. */
 export const ABANDONED_QUEUES_LEVEL = 9;
 

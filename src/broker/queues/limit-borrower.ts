@@ -82,7 +82,8 @@ export class LimitBorrower {
 
   /** Gives back what the partition does not need, before it reports what it holds. */
   #demandOf(dispatcher: Dispatcher): Demand {
-    const { allowance, leases, priorities, partition } = dispatcher;
+    const { allowance, leases, priorities, partition, state } = dispatcher;
+    const nowMs = this.#services.nowMs() || this.#services.clock.wallMs();
     const { running } = leases;
     const wanted = this.#wantedBy(dispatcher);
     const unusedStarts = allowance.starts + allowance.returnedStarts;
@@ -98,6 +99,7 @@ export class LimitBorrower {
       wanted,
       priorities,
       unusedStarts,
+      ...(state.lastStartMs > 0 && { sinceStartMs: Math.max(0, nowMs - state.lastStartMs) }),
     };
   }
 

@@ -33,6 +33,10 @@ export class LimitLender {
   readonly #share = new PriorityShare();
   #starts = 1;
   #refilledMs: number;
+  /** The last start under an earlier lender, in the time of the rate. */
+  #earlierStartMs = Number.NEGATIVE_INFINITY;
+  /** The time for which that start still holds back the first one of this lender. */
+  #waitMs = 0;
   /** The partition that has got the last start of each priority. */
   readonly #lastServed = new Map<number, number>();
 
@@ -46,14 +50,22 @@ export class LimitLender {
     // A report of a former leader, or one that arrives after its deadline, would free what the partition has borrowed since.
     const current = demands.filter((demand) => isNewer(demand, this.#accounts.get(demand.partition)?.demand));
     for (const demand of current) {
+      const isFirst = !this.#accounts.has(demand.partition);
+      if (isFirst && demand.sinceStartMs !== undefined) this.#earlierStartMs = Math.max(this.#earlierStartMs, rateNowMs - demand.sinceStartMs);
       const starts = this.#accounts.get(demand.partition)?.starts ?? 0;
       this.#accounts.set(demand.partition, { demand, reportedMs: nowMs, held: demand.held, starts });
       this.#starts += demand.unusedStarts;
     }
     const accounts = [...this.#accounts.values()].filter(({ reportedMs }) => nowMs - reportedMs < FORGOTTEN_MS);
     const active = accounts.filter(({ reportedMs }) => nowMs - reportedMs < SILENT_MS).sort((a, b) => a.demand.partition - b.demand.partition);
-    if (settings.rateMax > 0) this.#divideStarts(settings, active, rateNowMs);
     const knowsAll = this.#accounts.size >= partitions || nowMs - this.#createdMs >= FORGOTTEN_MS;
+    if (settings.rateMax > 0) {
+      // The first start keeps its distance from the last one of the previous controller, which any partition may still report.
+      const sinceStartMs = Math.min(rateNowMs - this.#earlierStartMs, knowsAll ? Number.POSITIVE_INFINITY : nowMs - this.#createdMs);
+      const isEarly = this.#lastServed.size === 0 && sinceStartMs < settings.ratePeriodMs / settings.rateMax;
+      this.#waitMs = isEarly && knowsAll ? settings.ratePeriodMs / settings.rateMax - sinceStartMs : 0;
+      if (!isEarly) this.#divideStarts(settings, active, rateNowMs);
+    }
     const shares = divideRunning(knowsAll ? settings.concurrencyMax : 0, active, Math.floor(nowMs / TURN_MS));
     let held = accounts.reduce((sum, account) => sum + account.held, 0);
     return current.map(({ partition }) => {
@@ -69,7 +81,7 @@ export class LimitLender {
 
   /** Returns how much time may pass until the next call to `lend` without the loss of a start. */
   pauseMs({ rateMax, ratePeriodMs }: QueueSettings): number {
-    return Math.max(BURST_MS, Math.ceil(((1 - this.#starts) * ratePeriodMs) / rateMax));
+    return Math.max(BURST_MS, Math.ceil(this.#waitMs), Math.ceil(((1 - this.#starts) * ratePeriodMs) / rateMax));
   }
 
   /** A token bucket. Its starts go to the partitions in turn. */

@@ -168,6 +168,8 @@ export interface Demand {
   readonly wanted: number;
   readonly priorities: PrioritySet;
   readonly unusedStarts: number;
+  /** The time since the last job began under a rate, also under an earlier leader. Absent if none did. */
+  readonly sinceStartMs?: number;
 }
 
 export interface Loan {

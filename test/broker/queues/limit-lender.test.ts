@@ -4,6 +4,7 @@ import fc from "fast-check";
 import { defaultQueueSettings } from "../../../src/base/queue-settings.js";
 import { LimitLender } from "../../../src/broker/queues/limit-lender.js";
 import type { Demand } from "../../../src/broker/queues/queues-port.js";
+import { clusterWithTopic, Inbox } from "../../testing/support.js";
 
 const settings = (change: object) => ({ ...defaultQueueSettings("jobs", "workers"), ...change });
 let reports = 0;
@@ -104,4 +105,28 @@ test("a test cluster that stops between two starts does not put off the next one
   const limit = settings({ rateMax: 1, ratePeriodMs: 2_048 });
   for (const nowMs of [0, 1_024]) lender.lend(limit, 1, [demand(0)], nowMs);
   assert.equal(lender.pauseMs(limit), 1_024);
+});
+
+test("a new lender continues a rate from the last start that any partition reports", () => {
+  const lender = new LimitLender(0);
+  const limit = settings({ rateMax: 1, ratePeriodMs: 60_000 });
+  const startsAt = (nowMs: number): number | undefined => lender.lend(limit, 2, [demand(0)], nowMs)[0]?.starts;
+  assert.equal(startsAt(0), 0);
+  lender.lend(limit, 2, [demand(1, { wanted: 0, sinceStartMs: 20_000 })], 0);
+  assert.deepEqual([1, 39_999, 40_000, 40_001].map(startsAt), [0, 0, 1, 0]);
+});
+
+test("a restart of the controller and the leader lets no job begin before its rate allows", async (t) => {
+  const { cluster, topic } = await clusterWithTopic(t, { brokers: 1 });
+  await topic.sendAll([1, 2]);
+  const inbox = new Inbox<number>();
+  await topic.work("group", (value) => inbox.add(value), { limits: { rate: 1, ratePeriodMs: 3_600_000 } });
+  await inbox.first(1);
+  await cluster.clock.advance("1 minute");
+
+  cluster.restart(1);
+  await cluster.clock.advance("50 minutes");
+  assert.deepEqual(inbox.values, [1]);
+  await cluster.clock.advance("10 minutes");
+  assert.deepEqual(inbox.values, [1, 2]);
 });

@@ -1,3 +1,4 @@
+import { RATE_MEMORY_LEVEL } from "../../../base/feature-level.js";
 import { LEASES_PER_TERM, leaseId, termOfLease } from "../../../base/lease-id.js";
 import { isStrict } from "../../../base/queue-settings.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
@@ -84,7 +85,9 @@ export class GroupLeases {
     this.#proposed.set(id, []);
     this.#watch.add(worker, id, leaseMs, false);
     if (!waits) deliver(NONE);
-    this.#write({ kind: "grant", group: group.info.id, lease: id, worker, leaseMs, ...draft.sorted() }, waits, (outcome) => {
+    const { view, nowMs, clock } = partition.services;
+    const time = group.info.settings.rateMax > 0 && view.featureLevel >= RATE_MEMORY_LEVEL && { startMs: nowMs() || clock.wallMs() };
+    this.#write({ kind: "grant", group: group.info.id, lease: id, worker, leaseMs, ...draft.sorted(), ...time }, waits, (outcome) => {
       const refused = outcome instanceof Error ? draft.offsets : outcome.refused;
       if (waits) deliver(refused);
       else if (refused.length > 0 && !(outcome instanceof Error)) taker.revoke({ partition: partition.partition, leaseId: id, offsets: refused }, "lost");

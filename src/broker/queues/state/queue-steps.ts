@@ -35,6 +35,8 @@ export interface GrantStep {
   readonly offsets: readonly number[];
   readonly priorities?: readonly number[] | undefined;
   readonly keys?: readonly number[] | undefined;
+  /** The time of the grant, in a group with a rate. From feature level 9 on. */
+  readonly startMs?: number;
 }
 
 /**
