@@ -83,19 +83,19 @@ test("the command line restores the offsets of groups with any id under another 
   };
   await quire(source, "backup", "create", "--topic=sh*", "--json");
   assert.match(await quire(target, "restore", "--rename=shop=store", "--yes"), /store \(was shop\) +create +1 +1 +6 /);
-  const offsets = () => Promise.all(committed.map(([group]) => restoredOffset(group, "store")));
+  const offsets = (topic = "store") => Promise.all(committed.map(([group]) => restoredOffset(group, topic)));
   assert.deepEqual(await offsets(), [3, 4, 5, 10, 2]);
   assert.equal((await target.quire.groups().describe("beyond")).partitions[0]?.committed, 6);
   await target.quire.groups().reset(ODD_ID, { topics: ["store"], to: { offset: 8 }, kafka: true });
   await target.quire.groups().delete("trimmed", { kafka: true });
-  const { topics } = JSON.parse(await quire(target, "restore", "--rename=shop=store", "--json"));
-  assert.deepEqual(
-    [topics[0].kafkaGroups, await offsets()],
-    [
-      ["", ODD_ID, "__proto__", "beyond", "trimmed"],
-      [8, 4, 5, 10, 2],
-    ],
-  );
+  await quire(target, "restore", "--rename=shop=store", "--yes");
+  assert.deepEqual(await offsets(), [8, 4, 5, 10, -1]);
+
+  await quire(target, "restore", "--rename=shop=late", "--no-groups");
+  await target.quire.groups().reset(ODD_ID, { topics: ["late"], to: { offset: 8 }, kafka: true });
+  const { topics } = JSON.parse(await quire(target, "restore", "--rename=shop=late", "--json"));
+  assert.deepEqual(topics[0].kafkaGroups, ["", ODD_ID, "__proto__", "beyond", "trimmed"]);
+  assert.deepEqual(await offsets("late"), [8, 4, 5, 10, 2]);
 });
 
 test("a backup has the offsets of a transaction together with its records, and neither while it is open", async (t) => {

@@ -93,9 +93,9 @@ test("a migration keeps records, offsets, settings and the positions of both kin
   const copy = target.topic<number>("eu.shop.orders");
   assert.deepEqual((await copy.describe()).settings, (await topic.describe()).settings);
   assert.equal(await positionOf("billing"), 7);
-  const queue = await untilQueue(copy.queue("mailer"), ({ waiting }) => waiting === 5);
+  const queue = await untilQueue(copy.queue("mailer"), ({ totals }) => totals.done === 8);
   assert.deepEqual([queue.retries.attempts, queue.deadLetterTopic], [9, "eu.shop.orders.mailer.dead"]);
-  assert.deepEqual(sorted((await copy.queue("mailer").jobs("waiting")).map(({ offset }) => offset)), [6, 7, 8, 9, 10]);
+  assert.deepEqual(sorted((await copy.queue("mailer").jobs("waiting")).map(({ offset }) => offset)), [6]);
 });
 
 test("the position of a queue group counts even if the group is brand new, and that of an unknown group is ignored", async (context) => {
