@@ -204,7 +204,8 @@ export class JobFinder {
       else
         this.#add(
           { offset, priority: job.priority, key: job.key, tenant: job.tenant },
-          this.#waitsUntil(job.dueMs, nowMs), false,
+          this.#waitsUntil(job.dueMs, nowMs),
+          false,
           this.#keys.fingerprintOf(batch, at),
         );
     }
