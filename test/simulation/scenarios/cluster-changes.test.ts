@@ -113,6 +113,34 @@ test("a cancellation that cancels nothing leaves a new broker its share", () =>
     { partitions: 4 },
   ));
 
+test("a move returns to its leaving broker after the new replica has got its vote, lost its disk, and lost its broker", () =>
+  Scenario.run(async (scenario, { quire: { admin }, topic }) => {
+    await topic.send(1);
+    await topic.transferLeader(0, 1);
+    const added = scenario.join(4, { through: 1 });
+    await scenario.until(async () => (await admin.broker(4)).alive);
+    const leader = [...(scenario.leader?.replicas?.all() ?? [])].find(({ replicaSetId }) => replicaSetId > 0) ?? assert.fail();
+    const brokersOf = (members: readonly { readonly nodeId: number }[]): string => String(members.map(({ nodeId }) => nodeId).sort());
+    const killWhen = async (holds: () => boolean): Promise<void> => {
+      // `until` looks too seldom for the moment between two steps of a move.
+      for (const endMs = scenario.nowMs + 10_000; !holds(); await scenario.sleep(0.1)) assert.ok(scenario.nowMs < endMs, String(holds));
+      added.process?.die();
+    };
+    await admin.startMoves([{ topic: topic.name, partition: 0, target: [1, 2, 4] }]);
+
+    await killWhen(() => brokersOf(leader.configuration.voters) === "1,2,4");
+    added.disk.wipe();
+    added.start();
+    await killWhen(() => brokersOf(leader.configuration.learners) === "4");
+    await scenario.sleep(5_000);
+    assert.equal((await admin.moves()).moves[0]?.phase, "switching");
+
+    await admin.startMoves([{ topic: topic.name, partition: 0, target: [1, 2, 3] }]);
+    await scenario.until(async () => (await admin.moves()).moves.length === 0);
+    assert.equal(brokersOf(leader.configuration.voters), "1,2,3");
+    assert.equal((await topic.send(2)).offset, 1);
+  }));
+
 test("the last broker of a needed rack is removed only with allowFewerDomains", () =>
   Scenario.run(
     async (scenario, { quire: { admin } }) => {
