@@ -22,4 +22,7 @@ export const KAFKA_GROUPS_PARTITIONS = 12;
 /** The internal topics are created at their first use. They are hidden from users, but placed, balanced and repaired like all others. */
 export const INTERNAL_TOPICS: readonly string[] = [COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC];
 
+/** The number of replicas that an internal topic gets when the cluster has grown to this number of machines. */
+export const COORDINATOR_REPLICAS = 3;
+
 export const isInternalTopic = (name: string): boolean => name === COORDINATOR_TOPIC || name === KAFKA_GROUPS_TOPIC;

@@ -8,6 +8,14 @@ import type { LogExtent, ReplicaCopy } from "./replica-copy.js";
 export const IF_DOUBT_HALTS =
   "If a partition or the cluster metadata still has no leader after all brokers have run for a minute, stop them all: quire doctor recover --lost none then says whether a recovery is needed. See docs/disasters.md.";
 
+/** A replica set without a leader, as far as a running broker shows it to a client. */
+export interface Leaderless {
+  /** The brokers with its voters. Absent if they are unknown. */
+  readonly brokers?: readonly number[];
+  /** The number of voters that it can lose, or a lower bound. */
+  readonly spare: number;
+}
+
 export interface Quorums {
   /** The brokers that do not answer, or have lost their data. */
   readonly missing: readonly number[];
@@ -16,7 +24,7 @@ export interface Quorums {
   /** The replicas of a stopped broker. */
   readonly copies: readonly (Pick<ReplicaCopy, "replicaSetId"> & { readonly log?: Pick<LogExtent, "configuration"> })[];
   /** The report of a running broker. */
-  readonly cluster: { readonly isHalted: boolean } | undefined;
+  readonly cluster: { readonly leaderless: readonly Leaderless[] } | undefined;
 }
 
 /** Proposes a recovery if the missing brokers take a quorum with them. */
@@ -24,7 +32,9 @@ export function checkQuorums({ missing, lost, copies, cluster }: Quorums, doctor
   if (missing.length === 0) return [];
   const gone = new Set([...missing, ...lost]);
   const halted = copies.filter(({ log }) => log !== undefined && !hasQuorum(log.configuration, ({ nodeId }) => !gone.has(nodeId)));
-  if (halted.length === 0 && cluster?.isHalted !== true) return [];
+  // An election, a doubt or a broken link also leaves a set without a leader, while enough of its brokers have their data.
+  const lacksQuorum = ({ brokers = [...gone], spare }: Leaderless): boolean => brokers.filter((nodeId) => gone.has(nodeId)).length > spare;
+  if (halted.length === 0 && cluster?.leaderless.some(lacksQuorum) !== true) return [];
   const partitions = halted.filter(({ replicaSetId }) => replicaSetId !== METADATA_REPLICA_SET).length;
   const parts = [...(partitions < halted.length ? ["the cluster metadata"] : []), ...(partitions > 0 ? [plural(partitions, "partition")] : [])];
   return [

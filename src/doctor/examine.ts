@@ -13,10 +13,11 @@ import { type ContentsOptions, checkContents } from "./check-contents.js";
 import { checkDisk } from "./check-disk.js";
 import { checkFolder } from "./check-folder.js";
 import { checkOwnAddresses, judgePeer, type PeerAddress, type ProbedPeer, peerName } from "./check-network.js";
-import { checkQuorums } from "./check-quorums.js";
+import { checkQuorums, type Leaderless } from "./check-quorums.js";
 import { checkExpiries, checkSettings } from "./check-settings.js";
 import { isInUse } from "./disk-copy.js";
 import { type Finding, refusal, skipped, warning } from "./finding.js";
+import type { Copy, FolderContents } from "./folder-contents.js";
 import { openTransport } from "./open-transport.js";
 import { probeBroker } from "./probe-broker.js";
 
@@ -25,8 +26,8 @@ export interface ClusterReport {
   readonly findings: readonly Finding[];
   /** Undefined if the broker did not report. */
   readonly brokers?: readonly KnownBroker[];
-  /** Whether the controller or the leader of a partition is missing. */
-  readonly isHalted: boolean;
+  /** The replica sets that are known to have no leader, including the metadata. */
+  readonly leaderless: readonly Leaderless[];
 }
 
 export interface KnownBroker {
@@ -83,10 +84,16 @@ export async function examine(options: ExamineOptions): Promise<Examination> {
     ...network,
     ...(isRunning ? [] : lost.map(stillLost)),
     ...(cluster?.findings ?? []),
-    ...checkQuorums({ missing, lost: lost.map(({ nodeId }) => nodeId), copies: stored?.contents?.copies ?? [], cluster }, options.doctorCommand),
+    ...checkQuorums({ missing, lost: lost.map(({ nodeId }) => nodeId), copies: copiesInUse(stored?.contents), cluster }, options.doctorCommand),
   ];
   return { nodeId: config.nodeId, isRunning, findings };
 }
+
+/** A broker deletes the other copies when it starts. */
+const copiesInUse = (contents: FolderContents | undefined): readonly Copy[] =>
+  contents?.copies.filter(
+    ({ replicaSetId, replicaId }) => !contents.metadata.isDeleted(replicaSetId) && !contents.metadata.isMovedAway(replicaSetId, replicaId),
+  ) ?? [];
 
 const stillLost = ({ nodeId }: KnownBroker): Finding =>
   warning("cluster", `broker ${nodeId} was declared lost in a recovery, and is not replaced yet`, {
@@ -127,13 +134,16 @@ async function checkPeers(config: Config, identity: Identity | undefined, addres
 }
 
 /**
- * Returns the brokers that do not answer, or have lost their data. The brokers of a machine stop together, so one of this machine is not missing while its
- * data folder is here. A recovery that named it as lost would discard its records.
+ * Returns the brokers that are gone, or have lost their data. A broker that accepts connections is there, even if TLS fails or it does not answer in time. The
+ * brokers of a machine stop together, so one of this machine is not missing while its data folder is here. A recovery that named such a broker as lost would
+ * discard its records.
  */
 async function missingBrokers(peers: readonly ProbedPeer[], identity: Identity | undefined, machine: readonly Config[]): Promise<number[]> {
   if (identity?.clusterId === undefined) return [];
-  const failing = peers.filter(({ probe }) => probe.kind !== "answer" || probe.answer.clusterId === undefined);
-  const missing = new Set(failing.flatMap(({ nodeId }) => nodeId ?? []));
+  const missing = new Set(peers.flatMap(({ nodeId }) => nodeId ?? []));
+  for (const { nodeId = 0, probe } of peers) {
+    if (probe.kind === "protocol" || (probe.kind === "answer" && probe.answer.clusterId !== undefined)) missing.delete(nodeId);
+  }
   for (const { nodeId, dataFolder } of machine) {
     const found = await readIdentity(nodeFiles, dataFolder, asNodeId(nodeId)).catch(() => undefined);
     if (typeof found === "object" && found.clusterId === identity.clusterId) missing.delete(nodeId);

@@ -6,6 +6,7 @@ import { createServer } from "node:net";
 import os from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { portOf } from "../../src/base/address.js";
 import { askCluster } from "../../src/cli/doctor/ask-cluster.js";
 import { freePorts } from "../../src/cli/local/free-ports.js";
 import { machineBrokers } from "../../src/config/machine-brokers.js";
@@ -180,12 +181,14 @@ test("the command that moves data away keeps a data folder that is a link to a d
   assert.ok(fs.existsSync(`${folder}.broken/identity`));
 });
 
-test("the doctor does not propose a stopped broker of its own machine as lost, unless its data is gone", async () => {
+test("the doctor does not propose a stopped broker of its own machine as lost, unless its data is gone, nor one that accepts connections", async () => {
   const folder = copyOfFolder();
   const anyPorts = { listen: "127.0.0.1:0", "peer-listen": "127.0.0.1:0" };
   const startJoining = (own: string, nodeId: number) => startBroker(configOf(own, { ...anyPorts, "node-id": nodeId, join: configOf(folder).peerListen }));
+  let addressOf2 = "";
   await withBroker(folder, async (quire) => {
     const others = await Promise.all([startJoining(join(folder, "broker-1001"), 1001), startJoining(`${folder}-2`, 2)]);
+    addressOf2 = others[1].peerAddress;
     try {
       await until(async () => (await quire.cluster()).brokers.length === 3);
       await quire.topic("wide").create({ partitions: 1, replicas: 3, writeQuorum: 3 });
@@ -196,6 +199,12 @@ test("the doctor does not propose a stopped broker of its own machine as lost, u
   });
   const proposal = async (): Promise<string> => textOf(await troubleOf(folder, { processes: 2, listen: anyPorts.listen }));
   assert.match(await proposal(), /recover --lost 2$/);
+
+  // Something accepts connections at the address of broker 2, like a broker whose certificate has expired.
+  const server = createServer((socket) => socket.destroy());
+  await new Promise<void>((resolve) => server.listen(portOf(addressOf2), "127.0.0.1", resolve));
+  assert.doesNotMatch(await proposal().finally(() => server.close()), /recover/);
+
   fs.rmSync(join(folder, "broker-1001"), { recursive: true });
   assert.match(await proposal(), /recover --lost 2,1001$/);
 });

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nodeId, replicaId, replicaSetId } from "../../src/base/ids.js";
 import { remedyFor } from "../../src/cli/doctor/ask-cluster.js";
+import { leaderlessSets } from "../../src/cli/doctor/leaderless-sets.js";
 import { resolve } from "../../src/config/resolve.js";
 import { checkClock } from "../../src/doctor/check-clock.js";
 import { judgeMount, judgeOpenFiles, judgeSpace, judgeSync } from "../../src/doctor/check-disk.js";
@@ -76,4 +77,16 @@ test("the advice for a running cluster names the recovery only if a leader is mi
   assert.match(remedyFor([inDoubt, { alive: false, conditions: ["down"] }], true), /^Start all brokers/);
   assert.doesNotMatch(remedyFor([inDoubt], false), /recover/);
   assert.doesNotMatch(remedyFor([{ alive: true, conditions: ["leaderless"] }], true), /recover/);
+});
+
+test("a recovery is proposed for a running cluster only if the missing brokers explain a missing leader", () => {
+  const brokers = [1, 2, 3, 4].map((id) => ({ nodeId: id }));
+  const isProposed = (missing: number[], lacking: "controller" | "coordinator" | number[]): boolean => {
+    const cluster = { brokers, controllerNodeId: lacking === "controller" ? 0 : 1, leaderlessPartitions: lacking === "controller" ? 0 : 1 };
+    const topics = typeof lacking === "string" ? [] : [{ writeQuorum: 2, readQuorum: 2, partitionStates: [{ replicas: lacking, leader: undefined }] }];
+    return checkQuorums({ missing, lost: [], copies: [], cluster: { leaderless: leaderlessSets(cluster, topics, 3) } }, String).length > 0;
+  };
+  assert.deepEqual([isProposed([3], "controller"), isProposed([2, 3], "controller")], [false, true]);
+  assert.deepEqual([isProposed([3], "coordinator"), isProposed([2, 3], "coordinator")], [false, true]);
+  assert.deepEqual([isProposed([3, 4], [1, 2, 3]), isProposed([2, 3], [1, 2, 3]), isProposed([3], [1, 3])], [false, true, true]);
 });

@@ -246,6 +246,30 @@ test("no recovery is needed for doubts that the replicas end by themselves", () 
   assert.equal(isNeeded(torn, torn, whole, whole), true);
 });
 
+/** Whether a recovery is needed if the first brokers survive, and have these copies of the partition. */
+function isNeededWith(...copies: (Log | "absent" | "unreadable")[]): boolean {
+  const surveys = copies.map((log, at): Survey => {
+    if (typeof log !== "string") return surveyOf(at + 1, log);
+    const { log: _log, facts: _facts, ...record } = copyOf(ORDERS, at + 1, { terms: [] });
+    const own = log === "absent" ? [] : [{ ...record, damage: "bad checksum" }];
+    return { ...surveyOf(at + 1, { terms: [] }), copies: [copyOf(0, at + 1, { terms: [1, 1] }), ...own] };
+  });
+  return lossReport(planRecovery(surveys, NODES.slice(copies.length))).isNeeded;
+}
+
+test("no recovery is needed for replicas that their brokers had no time to create", () => {
+  assert.equal(isNeededWith("absent", "absent", "absent", "absent", "absent"), false);
+  assert.equal(isNeededWith({ terms: [] }, "absent", "absent"), false);
+  assert.equal(isNeededWith({ terms: [1], doubt: "torn" }, "absent", "absent"), true);
+});
+
+test("a log that its broker will set aside still helps to end the doubts of the others", () => {
+  const torn = { terms: [1, 1], doubt: "torn" } as const;
+  assert.equal(isNeededWith(torn, torn, torn, torn, "unreadable"), false);
+  assert.equal(isNeededWith(torn, torn, "unreadable", "unreadable", "unreadable"), true);
+  assert.equal(isNeededWith("unreadable", "unreadable", "unreadable", "unreadable", "unreadable"), true);
+});
+
 function adviceFor(log: Log): string {
   const membership = { founding, nodeId: nodeId(1), incarnation: "disk-1", metadataReplicaId: replicaId(1) };
   const options = { config: resolve({}).config, isDeep: false, doctorCommand: (words: string) => words };

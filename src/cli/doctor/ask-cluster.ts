@@ -11,6 +11,7 @@ import { readProfile, splitAddresses } from "../access/profile.js";
 import { type ConnectionArgs, connectionOf, withConnection } from "../options/connection.js";
 import { printable } from "../output/fit-text.js";
 import { isComplete, missingInCluster } from "../status/incomplete-replicas.js";
+import { leaderlessSets, withMajority } from "./leaderless-sets.js";
 
 const addressOf = ({ advertise, listen }: Config): string => advertise || listen;
 
@@ -23,31 +24,31 @@ export async function askCluster(config: Config, args: ConnectionArgs, first: Co
     const brokers = splitAddresses(asked);
     const named = args.brokers === undefined && isProfileFor(await readProfile(args.profile), [addressOf(first)]) ? addressOf(first) : asked;
     const { cluster, profile } = await connectionOf({ ...args, brokers: named, ...(usesTls && { "ca-file": args["ca-file"] ?? tls.caFile }) });
-    return await withConnection({ cluster: { ...cluster, brokers }, profile }, args.timeout, report);
+    return await withConnection({ cluster: { ...cluster, brokers }, profile }, args.timeout, (quire) => report(quire, config));
   } catch (thrown) {
     const { status, reason, message } = toQuireError(thrown);
     const summary = `the broker does not report on its cluster: ${message.split(/; |\n/)[0]}`;
     // The command refused its own options or profile, which says nothing about the broker.
     if (reason === "INVALID_SETTING") {
       const advice = { meaning: "The state of the cluster was not checked.", remedy: "Correct the profile or the options of this command." };
-      return { findings: [warning("cluster", `the broker was not asked: ${message}`, advice)], isHalted: false };
+      return { findings: [warning("cluster", `the broker was not asked: ${message}`, advice)], leaderless: [] };
     }
     if (status === "UNAUTHENTICATED" || status === "PERMISSION_DENIED") {
       const advice = {
         meaning: "The state of the cluster was not checked.",
         remedy: "Add --profile with the profile of an administrator, or set QUIRE_TOKEN.",
       };
-      return { findings: [warning("cluster", summary, advice)], isHalted: false };
+      return { findings: [warning("cluster", summary, advice)], leaderless: [] };
     }
     const remedy = "Mend the other problems first. If there are none, read the broker's log.";
     // A broker serves no client before the metadata has had a leader, so it cannot report a doubt in that log.
     const lacksMetadata = message.includes("has not read the cluster metadata");
     const advice = { meaning: "Clients cannot use this broker.", remedy: lacksMetadata ? `${remedy} ${IF_DOUBT_HALTS}` : remedy };
-    return { findings: [problem("cluster", summary, advice)], isHalted: true };
+    return { findings: [problem("cluster", summary, advice)], leaderless: lacksMetadata ? [withMajority(config.peers.length)] : [] };
   }
 }
 
-async function report(quire: Quire): Promise<ClusterReport> {
+async function report(quire: Quire, config: Config): Promise<ClusterReport> {
   const cluster = await quire.cluster();
   const { brokers, controllerNodeId, leaderlessPartitions, partitions } = cluster;
   // Brokers of release 0.1.0 have no statistics.
@@ -64,7 +65,8 @@ async function report(quire: Quire): Promise<ClusterReport> {
     const advice = { meaning, remedy: remedyFor(cluster.brokers, isHalted), command: "quire cluster status --wait" };
     findings.unshift((isHalted ? problem : warning)("cluster", missingInCluster(cluster).join("\n"), advice));
   }
-  return { findings, brokers, isHalted };
+  const topics = leaderlessPartitions > 0 ? await quire.topics().catch(() => []) : [];
+  return { findings, brokers, leaderless: leaderlessSets(cluster, topics, config.peers.length) };
 }
 
 export function remedyFor(brokers: readonly Pick<ClusterDescription["brokers"][number], "alive" | "conditions">[], isHalted: boolean): string {

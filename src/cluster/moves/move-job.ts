@@ -1,4 +1,4 @@
-import { INTERNAL_TOPICS } from "../../base/coordinator-topic.js";
+import { COORDINATOR_REPLICAS, INTERNAL_TOPICS } from "../../base/coordinator-topic.js";
 import { toQuireError } from "../../base/errors.js";
 import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import type { ReplicaSetId } from "../../base/ids.js";
@@ -19,8 +19,6 @@ export interface MoveJobOptions extends Pick<ControllerOptions, "view" | "machin
 
 /** The pause between two rounds. Each round changes the metadata at most twice, and clients get a changed topic as a whole. */
 const ROUND_MS = 200;
-/** The number of replicas that an internal topic gets when the cluster has grown to this number of brokers. */
-const COORDINATOR_REPLICAS = 3;
 
 /**
  * Leads moves through their phases, and starts those that nobody has to ask for. Exists on every broker, but works only on the controller. All progress is in

@@ -7,13 +7,13 @@ import { hasQuorum } from "../../consensus/quorum.js";
 import type { LogPosition } from "../../consensus/types.js";
 import type { LogExtent } from "../replica-copy.js";
 
-type Log = Pick<LogExtent, "last" | "configuration" | "doubt">;
-type Logs = ReadonlyMap<ReplicaId, Log>;
+export type StartingLog = Pick<LogExtent, "last" | "configuration" | "doubt">;
+type Logs = ReadonlyMap<ReplicaId, StartingLog>;
 
 /** Each replica acts on the configuration in its own log, and only a replica without doubt campaigns. */
 export function electsLeader(given: Logs): boolean {
   const logs = afterDoubts(given);
-  const votesFor = (candidate: Log, id: ReplicaId): boolean => {
+  const votesFor = (candidate: StartingLog, id: ReplicaId): boolean => {
     const voter = logs.get(id);
     if (voter === undefined || compareLogs(candidate.last, voter.last) < 0) return false;
     return voter.doubt === undefined || reaches(candidate, floorAmong(id, voter, logs));
@@ -32,10 +32,10 @@ function afterDoubts(logs: Logs): Logs {
   return afterDoubts(new Map(logs).set(id, { last, configuration }));
 }
 
-const reaches = ({ last }: Log, floor: LogPosition | undefined): boolean => floor !== undefined && compareLogs(last, floor) >= 0;
+const reaches = ({ last }: StartingLog, floor: LogPosition | undefined): boolean => floor !== undefined && compareLogs(last, floor) >= 0;
 
 /** The floor of safety rule 10 when all surviving voters have replied. Undefined if their replies prove nothing. */
-function floorAmong(self: ReplicaId, { configuration, doubt }: Log, logs: Logs): LogPosition | undefined {
+function floorAmong(self: ReplicaId, { configuration, doubt }: StartingLog, logs: Logs): LogPosition | undefined {
   const voters = [...logs].filter(([id]) => id !== self && isVoterOf(configuration, id));
   const replies = new Map<ReplicaId, Tail>(voters.map(([id, log]) => [id, { ...log, log: log.doubt ?? "whole" }]));
   return floorOf({ self, configuration, log: doubt ?? "whole" }, replies);

@@ -1,8 +1,9 @@
 /** Chooses the copy from which a replica set continues, and finds out what that copy may lack. Pure. */
-import type { LogPosition, Member } from "../../consensus/types.js";
+import { logIndex, term } from "../../base/ids.js";
+import type { LogPosition, Member, QuorumSet } from "../../consensus/types.js";
 import { maxOf } from "../folder-contents.js";
 import type { LogExtent } from "../replica-copy.js";
-import { electsLeader } from "./elects-leader.js";
+import { electsLeader, type StartingLog } from "./elects-leader.js";
 import { hasEveryCommit, hasQuorum } from "./quorum.js";
 import type { PlacedCopy } from "./survey.js";
 
@@ -25,7 +26,15 @@ export interface Verdict {
   readonly nextTerm: number;
 }
 
-export function judgeCopies(copies: readonly PlacedCopy[]): Verdict {
+/** What the metadata says about a replica set. */
+export interface Assignment {
+  /** The configuration with which an empty log begins. */
+  readonly initial: QuorumSet;
+  /** The replicas that the survivors have, or create when they start. */
+  readonly members: readonly Member[];
+}
+
+export function judgeCopies(copies: readonly PlacedCopy[], assignment?: Assignment): Verdict {
   const usable = copies.filter((copy): copy is Source => copy.log !== undefined);
   // The log with the highest term may lack an entry that another survivor knows to be committed: a later leader, now lost, may have committed an entry of an
   // earlier term (Figure 8 of the Raft paper). An election prevents this with its quorum, which the survivors do not have.
@@ -33,17 +42,32 @@ export function judgeCopies(copies: readonly PlacedCopy[]): Verdict {
   const isWhole = ({ replicaId, nodeId }: Member): boolean =>
     usable.some((copy) => copy.replicaId === replicaId && copy.nodeId === nodeId && copy.log.doubt === undefined);
   const chosen = source ?? usable.sort(mostCompleteFirst)[0];
-  // A broker sets a log aside that is in doubt because of unreadable entries, so that log does not take part as it is now.
-  const starting = usable.filter(({ log, damage }) => damage === undefined || log.doubt === undefined);
-  const isHalted = source === undefined || !electsLeader(new Map(starting.map(({ replicaId, log }) => [replicaId, log])));
+  const isHalted = (source === undefined && usable.length > 0) || !mayElect(copies, assignment);
   return {
     source: chosen,
     isHalted,
-    hasQuorum: !isHalted && hasQuorum(source.log.configuration, isWhole),
+    hasQuorum: source !== undefined && !isHalted && hasQuorum(source.log.configuration, isWhole),
     isComplete: source !== undefined && hasEveryCommit(source.log.configuration, isWhole),
     committedOffset: maxOf(copies.map(({ committedOffset }) => committedOffset)),
     nextTerm: maxOf(copies.flatMap(({ term, log }) => [term, log?.last.term ?? 0])) + 1,
   };
+}
+
+/**
+ * Whether the survivors can elect a leader with the logs that they have after their start. A broker sets a log with unreadable entries aside, and begins it
+ * again in doubt. It also creates the replicas that it had no time for. Such empty logs may help, and never count against an election: if the set halts
+ * nevertheless, the next survey shows them as they are, whereas a needless recovery cannot be undone.
+ */
+function mayElect(copies: readonly PlacedCopy[], assignment: Assignment | undefined): boolean {
+  const kept = new Map(
+    copies.flatMap(({ replicaId, log, damage }) => (log === undefined || (damage !== undefined && log.doubt === "damaged") ? [] : [[replicaId, log] as const])),
+  );
+  if (electsLeader(kept)) return true;
+  if (assignment === undefined) return false;
+  const empty: StartingLog = { last: { index: logIndex(0), term: term(0) }, configuration: { ...assignment.initial, learners: [] } };
+  const logOf = ({ replicaId }: Member): StartingLog =>
+    kept.get(replicaId) ?? (copies.some((copy) => copy.replicaId === replicaId) ? { ...empty, doubt: "damaged" } : empty);
+  return electsLeader(new Map([...copies, ...assignment.members].map((member) => [member.replicaId, logOf(member)])));
 }
 
 /** Entries before the start of a log were committed, so they are the same in every log. */

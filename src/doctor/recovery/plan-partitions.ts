@@ -1,5 +1,6 @@
 /** Decides how each partition continues after a recovery. Pure. */
 import type { NodeId, ReplicaId, ReplicaSetId } from "../../base/ids.js";
+import { everyReplica } from "../../cluster/metadata/partition-move.js";
 import type { StoredPartition } from "../../cluster/metadata/partitions.js";
 import type { StoredTopic } from "../../cluster/metadata/topics.js";
 import { settings } from "../../config/settings.js";
@@ -32,7 +33,7 @@ export function planPartition(topic: StoredTopic, stored: StoredPartition, situa
   const partition = withoutMove(topic, stored);
   const { survivors, copiesOf, newReplicaId } = situation;
   const copies = copiesOf(partition.replicaSetId);
-  const verdict = judgeCopies(copies);
+  const verdict = judgeCopies(copies, { initial: stored.initial, members: everyReplica(stored).filter(({ nodeId }) => survivors.includes(nodeId)) });
   const { source } = verdict;
   const known = { ...verdict, topic: topic.name, copies };
   const isMoving = move !== undefined && move.joining.length + move.leaving.length > 0;

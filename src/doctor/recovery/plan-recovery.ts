@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { QuireError } from "../../base/errors.js";
 import { logIndex, METADATA_REPLICA_SET, type NodeId, type ReplicaSetId, replicaId, term } from "../../base/ids.js";
 import { majority } from "../../base/quorum-settings.js";
-import type { FoundingRecord } from "../../cluster/formation/cluster-membership.js";
+import { type FoundingRecord, metadataInitial } from "../../cluster/formation/cluster-membership.js";
 import { isLost } from "../../cluster/lost-broker.js";
 import { MetadataState } from "../../cluster/metadata/metadata-state.js";
 import { type StoredTopic, topicRowOf } from "../../cluster/metadata/topics.js";
@@ -41,7 +41,7 @@ export function planRecovery(given: readonly Survey[], lostGiven: readonly numbe
   const all = surveys.flatMap(({ broker, copies }) => copies.map((copy): PlacedCopy => ({ ...copy, nodeId: broker.nodeId })));
   const bySet = new Map<ReplicaSetId, PlacedCopy[]>();
   for (const copy of all) bySet.set(copy.replicaSetId, [...(bySet.get(copy.replicaSetId) ?? []), copy]);
-  const metadataVerdict = judgeCopies(bySet.get(METADATA_REPLICA_SET) ?? []);
+  const metadataVerdict = judgeCopies(bySet.get(METADATA_REPLICA_SET) ?? [], { initial: metadataInitial(former), members: [] });
   const before = new MetadataState(former);
   const best = surveys.find(({ broker }) => broker.nodeId === metadataVerdict.source?.nodeId);
   if (best !== undefined) before.restore(Buffer.from(best.metadata));
