@@ -3,13 +3,13 @@ import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { ownerMarkOf } from "../../base/producer-owner.js";
 import { encodeProducersEntry } from "../../base/producers-entry.js";
+import { producersToForget } from "../../base/producers-to-forget.js";
 import type { RecordBatchHeader } from "../../base/record-batch.js";
 import { type Committed, EntryKind } from "../../replica/replica-ports.js";
 import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition-module.js";
 import { AbortedOffsets } from "../transactions/participant/aborted-offsets.js";
 import { isAtOrBefore, kafkaSequenceAfter } from "./kafka-sequences.js";
 import { type ProducerState, ProducerTable, sequenceAfter, type WrittenBatch } from "./producer-table.js";
-import { producersToForget } from "./producers-to-forget.js";
 
 type Outcome = Committed | Error;
 type Sequences = Pick<WrittenBatch, "baseSequence" | "recordCount">;

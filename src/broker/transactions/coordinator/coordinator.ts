@@ -68,7 +68,8 @@ export class Coordinator {
   async register({ producerId, timeoutMs, description, named, owner }: Registration): Promise<Term> {
     const isReplaced = named !== undefined && named.epoch < (this.#services.producerEpoch(named.producerId) ?? 0);
     const isFair = this.#services.view.featureLevel >= PRODUCER_SHARES_LEVEL || undefined;
-    if (isReplaced || (await this.#writer.write({ kind: "register", producerId, timeoutMs, description, named, owner, isFair })) === "fenced") throw fenced(producerId);
+    if (isReplaced || (await this.#writer.write({ kind: "register", producerId, timeoutMs, description, named, owner, isFair })) === "fenced")
+      throw fenced(producerId);
     return this.term;
   }
 
