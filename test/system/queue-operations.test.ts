@@ -89,6 +89,17 @@ test("a group needs its topic only if its name is ambiguous, and is paused, chan
   await untilQueue(first, ({ paused }) => !paused);
 });
 
+test("an update that lets a group discard jobs asks at a terminal, and a refusal changes nothing", async () => {
+  const queue = await createQueue("reports", "renderer");
+  const update = "queue update renderer --topic reports --on-expiry discard --abandon-after 40d";
+  const refused = await run(update, typing("n"));
+  assert.equal(refused.code, 130);
+  assert.match(refused.stderr, /discards the jobs of queue group renderer that expire.*no worker for 40/s);
+  await untilQueue(queue, ({ onExpiry, abandonAfterMs }) => onExpiry === "deadLetter" && abandonAfterMs === undefined);
+  await quire(update, typing("renderer"));
+  await untilQueue(queue, ({ onExpiry, abandonAfterMs }) => onExpiry === "discard" && abandonAfterMs === 40 * 86_400_000);
+});
+
 test("a command that gets a name of another kind says what the name is", async () => {
   await createQueue("invoices", "printer");
   await until("the group is known", async () => (await run("queue describe printer")).code === 0);
