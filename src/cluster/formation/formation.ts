@@ -49,7 +49,7 @@ export class Formation implements FormationHandler {
   /** Set when the write of the membership to disk begins. From then on, this broker cannot join or found another cluster. */
   #saving: { readonly clusterId: string; readonly done: Promise<void> } | undefined;
   #registering = false;
-  /** The peer address of the last broker that has called. It is never forgotten, because a cluster that has stopped calling still exists. */
+  /** The peer address of the last broker that has called. Silence does not clear it, because a cluster that has stopped calling still exists. */
   #caller: string | undefined;
   #hasListened = false;
   #wake: () => void = () => undefined;
@@ -235,7 +235,12 @@ export class Formation implements FormationHandler {
       answer: await network.probe(target.peerAddress, target.nodeId).catch(() => undefined),
     });
     const probed = await Promise.all(targets.map(probe));
-    return { probed, caller: this.#caller === undefined ? undefined : await probe({ peerAddress: this.#caller, nodeId: undefined }) };
+    const caller = this.#caller === undefined ? undefined : await probe({ peerAddress: this.#caller, nodeId: undefined });
+    if (caller?.answer === undefined || caller.answer.state === "formed" || caller.peerAddress !== this.#caller) return { probed, caller };
+    // The caller was emptied too, as when a deployment is recreated broker by broker. Any member that is left calls while this broker listens again.
+    this.#caller = undefined;
+    this.#hasListened = false;
+    return { probed };
   }
 
   async #pause(ms: number): Promise<void> {

@@ -330,3 +330,20 @@ test("founders with join addresses found a cluster only if none answers there", 
   assert.equal(stepWith({ ...four, state: "joining" }), "found");
   assert.equal(stepWith(undefined), "found");
 });
+
+test("founders that are emptied one after the other create a cluster, although a member of the former one has called", async () => {
+  const net = new Founders(1, 2, 3);
+  await net.startAll();
+  await net.clock.until(() => net.formed);
+  const former = net.at(1).membership?.founding.clusterId;
+  for (const id of [1, 2]) net.at(id).wipe();
+  await net.startAll();
+  for (const id of [1, 2]) net.at(id).formation?.onCall(net.at(3).address);
+  await net.clock.advance(5_000);
+  net.at(3).wipe();
+  await net.clock.advance(5_000);
+  await net.startAll();
+  await net.clock.advance(5_000);
+  assert.ok(net.formed, net.at(1).problems.at(-1));
+  assert.deepEqual([net.clusterIds().size, net.clusterIds().has(former)], [1, false]);
+});
