@@ -8,6 +8,12 @@ import { at, type MirrorContext } from "./mirror-context.js";
 type Partitions = Readonly<Record<"source" | "copy", CopiedPartition>>;
 type Read = (offset: number) => Promise<ReadRange>;
 
+interface LastBatch {
+  readonly batch: CopiedBatch;
+  /** False if the cluster does not tell its compacted offset. Kafka's replicas compact on their own, so a former leader may have lacked the batch. */
+  readonly isOnAllReplicas: boolean;
+}
+
 const ONE_BATCH = { bytesMax: 1 } as const;
 
 /**
@@ -42,22 +48,25 @@ export const lostRecords = (evidence: string): QuireError =>
 async function compareLast({ one, other }: Record<"one" | "other", Read>, endOffset: number): Promise<number | "same" | "unknown"> {
   const last = await lastBatch(one, endOffset);
   if (last === undefined) return "unknown";
-  const { baseOffset } = last;
+  const { baseOffset } = last.batch;
   const { batches, nextOffset, logStartOffset, compactedOffset = Number.POSITIVE_INFINITY } = await other(baseOffset);
   const [found] = batches;
-  if (found?.baseOffset !== baseOffset) return baseOffset < nextOffset && baseOffset >= Math.max(logStartOffset, compactedOffset) ? baseOffset : "unknown";
-  return (await firstDifference({ copied: last, original: found })) ?? (batchEnd(last) >= endOffset ? "same" : "unknown");
+  if (found?.baseOffset !== baseOffset) {
+    const isUnused = baseOffset < nextOffset && baseOffset >= Math.max(logStartOffset, compactedOffset);
+    return isUnused && last.isOnAllReplicas ? baseOffset : "unknown";
+  }
+  return (await firstDifference({ copied: last.batch, original: found })) ?? (batchEnd(last.batch) >= endOffset ? "same" : "unknown");
 }
 
 /** The last offsets may be unused, such as those of Kafka's markers. The search goes back in growing steps, and then halves the remaining range. */
-async function lastBatch(read: Read, endOffset: number): Promise<CopiedBatch | undefined> {
-  let last: CopiedBatch | undefined;
+async function lastBatch(read: Read, endOffset: number): Promise<LastBatch | undefined> {
+  let last: LastBatch | undefined;
   for (let [low, high, step] = [0, endOffset, 1]; low < high; step *= 2) {
     const from = Math.max(high - step, Math.floor((low + high) / 2));
-    const { batches, logStartOffset } = await read(from);
+    const { batches, logStartOffset, compactedOffset } = await read(from);
     const batch = batches.findLast(({ baseOffset }) => baseOffset < high);
     if (batch === undefined) [low, high] = [Math.max(low, logStartOffset), from];
-    else [low, last] = [batchEnd(batch), batch];
+    else [low, last] = [batchEnd(batch), { batch, isOnAllReplicas: compactedOffset !== undefined }];
   }
   return last;
 }

@@ -6,13 +6,14 @@ import { Mirror } from "../../../src/cli/mirror/mirror.js";
 import type { MirrorSource } from "../../../src/cli/mirror/mirror-source.js";
 import { quireSource } from "../../../src/cli/mirror/quire-source.js";
 import { topicChoice } from "../../../src/cli/mirror/topic-choice.js";
+import type { ReadRange } from "../../../src/client/copy/copier.js";
 import { FakeClock } from "../../support/fake-clock.js";
 import { clusterWithTopic } from "../../testing/support.js";
 
 const LOST = /^numbers: offset 1 of partition 0 has another record in the source than in the copy: the source has lost records/;
 
 /** Returns a running mirror that has copied the values 1 and 2. */
-async function setUp(context: TestContext) {
+async function setUp(context: TestContext, alter = (range: ReadRange): ReadRange => range) {
   const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1 });
   const real = quireSource({ source: quire, target: quire });
   let name = topic.name;
@@ -21,7 +22,7 @@ async function setUp(context: TestContext) {
     ...real,
     read({ partition }, offset, options) {
       assert.ok(++reads < 100, "the mirror reads without a pause");
-      const read = (waitMs = 0) => real.read({ topic: name, partition }, offset, { ...options, waitMs });
+      const read = (waitMs = 0) => real.read({ topic: name, partition }, offset, { ...options, waitMs }).then(alter);
       const { waitMs = 0 } = options;
       // The broker measures a wait in real time.
       return waitMs === 0 ? read() : Promise.race([read(waitMs), new Promise<void>((resolve) => clock.after(waitMs, resolve)).then(() => read())]);
@@ -95,6 +96,16 @@ test("a loss is found if the source has a record where the copy ends with unused
   await replaceWith([1, 2, 8, 9]);
   await start();
   assert.match(lines.join("\n"), /offset 2 of partition 0 has another record/);
+});
+
+test("a record that one Kafka replica had compacted away and the next leader still has is no loss", async (context) => {
+  const { quire, topic, mirror, lines, start, replaceWith, copyEnd } = await setUp(context, (range) => ({ ...range, compactedOffset: undefined }));
+  mirror.stop();
+  const writer = await quire.copier().writer({ topic: "copy.numbers", partition: 0 }, [(await topic.describe()).topicId]);
+  await writer.write({ batches: [], nextOffset: 3 });
+  await replaceWith([1, 2, 3, 4]);
+  await start();
+  assert.deepEqual([lines, await copyEnd()], [[], 4]);
 });
 
 for (const first of [1, 7]) {
