@@ -7,6 +7,7 @@ import type { Store } from "./stores/store.js";
 const OWNER = "cluster.jsonl";
 const UNFINISHED = "backups/unfinished.jsonl";
 const manifestKey = (id: string): string => `backups/${id}.jsonl`;
+const anyHidden = (chunks: readonly Chunk[]): boolean => chunks.some(({ hasHidden }) => hasHidden);
 
 /** The backups of one cluster in a store. */
 export class Destination {
@@ -51,7 +52,8 @@ export class Destination {
 
   /** Completes a backup. All its chunks must be written. */
   async commit(manifest: Manifest): Promise<void> {
-    await this.store.put(manifestKey(manifest.id), encodeDocument(manifest));
+    const hasHidden = manifest.topics.some(({ partitions }) => partitions.some(({ chain, tail }) => anyHidden(chain.chunks) || anyHidden(tail)));
+    await this.store.put(manifestKey(manifest.id), encodeDocument(manifest, { hasHidden }));
     await this.store.delete(UNFINISHED);
   }
 
@@ -66,7 +68,8 @@ export class Destination {
   }
 
   noteUnfinished(chains: Chains): Promise<void> {
-    return this.store.put(UNFINISHED, encodeDocument({ chains: [...chains] }));
+    const hasHidden = [...chains.values()].some(({ chunks }) => anyHidden(chunks));
+    return this.store.put(UNFINISHED, encodeDocument({ chains: [...chains] }, { hasHidden }));
   }
 
   /** Returns the size of every chunk, by its key. */

@@ -39,7 +39,7 @@ async function setUp(context: TestContext, settings?: TopicSettings) {
     const { mock } = context.mock.getter(calls, "featureLevel", () => 8);
     return () => mock.restore();
   };
-  return { clock: cluster.clock, quire, calls, topic, work, backUp, restore, pretendLevel8 };
+  return { clock: cluster.clock, quire, destination, calls, topic, work, backUp, restore, pretendLevel8 };
 }
 
 async function readOffsets(topic: Topic<number>): Promise<number[]> {
@@ -120,6 +120,32 @@ test("below level 9, a backup warns about hidden jobs and a restore refuses them
   const restored = await restore({ groups: false });
   const { batches } = await calls.export({ topic: "restored", topicId: "", partition: 0 }, { offset: 0, endOffset: 2, withHidden: true });
   assert.deepEqual([await readOffsets(restored), batches.length], [[1], 1]);
+});
+
+test("only a backup with hidden jobs has a format that earlier releases refuse, because they would give those records to readers", async (context) => {
+  const { clock, destination, topic, backUp } = await setUp(context, { cleanup: "compact" });
+  const formatOf = async (name: string): Promise<string | undefined> => /"format":(\d+)/.exec(`${await destination.store.get(`backups/${name}.jsonl`)}`)?.[1];
+  await topic.send(1, { key: "k" });
+  const { manifest: plain } = await backUp();
+  for (const value of [2, 3]) await topic.send(value, { key: "k" });
+  await clock.advance("10 minutes");
+  const { manifest } = await backUp();
+  await destination.noteUnfinished(new Map(manifest.topics.flatMap(({ partitions }) => partitions.map(({ chain }) => ["chain", chain]))));
+  assert.deepEqual([await formatOf(plain.id), await formatOf(manifest.id), await formatOf("unfinished")], ["1", "2", "2"]);
+});
+
+test("a backup ends although a group without workers counts records as unfinished that compaction had removed before it began", async (context) => {
+  const { clock, topic, work, backUp, restore } = await setUp(context, { cleanup: "compact" });
+  for (const value of [1, 2]) await topic.send(value, { key: "k" });
+  await work(topic);
+  await clock.advance("10 minutes");
+  await topic.queue("late").create();
+  await backUp();
+  const waiting = await (await restore()).queue("late").jobs("waiting");
+  assert.deepEqual(
+    waiting.map(({ offset }) => offset),
+    [1],
+  );
 });
 
 test("a backup fails instead of leaving out jobs that are finished and deleted after every capture", async (context) => {
