@@ -1,11 +1,11 @@
-import { defaultQueueSettings } from "../../../src/base/queue-settings.js";
+import { defaultQueueSettings, type QueueSettings } from "../../../src/base/queue-settings.js";
 import { Queues } from "../../../src/cluster/metadata/queues.js";
 import { AT } from "../fixture.js";
 
 /** Returns metadata with one queue group of the fixture's topic. */
-export function withGroup(id: number, { orderByKey = false } = {}): Queues {
+export function withGroup(id: number, settings: Partial<QueueSettings> = {}): Queues {
   const queues = new Queues();
-  const group = { id, topic: AT.topic, name: "workers", latestPartitions: 0, settings: { ...defaultQueueSettings(AT.topic, "workers"), orderByKey } };
+  const group = { id, topic: AT.topic, name: "workers", latestPartitions: 0, settings: { ...defaultQueueSettings(AT.topic, "workers"), ...settings } };
   queues.restore({ queues: { nextId: id + 1, version: id, groups: [group], schedules: [] } });
   return queues;
 }

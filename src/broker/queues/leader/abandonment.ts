@@ -6,18 +6,23 @@ import { abandonedRanges } from "../state/abandoned-jobs.js";
 const LOOK_MS = 60_000;
 /** The number of pages of marks that one step examines. Each step also examines all jobs with a history. */
 const PAGES_PER_STEP = 256;
+/** The number of times within `abandonAfterMs` at which the leader notes that the group is still unused. */
+const NOTES = 32;
 
 /**
  * Keeps a group that nobody works for from holding back retention for ever. A group with `abandonAfterMs` is abandoned in a partition when jobs have waited
- * there for that time while no worker has asked for any. The beginning of this time is replicated, so a new leader neither restarts nor shortens it. It is
- * written only after a leader has seen the absence of workers, so an outage of the cluster does not abandon a group that was in use.
+ * there for that time while no worker has asked for any. This time is replicated, so a new leader continues the count. A long time that no leader has seen
+ * does not count, because no worker could come and nobody was warned: an outage of the cluster, or a jump of its clock.
  */
 export class Abandonment {
   readonly #dispatcher: Dispatcher;
   /** `DispatcherOwner.visits` at the last tick. */
   #visits: number;
-  /** The last time at which this leader has seen a worker, or else its first tick. */
+  /** The last time at which this leader has seen a worker, or else `#watchedFromMs`. */
   #usedMs = 0;
+  /** The first and the last tick of the time that this leader has seen without a gap. */
+  #watchedFromMs = 0;
+  #tickedMs = 0;
   #lookedMs = 0;
   #isBusy = false;
 
@@ -30,12 +35,19 @@ export class Abandonment {
   tick(): void {
     const { group, state, partition } = this.#dispatcher;
     const nowMs = partition.services.nowMs();
-    if (this.#isBusy || nowMs === 0) return;
+    if (nowMs === 0) return;
+    // The leaps of a test cluster's calendar stand for time in which it runs.
+    if (this.#tickedMs === 0 || (nowMs - this.#tickedMs >= LOOK_MS && partition.services.clock.calendar === undefined)) {
+      this.#watchedFromMs = nowMs;
+      this.#usedMs = nowMs;
+    }
+    this.#tickedMs = nowMs;
+    if (this.#isBusy) return;
     const isExempt = this.#afterMs === 0 || this.#isUsed;
     this.#visits = group.visits;
-    if (isExempt || this.#usedMs === 0) this.#usedMs = nowMs;
     if (isExempt) {
-      if (state.unusedSinceMs !== 0) void this.#run(() => this.#note(0));
+      this.#usedMs = nowMs;
+      if (state.unusedSinceMs !== 0) void this.#run(() => this.#note(0, 0));
     } else if (Math.abs(nowMs - Math.max(this.#usedMs, this.#lookedMs)) >= LOOK_MS) {
       this.#lookedMs = nowMs;
       void this.#run(() => this.#look(nowMs));
@@ -72,25 +84,40 @@ export class Abandonment {
     return group.hasDemand || group.visits !== this.#visits || !state.isUnworked;
   }
 
+  get #isOverdue(): boolean {
+    const { unusedSinceMs, unusedUntilMs } = this.#dispatcher.state;
+    return this.#afterMs > 0 && unusedUntilMs - unusedSinceMs >= this.#afterMs;
+  }
+
   /** A leader that has just begun waits for the workers to connect. */
   #isAbandoned(nowMs: number): boolean {
-    const { state, partition } = this.#dispatcher;
     const hasWaited = this.#usedMs !== 0 && nowMs - this.#usedMs >= LOOK_MS;
-    return partition.isLed && hasWaited && !this.#isUsed && this.#afterMs > 0 && state.unusedSinceMs !== 0 && nowMs - state.unusedSinceMs >= this.#afterMs;
+    return this.#dispatcher.partition.isLed && hasWaited && !this.#isUsed && this.#isOverdue;
   }
 
   async #look(nowMs: number): Promise<void> {
     const { counter, state, partition } = this.#dispatcher;
     // Only time in which jobs wait counts, because some workers are started only then.
     const { waiting, oldestWaitingMs } = await counter.count();
-    await this.#note(waiting === 0 ? 0 : state.unusedSinceMs || Math.max(this.#usedMs, nowMs - oldestWaitingMs));
+    if (waiting === 0) await this.#note(0, 0);
+    else if (state.unusedSinceMs === 0) await this.#note(Math.max(this.#usedMs, nowMs - oldestWaitingMs), nowMs);
+    else if (!this.#isOverdue) await this.#extend(nowMs);
     // Carried records have expired already, and retention does not return to them in a partition without new entries.
     await this.release(partition.replica.logStartOffset);
   }
 
-  async #note(sinceMs: number): Promise<void> {
+  /** A short gap since the last note counts, or frequent changes of the leader would stop the count. */
+  async #extend(nowMs: number): Promise<void> {
+    const { unusedSinceMs, unusedUntilMs } = this.#dispatcher.state;
+    const periodMs = Math.max(LOOK_MS, this.#afterMs / NOTES);
+    const gapMs = this.#watchedFromMs - unusedUntilMs;
+    const sinceMs = Math.min(nowMs, unusedSinceMs + (gapMs > 2 * periodMs ? gapMs : 0));
+    if (Math.abs(nowMs - unusedUntilMs) >= periodMs || nowMs - sinceMs >= this.#afterMs) await this.#note(sinceMs, nowMs);
+  }
+
+  async #note(sinceMs: number, untilMs: number): Promise<void> {
     const { group, state, partition } = this.#dispatcher;
-    if (sinceMs !== state.unusedSinceMs && partition.isLed) await partition.writer.write({ kind: "unused", group: group.info.id, sinceMs });
+    if (untilMs !== state.unusedUntilMs && partition.isLed) await partition.writer.write({ kind: "unused", group: group.info.id, sinceMs, untilMs });
   }
 
   async #run(task: () => Promise<void>): Promise<void> {

@@ -30,6 +30,7 @@ interface SavedGroup {
   readonly totals: Totals;
   readonly leases: readonly SavedLease[];
   readonly unusedSinceMs?: number;
+  readonly unusedUntilMs?: number;
   readonly lastStartMs?: number;
 }
 
@@ -49,6 +50,8 @@ export class GroupState {
   readonly totals = noTotals();
   /** The time since which jobs wait while no worker asks for any. 0 otherwise, and in a group without `abandonAfterMs`. */
   unusedSinceMs = 0;
+  /** The last time at which a leader has noted that this is still so, or 0. */
+  unusedUntilMs = 0;
   /** The last `GrantStep.startMs`, or 0. */
   lastStartMs = 0;
   /** All records from this offset on are unfinished, so an append does not change the state. */
@@ -136,15 +139,20 @@ export class GroupState {
 
   write(writer: ByteWriter): void {
     const leases = [...this.leases.values()].map((lease) => lease.save());
-    const times = { unusedSinceMs: this.unusedSinceMs || undefined, lastStartMs: this.lastStartMs || undefined };
+    const times = {
+      unusedSinceMs: this.unusedSinceMs || undefined,
+      unusedUntilMs: this.unusedUntilMs || undefined,
+      lastStartMs: this.lastStartMs || undefined,
+    };
     writer.text(JSON.stringify({ isOrdered: this.isOrdered, next: this.#next, totals: this.totals, leases, ...times }));
     for (const part of [this.#unfinished, this.leased, this.tried, this.dead]) part.write(writer);
   }
 
   static read(reader: ByteReader): GroupState {
-    const { isOrdered, next, totals, leases, unusedSinceMs = 0, lastStartMs = 0 } = JSON.parse(reader.text()) as SavedGroup;
+    const { isOrdered, next, totals, leases, unusedSinceMs = 0, unusedUntilMs = 0, lastStartMs = 0 } = JSON.parse(reader.text()) as SavedGroup;
     const group = new GroupState(isOrdered, next);
     group.unusedSinceMs = unusedSinceMs;
+    group.unusedUntilMs = unusedUntilMs;
     group.lastStartMs = lastStartMs;
     Object.assign(group.totals, totals);
     for (const saved of leases) group.leases.set(saved.id, Lease.restore(saved));

@@ -174,6 +174,7 @@ export class GroupSteps {
     const { count, refused } = this.#result;
     if (count === 0) return;
     group.unusedSinceMs = 0;
+    group.unusedUntilMs = 0;
     group.lastStartMs = step.startMs ?? group.lastStartMs;
     const jobs = refused.length === 0 ? step : someJobs(step, (offset) => !refused.includes(offset));
     group.leases.set(step.lease, new Lease({ id: step.lease, worker: step.worker, leaseMs: step.leaseMs, sinceMs: this.#context.timeMs }, jobs));

@@ -241,7 +241,9 @@ export class QueueState implements ModuleState {
         return undefined;
       case "unused": {
         const group = this.groups.get(step.group);
-        if (group !== undefined) group.unusedSinceMs = step.sinceMs;
+        if (group === undefined) return undefined;
+        group.unusedSinceMs = step.sinceMs;
+        group.unusedUntilMs = step.untilMs;
         return undefined;
       }
       case "abandon":

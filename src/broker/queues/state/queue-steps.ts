@@ -111,8 +111,8 @@ export interface AbandonStep {
 export type QueueStep =
   | GroupStep
   | AbandonStep
-  /** Sets `GroupState.unusedSinceMs`. From feature level 9 on. */
-  | { readonly kind: "unused"; readonly group: number; readonly sinceMs: number }
+  /** Sets `GroupState.unusedSinceMs` and `unusedUntilMs`. From feature level 9 on. */
+  | { readonly kind: "unused"; readonly group: number; readonly sinceMs: number; readonly untilMs: number }
   | { readonly kind: "begin"; readonly group: number; readonly isOrdered: boolean; readonly from: "earliest" | "latest" }
   | { readonly kind: "end"; readonly group: number }
   /** Removes the marks of finished records in a range. With `dueByMs`, also those of records that were due by then and that no group needs. */

@@ -1,6 +1,13 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { EntryKind } from "../../../../src/base/entry-kind.js";
+import { ABANDONED_QUEUES_LEVEL } from "../../../../src/base/feature-level.js";
+import { plainHeader } from "../../../../src/base/record-batch.js";
+import { recordCodec } from "../../../../src/node/record-codec.js";
+import { FakeClock, settle } from "../../../support/fake-clock.js";
 import { clusterWithTopic, Inbox } from "../../../testing/support.js";
+import { fixture } from "../../fixture.js";
+import { withGroup } from "../with-group.js";
 
 const DAY_MS = 86_400_000;
 
@@ -63,6 +70,70 @@ test("a reader's group keeps its backlog while a worker comes once a month, and 
   await cluster.clock.advance("1 day");
 
   assert.deepEqual(await numbersOf("monthly"), [3, 0, 0]);
+});
+
+test("the weeks for which a cluster is switched off after its workers do not count", async (t) => {
+  const { cluster, topic, read, numbersOf } = await withReader(t);
+  await read.queue("nightly").create();
+  await topic.sendAll([1, 2, 3]);
+  await cluster.clock.advance("10 days");
+  cluster.kill(1);
+  await cluster.clock.advance("50 days");
+  cluster.restart(1);
+
+  for (let step = 0; step < 2; step++) await cluster.clock.advance("12 days");
+  assert.deepEqual(await numbersOf("nightly"), [3, 0, 0]);
+
+  await cluster.clock.advance("2 days");
+  assert.deepEqual(await numbersOf("nightly"), [0, 0, 3]);
+});
+
+test("a jump of the leader's clock does not count", async () => {
+  const queues = withGroup(1, { abandonAfterMs: 35 * DAY_MS });
+  let jumpMs = 0;
+  const time = { now: () => ({ earliestMs: clock.wallMs() + jumpMs, latestMs: clock.wallMs() + jumpMs, isCertain: true }) };
+  const clock = new FakeClock();
+  const { dataPlane, view, replica } = fixture({ queues: () => queues, clock, time });
+  const body = recordCodec.encode({ key: undefined, value: undefined, headers: [], timestampDeltaMs: 0 });
+  replica.propose({ kind: EntryKind.records, batch: plainHeader(body, { recordCount: 1, baseTimestampMs: 0, maxTimestampMs: 0 }), body }, () => {});
+  replica.commitAll();
+  view.featureLevel = ABANDONED_QUEUES_LEVEL;
+  view.changed();
+  const unusedMsAfterTwoMinutes = async (): Promise<number> => {
+    for (let second = 0; second < 120; second++) {
+      clock.advance(1_000);
+      replica.commitAll();
+      await settle();
+    }
+    const { unusedSinceMs, unusedUntilMs } = dataPlane.queues.dispatcher(1, 0).state;
+    return unusedUntilMs - unusedSinceMs;
+  };
+  assert.equal(await unusedMsAfterTwoMinutes(), 0);
+
+  jumpMs = 50 * DAY_MS;
+
+  assert.equal(await unusedMsAfterTwoMinutes(), 60_000);
+});
+
+test("compaction discards the jobs of an abandoned group, and removes their replaced records", async (t) => {
+  const { cluster, admin } = await withReader(t);
+  const topic = admin.topic<number>("prices");
+  await topic.create({ partitions: 1, settings: { cleanup: "compact" } });
+  const queue = topic.queue("forgotten");
+  await queue.create({ abandonAfterMs: 35 * DAY_MS });
+  for (const value of [1, 2, 3]) await topic.send(value, { key: "a" });
+  await cluster.clock.advance("34 days");
+  assert.equal((await queue.describe()).waiting, 3);
+
+  await cluster.clock.advance("2 days");
+  await topic.send(4, { key: "a" });
+  await cluster.clock.advance("10 days");
+
+  const { waiting, totals } = await queue.describe();
+  assert.deepEqual([waiting, totals.discarded], [0, 4]);
+  const values = new Inbox<number>();
+  await topic.work("later", (value) => values.add(value));
+  assert.deepEqual(await values.first(1), [4]);
 });
 
 test("only a user who may change the retention can keep a group for ever", async (t) => {

@@ -14,7 +14,7 @@ function unusedGroup(): Partition {
   partition.step({ kind: "grant", group: 1, lease: 1, worker: "w", leaseMs: 1, offsets: [2, 3] });
   partition.step({ kind: "settle", group: 1, lease: 1, ending: "failed", offsets: [2], dueMs: 2_000 });
   partition.step({ kind: "settle", group: 1, lease: 1, ending: "failed", offsets: [3], dueMs: 9_000 });
-  partition.step({ kind: "unused", group: 1, sinceMs: 1_000 });
+  partition.step({ kind: "unused", group: 1, sinceMs: 1_000, untilMs: 5_000 });
   return partition;
 }
 
