@@ -15,8 +15,8 @@ const WAIT_MS_MIN = 1_000;
 const WAIT_MS_MAX = 10_000;
 /** After this many waits in vain, which take about five minutes, a suspect begins beside the remaining jobs. They may never end. */
 const FAILED_WAITS_MAX = 9;
-/** The waits are forgotten when no suspect has come for this time. */
-const FORGET_MS = 120_000;
+/** The waits are forgotten when no suspect has come for this time. A returned suspect may wait in each of 2,000 other processes before it comes again. */
+const FORGET_MS = 2_000 * WAIT_MS_MAX;
 /** Other jobs begin again when a suspect has run for this time. */
 const ALONE_MS_MAX = 10_000;
 /** When reservations add up to `RESERVED_MS_MIN`, a busy process accepts no suspect for `REST_FACTOR` times as long. */

@@ -26,6 +26,20 @@ test("beside a job that never ends, a suspect pauses the process for a quarter o
   assert.ok(reservedMs < 0.3 * time.nowMs, `${reservedMs} ms are reserved`);
 });
 
+test("a suspect begins although it waits in a hundred other busy processes between two visits", () => {
+  const { time, isolation } = busyProcess({ isQuiet: false });
+  const lease = {};
+  const visits = Array.from({ length: 10 }, () => {
+    time.nowMs += 100 * 10_000;
+    isolation.reserve(lease);
+    time.nowMs += 10_000;
+    const { mayBegin } = isolation;
+    isolation.end(lease);
+    return mayBegin;
+  });
+  assert.equal(visits.indexOf(true), 9);
+});
+
 test("short suspects without end leave most of the time to the other jobs", () => {
   const { time, isolation } = busyProcess({ isQuiet: true });
   let suspects = 0;
@@ -50,5 +64,5 @@ test("waits of long ago do not lengthen the next one", () => {
     isolation.end(lease);
     return hasWaitEnded;
   };
-  assert.deepEqual([0, 10_000, 600_000].map(endsAfterOneSecond), [true, false, true]);
+  assert.deepEqual([0, 10_000, 86_400_000].map(endsAfterOneSecond), [true, false, true]);
 });
