@@ -30,7 +30,9 @@ export function usableChain(earlier: Chain | undefined, { topic, startOffset, se
       topic.settings.cleanup?.startsWith("compact") && chain.fullBytes > 0 && sumOf(chunks, ({ bytes }) => bytes) > 2 * chain.fullBytes + GROWTH_BYTES;
     return missing >= 0 || hasGrown === true ? undefined : { ...chain, chunks };
   }
-  const isSmall = chain.to < settledOffset && (chunks.at(-1)?.bytes ?? SMALL_BYTES) < SMALL_BYTES;
+  const last = chunks.at(-1);
+  // A group can count compacted offsets as unfinished. Each read of them would ask for another capture (`PartitionCopy.lacksJobs`).
+  const isSmall = chain.to < settledOffset && last !== undefined && last.bytes < SMALL_BYTES && last.from >= earlier.compactedOffset;
   const kept = missing >= 0 ? missing : chunks.length - Number(isSmall);
   if (kept === chunks.length) return { ...chain, chunks };
   return kept === 0 ? undefined : { ...chain, chunks: chunks.slice(0, kept), to: (chunks[kept] as Chunk).from };
