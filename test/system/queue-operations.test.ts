@@ -98,6 +98,9 @@ test("an update that lets a group discard jobs asks at a terminal, and a refusal
   await untilQueue(queue, ({ onExpiry, abandonAfterMs }) => onExpiry === "deadLetter" && abandonAfterMs === undefined);
   await quire(update, typing("renderer"));
   await untilQueue(queue, ({ onExpiry, abandonAfterMs }) => onExpiry === "discard" && abandonAfterMs === 40 * 86_400_000);
+  await client.topic("reports").send("waiting");
+  await untilQueue(queue, ({ waiting }) => waiting === 1);
+  assert.match(await quire("queue describe renderer"), /After 40\s?d without one, retention discards them/);
 });
 
 test("a command that gets a name of another kind says what the name is", async () => {

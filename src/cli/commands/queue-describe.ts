@@ -1,5 +1,6 @@
 import { JOB_STATES } from "../../base/job-states.js";
 import type { QueueDescription } from "../../client/index.js";
+import { formatDuration } from "../../config/units.js";
 import { formatOldest, formatReported, formatWorkers, queueCondition, queueSettingRows, queueTotalRows } from "../../console/web/model/queues.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
@@ -63,14 +64,15 @@ const workerTable = ({ workers }: QueueDescription): string =>
 
 /** Returns what keeps jobs from running, each with its remedy. */
 function notesOf(queue: QueueDescription, words: string): string[] {
-  const { unreportedPartitions, paused, waiting, workers, fullPartitions, heldKeys, unwrittenDeadLetters, deadLetterTopic } = queue;
+  const { unreportedPartitions, paused, waiting, workers, fullPartitions, heldKeys, unwrittenDeadLetters, deadLetterTopic, abandonAfterMs } = queue;
+  const abandonment = abandonAfterMs === undefined ? "" : ` After ${formatDuration(abandonAfterMs)} without one, retention discards them.`;
   const notes: readonly (readonly [applies: boolean, text: string])[] = [
     [
       unreportedPartitions > 0,
       `Unknown: the numbers lack the jobs of ${plural(unreportedPartitions, "partition")}, whose leader does not answer. See quire cluster status`,
     ],
     [paused, `Paused: no jobs begin until quire queue resume ${words}`],
-    [!paused && unreportedPartitions === 0 && waiting > 0 && workers.length === 0, "No worker: jobs wait until a worker connects."],
+    [!paused && unreportedPartitions === 0 && waiting > 0 && workers.length === 0, `No worker: jobs wait until a worker connects.${abandonment}`],
     [
       fullPartitions > 0,
       `Full: too many jobs run or have failed in ${plural(fullPartitions, "partition")}, where no new jobs begin. See quire queue jobs ${words} --state retrying`,

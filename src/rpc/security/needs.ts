@@ -2,6 +2,7 @@
 
 import type { Operation, Permission } from "../../base/access.js";
 import type { Caller } from "../../base/call-context.js";
+import { queueLimits } from "../../base/limits.js";
 import { defaultQueueSettings, type QueueSettings } from "../../base/queue-settings.js";
 import type { ConfigureQueue } from "../../cluster/queue-info.js";
 import type { Routing } from "../../routing/routing.js";
@@ -60,7 +61,7 @@ export function toProgress(progress: ProgressMessage | null, lookup: Lookup): Pe
 /**
  * Every worker configures its queue group when it starts. Creating a group therefore needs only the permissions of a worker, and so does a request that changes
  * nothing. Brokers write dead letters in their own name, so naming a topic for them needs the permissions to read the jobs and to write there.
- * `abandonAfterMs` says how long the group may suspend retention, so changing it needs the permission to change retention.
+ * `abandonAfterMs` says how long the group may suspend retention, so more than a reader's default needs the permission to change retention.
  */
 export function toConfigureQueue({ topic, name, create, settings }: Omit<ConfigureQueue, "kind">, { view, queues }: Lookup): Permission[] {
   const known = queues.view.groupsOf(topic).find((group) => group.name === name);
@@ -68,7 +69,8 @@ export function toConfigureQueue({ topic, name, create, settings }: Omit<Configu
   const given = Object.keys(before).filter((key) => settings[key as keyof QueueSettings] !== undefined) as (keyof QueueSettings)[];
   const changes = given.filter((key) => known === undefined || settings[key] !== before[key]);
   const operation = known === undefined && create !== undefined ? "read" : changes.length > 0 ? "alter" : "describe";
-  const needed = [...onQueue(operation, { topic, group: name }), ...(changes.includes("abandonAfterMs") ? [onTopic("alter", topic)] : [])];
+  const keepsLonger = changes.includes("abandonAfterMs") && (settings.abandonAfterMs || Number.POSITIVE_INFINITY) > queueLimits.abandonAfterMs;
+  const needed = [...onQueue(operation, { topic, group: name }), ...(keepsLonger ? [onTopic("alter", topic)] : [])];
   const { deadLetterTopic = before.deadLetterTopic } = settings;
   if (deadLetterTopic === before.deadLetterTopic) return needed;
   const toCreate = view.topic(deadLetterTopic) === undefined ? [onTopic("create", deadLetterTopic)] : [];

@@ -141,7 +141,8 @@ test("only a user who may change the retention can keep a group for ever", async
   await admin.security.changeRules({ add: [{ principal: "user:reader", operation: "alter", resource: "group", name: "*" }] });
   assert.equal((await read.queue("kept").create()).abandonAfterMs, 35 * DAY_MS);
   await assert.rejects(read.queue("kept").update({ abandonAfterMs: 0 }), { reason: "PERMISSION_DENIED" });
-  await assert.rejects(read.queue("new").create({ abandonAfterMs: 0 }), { reason: "PERMISSION_DENIED" });
+  for (const abandonAfterMs of [0, 35 * DAY_MS + 1]) await assert.rejects(read.queue("new").create({ abandonAfterMs }), { reason: "PERMISSION_DENIED" });
+  assert.equal((await read.queue("short").create({ abandonAfterMs: DAY_MS })).abandonAfterMs, DAY_MS);
   await topic.queue("kept").update({ abandonAfterMs: 0 });
   await read.queue("kept").create();
   await topic.send(1);
