@@ -6,6 +6,7 @@ import { KIB } from "../base/limits.js";
 import { EntryKind, type Replica } from "../replica/replica-ports.js";
 import type { ChunkCache } from "./compaction/chunk-cache.js";
 import { ChunkDirectory } from "./compaction/chunk-directory.js";
+import { CopyState } from "./copies/copy-state.js";
 import type { ReadTarget } from "./data-plane-port.js";
 import { type KafkaConversions, needsConversion } from "./kafka-conversions.js";
 import { findState } from "./partition-state.js";
@@ -289,8 +290,9 @@ export class Cursor {
     return disk.turn === undefined ? [] : undefined;
   }
 
-  /** Moves past aborted records without reading them. */
+  /** Moves past aborted records without reading them. The hidden batches of a copy count as aborted, so a reader that wants them passes nothing there. */
   #passAborted(replica: Replica): void {
+    if (this.#at.withHidden === true && this.#position < (findState(replica, CopyState)?.copiedEnd ?? 0)) return;
     const next = this.#at.uncommitted === true ? this.#position : abortedOffsets(replica).nextGap(this.#position);
     if (next === this.#position) return;
     this.#position = offset(next);

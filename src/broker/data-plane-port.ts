@@ -70,7 +70,7 @@ export interface ReadTarget extends TopicPartition {
   readonly kafkaCompressions?: number | undefined;
   /** Whether the reader stores the batches elsewhere, which changes how Kafka batches are converted (`kafka-conversions.ts`). */
   readonly isCopy?: boolean;
-  /** Whether the records that compaction keeps only for queue groups are read too (`isHiddenBatch`). Needs `uncommitted`. */
+  /** Whether the records that compaction keeps only for queue groups are read too (`isHiddenBatch`). */
   readonly withHidden?: boolean;
 }
 

@@ -18,6 +18,7 @@ export async function readCopy(edge: Edge, request: ReadCopyRequest, context: Ca
     maxBytes: integer(request.maxBytes, "max_bytes", 0, copyLimits.readBytes),
     maxWaitMs: integer(request.maxWaitMs, "max_wait_ms", 0, copyLimits.waitMs),
     withQueuePositions: request.withQueuePositions,
+    withHidden: request.withHidden,
   };
   const result = await routing.readCopy(edge, read, context);
   return { ...result, queuePositions: result.queuePositions.filter(({ group }) => maySee(context, "group", group)) };

@@ -12,6 +12,7 @@ export interface CopyRead extends CopyTarget {
   readonly maxBytes: number;
   readonly maxWaitMs: number;
   readonly withQueuePositions: boolean;
+  readonly withHidden?: boolean;
 }
 
 export interface CopyReadResult {

@@ -57,7 +57,7 @@ export async function readCopy(options: ReadCopyOptions, request: CopyRead, sign
 async function fetchRetained(
   options: ReadCopyOptions,
   served: () => Replica,
-  { topic, partition, offset: wanted, maxBytes, maxWaitMs }: CopyRead,
+  { topic, partition, offset: wanted, maxBytes, maxWaitMs, withHidden = false }: CopyRead,
   signal: AbortSignal,
 ): Promise<{ from: number; fetched: Omit<FetchResult, "leader"> }> {
   for (;;) {
@@ -75,6 +75,7 @@ async function fetchRetained(
       bytesMin: 1,
       waitMsMax: from > wanted ? 0 : maxWaitMs,
       endsWithProgress: true,
+      withHidden,
       ...AS_COPY,
     };
     try {

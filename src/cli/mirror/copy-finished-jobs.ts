@@ -8,6 +8,7 @@ import type { PartitionMirror } from "./partition-mirror.js";
 
 const SKIPPED_JOBS =
   "has unfinished jobs that workers in the target would not get, such as retried dead letters or jobs older than the retention; finish them in the source before you switch";
+const REPLACED_JOBS = `has unfinished jobs that workers in the target would not get, and whose records compaction has replaced; finish them in the source before you switch, or bring both clusters to feature level ${WHOLE_COPIES_LEVEL} and delete the copy of the topic`;
 const REPEATED_JOBS = `has done jobs that would run again in the target, because it lacks feature level ${WHOLE_COPIES_LEVEL}; run quire cluster upgrade there`;
 /** Each costs a read in every round. Only a compacted topic can have ranges that are no jobs. */
 const CHECKED_RANGES_MAX = 16;
@@ -35,7 +36,8 @@ async function copyRanges(context: MirrorContext, { copy, partition }: MirroredP
   const present = await at("target", context.finishedInTarget({ ...partition.source, topic: copy, group }, from));
   const finished = await at("source", source.finishedJobs({ ...partition.source, group }, from));
   const missing = without(without(finished, present), [{ from: to, to: Number.POSITIVE_INFINITY }]);
-  if (await hasJobsIn(context, partition, without(present, finished))) findings.notice(subject, SKIPPED_JOBS);
+  const skipped = await noticeOfSkipped(context, partition, without(present, finished));
+  if (skipped !== undefined) findings.notice(subject, skipped);
   if (missing.length === 0) return;
   if ((await target.backupCalls()).featureLevel < WHOLE_COPIES_LEVEL) {
     // A range at the position was finished just now, and the next position passes it.
@@ -48,11 +50,19 @@ async function copyRanges(context: MirrorContext, { copy, partition }: MirroredP
   }
 }
 
-/** A group that began after compaction counts removed records as unfinished. They are no jobs. */
-async function hasJobsIn({ source }: MirrorContext, partition: PartitionMirror, unfinished: readonly Range[]): Promise<boolean> {
+/**
+ * Returns the notice for ranges that are unfinished only in the source, if they have jobs. A group that began after compaction counts removed records as
+ * unfinished, which are none.
+ */
+async function noticeOfSkipped({ source }: MirrorContext, partition: PartitionMirror, unfinished: readonly Range[]): Promise<string | undefined> {
+  let seesHidden = true;
   for (const { from, to } of unfinished.slice(0, CHECKED_RANGES_MAX)) {
-    const { batches, logStartOffset } = await at("source", source.read(partition.source, from, { bytesMax: 1 }));
-    if (from < logStartOffset || (batches[0]?.baseOffset ?? to) < to) return true;
+    const { batches, logStartOffset, compactedOffset } = await at("source", source.read(partition.source, from, { bytesMax: 1, withHidden: true }));
+    if (from < logStartOffset) return SKIPPED_JOBS;
+    const [first] = batches;
+    if (first !== undefined && first.baseOffset < to) return first.hidden === true ? REPLACED_JOBS : SKIPPED_JOBS;
+    seesHidden &&= compactedOffset !== undefined;
   }
-  return false;
+  if (seesHidden && unfinished.length <= CHECKED_RANGES_MAX) return undefined;
+  return (await at("source", source.hasHiddenJobs(partition.source))) ? REPLACED_JOBS : undefined;
 }

@@ -48,6 +48,7 @@ export function kafkaSource({ source, target }: { source: KafkaCluster; target: 
       return new Map((await Promise.all(partitions.map((_, partition) => reader.offsets.get("latest", { topic, partition })))).entries());
     },
     queues: async () => [],
+    hasHiddenJobs: async () => false,
     finishedJobs: async () => [],
     groups: target === undefined ? NO_GROUPS : kafkaGroups({ source, target }),
   };

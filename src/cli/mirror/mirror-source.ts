@@ -25,7 +25,10 @@ export interface MirrorSource {
   read(at: CopiedPartition, offset: number, options: ReadCopyOptions): Promise<ReadRange>;
   /** Returns the offset after the last acknowledged record of each partition, including the records of open transactions. */
   endOffsets(topic: string): Promise<ReadonlyMap<number, number>>;
-  queues(): Promise<readonly QueueDescription[]>;
+  /** Returns the queue groups of one topic, or of all. */
+  queues(topic?: string): Promise<readonly QueueDescription[]>;
+  /** Whether queue groups may need records that compaction has replaced. Even brokers that do not return hidden batches tell this. */
+  hasHiddenJobs(at: CopiedPartition): Promise<boolean>;
   /** Like `FinishedJobsReader.read`. */
   finishedJobs(at: QueuePartition, from: number): Promise<readonly Range[]>;
   readonly groups: MirroredGroups;

@@ -5,6 +5,7 @@ import type { CopiedPartition, ReadCopyOptions, ReadRange } from "../../client/c
 import type { CopyWriter } from "../../client/copy/copy-writer.js";
 import { checkSameHistory, lostRecords } from "./check-same-history.js";
 import { at, type MirrorContext } from "./mirror-context.js";
+import { prepareHiddenJobs } from "./prepare-hidden-jobs.js";
 
 /** The time for which an idle partition waits for records. It then checks that nobody else has written to the copy. */
 const IDLE_MS = 30_000;
@@ -116,7 +117,7 @@ export class PartitionMirror {
         }
         await this.#takeSlot();
         const askedMs = clock.monotonicMs();
-        const [range] = await Promise.all([this.#read(next, {}), writing]).catch((thrown: unknown) => {
+        const [range] = await Promise.all([this.#read(next, { withHidden: true }), writing]).catch((thrown: unknown) => {
           ranges.release();
           throw thrown;
         });
@@ -180,13 +181,14 @@ export class PartitionMirror {
     const { copied, findings } = this.#context;
     const { writer } = this;
     if (mayFollowOutage) await checkSameHistory(this.#context, this.#options, writer.endOffset);
+    const storable = await prepareHiddenJobs(this.#context, this.#options, range);
     if (this.#options.signal.aborted) return;
     // Another mirror may have copied what the source has deleted.
     if (range.logStartOffset > writer.endOffset) await at("target", writer.findEnd());
     const from = writer.endOffset;
-    await at("target", writer.write(range));
+    await at("target", writer.write(storable));
     findings.solved(this.#subject);
-    for (const { baseOffset, recordCount, records } of range.batches) {
+    for (const { baseOffset, recordCount, records } of storable.batches) {
       if (baseOffset < from) continue;
       copied.records += recordCount;
       copied.bytes += records.length;

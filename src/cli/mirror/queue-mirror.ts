@@ -1,23 +1,11 @@
-import { isDeepStrictEqual } from "node:util";
 import { QuireError } from "../../base/errors.js";
-import { QUEUE_NUMBERS } from "../../base/queue-settings.js";
-import type { QueueDescription, QueueOptions, QueueSummary } from "../../client/index.js";
+import type { QueueDescription } from "../../client/index.js";
+import { configureQueue } from "./configure-queue.js";
 import { copyFinishedJobs } from "./copy-finished-jobs.js";
 import { at, attempt, type MirrorContext } from "./mirror-context.js";
 import type { TopicMirror } from "./topic-mirror.js";
 
 const DELETED = "was deleted in the source; delete it in the target too, where its unfinished jobs keep retention from deleting records";
-
-const optionsOf = ({ order, afterDeadLetter, retries, deadLetterTopic, onExpiry, limits, strict }: QueueSummary, prefix = ""): QueueOptions => ({
-  order,
-  afterDeadLetter,
-  // A group from an older release may have a lower number than a request may set.
-  retries: { ...retries, lostLeases: Math.max(retries.lostLeases, QUEUE_NUMBERS.lostLeasesMax.min) },
-  deadLetterTopic: prefix + deadLetterTopic,
-  onExpiry,
-  limits,
-  strict,
-});
 
 /**
  * Copies the queue groups of topics: their settings and their finished jobs. Returns the groups, or undefined if
@@ -74,7 +62,7 @@ async function mirrorTopic(
       continue;
     }
     try {
-      await configure(context, mirror.copy.name, original, copy);
+      await configureQueue(context, mirror.copy.name, original, copy);
       followed.add(original.group);
     } catch (thrown) {
       if (!(thrown instanceof QuireError && thrown.retry === "never")) throw thrown;
@@ -83,17 +71,4 @@ async function mirrorTopic(
   }
   if (followed.size > 0) for (const partition of mirror.partitions) await copyFinishedJobs(context, { copy: mirror.copy.name, partition }, followed);
   if (refusal !== undefined) throw refusal;
-}
-
-async function configure(
-  { target, choice, followsSettings }: MirrorContext,
-  topic: string,
-  original: QueueSummary,
-  copy: QueueSummary | undefined,
-): Promise<void> {
-  const queue = target.topic(topic).queue(original.group);
-  const options = optionsOf(original, choice.prefix);
-  if (copy !== undefined && !followsSettings) return;
-  if (copy === undefined || !isDeepStrictEqual(options, optionsOf(copy))) await at("target", queue.create(options));
-  if (original.paused !== (copy?.paused ?? false)) await at("target", original.paused ? queue.pause() : queue.resume());
 }

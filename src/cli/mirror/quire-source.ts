@@ -11,7 +11,11 @@ export function quireSource({ source, target }: Record<"source" | "target", Quir
     topics: async (isChosen) => (await source.topics()).filter(({ name }) => isChosen(name)),
     read: (at, offset, options) => copier.read(at, offset, options),
     endOffsets: (topic) => source.topic(topic).offsets("latest"),
-    queues: () => source.queues(),
+    queues: (topic) => source.queues(topic === undefined ? {} : { topic }),
+    async hasHiddenJobs({ topic, topicId = "", partition }) {
+      const { partitions } = await (await source.backupCalls()).capture([{ topic, topicId, partition }]);
+      return partitions.some(({ hasHiddenJobs }) => hasHiddenJobs);
+    },
     finishedJobs: (at, from) => jobs.read(at, from),
     groups: {
       list: async () => (await source.groups().list()).map(({ name }) => name),

@@ -20,6 +20,8 @@ export interface ReadCopyOptions extends CallLimits {
   /** The maximum time to wait until the partition ends after the offset. Default: 0. */
   readonly waitMs?: number;
   readonly withQueuePositions?: boolean;
+  /** Whether to return the batches that compaction keeps only for queue groups. Brokers that do not tell `compactedOffset` ignore it. */
+  readonly withHidden?: boolean;
 }
 
 /** A stretch of a partition. Its offsets outside of `batches` have no records. */
@@ -63,8 +65,8 @@ export class Copier {
    * @throws QuireError OFFSET_OUT_OF_RANGE if the partition ends before `offset`; TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, FEATURE_LEVEL_UNSUPPORTED
    */
   read({ topic, topicId = "", partition }: CopiedPartition, offset: number, options: ReadCopyOptions = {}): Promise<ReadRange> {
-    const { bytesMax = copyLimits.readBytes, waitMs = 0, withQueuePositions = false, ...limits } = options;
-    const request = { topic, topicId, partition, offset, maxBytes: bytesMax, maxWaitMs: waitMs, withQueuePositions };
+    const { bytesMax = copyLimits.readBytes, waitMs = 0, withQueuePositions = false, withHidden = false, ...limits } = options;
+    const request = { topic, topicId, partition, offset, maxBytes: bytesMax, maxWaitMs: waitMs, withQueuePositions, withHidden };
     const hasRecords = bytesMax > 0;
     return Transfers.of(this.#metadata, this.#ports.clock).run({ topic, partition, hasRecords, usualMs: waitMs + READ_MS }, limits, (adapted) =>
       this.#metadata.callLeader(request, copyService.ReadCopy, request, adapted, hasRecords ? "read" : "control"),

@@ -5,13 +5,13 @@ import { Mirror } from "../../../src/cli/mirror/mirror.js";
 import { quireSource } from "../../../src/cli/mirror/quire-source.js";
 import { runMirror } from "../../../src/cli/mirror/run-mirror.js";
 import { topicChoice } from "../../../src/cli/mirror/topic-choice.js";
+import type { Quire } from "../../../src/client/index.js";
 import { FakeClock } from "../../support/fake-clock.js";
 import { clusterWithTopic } from "../../testing/support.js";
 
 const SKIPS = /^queue group a of numbers: has unfinished jobs that workers in the target would not get[^\n]*$/;
 
-async function setUp(context: TestContext, pattern = "numbers") {
-  const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1 });
+function mirrorOf(context: TestContext, quire: Quire, pattern: string) {
   const lines: string[] = [];
   const mirror = new Mirror({
     source: quireSource({ source: quire, target: quire }),
@@ -22,6 +22,12 @@ async function setUp(context: TestContext, pattern = "numbers") {
     findings: new Findings((line) => lines.push(line)),
   });
   context.after(() => mirror.stop());
+  return { mirror, lines };
+}
+
+async function setUp(context: TestContext, pattern = "numbers") {
+  const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1 });
+  const { mirror, lines } = mirrorOf(context, quire, pattern);
   /** Returns all messages so far. */
   const round = async (): Promise<string> => {
     await mirror.followTopics(true);
@@ -118,6 +124,56 @@ test("records that compaction removed before a group began are no missing jobs",
   await topic.queue("a").create();
   await round();
   assert.equal(await round(), "");
+});
+
+const REPLACED = /^queue group a of numbers: has unfinished jobs that workers in the target would not get, and whose records compaction has replaced[^\n]*$/;
+
+/** Leaves the delayed job 1, whose record compaction has replaced with that of job 2. */
+async function replaceReminder({ clock, topic }: Awaited<ReturnType<typeof setUp>>): Promise<void> {
+  await topic.update({ settings: { cleanup: "compact" } });
+  await topic.queue("a").create();
+  await topic.send(1, { key: "k", delayMs: 900_000 });
+  await topic.send(2, { key: "k" });
+  await clock.advance("10 minutes");
+}
+
+test("a job whose record compaction has replaced runs in a copy and in the copy of that, where readers do not get it", async (context) => {
+  const given = await setUp(context);
+  const { clock, quire, round } = given;
+  await replaceReminder(given);
+  await round();
+  const { mirror: second } = mirrorOf(context, quire, "copy.numbers");
+  await second.followTopics(true);
+  await clock.advance("1 second");
+  const values: Record<string, unknown[]> = { "copy.numbers": [], "copy.copy.numbers": [] };
+  for (const [name, ran] of Object.entries(values)) {
+    const { batches } = await quire.copier().read({ topic: name, partition: 0 }, 0);
+    assert.deepEqual(
+      batches.map(({ baseOffset }) => baseOffset),
+      [1],
+    );
+    await quire.topic(name).work("a", (value) => void ran.push(value));
+  }
+  await clock.advance("6 minutes");
+  assert.deepEqual(values, { "copy.numbers": [2, 1], "copy.copy.numbers": [2, 1] });
+});
+
+test("a mirror reports a replaced job that a target below level 9 cannot store", async (context) => {
+  const given = await setUp(context);
+  await replaceReminder(given);
+  const calls = await given.quire.backupCalls();
+  context.mock.getter(calls, "featureLevel", () => 8);
+  context.mock.method(given.quire, "backupCalls", async () => calls);
+  assert.match(await given.round(), REPLACED);
+});
+
+test("a mirror reports a replaced job that an older source does not return", async (context) => {
+  const given = await setUp(context);
+  await replaceReminder(given);
+  const { source } = given.mirror.context;
+  const { read } = source;
+  source.read = async (at, offset, options) => ({ ...(await read(at, offset, { ...options, withHidden: false })), compactedOffset: undefined });
+  assert.match(await given.round(), REPLACED);
 });
 
 test("a round does not search all queue groups for each topic", async (context) => {
