@@ -27,6 +27,20 @@ export interface QueuePosition {
   readonly offset: number;
   /** The start and the end of each further range of finished jobs, in rising order. Only in writes, from feature level 9 on. */
   readonly finished?: readonly number[];
+  /** Waiting jobs that become dead letters. Like `retried` and `freed` only in writes, from feature level 9 on. */
+  readonly held?: readonly HeldDeadLetter[];
+  readonly retried?: readonly number[];
+  readonly freed?: readonly number[];
+}
+
+/** A dead letter that holds back the later jobs of its key. */
+export interface HeldDeadLetter {
+  readonly offset: number;
+  readonly attempts: number;
+  readonly reason: string;
+  readonly error: string;
+  readonly timeMs: number;
+  readonly heldKey: number;
 }
 
 export const copyLimits = {

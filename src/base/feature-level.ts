@@ -52,7 +52,7 @@ export const RATE_MEMORY_LEVEL = 9;
 /** The setting `abandonAfterMs` of queue groups, and the steps `unused` and `abandon`. */
 export const ABANDONED_QUEUES_LEVEL = 9;
 
-/** A copy takes finished jobs after the first unfinished one, hidden batches, and milestones (copy.proto). */
+/** A copy takes finished jobs after the first unfinished one, dead letters that hold keys, hidden batches, and milestones (copy.proto). */
 export const WHOLE_COPIES_LEVEL = 9;
 
 /** Brokers with this feature level obey the delay of a job that a worker returns without beginning it. Older ones would offer the job again at once. */

@@ -1,15 +1,16 @@
 import { type CallContext, maySee } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
 import { OPERATIONS_LEVEL } from "../base/feature-level.js";
-import { backupLimits, queueLimits } from "../base/limits.js";
+import { backupLimits } from "../base/limits.js";
 import { metadataNotRead } from "../base/refusals.js";
 import type { CopyTarget } from "../broker/copies/copies-port.js";
-import { DEAD_REASONS, type FinishedJobs } from "../broker/queues/state/queue-steps.js";
+import type { FinishedJobs } from "../broker/queues/state/queue-steps.js";
 import * as commits from "../routing/transactions/pause-commits.js";
 import type * as messages from "../wire/backup-messages.js";
 import type { Empty, Init } from "../wire/messages.js";
 import type { Edge } from "./edge.js";
-import { count, integer, offsetField, partitionNumber, refuseField, required, timestampField, topicName } from "./validate.js";
+import { parseDeadLetter } from "./parse-dead-letter.js";
+import { count, integer, offsetField, partitionNumber, refuseField, required, topicName } from "./validate.js";
 
 export async function pauseCommits(edge: Edge, request: messages.PauseCommitsRequest, context: CallContext): Promise<Init<messages.PauseCommitsResponse>> {
   const pauseMs = integer(request.pauseMs, "pause_ms", 1, backupLimits.pauseMsMax);
@@ -77,17 +78,11 @@ function parseJobs(request: messages.RestoreJobsRequest): FinishedJobs {
     integer(from, `finished[${at}].from`, request.finished[at - 1]?.to ?? 0, Number.MAX_SAFE_INTEGER),
     integer(to, `finished[${at}].to`, from + 1, Number.MAX_SAFE_INTEGER),
   ]);
-  const deadLetters = request.deadLetters.map(({ offset, attempts, reason, error, timeMs, heldKey }, at) => {
+  const deadLetters = request.deadLetters.map((letter, at) => {
+    const { offset } = letter;
     const field = `dead_letters[${at}]`;
     if (!finished.some(([from, to]) => from <= offset && offset < to)) refuseField(`${field}.offset`, `is ${offset}`, "it must be in a range of finished");
-    return {
-      offset,
-      attempts: integer(attempts, `${field}.attempts`, 0, Number.MAX_SAFE_INTEGER),
-      reason: DEAD_REASONS.find((known) => known === reason),
-      error: error.slice(0, queueLimits.errorLength),
-      timeMs: timestampField(timeMs, `${field}.time_ms`),
-      heldKey: integer(heldKey, `${field}.held_key`, -(2 ** 31), 2 ** 32 - 1),
-    };
+    return parseDeadLetter(letter, field);
   });
   return { finished, deadLetters };
 }

@@ -1,5 +1,5 @@
 import { type CallContext, maySee } from "../base/call-context.js";
-import { batchEnd, copyLimits } from "../base/copied-batch.js";
+import { batchEnd, copyLimits, type QueuePosition } from "../base/copied-batch.js";
 import { QuireError } from "../base/errors.js";
 import { WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
 import { backupLimits, limits } from "../base/limits.js";
@@ -9,6 +9,7 @@ import * as routing from "../routing/copies.js";
 import type { ReadCopyRequest, ReadCopyResponse, WriteCopyRequest, WriteCopyResponse } from "../wire/copy-messages.js";
 import type { Init } from "../wire/messages.js";
 import type { Edge } from "./edge.js";
+import { parseDeadLetter } from "./parse-dead-letter.js";
 import { count, groupName, integer, integerOr, offsetField, partitionNumber, refuseField, topicName } from "./validate.js";
 
 export async function readCopy(edge: Edge, request: ReadCopyRequest, context: CallContext): Promise<Init<ReadCopyResponse>> {
@@ -38,16 +39,30 @@ export async function writeCopy(edge: Edge, request: WriteCopyRequest, context: 
   const bounds = queuePositions.flatMap(({ finished }) => finished);
   count(bounds, "queue_positions.finished", 0, 2 * backupLimits.rangesAtOnce);
   checkId(milestone, "milestone", 0);
-  if (bounds.length > 0 || milestone !== "" || request.batches.some(({ hidden }) => hidden === true)) checkWholeCopies(edge);
+  const letters = queuePositions.flatMap(({ held, retried, freed }) => [...held, ...retried, ...freed]);
+  count(letters, "queue_positions.held, retried and freed", 0, backupLimits.deadLettersAtOnce);
+  if (bounds.length + letters.length > 0 || milestone !== "" || request.batches.some(({ hidden }) => hidden === true)) checkWholeCopies(edge);
   const expireBefore = offsetField(request.expireBefore, "expire_before");
-  return await routing.writeCopy(edge, { ...parseTarget(request), ...parseOffsets(request), origins, queuePositions, expireBefore, milestone }, context);
+  const write = { ...parseTarget(request), ...parseOffsets(request), origins, queuePositions: queuePositions.map(parseLetters), expireBefore, milestone };
+  return await routing.writeCopy(edge, write, context);
+}
+
+function parseLetters(position: Required<QueuePosition>, i: number): QueuePosition {
+  for (const name of ["retried", "freed"] as const) for (const offset of position[name]) offsetField(offset, `queue_positions[${i}].${name}`);
+  const held = position.held.map((letter, at) => {
+    const field = `queue_positions[${i}].held[${at}]`;
+    if (letter.heldKey === 0) refuseField(`${field}.held_key`, "is 0", "send only dead letters that hold a key");
+    const parsed = parseDeadLetter(letter, field);
+    return { ...parsed, reason: parsed.reason ?? "" };
+  });
+  return { ...position, held };
 }
 
 /** The check comes before the request is forwarded, because an older leader would ignore the fields. @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
 function checkWholeCopies({ view: { featureLevel, ready, self } }: Edge): void {
   if (featureLevel >= WHOLE_COPIES_LEVEL) return;
   if (!ready) throw metadataNotRead(self);
-  const message = `finished ranges, hidden batches and milestones need feature level ${WHOLE_COPIES_LEVEL}, and the cluster has ${featureLevel}; upgrade every broker, and run quire cluster upgrade`;
+  const message = `finished ranges, dead letters, hidden batches and milestones need feature level ${WHOLE_COPIES_LEVEL}, and the cluster has ${featureLevel}; upgrade every broker, and run quire cluster upgrade`;
   throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel: WHOLE_COPIES_LEVEL } });
 }
 

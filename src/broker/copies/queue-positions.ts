@@ -1,4 +1,4 @@
-/** The positions and finished jobs of queue groups, which are all of their state that a copy has. */
+/** The positions, finished jobs and held dead letters of queue groups, which are all of their state that a copy has. */
 import type { QueuePosition } from "../../base/copied-batch.js";
 import { EntryKind } from "../../base/entry-kind.js";
 import { QuireError } from "../../base/errors.js";
@@ -6,7 +6,7 @@ import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import type { Proposal, Replica } from "../../replica/replica-ports.js";
 import { findState } from "../partition-state.js";
 import { QueueState } from "../queues/state/queue-state.js";
-import { encodeSteps, type QueueStep } from "../queues/state/queue-steps.js";
+import { DEAD_REASONS, encodeSteps, type QueueStep } from "../queues/state/queue-steps.js";
 import { readableOffset } from "../readable-range.js";
 
 /** Returns the first unfinished offset of each group that has begun in the partition. */
@@ -25,14 +25,19 @@ export function queuePositionsOf(replica: Replica, groups: readonly QueueGroupIn
  */
 export function queuePositionEntries(replica: Replica, groups: readonly QueueGroupInfo[], positions: readonly QueuePosition[]): Proposal[] {
   const states = findState(replica, QueueState)?.groups;
-  const steps = positions.flatMap(({ group: name, offset, finished = [] }): QueueStep[] => {
+  const steps = positions.flatMap(({ group: name, offset, finished = [], held = [], retried = [], freed = [] }): QueueStep[] => {
     const id = groups.find((group) => group.name === name)?.id;
     if (id === undefined) return [];
     const state = states?.get(id);
     if (state === undefined)
       throw new QuireError("NOT_READY", `queue group ${name} is just beginning; try again in a moment`, { details: { group: name }, retryAfterMs: 20 });
-    if (!state.isUnworked || (state.nextUnfinished(0) >= offset && finished.length === 0)) return [];
-    return [{ kind: "follow", group: id, before: offset, ...(finished.length > 0 && { offsets: finished }) }];
+    if (!state.isUnworked) return [];
+    const own: QueueStep[] = [];
+    const letters = held.map((letter) => ({ ...letter, reason: DEAD_REASONS.find((known) => known === letter.reason) }));
+    if (held.length + retried.length + freed.length > 0) own.push({ kind: "follow-dead", group: id, held: letters, retried, freed });
+    if (state.nextUnfinished(0) < offset || finished.length > 0)
+      own.push({ kind: "follow", group: id, before: offset, ...(finished.length > 0 && { offsets: finished }) });
+    return own;
   });
   return steps.length === 0 ? [] : [{ kind: EntryKind.queueSteps, body: encodeSteps(steps) }];
 }

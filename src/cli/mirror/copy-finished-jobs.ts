@@ -1,7 +1,8 @@
-/** Makes the jobs that are finished in the source count as done in the copy. No job ever becomes unfinished there, so two mirrors cannot undo each other. */
+/** Makes the jobs that are finished in the source count as done in the copy. No done job becomes unfinished there, so two mirrors cannot undo each other. */
 import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
 import { backupLimits } from "../../base/limits.js";
 import type { Range } from "../backup/manifest.js";
+import { copyHeldLetters, type MirroredPartition } from "./copy-held-letters.js";
 import { without } from "./finished-jobs.js";
 import { at, type MirrorContext } from "./mirror-context.js";
 import type { PartitionMirror } from "./partition-mirror.js";
@@ -13,29 +14,44 @@ const REPEATED_JOBS = `has done jobs that would run again in the target, because
 /** Each costs a read in every round. Only a compacted topic can have ranges that are no jobs. */
 const CHECKED_RANGES_MAX = 16;
 
-interface MirroredPartition {
-  /** The name of the topic in the target. */
-  readonly copy: string;
-  readonly partition: PartitionMirror;
+export interface FollowedGroup {
+  readonly mayHoldKeys: boolean;
 }
 
 /** A group that has finished all copied jobs needs only its position. The leader of the copy writes nothing if the group is there already. */
-export async function copyFinishedJobs(context: MirrorContext, mirrored: MirroredPartition, groups: ReadonlySet<string>): Promise<void> {
+export async function copyFinishedJobs(context: MirrorContext, mirrored: MirroredPartition, groups: ReadonlyMap<string, FollowedGroup>): Promise<void> {
   const { writer } = mirrored.partition;
   const { queuePositions } = await mirrored.partition.look(true);
-  const positions = queuePositions.filter(({ group }) => groups.has(group)).map(({ group, offset }) => ({ group, offset: Math.min(offset, writer.endOffset) }));
   const end = writer.endOffset;
+  const positions = queuePositions.filter(({ group }) => groups.has(group)).map(({ group, offset }) => ({ group, offset: Math.min(offset, end) }));
+  // A job that counts as done can no longer become a dead letter. So dead letters are written first, and no later state of the source is used.
+  const known = new Map<string, readonly Range[]>();
+  for (const position of positions.filter(({ group }) => groups.get(group)?.mayHoldKeys === true)) {
+    const finished = await copyHeldLetters(context, mirrored, position.group, end);
+    known.set(position.group, finished);
+    // A dead letter may have been retried since the position was read.
+    position.offset = without([{ from: 0, to: position.offset }], finished)[0]?.from ?? position.offset;
+  }
   if (positions.length > 0) await at("target", writer.setQueuePositions(positions));
-  for (const { group, offset } of positions) if (offset < end) await copyRanges(context, mirrored, group, { from: offset, to: end });
+  for (const { group, offset } of positions) if (offset < end) await copyRanges(context, mirrored, { group, from: offset, to: end, known: known.get(group) });
 }
 
-async function copyRanges(context: MirrorContext, { copy, partition }: MirroredPartition, group: string, { from, to }: Range): Promise<void> {
+interface GroupRange extends Range {
+  readonly group: string;
+  /** The finished jobs of the source, if they were read already. */
+  readonly known: readonly Range[] | undefined;
+}
+
+async function copyRanges(context: MirrorContext, { copy, partition }: MirroredPartition, { group, from, to, known }: GroupRange): Promise<void> {
   const { source, target, findings } = context;
   const subject = `queue group ${group} of ${partition.source.topic}`;
   // The target is read first, because another mirror may finish further jobs there at any time.
-  const present = await at("target", context.finishedInTarget({ ...partition.source, topic: copy, group }, from));
-  const finished = await at("source", source.finishedJobs({ ...partition.source, group }, from));
-  const missing = without(without(finished, present), [{ from: to, to: Number.POSITIVE_INFINITY }]);
+  const { finished: present } = await at("target", context.finishedInTarget({ ...partition.source, topic: copy, group }, from));
+  const { finished } = await at("source", source.finishedJobs({ ...partition.source, group }, from));
+  const missing = without(without(known ?? finished, present), [
+    { from: 0, to: from },
+    { from: to, to: Number.POSITIVE_INFINITY },
+  ]);
   const skipped = await noticeOfSkipped(context, partition, without(present, finished));
   if (skipped !== undefined) findings.notice(subject, skipped);
   if (missing.length === 0) return;

@@ -3,7 +3,7 @@ import { QuireError } from "../../base/errors.js";
 import type { Quire } from "../../client/index.js";
 import type { Range } from "../backup/manifest.js";
 import { hasReason } from "./mirror-context.js";
-import type { QueuePartition } from "./mirror-source.js";
+import type { JobProgress, QueuePartition } from "./mirror-source.js";
 
 /** Reads the jobs of one cluster with the call that a backup uses, which names a group by its id. */
 export class FinishedJobsReader {
@@ -14,14 +14,18 @@ export class FinishedJobsReader {
     this.#quire = quire;
   }
 
-  /** Returns the finished jobs from an offset on, including dead letters, in rising order. @throws QuireError GROUP_NOT_FOUND */
-  async read({ topic, group, partition }: QueuePartition, from: number): Promise<Range[]> {
+  /** Returns the progress from an offset on. `held` is empty without `withHeld`. @throws QuireError GROUP_NOT_FOUND */
+  async read({ topic, group, partition }: QueuePartition, from: number, { withHeld = false } = {}): Promise<JobProgress> {
     const calls = await this.#quire.backupCalls();
     const name = `${topic}/${group}`;
-    const capture = async (): Promise<Range[]> => {
+    const capture = async (): Promise<JobProgress> => {
       const id = this.#ids.get(name);
       if (id === undefined) throw new QuireError("GROUP_NOT_FOUND", `queue group ${group} of ${topic} has just been deleted`);
-      return (await calls.captureJobs({ id, topic }, partition, { from, withoutDeadLetters: true })).flatMap(({ finished }) => finished);
+      const pages = await calls.captureJobs({ id, topic }, partition, { from, withoutDeadLetters: !withHeld });
+      return {
+        finished: pages.flatMap(({ finished }) => finished),
+        held: pages.flatMap(({ deadLetters }) => deadLetters.filter(({ heldKey }) => heldKey !== 0)),
+      };
     };
     return await capture().catch(async (thrown: unknown) => {
       if (!hasReason(thrown, "GROUP_NOT_FOUND")) throw thrown;

@@ -49,7 +49,7 @@ export function kafkaSource({ source, target }: { source: KafkaCluster; target: 
     },
     queues: async () => [],
     hasHiddenJobs: async () => false,
-    finishedJobs: async () => [],
+    finishedJobs: async () => ({ finished: [], held: [] }),
     groups: target === undefined ? NO_GROUPS : kafkaGroups({ source, target }),
   };
 }

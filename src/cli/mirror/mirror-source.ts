@@ -1,4 +1,5 @@
 /** The port for the cluster that a mirror copies from. `quire-source.ts` and `kafka-source.ts` implement it. */
+import type { HeldDeadLetter } from "../../base/copied-batch.js";
 import type { QuireError } from "../../base/errors.js";
 import type { CopiedPartition, ReadCopyOptions, ReadRange } from "../../client/copy/copier.js";
 import type { GroupPosition } from "../../client/copy/group-positions.js";
@@ -18,6 +19,13 @@ export interface QueuePartition {
   readonly partition: number;
 }
 
+/** Both lists are in rising order. */
+export interface JobProgress {
+  /** The finished jobs, including dead letters. */
+  readonly finished: readonly Range[];
+  readonly held: readonly HeldDeadLetter[];
+}
+
 export interface MirrorSource {
   readonly clusterId: string;
   topics(isChosen: (name: string) => boolean): Promise<readonly SourceTopic[]>;
@@ -30,7 +38,7 @@ export interface MirrorSource {
   /** Whether queue groups may need records that compaction has replaced. Even brokers that do not return hidden batches tell this. */
   hasHiddenJobs(at: CopiedPartition): Promise<boolean>;
   /** Like `FinishedJobsReader.read`. */
-  finishedJobs(at: QueuePartition, from: number): Promise<readonly Range[]>;
+  finishedJobs(at: QueuePartition, from: number, options?: { readonly withHeld: boolean }): Promise<JobProgress>;
   readonly groups: MirroredGroups;
 }
 

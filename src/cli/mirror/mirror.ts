@@ -35,7 +35,7 @@ export class Mirror {
     const jobs = new FinishedJobsReader(options.target);
     this.context = {
       ...options,
-      finishedInTarget: (place, from) => jobs.read(place, from),
+      finishedInTarget: (place, from, choice) => jobs.read(place, from, choice),
       ranges: new Slots(RANGES_MAX),
       tasks: new Slots(TASKS_MAX),
       copied: { records: 0, bytes: 0 },

@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import type { QueueDescription } from "../../client/index.js";
 import { configureQueue } from "./configure-queue.js";
-import { copyFinishedJobs } from "./copy-finished-jobs.js";
+import { copyFinishedJobs, type FollowedGroup } from "./copy-finished-jobs.js";
 import { at, attempt, type MirrorContext } from "./mirror-context.js";
 import type { TopicMirror } from "./topic-mirror.js";
 
@@ -53,7 +53,7 @@ async function mirrorTopic(
   mirror: TopicMirror,
   { groups, copies }: Record<"groups" | "copies", readonly QueueDescription[]>,
 ): Promise<void> {
-  const followed = new Set<string>();
+  const followed = new Map<string, FollowedGroup>();
   let refusal: QuireError | undefined;
   for (const original of groups) {
     const copy = copies.find(({ group }) => group === original.group);
@@ -63,7 +63,7 @@ async function mirrorTopic(
     }
     try {
       await configureQueue(context, mirror.copy.name, original, copy);
-      followed.add(original.group);
+      followed.set(original.group, { mayHoldKeys: original.afterDeadLetter === "hold" || original.heldKeys + (copy?.heldKeys ?? 0) > 0 });
     } catch (thrown) {
       if (!(thrown instanceof QuireError && thrown.retry === "never")) throw thrown;
       refusal ??= thrown;

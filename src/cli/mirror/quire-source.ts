@@ -16,7 +16,7 @@ export function quireSource({ source, target }: Record<"source" | "target", Quir
       const { partitions } = await (await source.backupCalls()).capture([{ topic, topicId, partition }]);
       return partitions.some(({ hasHiddenJobs }) => hasHiddenJobs);
     },
-    finishedJobs: (at, from) => jobs.read(at, from),
+    finishedJobs: (at, from, options) => jobs.read(at, from, options),
     groups: {
       list: async () => (await source.groups().list()).map(({ name }) => name),
       inSource: async (group) => (await source.groups().describe(group)).partitions,

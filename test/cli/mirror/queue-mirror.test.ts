@@ -176,6 +176,68 @@ test("a mirror reports a replaced job that an older source does not return", asy
   assert.match(await given.round(), REPLACED);
 });
 
+const UNHELD = /^queue group a of numbers: has dead letters that hold keys only in the source, .* retry or discard [^\n]*$/;
+
+/** Leaves the dead letter 1, which holds back job 2. */
+async function holdKey({ clock, topic }: Awaited<ReturnType<typeof setUp>>): Promise<void> {
+  await topic.queue("a").create({ order: "key", afterDeadLetter: "hold" });
+  for (const value of [1, 2]) await topic.send(value, { key: "k" });
+  const worker = await topic.work("a", (_, job) => job.deadLetter("no good"));
+  await clock.advance("1 second");
+  await worker.close();
+}
+
+async function workInCopy({ clock, copy }: Awaited<ReturnType<typeof setUp>>): Promise<unknown[]> {
+  const values: unknown[] = [];
+  const worker = await copy.work("a", (value) => void values.push(value));
+  await clock.advance("2 seconds");
+  await worker.close();
+  return values;
+}
+
+for (const cleanup of ["delete", "compact"] as const) {
+  test(`a dead letter holds its key in the target until it is retried there, with the cleanup ${cleanup}`, async (context) => {
+    const given = await setUp(context);
+    await given.topic.update({ settings: { cleanup } });
+    await holdKey(given);
+    await given.clock.advance("10 minutes");
+    assert.equal(await given.round(), "");
+    await given.clock.advance("10 minutes");
+    assert.deepEqual(await workInCopy(given), []);
+    assert.equal(await given.copy.queue("a").retryDead("all"), 1);
+    assert.deepEqual(await workInCopy(given), [1, 2]);
+  });
+}
+
+for (const [action, values] of [
+  ["retryDead", [1, 2]],
+  ["discardDead", [2]],
+] as const) {
+  test(`a dead letter no longer holds its key in the target after ${action} in the source`, async (context) => {
+    const given = await setUp(context);
+    await holdKey(given);
+    await given.round();
+    assert.deepEqual(await workInCopy(given), []);
+    await given.topic.queue("a")[action]("all");
+    assert.equal(await given.round(), "");
+    assert.deepEqual(await workInCopy(given), values);
+  });
+}
+
+test("a mirror reports held keys that a target below level 9 cannot take, also after its upgrade", async (context) => {
+  const given = await setUp(context);
+  await holdKey(given);
+  const calls = await given.quire.backupCalls();
+  const level = context.mock.getter(calls, "featureLevel", () => 8);
+  context.mock.method(given.quire, "backupCalls", async () => calls);
+  assert.match(await given.round(), UNHELD);
+  level.mock.restore();
+  const { mirror, lines } = mirrorOf(context, given.quire, "numbers");
+  await mirror.followTopics(true);
+  await mirror.followGroups();
+  assert.match(lines.join("\n"), UNHELD);
+});
+
 test("a round does not search all queue groups for each topic", async (context) => {
   const { quire, mirror, round } = await setUp(context, "jobs-*");
   for (let i = 0; i < 20; i++) {

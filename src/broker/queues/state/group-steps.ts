@@ -2,6 +2,7 @@
 import { unreachable } from "../../../base/assert.js";
 import { termOfLease } from "../../../base/lease-id.js";
 import { backupLimits } from "../../../base/limits.js";
+import { followDead } from "./follow-dead.js";
 import { forEachRun } from "./for-each-run.js";
 import type { Finish, GroupState } from "./group-state.js";
 import { Lease, someJobs } from "./lease.js";
@@ -86,6 +87,10 @@ export class GroupSteps {
         break;
       case "follow":
         this.#follow([0, step.before, ...(step.offsets ?? [])]);
+        break;
+      case "follow-dead":
+        followDead(this.#group, step, this.#context.nextOffset);
+        this.#context.observer?.cleared();
         break;
       case "restore":
         this.#restore(step);

@@ -71,6 +71,17 @@ interface JobsStep<Kind> {
   readonly offsets: readonly number[];
 }
 
+/** Changes the dead letters that hold keys as the source of this copy has done. From feature level 9 on. */
+export interface FollowDeadStep {
+  readonly kind: "follow-dead";
+  readonly group: number;
+  /** Jobs without a history that become such dead letters. */
+  readonly held: FinishedJobs["deadLetters"];
+  /** Dead letters that become jobs without a history, which a `follow` step can finish. */
+  readonly retried: readonly number[];
+  readonly freed: readonly number[];
+}
+
 export type GroupStep =
   | GrantStep
   | SettleStep
@@ -94,6 +105,7 @@ export type GroupStep =
       /** The start and the end of each further range of such jobs, in rising order. From feature level 9 on. */
       readonly offsets?: readonly number[];
     }
+  | FollowDeadStep
   /** Finishes jobs whose records a restore will append. From feature level 6 on. */
   | (FinishedJobs & { readonly kind: "restore"; readonly group: number })
   /** Discards all jobs that wait. */

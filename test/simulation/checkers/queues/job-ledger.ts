@@ -113,6 +113,7 @@ export class JobLedger {
       case "purge":
         return job.record.offset < step.before ? () => this.#purge(job) : undefined;
       case "restore":
+      case "follow-dead":
         return undefined;
       case "follow":
         return job.record.offset < step.before ? ifIn("waiting", () => this.#finish(job, "done")) : undefined;

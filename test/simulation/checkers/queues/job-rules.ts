@@ -39,6 +39,7 @@ export function changeProblem(job: LedgerJob, step: LedgerStep, context: RuleCon
       return { invariant: "a dead letter is finished only when it is in its topic", expected: `${name} is in the topic`, actual: "it is not committed there" };
     case "restore":
     case "follow":
+    case "follow-dead":
       return { invariant: "only a mirror moves a queue group", expected: `${name} runs`, actual: "it is counted as done" };
     case "cancel":
     case "drain":
