@@ -118,7 +118,7 @@ const UNCHECKED = [
   /^(job_id|description)$/,
   // Ignored outside of `Records`; a set of bits that later clients may extend; any text.
   /(\.raw_key|^(add\.)?kafka_compressions|^kafka_group)$/,
-  /^(name_prefix|contains|((topics\[0\]\.)?records\[0\]|schedule)\.headers\[0\]\.key|schedule\.next_ms)$/,
+  /^(name_prefix|contains|((topics\[0\]\.)?records\[0\]|schedule)\.headers\[0\]\.key|schedule\.(next_ms|problem))$/,
 ];
 
 const SET_BY_BROKER = /^topic\.partition_states/;
