@@ -1,7 +1,7 @@
 // `npm run check`: runs every check that is not a test: types, format, lint, import rules, protocol, dead code.
 import { spawnSync } from "node:child_process";
 import { readCommandLine } from "./lib/command-line.mjs";
-import { root, runTool } from "./lib/project.mjs";
+import { root, run, runTool } from "./lib/project.mjs";
 
 const RELEASES = { "0.1.0": "3cdeabf", "0.2.0": "c0ded637" };
 
@@ -9,9 +9,8 @@ readCommandLine("npm run check\n\nRuns every check that is not a test. Has no op
 await import("./build.mjs");
 
 step("types of the console's page", () => runTool("tsc", ["-p", "src/console/web"], { quiet: true }));
-step("format, lint, import rules", () =>
-  runTool("biome", ["ci", "--error-on-warnings", "--log-level=error", "--colors=off", "--max-diagnostics=100", "."], { quiet: true }),
-);
+step("imports", () => run(process.execPath, ["dist/scripts/lint/main.js"], { quiet: true }));
+step("format, lint", () => runTool("biome", ["ci", "--error-on-warnings", "--log-level=error", "--colors=off", "--max-diagnostics=100", "."], { quiet: true }));
 step("protocol: lint", () => runTool("buf", ["lint"], { quiet: true }));
 for (const [release, commit] of Object.entries(RELEASES)) step(`protocol: compatible with ${release}`, () => checkProtocolCompatibility(commit));
 step("dead code", () => runTool("knip", ["--no-progress"], { quiet: true }));

@@ -1,0 +1,93 @@
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { test } from "node:test";
+import { checkImports } from "../../scripts/lint/check-imports.js";
+
+const TABLE = `| Folder | Content | May import |
+| --- | --- | --- |
+| [base](base/) | shared | nothing |
+| [core](core/) | pure | base; no packages |
+| [disk](disk/) | files | base, core/types.ts |
+| [app](app/) | the rest | core, disk; not \`@grpc\`, \`protobufjs\` |
+| [app/page](app/page/) | in a browser | base |
+`;
+const SOURCES = { "README.md": TABLE, "base/a.ts": "", "core/types.ts": "", "disk/a.ts": "", "app/page/a.ts": "" };
+
+function problemsWith(files: Readonly<Record<string, string>>): string[] {
+  const folder = mkdtempSync(join(tmpdir(), "quire-imports-"));
+  try {
+    for (const [path, text] of Object.entries({ ...SOURCES, ...files })) {
+      mkdirSync(dirname(join(folder, path)), { recursive: true });
+      writeFileSync(join(folder, path), text);
+    }
+    return checkImports(folder);
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+function assertImports(file: string, { allowed, refused }: { allowed: readonly string[]; refused: readonly string[] }): void {
+  const problems = problemsWith({ [file]: [...allowed, ...refused].map((specifier) => `import "${specifier}";`).join("\n") });
+  assert.deepEqual(
+    problems.map((problem) => /imports "([^"]+)"/.exec(problem)?.[1]),
+    refused,
+  );
+}
+
+test("a refusal names the file, the import and the row", () => {
+  assert.deepEqual(problemsWith({ "disk/b.ts": `import { a } from "../app/a.js";` }), [
+    `src/disk/b.ts imports "../app/a.js", but the row "disk" in src/README.md allows: base, core/types.ts`,
+  ]);
+});
+
+test("a file may import its own folder and the folders of its row, from any depth", () => {
+  assertImports("base/b.ts", { allowed: ["./a.js", "./deep/a.js", "node:fs"], refused: ["../core/types.js", "../../test/a.js"] });
+  assertImports("disk/x/y/b.ts", { allowed: ["../../a.js", "../app/a.js", "../../../base/deep/a.js"], refused: ["../../../app/a.js", "../../../base-2/a.js"] });
+});
+
+test("a row that names a file allows no other file of that folder", () => {
+  assertImports("disk/b.ts", { allowed: ["../core/types.js"], refused: ["../core/a.js", "../core/types/a.js"] });
+});
+
+test("the row of an inner folder replaces that of the outer one", () => {
+  assertImports("app/page/b.tsx", { allowed: ["./a.js", "../../base/a.js"], refused: ["../a.js", "../../disk/a.js"] });
+});
+
+test("a row can forbid all packages, also the modules of Node", () => {
+  assertImports("core/b.ts", { allowed: ["./types.js"], refused: ["node:fs", "level"] });
+});
+
+test("a row can forbid single packages and scopes", () => {
+  assertImports("app/b.ts", { allowed: ["node:events", "protobufjs-other"], refused: ["@grpc/grpc-js", "protobufjs", "protobufjs/minimal.js"] });
+});
+
+test("every form of import counts, but not one in a comment or a string", () => {
+  const from = `"../core/types.js"`;
+  const forms = [
+    `import type { A } from ${from};`,
+    `export * from ${from};`,
+    `export { b } from ${from};`,
+    `await import(${from});`,
+    `type C = import(${from}).C;`,
+    `require(${from});`,
+  ];
+  for (const form of forms) assert.equal(problemsWith({ "base/b.ts": form }).length, 1, form);
+  assert.deepEqual(problemsWith({ "base/b.ts": `// import ${from};\nconsole.log('import ${from}');` }), []);
+});
+
+test("a folder without a row is refused", () => {
+  assert.deepEqual(problemsWith({ "new/a.ts": "" }), ["src/new/a.ts: its folder has no row in src/README.md"]);
+});
+
+test("a row with a path that does not exist is refused", () => {
+  assert.deepEqual(problemsWith({ "README.md": TABLE.replace("core/types.ts", "ports of core") }), [
+    `src/README.md: the row "disk" names ports of core, which does not exist`,
+  ]);
+});
+
+test("a missing table and a row of another form are errors", () => {
+  assert.throws(() => problemsWith({ "README.md": "# Folders" }), /there is no table/);
+  assert.throws(() => problemsWith({ "README.md": TABLE.replace("no packages", "few packages") }), /a row needs/);
+});
