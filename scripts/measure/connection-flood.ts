@@ -3,8 +3,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import type { Topic } from "../../src/client/index.js";
+import { withSecuredCluster } from "../../test/support/with-secured-cluster.js";
 import { printFigure } from "./figures.js";
-import { withSecuredCluster } from "./secured-cluster.js";
 
 const PROGRAM = fileURLToPath(new URL("connection-flood-program.js", import.meta.url));
 const VALUE = "x".repeat(1_024);

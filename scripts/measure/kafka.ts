@@ -3,11 +3,11 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { BenchResult } from "../../src/cli/bench/result.js";
+import { runQuire } from "../../test/support/with-secured-cluster.js";
 import { KafkaPeer, prepareJava, startJava } from "../bench/kafka-peer.js";
 import type { Stream } from "../bench/kafka-streams.js";
 import { measureDiskRate } from "./disk-rate.js";
 import { cpuSeconds, median, peakMemory, pidsOf, printFigure, printRounds, repeat } from "./figures.js";
-import { runQuire } from "./secured-cluster.js";
 import { withCluster } from "./with-cluster.js";
 
 export const PERFORMANCE_PROGRAM = join("scripts", "measure", "KafkaPerformance.java");

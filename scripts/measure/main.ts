@@ -7,7 +7,6 @@
 import { measureCommits } from "./commits.js";
 import { measureCompaction, measureCompactionOfManyKeys } from "./compaction.js";
 import { measureConnectionFlood } from "./connection-flood.js";
-import { measureConsumerFaults } from "./consumer-faults.js";
 import { measureFailover, measureFirstRecord, measureRestart } from "./failover.js";
 import { printFigure } from "./figures.js";
 import { measureGroup } from "./groups.js";
@@ -20,16 +19,13 @@ import { measureMonitoringCost } from "./monitoring-cost.js";
 import { measureMorePartitions } from "./more-partitions.js";
 import { measureOffLoop } from "./off-loop.js";
 import { readOptions } from "./options.js";
-import { measureQueueFaults } from "./queue-faults.js";
 import { measureRolling } from "./rolling.js";
 import { measureScrapes } from "./scrapes.js";
 import { measureSecurityLatency, measureSecurityThroughput } from "./security-cost.js";
 import { measureSendWindow } from "./send-window.js";
 import { measureTestClusters } from "./test-clusters.js";
-import { measureTransfers } from "./transfers.js";
 import { compareBuilds } from "./two-builds.js";
 import { withCluster } from "./with-cluster.js";
-import { measureWordCount } from "./word-count.js";
 
 const MIB = 1024 * 1024;
 
@@ -73,13 +69,5 @@ const MEASUREMENTS: Readonly<Record<string, () => Promise<void>>> = {
   "kafka-unused": measureUnusedListener,
 };
 
-/** They run only if they are named, because they take as long as `--minutes` or `--kills` says. */
-const FAULT_LOOPS = { consumers: measureConsumerFaults, queues: measureQueueFaults, transfers: measureTransfers, "word-count": measureWordCount };
-
-const { names, minutes, kills, partitions, tests, gigabytes, against } = readOptions(Object.keys({ ...MEASUREMENTS, ...FAULT_LOOPS }));
-for (const [, measure] of Object.entries(FAULT_LOOPS).filter(([name]) => names.includes(name))) {
-  await withCluster(async ({ cluster, quire }) => {
-    if (!(await measure(cluster, quire, { minutes, kills, printFigure }))) process.exitCode = 1;
-  });
-}
+const { names, partitions, tests, gigabytes, against } = readOptions(Object.keys({ ...MEASUREMENTS }));
 for (const [name, measure] of Object.entries(MEASUREMENTS)) if (names.length === 0 || names.includes(name)) await measure();

@@ -1,8 +1,8 @@
 /** Measures what TLS costs, and what logins and rules cost in addition. The three kinds of cluster take turns, and each figure compares those of one round. */
 import type { BenchResult } from "../../src/cli/bench/result.js";
 import { connect, type Quire } from "../../src/client/index.js";
+import { type Protection, runQuire, type SecuredCluster, withSecuredCluster } from "../../test/support/with-secured-cluster.js";
 import { median, printRounds } from "./figures.js";
-import { type Protection, runQuire, type SecuredCluster, withSecuredCluster } from "./secured-cluster.js";
 
 const PROTECTIONS: readonly Protection[] = ["none", "tls", "logins"];
 const THROUGHPUT = { rounds: 5, bench: ["bench", "end-to-end", "--record-bytes", "1KiB", "--warm-up", "5s", "--duration", "6s", "--json"] };

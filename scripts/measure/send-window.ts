@@ -1,7 +1,7 @@
 /** Measures the throughput that the window of `sendAll` costs, and the latency that it saves. Each figure compares the two runs of one round. */
 import type { BenchResult } from "../../src/cli/bench/result.js";
+import { runQuire } from "../../test/support/with-secured-cluster.js";
 import { printRounds, repeat } from "./figures.js";
-import { runQuire } from "./secured-cluster.js";
 import { withCluster } from "./with-cluster.js";
 
 const ROUNDS = { warmUp: 1, measured: 5 };

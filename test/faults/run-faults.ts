@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
 import { ALL_FAULTS } from "./possible-faults.js";
-import { REPLACEMENT, type RunOptions } from "./run-options.js";
+import { KILL_LOOPS, REPLACEMENT, type RunOptions } from "./run-options.js";
 
 const PREFIX = "quire-faults-";
 const NAMESPACES = ["--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
@@ -15,12 +15,13 @@ const TOOLS = ["unshare", "nsenter", "ip", "mount", "umount", "mkfs.ext4", "fsck
 
 const args = await yargs(hideBin(process.argv))
   .locale("en")
-  .usage("npm run test:faults -- [options]\n\nStarts real brokers and injects faults. Without --minutes, injects each fault once, in about four minutes.")
+  .usage("npm run test:faults -- [options]\n\nStarts real brokers and injects faults. Without --minutes, injects each fault once, in about six minutes.")
   .options({
-    minutes: { type: "number", requiresArg: true, describe: "Inject random faults for this time" },
+    minutes: { type: "number", requiresArg: true, describe: "Inject random faults for this time; with --only, also run each selected kill loop for this time" },
     seed: { type: "number", requiresArg: true, default: 1, describe: "Chooses faults, brokers and damage" },
     brokers: { type: "number", requiresArg: true, default: 5, choices: [3, 4, 5], describe: "The number of brokers" },
-    only: { type: "string", requiresArg: true, default: "", describe: "Only faults with this in their name" },
+    only: { type: "string", requiresArg: true, default: "", describe: 'Only faults and kill loops with this in their name, such as "power" or "kill loop"' },
+    "kill-loops": { type: "boolean", default: true, describe: "Run the kill loops, which need no root; --no-kill-loops leaves them out" },
     patience: {
       type: "number",
       requiresArg: true,
@@ -33,11 +34,10 @@ const args = await yargs(hideBin(process.argv))
   .strict()
   .parseAsync();
 
-const obstacle = findObstacle();
-if (obstacle === undefined) process.exitCode = await runAll();
-else console.log(`skipped: all faults (${obstacle})`);
+if (process.platform === "linux") removeLeftovers();
+process.exitCode = await runAll();
 
-/** Returns why faults are not possible on this machine; undefined if they are. */
+/** Returns why faults in namespaces are not possible on this machine; undefined if they are. */
 function findObstacle(): string | undefined {
   if (process.platform !== "linux") return "needs Linux, for namespaces and loop devices";
   if (process.getuid?.() !== 0) return "needs root, for namespaces and loop devices";
@@ -54,32 +54,49 @@ function findObstacle(): string | undefined {
 
 /** Runs the selected tests and returns the exit code. */
 async function runAll(): Promise<number> {
-  removeLeftovers();
-  const replaces = args.minutes === undefined && REPLACEMENT.includes(args.only);
-  const injects = !replaces || ALL_FAULTS.some(({ name }) => name.includes(args.only));
-  const code = injects ? await run("namespaced-run.js") : 0;
-  return code === 0 && replaces ? await run("replacement-run.js") : code;
+  const { only, minutes, killLoops } = args;
+  const loops = killLoops && (minutes === undefined || only !== "") && KILL_LOOPS.some((name) => name.includes(only));
+  const replaces = minutes === undefined && REPLACEMENT.includes(only);
+  const injects = (!replaces && !loops) || ALL_FAULTS.some(({ name }) => name.includes(only));
+  const obstacle = injects || replaces ? findObstacle() : undefined;
+  if (obstacle !== undefined) console.log(`skipped: all faults but the kill loops (${obstacle})`);
+  const inNamespaces = ["unshare", ...NAMESPACES];
+  let code = 0;
+  if (injects && obstacle === undefined) code = await run("namespaced-run.js", inNamespaces);
+  if (replaces && obstacle === undefined && code === 0) code = await run("replacement-run.js", inNamespaces);
+  if (!loops || code !== 0) return code;
+  if (process.platform !== "win32") return await run("kill-loops/kill-loop-run.js", []);
+  console.log("skipped: the kill loops (Windows cannot pause a process with a signal)");
+  return 0;
 }
 
-/** Runs a program of this folder in new namespaces, and returns its exit code. */
-async function run(program: string): Promise<number> {
+/** Runs a program of this folder, and returns its exit code. @param launcher the command that precedes Node's */
+async function run(program: string, launcher: readonly string[]): Promise<number> {
   const folder = mkdtempSync(join(tmpdir(), `${PREFIX}${process.pid}-`));
   const { brokers, seed, minutes, only, stopAtFailure, patience } = args;
   const options: RunOptions = { folder, brokers, seed, minutes, only, stopAtFailure, patience };
   // Detached, because Ctrl-C in a terminal would end the brokers one by one. A message stops the run, and so does the
   // closed channel after the death of this process.
-  const child = spawn("unshare", [...NAMESPACES, process.execPath, fileURLToPath(new URL(program, import.meta.url)), JSON.stringify(options)], {
-    stdio: ["ignore", "inherit", "inherit", "ipc"],
-    detached: true,
-  });
+  const [command = "", ...rest] = [...launcher, process.execPath, fileURLToPath(new URL(program, import.meta.url)), JSON.stringify(options)];
+  const child = spawn(command, rest, { stdio: ["ignore", "inherit", "inherit", "ipc"], detached: true, env: { ...process.env, TMPDIR: folder } });
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => child.connected && child.send("stop"));
   const code = await new Promise<number>((resolve) => {
     child.once("exit", (status) => resolve(status ?? 1));
     child.once("error", () => resolve(1));
   });
+  killGroup(child.pid);
   if (args.keep) console.error(`logs and disk images: ${folder}`);
-  else rmSync(folder, { recursive: true, force: true });
+  else rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   return code;
+}
+
+/** Kills the processes that a run without namespaces has left after an error. */
+function killGroup(pid: number | undefined): void {
+  try {
+    if (pid !== undefined) process.kill(-pid, "SIGKILL");
+  } catch (thrown) {
+    if ((thrown as NodeJS.ErrnoException).code !== "ESRCH") throw thrown;
+  }
 }
 
 /** Removes the folders of killed runs. Their mounts and networks disappeared with their processes. */

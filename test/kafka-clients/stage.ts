@@ -4,13 +4,13 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Protection, type SecuredCluster, withSecuredCluster } from "../../scripts/measure/secured-cluster.js";
 import { systemClock } from "../../src/base/system-ports.js";
 import { freePorts } from "../../src/cli/local/free-ports.js";
 import { untilComplete } from "../../src/cli/status/until-complete.js";
 import { type Quire, QuireError, type ReceivedRecord, text } from "../../src/client/index.js";
 import { KafkaCluster } from "../../src/kafka/client/kafka-cluster.js";
 import { until, WAIT_MS_MAX } from "../support/until.js";
+import { type Protection, type SecuredCluster, withSecuredCluster } from "../support/with-secured-cluster.js";
 import { Program, type ProgramOptions } from "./program.js";
 
 /** Where the client of this suite is installed. */

@@ -8,10 +8,10 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, write
 import { tmpdir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
 import { after, before, type TestContext, test } from "node:test";
-import { withSecuredCluster } from "../../scripts/measure/secured-cluster.js";
 import { holderFiles } from "../../src/cli/certs/certificate-folder.js";
 import { freePorts } from "../../src/cli/local/free-ports.js";
 import { protoRoot } from "../support/load-proto.js";
+import { withSecuredCluster } from "../support/with-secured-cluster.js";
 import { methodExamples } from "../system/method-examples.js";
 import { TestCluster } from "../system/test-cluster.js";
 

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import path from "node:path";
 import { after, before, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type ConsumerAction, type ConsumerFault, checkDeliveries } from "../../scripts/measure/check-deliveries.js";
-import { ConsumerProcess } from "../../scripts/measure/consumer-process.js";
-import { nowMs } from "../../scripts/measure/member-process.js";
 import type { Consumer, GroupDescription } from "../../src/client/index.js";
+import { type ConsumerAction, type ConsumerFault, checkDeliveries } from "../faults/kill-loops/check-deliveries.js";
+import { ConsumerProcess } from "../faults/kill-loops/consumer-process.js";
+import { nowMs } from "../faults/kill-loops/member-process.js";
 import { createTopic, NumberSender, ownersOf, ReceivedNumbers, untilStable } from "./group-workload.js";
 import { TestCluster, until } from "./test-cluster.js";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { measureQueueFaults } from "../../scripts/measure/queue-faults.js";
+import { measureQueueFaults } from "../faults/kill-loops/queues.js";
 import { TestCluster } from "./test-cluster.js";
 
 test("while workers and brokers are killed and paused in turn, every job is finished once, and every repeated call has its reason", async () => {

@@ -2,15 +2,13 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { LocalCluster } from "../../src/cli/local/local-cluster.js";
-import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
+import type { LocalCluster } from "../../../src/cli/local/local-cluster.js";
+import { untilClusterComplete } from "../../../src/cli/status/until-complete.js";
 import type { ConsumerFault } from "./check-deliveries.js";
 import { type MemberProcess, nowMs } from "./member-process.js";
 
-export type FaultyCluster = Pick<LocalCluster, "addresses" | "brokers" | "broker">;
-
 export interface FaultLoopOptions<Action> {
-  readonly cluster: FaultyCluster;
+  readonly cluster: LocalCluster;
   /** What a member is called in the names of faults. */
   readonly noun: "consumer" | "worker" | "client";
   /** Starts the member with this number, from 0. `file` is a new file for its output. */
@@ -29,7 +27,7 @@ const COMPLETE_TIMEOUT_MS = 60_000;
 /** Kills, pauses, closes and restarts the members of a group and brokers in turn. */
 export class FaultLoop<Action> {
   readonly #options: FaultLoopOptions<Action>;
-  readonly #cluster: FaultyCluster;
+  readonly #cluster: LocalCluster;
   readonly #folder = mkdtempSync(path.join(tmpdir(), "quire-members-"));
   readonly #processes: MemberProcess<Action>[] = [];
   readonly #actions: Action[] = [];
@@ -55,16 +53,16 @@ export class FaultLoop<Action> {
     return this.#actions;
   }
 
-  /** At most one broker is down at a time, because the cluster promises to serve only then. */
-  async run(endMs: number, printProgress: () => void): Promise<void> {
-    for (let round = 0; nowMs() < endMs; round++) {
+  /** Injects each fault at least once. At most one broker is down at a time, because the cluster promises to serve only then. */
+  async run(durationMs: number): Promise<void> {
+    const endMs = nowMs() + durationMs;
+    for (let round = 0; round < this.#faults.length || nowMs() < endMs; round++) {
       const fault = this.#faults[round % this.#faults.length];
       await fault?.(1 + (round % this.#cluster.brokers.length));
       await sleep(BETWEEN_FAULTS_MS);
       for (const member of this.#members) if (!member.isRunning && !member.isEnding) this.unexpectedEnds.push(`${member.name} ended by itself`);
       this.#members = this.#members.filter((member) => member.isRunning);
       while (this.#members.length < MEMBERS) this.#startMember();
-      printProgress();
     }
   }
 
@@ -79,8 +77,7 @@ export class FaultLoop<Action> {
   readonly #faults: readonly ((nodeId: number) => Promise<void>)[] = [
     async () => {
       await this.#killMember();
-      // Until its session or its leases have ended, so that the next fault does not meet the same
-      // records.
+      // Until its session or its leases have ended, so that the next fault does not meet the same records.
       await sleep(SESSION_MS);
     },
     (nodeId) => this.#killBroker(nodeId),
@@ -105,7 +102,7 @@ export class FaultLoop<Action> {
   #count(kind: string, target: string): void {
     this.counts.set(kind, (this.counts.get(kind) ?? 0) + 1);
     this.history.push({ atMs: nowMs(), kind });
-    process.stderr.write(`${nowMs().toFixed(0)} ms: ${kind}: ${target}\n`);
+    process.stderr.write(`  ${nowMs().toFixed(0)} ms: ${kind}: ${target}\n`);
   }
 
   #addMemberFault(member: MemberProcess<Action>, kind: string): void {

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { LocalCluster } from "../../src/cli/local/local-cluster.js";
-import { connect, type Quire, text } from "../../src/client/index.js";
+import type { LocalCluster } from "../../../src/cli/local/local-cluster.js";
+import { connect, text } from "../../../src/client/index.js";
 import { type ConsumerAction, checkDeliveries, type DeliveryResult } from "./check-deliveries.js";
 import { ConsumerProcess } from "./consumer-process.js";
 import { FaultLoop, SESSION_MS } from "./fault-loop.js";
-import { list, type PrintFigure } from "./figures.js";
+import { type KillLoopOptions, list, type PrintFigure } from "./kill-loop.js";
 import { nowMs } from "./member-process.js";
 import { NumberedProducer } from "./numbered-producer.js";
 
@@ -15,27 +15,13 @@ const PRODUCERS = 2;
 const SEND_EVERY_MS = 10;
 const LAST_RECORDS_TIMEOUT_MS = 120_000;
 
-export interface ConsumerFaultOptions {
-  readonly minutes: number;
-  readonly printFigure: PrintFigure;
-}
-
-/**
- * Runs consumers under load while they and the brokers fail in turn. Returns whether delivery was at least once and in
- * order.
- */
-export async function measureConsumerFaults(cluster: LocalCluster, quire: Quire, { minutes, printFigure }: ConsumerFaultOptions): Promise<boolean> {
+/** Runs consumers under load while they and the brokers fail in turn. Delivery must be at least once and in order. */
+export async function killConsumers({ cluster, quire, durationMs, printFigure }: KillLoopOptions): Promise<string[]> {
   await quire.topic(TOPIC).create({ partitions: PARTITIONS, replicas: 3 });
   const clients = await Promise.all(Array.from({ length: PRODUCERS }, () => connect({ brokers: cluster.addresses, deliveryTimeoutMs: 60_000 })));
   const producers = clients.map((client, at) => new NumberedProducer(client.topic<string>(TOPIC, { serializer: text }), `p${at}`, SEND_EVERY_MS));
   const loop = new FaultLoop({ cluster, noun: "consumer", start: (number, file) => startConsumer(cluster, number, file) });
-  const startMs = nowMs();
-  await loop.run(startMs + minutes * 60_000, () => {
-    const acknowledged = producers.reduce((sum, { records }) => sum + records.length, 0);
-    const seconds = ((nowMs() - startMs) / 1_000).toFixed(0);
-    const faults = [...loop.counts.values()].reduce((sum, count) => sum + count, 0);
-    process.stderr.write(`${seconds} s: ${acknowledged} records acknowledged, ${loop.actions().length} actions of consumers, ${faults} faults\n`);
-  });
+  await loop.run(durationMs);
   await Promise.all(producers.map((producer) => producer.stop()));
   await untilProcessed(producers, loop);
   await loop.end();
@@ -46,7 +32,7 @@ export async function measureConsumerFaults(cluster: LocalCluster, quire: Quire,
     loop.memberFaults,
   );
   report(result, producers, loop, printFigure);
-  return result.violations.length === 0 && loop.unexpectedEnds.length === 0;
+  return [...result.violations, ...loop.unexpectedEnds, ...(result.acknowledged === 0 ? ["no record was acknowledged"] : [])];
 }
 
 function startConsumer({ addresses: brokers }: LocalCluster, number: number, file: string): ConsumerProcess {
@@ -67,14 +53,13 @@ async function untilProcessed(producers: readonly NumberedProducer[], loop: Faul
 }
 
 function report(result: DeliveryResult, producers: readonly NumberedProducer[], loop: FaultLoop<ConsumerAction>, printFigure: PrintFigure): void {
-  const { acknowledged, processed, repeated, oldestRepeatedMs, violations } = result;
+  const { acknowledged, processed, repeated, oldestRepeatedMs } = result;
   const repetitions = [...repeated.values()].reduce((sum, count) => sum + count, 0);
-  printFigure("consumers: faults", list(loop.counts));
-  printFigure("consumers: records acknowledged; processed, repetitions included", `${acknowledged}; ${processed}`);
-  printFigure("consumers: repetitions, by the fault before them", `${repetitions} (${((100 * repetitions) / acknowledged).toFixed(2)} %): ${list(repeated)}`);
-  printFigure("consumers: longest time from processing to a fault that repeated it", `${oldestRepeatedMs.toFixed(0)} ms`);
-  printFigure("consumers: longest wait of a record, by the last fault before it ended", list(longestWaitsMs(producers, loop), " ms after: "));
-  for (const problem of [...violations, ...loop.unexpectedEnds]) printFigure("consumers: WRONG", problem);
+  printFigure("faults", list(loop.counts));
+  printFigure("records acknowledged; processed, repetitions included", `${acknowledged}; ${processed}`);
+  printFigure("repetitions, by the fault before them", `${repetitions} (${((100 * repetitions) / acknowledged).toFixed(2)} %): ${list(repeated)}`);
+  printFigure("longest time from processing to a fault that repeated it", `${oldestRepeatedMs.toFixed(0)} ms`);
+  printFigure("longest wait of a record, by the last fault before it ended", list(longestWaitsMs(producers, loop), " ms after: "));
 }
 
 /** The longest time from the acknowledgement of a record until it was first processed. */

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Quire, ReadOptions, Topic } from "../../src/client/index.js";
+import type { Quire, ReadOptions, Topic } from "../../../src/client/index.js";
 import { nowMs } from "./member-process.js";
 
 const SETTLE_TIMEOUT_MS = 60_000;

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Topic } from "../../src/client/index.js";
+import type { Topic } from "../../../src/client/index.js";
 import type { PlacedRecord } from "./check-deliveries.js";
 import { nowMs } from "./member-process.js";
 

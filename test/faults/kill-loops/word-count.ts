@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { LocalCluster } from "../../src/cli/local/local-cluster.js";
-import { type Quire, type Reader, type Topic, text } from "../../src/client/index.js";
+import { median } from "../../../src/cli/bench/statistics.js";
+import { type Reader, type Topic, text } from "../../../src/client/index.js";
 import { checkWordCounts, countsOf } from "./check-word-counts.js";
-import { inMs, median, type PrintFigure } from "./figures.js";
+import { inMs, type KillLoopOptions } from "./kill-loop.js";
 import { MemberProcess, nowMs } from "./member-process.js";
 import { settledValues } from "./settled-values.js";
 
@@ -18,27 +18,23 @@ const SEND_EVERY_MS = 10;
 /** A consumer is killed at a random time up to this long after its first commit. On a busy machine, kills that do not wait for one would all come before it. */
 const WORK_MS_MAX = 300;
 const WAIT_TIMEOUT_MS = 60_000;
+const KILLS_MIN = 10;
 
-export interface WordCountOptions {
-  readonly kills: number;
-  readonly printFigure: PrintFigure;
-}
-
-/** Kills a transactional consumer that counts words, again and again, while lines keep arriving. Returns whether its counts are exact. */
-export async function measureWordCount(cluster: LocalCluster, quire: Quire, { kills, printFigure }: WordCountOptions): Promise<boolean> {
+/** Kills a transactional consumer that counts words, again and again, while lines keep arriving. Its counts must be exact. */
+export async function killWordCounter({ cluster, quire, durationMs, printFigure }: KillLoopOptions): Promise<string[]> {
   const [input, output] = [quire.topic("lines", { serializer: text }), quire.topic("counts", { serializer: text })];
   await Promise.all([input, output].map((topic) => topic.create({ partitions: PARTITIONS, replicas: 3 })));
   await using counters = new Counters([PROGRAM, cluster.addresses.join(","), input.name, output.name]);
   await using committed = new RecordCount(output);
   const stop = new AbortController();
   const sending = sendLines(input, stop.signal);
+  let kills = 0;
   try {
-    for (let kill = 1; kill <= kills; kill++) {
+    for (const endMs = nowMs() + durationMs; kills < KILLS_MIN || nowMs() < endMs; kills++) {
       await counters.start();
-      if (!(await committed.reaches(committed.records + 1))) throw new Error(`consumer ${kill} has committed nothing`);
+      if (!(await committed.reaches(committed.records + 1))) throw new Error(`consumer ${kills + 1} has committed nothing`);
       await sleep(randomInt(WORK_MS_MAX));
       await counters.end("SIGKILL");
-      process.stderr.write(`kill ${kill} of ${kills}: ${counters.calls} handler calls, ${committed.records} counts committed\n`);
     }
     await counters.start();
   } finally {
@@ -50,14 +46,11 @@ export async function measureWordCount(cluster: LocalCluster, quire: Quire, { ki
   await counters.end("SIGTERM");
   const counts = await settledValues(quire, output);
   const written = await settledValues(quire, output, { isolation: "uncommitted" });
-  const problems = [...checkWordCounts(lines, counts), ...counters.unexpectedEnds];
-  printFigure("word count: kills; lines; words", `${kills}; ${lines.length}; ${lines.length * WORDS_PER_LINE}`);
-  printFigure("word count: handler calls that were repeated", String(counters.calls - lines.length));
-  printFigure("word count: counts committed; written and aborted", `${counts.length}; ${written.length - counts.length}`);
-  printFigure("word count: start to first handler call, median; longest", `${inMs(median(counters.startsMs))}; ${inMs(Math.max(...counters.startsMs))}`);
-  for (const problem of problems) printFigure("word count: WRONG", problem);
-  if (problems.length === 0) printFigure("word count: the counts are", "exact");
-  return problems.length === 0;
+  printFigure("kills; lines; words", `${kills}; ${lines.length}; ${lines.length * WORDS_PER_LINE}`);
+  printFigure("handler calls that were repeated", String(counters.calls - lines.length));
+  printFigure("counts committed; written and aborted", `${counts.length}; ${written.length - counts.length}`);
+  printFigure("start to first handler call, median; longest", `${inMs(median(counters.startsMs))}; ${inMs(Math.max(...counters.startsMs))}`);
+  return [...checkWordCounts(lines, counts), ...counters.unexpectedEnds];
 }
 
 /** The processes of the consumer, one after the other. */

@@ -1,11 +1,11 @@
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { DEAD_LETTER_HEADER } from "../../src/base/dead-letter-headers.js";
-import { connect, type Queue, type QueueDescription, type Quire, text } from "../../src/client/index.js";
+import { DEAD_LETTER_HEADER } from "../../../src/base/dead-letter-headers.js";
+import { connect, type Queue, type QueueDescription, type Quire, text } from "../../../src/client/index.js";
 import type { PlacedRecord } from "./check-deliveries.js";
 import { checkJobs, JOB_GROUPS, type WorkerAction } from "./check-jobs.js";
-import { FaultLoop, type FaultyCluster, SESSION_MS } from "./fault-loop.js";
-import { list, type PrintFigure } from "./figures.js";
+import { FaultLoop, SESSION_MS } from "./fault-loop.js";
+import { type KillLoopOptions, list } from "./kill-loop.js";
 import { MemberProcess, nowMs } from "./member-process.js";
 import { NumberedProducer } from "./numbered-producer.js";
 
@@ -17,15 +17,9 @@ const RETENTION = { segmentAgeMs: 2_000, retentionMs: 2_000 };
 /** About 50 jobs a second, which a busy machine keeps up with. The next fault waits until all replicas are complete, and overloaded ones never are. */
 const SEND_EVERY_MS = 100;
 const LAST_JOBS_TIMEOUT_MS = 120_000;
-const VIOLATIONS_SHOWN_MAX = 20;
 
-export interface QueueFaultOptions {
-  readonly minutes: number;
-  readonly printFigure: PrintFigure;
-}
-
-/** Runs workers under load while they and the brokers fail in turn. Returns whether the ledger accounts for every job and every handler call. */
-export async function measureQueueFaults(cluster: FaultyCluster, quire: Quire, { minutes, printFigure }: QueueFaultOptions): Promise<boolean> {
+/** Runs workers under load while they and the brokers fail in turn. The ledger must account for every job and every handler call. */
+export async function killWorkers({ cluster, quire, durationMs, printFigure }: KillLoopOptions): Promise<string[]> {
   const topic = quire.topic(TOPIC);
   await topic.create({ partitions: PARTITIONS, replicas: 3, settings: RETENTION });
   for (const [group, settings] of Object.entries(JOB_GROUPS)) await topic.queue(group).create(settings);
@@ -38,7 +32,7 @@ export async function measureQueueFaults(cluster: FaultyCluster, quire: Quire, {
 
   const descriptions: QueueDescription[] = [];
   try {
-    await loop.run(nowMs() + minutes * 60_000, () => process.stderr.write(`${producer.records.length} jobs acknowledged\n`)).finally(() => producer.stop());
+    await loop.run(durationMs).finally(() => producer.stop());
     for (const queue of queues) descriptions.push(await untilFinished(queue));
   } finally {
     await loop.end();
@@ -46,9 +40,9 @@ export async function measureQueueFaults(cluster: FaultyCluster, quire: Quire, {
 
   const sum = async (at: "earliest" | "latest"): Promise<number> => [...(await topic.offsets(at)).values()].reduce((all, offset) => all + offset, 0);
   const records = await sum("latest");
-  printFigure("queues: faults", list(loop.counts));
-  printFigure("queues: jobs acknowledged; in the topic; deleted by retention", `${producer.records.length}; ${records}; ${await sum("earliest")}`);
-  const problems = [...loop.unexpectedEnds];
+  printFigure("faults", list(loop.counts));
+  printFigure("jobs acknowledged; in the topic; deleted by retention", `${producer.records.length}; ${records}; ${await sum("earliest")}`);
+  const problems = [...loop.unexpectedEnds, ...(producer.records.length === 0 ? ["no job was acknowledged"] : [])];
   for (const [at, queue] of queues.entries()) {
     const { group } = queue;
     const { totals } = descriptions[at] as QueueDescription;
@@ -63,14 +57,13 @@ export async function measureQueueFaults(cluster: FaultyCluster, quire: Quire, {
       totals,
     });
     printFigure(
-      `queues, ${group}: done; dead letters; lost leases; late results`,
+      `${group}, done; dead letters; lost leases; late results`,
       [totals.done, totals.deadLettered, totals.lostLeases, totals.lateResults].join("; "),
     );
-    printFigure(`queues, ${group}: handler calls; repeated ones`, `${calls}; ${list(repeated)}`);
+    printFigure(`${group}, handler calls; repeated ones`, `${calls}; ${list(repeated)}`);
     problems.push(...[...violations, ...(await missingDeadLetters(queue, deadLetters))].map((problem) => `${group}: ${problem}`));
   }
-  for (const problem of problems.slice(0, VIOLATIONS_SHOWN_MAX)) printFigure("queues: WRONG", problem);
-  return problems.length === 0;
+  return problems;
 }
 
 /** Returns the last description if the time is up, so that the ledger names the unfinished jobs. */

@@ -1,11 +1,11 @@
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { LocalCluster } from "../../src/cli/local/local-cluster.js";
-import { type Quire, text } from "../../src/client/index.js";
+import { median } from "../../../src/cli/bench/statistics.js";
+import type { LocalCluster } from "../../../src/cli/local/local-cluster.js";
+import { text } from "../../../src/client/index.js";
 import { checkTransfers, type Posting, type TransferAction, type TransferResult } from "./check-transfers.js";
-import type { ConsumerFaultOptions } from "./consumer-faults.js";
 import { FaultLoop } from "./fault-loop.js";
-import { inMs, list, median, type PrintFigure } from "./figures.js";
+import { inMs, type KillLoopOptions, list, type PrintFigure } from "./kill-loop.js";
 import { MemberProcess, nowMs } from "./member-process.js";
 import { settledValues } from "./settled-values.js";
 
@@ -15,10 +15,10 @@ const PROGRAM = path.join(import.meta.dirname, "transfer-program.js");
 const LAST_RECORDS_TIMEOUT_MS = 30_000;
 
 /**
- * Runs random transfers between accounts while their clients and the brokers fail in turn. Returns whether each transfer is there completely or not at all, as
+ * Runs random transfers between accounts while their clients and the brokers fail in turn. Each transfer must be there completely or not at all, as
  * its client was told: both for a reader that has read all the time, and for one that begins afterwards.
  */
-export async function measureTransfers(cluster: LocalCluster, quire: Quire, { minutes, printFigure }: ConsumerFaultOptions): Promise<boolean> {
+export async function killTransferClients({ cluster, quire, durationMs, printFigure }: KillLoopOptions): Promise<string[]> {
   const topic = quire.topic(TOPIC, { serializer: text });
   await topic.create({ partitions: PARTITIONS, replicas: 3 });
   const reader = topic.read();
@@ -28,8 +28,7 @@ export async function measureTransfers(cluster: LocalCluster, quire: Quire, { mi
   };
   const reading = read();
   const loop = new FaultLoop({ cluster, noun: "client", start: (number, file) => startClient(cluster, `c${number}`, file) });
-  const startMs = nowMs();
-  await loop.run(startMs + minutes * 60_000, () => process.stderr.write(`${((nowMs() - startMs) / 1_000).toFixed(0)} s: ${postings.length} postings read\n`));
+  await loop.run(durationMs);
   await loop.end();
   const settled = (await settledValues(quire, topic)).map(postingOf);
   for (const deadlineMs = nowMs() + LAST_RECORDS_TIMEOUT_MS; postings.length < settled.length && nowMs() < deadlineMs; ) await sleep(100);
@@ -40,9 +39,8 @@ export async function measureTransfers(cluster: LocalCluster, quire: Quire, { mi
   if (postings.length !== settled.length) problems.push(`the reader has got ${postings.length} postings, and a later one ${settled.length}`);
   report(result, loop, printFigure);
   const written = await settledValues(quire, topic, { isolation: "uncommitted" });
-  printFigure("transfers: postings of aborted transactions", String(written.length - settled.length));
-  for (const problem of problems) printFigure("transfers: WRONG", problem);
-  return problems.length === 0;
+  printFigure("postings of aborted transactions", String(written.length - settled.length));
+  return result.complete === 0 ? [...problems, "no transfer was committed"] : problems;
 }
 
 function postingOf(value: string): Posting {
@@ -66,9 +64,9 @@ function report({ complete, sumChecks, inPart }: TransferResult, loop: FaultLoop
     const { kind } = loop.history.findLast((fault) => fault.atMs <= untilMs) ?? { kind: "the start" };
     longestMs.set(kind, Math.round(Math.max(longestMs.get(kind) ?? 0, forMs)));
   }
-  printFigure("transfers: faults", list(loop.counts));
-  printFigure("transfers: as their clients report them", list(outcomes));
-  printFigure("transfers: read completely; checks of the sum", `${complete}; ${sumChecks}`);
-  printFigure("transfers: seen in part for, median; longest", `${inMs(median(inPart.map(({ forMs }) => forMs)))}; ${inMs(Math.max(...longestMs.values()))}`);
-  printFigure("transfers: longest seen in part, by the last fault before", list(longestMs, " ms after: "));
+  printFigure("faults", list(loop.counts));
+  printFigure("as their clients report them", list(outcomes));
+  printFigure("read completely; checks of the sum", `${complete}; ${sumChecks}`);
+  printFigure("seen in part for, median; longest", `${inMs(median(inPart.map(({ forMs }) => forMs)))}; ${inMs(Math.max(...longestMs.values()))}`);
+  printFigure("longest seen in part, by the last fault before", list(longestMs, " ms after: "));
 }

@@ -12,8 +12,6 @@ import { connect, type Quire } from "../../src/client/index.js";
 const QUIRE = fileURLToPath(new URL("../../src/cli/quire.js", import.meta.url));
 const NODE_IDS = [1, 2, 3];
 const COMPLETE_TIMEOUT_MS = 300_000;
-/** The flags of deploy/quire.service. */
-const NODE_ARGUMENTS = ["--max-semi-space-size=4", "--heap-growing-percent=30", "--initial-old-space-size=96", "--no-allocation-site-pretenuring"];
 
 /** `logins` includes TLS. */
 export type Protection = "none" | "tls" | "logins";
@@ -38,14 +36,14 @@ export async function withSecuredCluster<Result>(
   run: (secured: SecuredCluster) => Promise<Result>,
   furtherFlagsOf: (nodeId: number) => readonly string[] = () => [],
 ): Promise<Result> {
-  const folder = mkdtempSync(join(tmpdir(), "quire-measure-"));
+  const folder = mkdtempSync(join(tmpdir(), "quire-test-"));
   const certificateFolder = join(folder, "certificates");
   let cluster: LocalCluster | undefined;
   let admin: Quire | undefined;
   try {
     if (protection !== "none") await makeCertificates(certificateFolder);
-    const flagsOf = (nodeId: number): string[] => [...flagsFor(protection, certificateFolder, nodeId), ...furtherFlagsOf(nodeId)];
-    cluster = await LocalCluster.start({ folder, brokers: NODE_IDS.length, flagsOf, nodeArguments: NODE_ARGUMENTS });
+    const flagsOf = (nodeId: number): string[] => [...securityFlags(protection, certificateFolder, nodeId), ...furtherFlagsOf(nodeId)];
+    cluster = await LocalCluster.start({ folder, brokers: NODE_IDS.length, flagsOf });
     const { caFile, certFile, keyFile } = holderFiles(certificateFolder, { kind: "user", name: "admin" });
     admin = await connect({ brokers: cluster.addresses, ...(protection !== "none" && { tls: { caFile, certFile, keyFile } }) });
     await untilComplete(admin, { brokers: NODE_IDS.length, timeoutMs: COMPLETE_TIMEOUT_MS });
@@ -57,13 +55,14 @@ export async function withSecuredCluster<Result>(
   }
 }
 
-async function makeCertificates(folder: string): Promise<void> {
+export async function makeCertificates(folder: string): Promise<void> {
   await runQuire(["certs", "init", "--folder", folder]);
   const holders = [...NODE_IDS.map((id) => ["--broker", String(id), "--host", "127.0.0.1"]), ["--user", "admin"], ["--user", "stranger"]];
   await Promise.all(holders.map((holder) => runQuire(["certs", "issue", ...holder, "--folder", folder])));
 }
 
-function flagsFor(protection: Protection, folder: string, nodeId: number): string[] {
+/** The flags of a broker, with the certificates of `makeCertificates` in `folder`. */
+export function securityFlags(protection: Protection, folder: string, nodeId: number): string[] {
   if (protection === "none") return [];
   const { caFile, certFile, keyFile } = holderFiles(folder, { kind: "broker", nodeId, hosts: [] });
   const tls = ["--tls-cert-file", certFile, "--tls-key-file", keyFile, "--tls-ca-file", caFile];

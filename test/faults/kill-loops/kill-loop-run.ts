@@ -1,0 +1,39 @@
+/** The program of the kill loops. `run-faults.ts` starts it in a process group of its own, and kills that group at the end. */
+import { withSecuredCluster } from "../../support/with-secured-cluster.js";
+import { KILL_LOOPS, type RunOptions } from "../run-options.js";
+import { killConsumers } from "./consumers.js";
+import type { KillLoop, PrintFigure } from "./kill-loop.js";
+import { killWorkers } from "./queues.js";
+import { killTransferClients } from "./transfers.js";
+import { killWordCounter } from "./word-count.js";
+
+const LOOPS: Readonly<Record<(typeof KILL_LOOPS)[number], KillLoop>> = {
+  "kill loop of consumers": killConsumers,
+  "kill loop of queues": killWorkers,
+  "kill loop of transfers": killTransferClients,
+  "kill loop of word count": killWordCounter,
+};
+/** Retention must delete segments while the loop of queues runs. */
+const FLAGS = ["--retention-check-ms", "1000"];
+const PROBLEMS_SHOWN_MAX = 20;
+
+const { only, minutes = 0, stopAtFailure } = JSON.parse(process.argv[2] ?? "{}") as RunOptions;
+const printFigure: PrintFigure = (what, figure) => console.log(`  ${what}: ${figure}`);
+const stop = (): void => void process.kill(-process.pid, "SIGKILL");
+process.once("message", stop).once("disconnect", stop);
+
+let isSuccess = true;
+for (const name of KILL_LOOPS.filter((each) => each.includes(only))) {
+  console.log(name);
+  const run = withSecuredCluster(
+    "none",
+    ({ cluster, admin }) => LOOPS[name]({ cluster, quire: admin, durationMs: minutes * 60_000, printFigure }),
+    () => FLAGS,
+  );
+  const problems = await run.catch((error: unknown) => [error instanceof Error ? (error.stack ?? error.message) : String(error)]);
+  for (const problem of problems.slice(0, PROBLEMS_SHOWN_MAX)) console.log(`FAILED: ${problem}`);
+  console.log(problems.length === 0 ? `success: ${name}` : `${name} had ${problems.length} problems`);
+  isSuccess &&= problems.length === 0;
+  if (!isSuccess && stopAtFailure) break;
+}
+process.exit(isSuccess ? 0 : 1);
