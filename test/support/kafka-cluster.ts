@@ -2,24 +2,33 @@ import assert from "node:assert/strict";
 import type { Quire } from "../../src/client/index.js";
 import { MetadataClient } from "../../src/kafka/client/generated/metadata.js";
 import { KafkaConnection, type KafkaConnectionOptions } from "../../src/kafka/client/kafka-connection.js";
-import { TestCluster, type TestClusterOptions } from "../system/test-cluster.js";
+import { TestCluster } from "../system/test-cluster.js";
+import { type ClusterOptions, InProcessCluster } from "./in-process-cluster.js";
 import { until, WAIT_MS_MAX } from "./until.js";
 
-/** Broker processes that listen for Kafka's clients on free ports. Topics are not created automatically without `--kafka-auto-create-topics=true`. */
-export class KafkaCluster implements AsyncDisposable {
-  /** The processes, their logs and their addresses for Quire's clients. */
-  readonly brokers: TestCluster;
+/** Brokers that listen for Kafka clients on free ports. Topics are not created automatically without `--kafka-auto-create-topics=true`. */
+export class KafkaCluster<Brokers extends InProcessCluster | TestCluster = InProcessCluster> implements AsyncDisposable {
+  /** The brokers, their logs and their addresses for Quire's clients. */
+  readonly brokers: Brokers;
   readonly quire: Quire;
   readonly #connections: KafkaConnection[] = [];
 
-  private constructor(brokers: TestCluster, quire: Quire) {
+  private constructor(brokers: Brokers, quire: Quire) {
     this.brokers = brokers;
     this.quire = quire;
   }
 
-  /** Resolves when each broker lists all brokers to Kafka's clients. Default: three brokers. */
-  static async start(options: Omit<TestClusterOptions, "kafka"> = {}): Promise<KafkaCluster> {
-    const brokers = await TestCluster.start({ ...options, kafka: true });
+  /** Starts brokers in this process. Resolves when each broker lists all brokers to Kafka clients. Default: three brokers. */
+  static async start(options: Omit<ClusterOptions, "kafka"> = {}): Promise<KafkaCluster> {
+    return await KafkaCluster.#of(await InProcessCluster.start({ ...options, kafka: true }));
+  }
+
+  /** Like `start`, with a process for each broker, which a test can kill. */
+  static async startProcesses(options: Omit<ClusterOptions, "kafka"> = {}): Promise<KafkaCluster<TestCluster>> {
+    return await KafkaCluster.#of(await TestCluster.start({ ...options, kafka: true }));
+  }
+
+  static async #of<Brokers extends InProcessCluster | TestCluster>(brokers: Brokers): Promise<KafkaCluster<Brokers>> {
     try {
       await brokers.untilComplete(brokers.brokers.length);
       const cluster = new KafkaCluster(brokers, await brokers.connect());
@@ -61,7 +70,7 @@ export class KafkaCluster implements AsyncDisposable {
   }
 
   /** Kills a broker and waits for the end of its process. */
-  kill(nodeId: number): Promise<void> {
+  kill(this: KafkaCluster<TestCluster>, nodeId: number): Promise<void> {
     return this.brokers.kill(nodeId);
   }
 
@@ -84,7 +93,7 @@ export class KafkaCluster implements AsyncDisposable {
   }
 
   get #running(): number[] {
-    return this.brokers.brokers.filter(({ isRunning }) => isRunning).map(({ nodeId }) => nodeId);
+    return this.brokers.brokers.flatMap(({ isRunning, nodeId }) => (isRunning ? [nodeId] : []));
   }
 
   async #untilListed(): Promise<void> {

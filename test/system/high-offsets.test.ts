@@ -16,10 +16,10 @@ const FIRST = BOUNDARY - 3;
 const OFFSETS = numbers(6).map((at) => FIRST + at);
 const END = FIRST + OFFSETS.length;
 
-let cluster: KafkaCluster;
+let cluster: KafkaCluster<TestCluster>;
 let quire: Quire;
 before(async () => {
-  cluster = await KafkaCluster.start({ brokers: 1, flags: ["--retention-check-ms", "100"] });
+  cluster = await KafkaCluster.startProcesses({ brokers: 1, flags: ["--retention-check-ms", "100"] });
   quire = cluster.quire;
 });
 after(() => cluster[Symbol.asyncDispose]());

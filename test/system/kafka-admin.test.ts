@@ -16,6 +16,7 @@ import { MetadataClient } from "../../src/kafka/client/generated/metadata.js";
 import type { KafkaConnection } from "../../src/kafka/client/kafka-connection.js";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.js";
 import { upsertion } from "../kafka/admin/upsertion.js";
+import { STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { KafkaCluster } from "../support/kafka-cluster.js";
 import { until } from "../support/until.js";
 
@@ -37,7 +38,7 @@ async function connectAdmin(sasl?: SASLOptions): Promise<Admin> {
 }
 
 before(async () => {
-  cluster = await KafkaCluster.start({ flags: ["--auth-mode", "optional", "--auth-allow-plaintext=true", "--auth-administrators", "root"] });
+  cluster = await KafkaCluster.start({ flags: [...STEADY_LEADERS, "--auth-mode", "optional", "--auth-allow-plaintext=true", "--auth-administrators", "root"] });
   const { controllerId } = await (await cluster.connect()).send(MetadataClient, 12, { topics: [] });
   [controller, other, admin] = await Promise.all([cluster.connect(controllerId), cluster.connect((controllerId % 3) + 1), connectAdmin()]);
 });

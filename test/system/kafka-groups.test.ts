@@ -15,17 +15,18 @@ import { KafkaConnection } from "../../src/kafka/client/kafka-connection.js";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.js";
 import { KafkaCluster } from "../support/kafka-cluster.js";
 import { until, WAIT_MS_MAX } from "../support/until.js";
+import type { TestCluster } from "./test-cluster.js";
 
 const TOPIC = "orders";
 const PARTITIONS = 4;
 const RETRIED: readonly number[] = [ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS];
 const retry = { retries: 200, initialRetryTime: 50, maxRetryTime: 200 };
 
-let cluster: KafkaCluster;
+let cluster: KafkaCluster<TestCluster>;
 let kafka: kafkajs.Kafka;
 
 before(async () => {
-  cluster = await KafkaCluster.start();
+  cluster = await KafkaCluster.startProcesses();
   kafka = new kafkajs.Kafka({ brokers: cluster.addresses, retry, connectionTimeout: 10_000, logLevel: kafkajs.logLevel.NOTHING });
   await cluster.quire.topic(TOPIC).create({ partitions: PARTITIONS });
 });

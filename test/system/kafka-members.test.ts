@@ -18,10 +18,11 @@ import { openPage, withoutBrowser } from "../support/browser.js";
 import { KafkaCluster } from "../support/kafka-cluster.js";
 import { ReusedQuire } from "../support/reused-quire.js";
 import { until } from "../support/until.js";
+import type { TestCluster } from "./test-cluster.js";
 
-let cluster: KafkaCluster;
+let cluster: KafkaCluster<TestCluster>;
 before(async () => {
-  cluster = await KafkaCluster.start({ http: true, flags: ["--kafka-session-timeout-ms=1800000"] });
+  cluster = await KafkaCluster.startProcesses({ http: true, flags: ["--kafka-session-timeout-ms=1800000"] });
   const topic = cluster.quire.topic<string>("orders");
   await topic.create({ partitions: 2 });
   await Promise.all(Array.from({ length: 10 }, (_, at) => topic.send(`order ${at}`, { partition: 0 })));

@@ -10,13 +10,14 @@ import { ALL_CODECS } from "../kafka/protocol/generated/all-codecs.js";
 import { KafkaCluster } from "../support/kafka-cluster.js";
 import { runQuire } from "../support/run-quire.js";
 import { until } from "../support/until.js";
+import type { TestCluster } from "./test-cluster.js";
 
 /** The `kafka.advertise` of broker 3. No test connects to it. */
 const ADVERTISED = "kafka.invalid:19092";
 
-let cluster: KafkaCluster;
+let cluster: KafkaCluster<TestCluster>;
 before(async () => {
-  cluster = await KafkaCluster.start({
+  cluster = await KafkaCluster.startProcesses({
     flags: ["--kafka-auto-create-topics=true"],
     flagsOf: (nodeId) => (nodeId === 3 ? ["--kafka-advertise", ADVERTISED] : []),
   });

@@ -14,15 +14,16 @@ import type { KafkaConnection } from "../../src/kafka/client/kafka-connection.js
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.js";
 import { KafkaCluster } from "../support/kafka-cluster.js";
 import { until, WAIT_MS_MAX } from "../support/until.js";
+import type { TestCluster } from "./test-cluster.js";
 
 const MINUTES_MS = 600_000;
 const RETRY = { initialRetryTime: 50, maxRetryTime: 300, retries: 400 };
-let cluster: KafkaCluster;
+let cluster: KafkaCluster<TestCluster>;
 let kafka: Kafka;
 const clients: { disconnect(): Promise<void> }[] = [];
 
 before(async () => {
-  cluster = await KafkaCluster.start();
+  cluster = await KafkaCluster.startProcesses();
   kafka = new kafkajs.Kafka({ brokers: cluster.addresses, connectionTimeout: WAIT_MS_MAX, retry: RETRY, logLevel: kafkajs.logLevel.NOTHING });
   for (const name of ["plain", "ends", "fenced", "late", "operated", "input", "killed"]) await cluster.quire.topic(name).create({ partitions: 1 });
 });

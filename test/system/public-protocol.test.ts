@@ -5,16 +5,17 @@ import * as grpc from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
 import { protoPath as healthProtoPath } from "grpc-health-check";
 import { type CompressionName, text } from "../../src/client/index.js";
+import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { decode, detailsOf, encode, failure, type Message, PlainClient } from "./plain-client.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { until } from "./test-cluster.js";
 
-let cluster: TestCluster;
+let cluster: InProcessCluster;
 const clients = new Map<number, PlainClient>();
 /** Returns the client of a broker. */
 const at = (nodeId: number): PlainClient => clients.get(nodeId) ?? new PlainClient("");
 
 before(async () => {
-  cluster = await TestCluster.start();
+  cluster = await InProcessCluster.start({ flags: STEADY_LEADERS });
   for (const broker of cluster.brokers) clients.set(broker.nodeId, new PlainClient(broker.address));
   await cluster.untilComplete();
 });

@@ -5,34 +5,23 @@ import type { BrokerProcess } from "../../src/cli/local/broker-process.js";
 import { LocalCluster } from "../../src/cli/local/local-cluster.js";
 import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
 import { type ConnectOptions, connect, type Quire } from "../../src/client/index.js";
+import type { LogLine } from "../support/in-process-broker.js";
+import type { ClusterOptions } from "../support/in-process-cluster.js";
 import { WAIT_MS_MAX, until as waitUntil } from "../support/until.js";
 import { SmallDisk } from "./small-disk.js";
 
 /** Waits until `condition` returns true. @throws Error with `what` after a time limit */
 export const until = (what: string, condition: () => boolean | Promise<boolean>): Promise<void> => waitUntil(condition, what);
 
-export interface TestClusterOptions {
-  readonly brokers?: number;
-  /** Additional flags of `quire server` for all brokers. */
-  readonly flags?: readonly string[];
-  /** Further flags for one broker. */
-  readonly flagsOf?: (nodeId: number) => readonly string[];
-  /** Whether the brokers serve their console, metrics and probes. Default: false. */
-  readonly http?: boolean;
-  /** Whether the brokers listen for Kafka's clients. Default: false. */
-  readonly kafka?: boolean;
+export interface TestClusterOptions extends ClusterOptions {
   /** The size of a disk for each broker, which only root can create. Default: the brokers use plain folders. */
   readonly diskBytes?: number;
 }
 
-/** A line of a broker's log with its fields. */
-export interface LogLine {
-  readonly level: string;
-  readonly msg: string;
-  readonly [field: string]: unknown;
-}
-
-/** Real broker processes with free ports on the loopback interface, and a folder that is removed after the test. */
+/**
+ * Real broker processes with free ports on the loopback interface, and a folder that is removed after the test. Each start costs about a second of CPU time,
+ * so tests that need no signal use `InProcessCluster` or the in-memory cluster.
+ */
 export class TestCluster implements AsyncDisposable {
   readonly folder: string;
   readonly #local: LocalCluster;
