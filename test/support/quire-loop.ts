@@ -2,24 +2,29 @@
 import { once } from "node:events";
 import { Readable } from "node:stream";
 import { runCommandLine } from "../../src/cli/command-line/run-command-line.js";
-import type { QuireResult } from "./run-quire.js";
 
 export interface CommandLine {
   readonly args: readonly string[];
   readonly input: string | Uint8Array;
   readonly folder: string;
+  /** Further variables, for this command only. */
+  readonly environment: Readonly<Record<string, string>>;
   /** Whether the command believes that a user types the input. */
   readonly isTerminal: boolean;
 }
 
+/** A piece of output, or the end of a command. */
+export type LoopMessage = { readonly stream: "stdout" | "stderr"; readonly text: string } | { readonly code: number | string };
+
 /** The size of a pipe's buffer, so that large input arrives in pieces. */
 const CHUNK_BYTES = 65_536;
 
-const written = { stdout: "", stderr: "" };
-for (const name of ["stdout", "stderr"] as const) {
-  Object.assign(process[name], { _writev: undefined });
-  process[name]._write = (chunk: Buffer | string, _encoding, done) => {
-    written[name] += chunk.toString();
+const send = (message: LoopMessage): void => void process.send?.(message);
+
+for (const stream of ["stdout", "stderr"] as const) {
+  Object.assign(process[stream], { _writev: undefined });
+  process[stream]._write = (chunk: Buffer | string, _encoding, done) => {
+    send({ stream, text: chunk.toString() });
     done();
   };
 }
@@ -28,11 +33,12 @@ function* chunksOf(bytes: Buffer): Generator<Buffer> {
   for (let at = 0; at < bytes.length; at += CHUNK_BYTES) yield bytes.subarray(at, at + CHUNK_BYTES);
 }
 
-async function run({ args, input, folder, isTerminal }: CommandLine): Promise<QuireResult> {
+async function run({ args, input, folder, environment, isTerminal }: CommandLine): Promise<void> {
   process.chdir(folder);
   Object.defineProperty(process, "stdin", { configurable: true, value: Readable.from(chunksOf(Buffer.from(input)), { objectMode: false }) });
   process.stdin.isTTY = isTerminal;
-  Object.assign(written, { stdout: "", stderr: "" });
+  const inherited = { ...process.env };
+  Object.assign(process.env, environment);
   // A command has ended when its own process would end, so one that leaves a timer or a connection behind still hangs.
   process.channel?.unref();
   await runCommandLine(args);
@@ -41,7 +47,9 @@ async function run({ args, input, folder, isTerminal }: CommandLine): Promise<Qu
   const code = process.exitCode ?? 0;
   process.exitCode = undefined;
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.removeAllListeners(signal);
-  return { code, ...written };
+  for (const name of Object.keys(environment)) delete process.env[name];
+  Object.assign(process.env, inherited);
+  send({ code });
 }
 
-process.on("message", async (commandLine: CommandLine) => process.send?.(await run(commandLine)));
+process.on("message", run);
