@@ -1,5 +1,6 @@
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
+import { createRequire } from "node:module";
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -7,13 +8,8 @@ const root = fileURLToPath(new URL("../../..", import.meta.url));
 
 /** The data folders, backups, clients and brokers of these releases work with every later one. */
 const RELEASES = {
-  "0.1.0": { commit: "3cdeabf", paths: "src proto package.json tsconfig.json", main: "main.js", compile: compileWithTsc },
-  "0.2.0": {
-    commit: "c0ded637",
-    paths: "src proto scripts/lib package.json tsconfig.json buf.yaml",
-    main: "quire.js",
-    compile: compileAndBundle,
-  },
+  "0.1.0": { commit: "3cdeabf", paths: "src proto package.json tsconfig.json", main: "main.js", compile: transpile },
+  "0.2.0": { commit: "c0ded637", paths: "src proto scripts/lib package.json tsconfig.json", main: "quire.js", compile: transpileAndBundle },
 } as const;
 
 type Release = keyof typeof RELEASES;
@@ -51,19 +47,29 @@ function build(release: Release, folder: string): void {
   }
 }
 
-function compileWithTsc(folder: string): void {
-  run(join(root, "node_modules/.bin/tsc"), ["-p", folder]);
+/** Checks no types: that takes several times as long, and the types of a release need not match today's dependencies. */
+function transpile(folder: string): void {
+  const { buildSync } = createRequire(import.meta.url)("esbuild") as typeof import("esbuild");
+  const entryPoints = readdirSync(join(folder, "src"), { recursive: true, encoding: "utf8" })
+    .filter((file) => file.endsWith(".ts") && !file.endsWith(".d.ts"))
+    .map((file) => join("src", file));
+  buildSync({ absWorkingDir: folder, entryPoints, outbase: ".", outdir: "dist", format: "esm", platform: "node", target: "es2023" });
 }
 
-/** The build script of the release would also install packages and bundle the console, which no test needs. */
-function compileAndBundle(folder: string): void {
-  const tool = (name: string, ...args: string[]): void => run(join(root, "node_modules/.bin", name), args, folder);
-  // The types of a release need not match today's dependencies.
-  tool("tsc", "-p", ".", "--noCheck", "--declaration", "false");
-  tool("buf", "build", "--path=proto/quire/v1", "--path=proto/google/rpc", "--output=dist/src/rpc/protocol.binpb");
-  tool("buf", "build", "node_modules/grpc-health-check/proto", "--output=dist/src/rpc/health.binpb");
-  const steps = ["writeDescriptors", "writeGoogleFiles", "writeBundles", "writeMemberThread"].map((step) => `await generate.${step}();`);
-  run(process.execPath, ["--input-type=module", "--eval", `import * as generate from "./scripts/lib/generate.mjs"; ${steps.join(" ")}`], folder);
+/** Generates only the files that the tests load. The release has no console page, no gRPC reflection and no `quiremq/testing` here. */
+function transpileAndBundle(folder: string): void {
+  transpile(folder);
+  // The release's bundler of the client understands only the output of tsc.
+  writeFileSync(join(folder, "dist/src/client/client-bundle.js"), 'export * from "./connect.js";');
+  const script = `
+    import { writeFileSync } from "node:fs";
+    import { bundleBroker } from "./scripts/lib/bundles.mjs";
+    import { writeDescriptors, writeGoogleFiles, writeMemberThread } from "./scripts/lib/generate.mjs";
+    await writeDescriptors();
+    writeGoogleFiles();
+    for (const { path, text } of await bundleBroker()) writeFileSync(path, text);
+    await writeMemberThread();`;
+  run(process.execPath, ["--input-type=module", "--eval", script], folder);
 }
 
 function run(command: string, args: readonly string[], cwd = root): void {
