@@ -31,7 +31,7 @@ export interface InProcessBrokerOptions {
 export class InProcessBroker {
   readonly nodeId: number;
   readonly address: string;
-  readonly #flags: readonly string[];
+  readonly flags: readonly string[];
   #log: LogLine[] = [];
   #running: { readonly broker: RunningBroker; readonly server: ServerConsole } | undefined;
   #stopped: Promise<void> = Promise.resolve();
@@ -39,7 +39,7 @@ export class InProcessBroker {
   constructor({ nodeId, address, flags }: InProcessBrokerOptions) {
     this.nodeId = nodeId;
     this.address = address;
-    this.#flags = flags;
+    this.flags = flags;
   }
 
   get isRunning(): boolean {
@@ -60,7 +60,7 @@ export class InProcessBroker {
   async start(once: readonly string[] = [], signal = new AbortController().signal): Promise<void> {
     assert.ok(!this.isRunning, `broker ${this.nodeId} is not running`);
     optimizeEarly();
-    const resolved = await resolveBrokerSettings(parseArgs({ args: [...this.#flags, ...once], options: FLAGS }).values, {});
+    const resolved = await resolveBrokerSettings(parseArgs({ args: [...this.flags, ...once], options: FLAGS }).values, {});
     this.#log = [];
     const output = { writableLength: 0, write: (line: Buffer) => this.#log.push(JSON.parse(line.toString())) > 0 };
     const logger = createLogger({ level: resolved.config.log.level, format: "json", output });
