@@ -28,7 +28,7 @@ groups:
           severity: critical
         annotations:
           summary: Broker {{ $labels.instance }} is down
-          cause: The process has ended or hangs, or its machine or network is down.
+          cause: The process has exited or hangs, or its machine or network is down.
           effect: Its partitions go on with the other replicas. Partitions that lose one more broker may stop.
           first_step: Start the broker again. If it does not start, the end of its log says why.
 
@@ -39,7 +39,7 @@ groups:
           severity: warning
         annotations:
           summary: Prometheus gets no metrics from {{ $labels.instance }}, although the broker runs
-          cause: The broker listens on another address (`http.listen`), a firewall is in between, or the broker is too busy to answer in time.
+          cause: The broker listens on another address (`http.listen`), a firewall blocks it, or the broker is too busy to answer in time.
           effect: Alerts and dashboards know nothing about this broker and the partitions that it leads.
           first_step: Compare the address in prometheus.yml with `quire config` on the machine of the broker.
 
@@ -50,7 +50,7 @@ groups:
           severity: critical
         annotations:
           summary: "Broker {{ $labels.instance }} does not reach all others (missing: {{ $value }})"
-          cause: The network between the brokers is interrupted, or a broker is down that Prometheus does not watch.
+          cause: The network between brokers is down, or a broker that Prometheus does not watch is down.
           effect: Partitions whose replicas do not reach each other accept no records.
           first_step: Run `quire cluster status`, and check the connections to the `peerListen` ports of the brokers that it shows as down.
 
@@ -72,7 +72,7 @@ groups:
           severity: critical
         annotations:
           summary: The cluster has no controller
-          cause: Fewer than half of the brokers reach each other.
+          cause: Too few brokers reach each other to elect a controller.
           effect: Topics cannot be created or changed, and brokers cannot join.
           first_step: Run `quire cluster status`, and start the brokers that it shows as down.
 
@@ -83,7 +83,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value }} partitions have a replica that is down or lacks records"
-          cause: A broker is down, still copies what it missed, or is too slow to keep up.
+          cause: A broker is down, is still catching up, or is too slow to keep up.
           effect: Another failure may stop these partitions.
           first_step: Run `quire cluster status`, which names the brokers and replicas. Restart no other broker before `quire cluster status --wait` returns.
 
@@ -99,7 +99,7 @@ groups:
           summary: Replicas of broker {{ $labels.instance }} stopped because of an error
           cause: Usually a disk that refuses writes or returns damaged data.
           effect: The partitions go on with their other replicas. The broker refills replicas with a damaged log by itself; others stay stopped until it restarts.
-          first_step: Look for errors in the log of the broker, check its disk, then restart the broker.
+          first_step: Look for errors in the broker's log, check its disk, then restart the broker.
 
       # A planned restart or a dead broker causes elections for a minute or two.
       - alert: QuireManyElections
@@ -109,7 +109,7 @@ groups:
           severity: warning
         annotations:
           summary: Partitions have elected new leaders in every minute of the last ten
-          cause: A broker restarts again and again, is overloaded, or has an unstable network. Creating topics all the time causes elections, too.
+          cause: A broker keeps restarting, is overloaded, or has an unstable network. Frequent topic creation also causes elections.
           effect: Each election stops its partition for a moment.
           first_step: Run `quire cluster status`, and look for slow or restarting brokers in the dashboard.
 
@@ -119,9 +119,9 @@ groups:
           severity: warning
         annotations:
           summary: Broker {{ $labels.instance }} has started {{ $value }} times in 15 minutes
-          cause: The broker ends because of an error, or the system ends it, for example for lack of memory.
+          cause: The broker crashes, or the system kills it, for example for lack of memory.
           effect: Its partitions change their leaders with each restart.
-          first_step: Look at the end of the broker's previous log, and for killed processes in the log of the system.
+          first_step: Look at the end of the broker's previous log, and for killed processes in the system log.
 
       - alert: QuireNotWatched
         expr: absent(up{job="quire"})
@@ -179,9 +179,9 @@ groups:
           severity: warning
         annotations:
           summary: Broker {{ $labels.broker }} needs {{ $value | humanizeDuration }} to store a record, far longer than the others
-          cause: A slow disk, a busy processor, or a slow network.
+          cause: A slow disk, a busy CPU, or a slow network.
           effect: Records wait for this broker if their write quorum needs it.
-          first_step: Compare this broker with the others in the dashboard (syncs, event loop, processor). `quire broker drain` relieves it meanwhile.
+          first_step: Compare this broker with the others in the dashboard (syncs, event loop, CPU). `quire broker drain` relieves it meanwhile.
 
       # Of two disks, the faster one counts, as in QuireBrokerSlow.
       - alert: QuireDiskSlow
@@ -198,9 +198,9 @@ groups:
           severity: warning
         annotations:
           summary: The disk of broker {{ $labels.instance }} needs {{ $value | humanizeDuration }} for a sync
-          cause: The disk is shared with other programs, reaches its limit of operations per second, or fails.
+          cause: The disk is shared with other programs, has reached its IOPS limit, or is failing.
           effect: Producers wait longer for acknowledgements.
-          first_step: Look for other programs that write to this disk, and for errors of the disk in the log of the system.
+          first_step: Look for other programs that write to this disk, and for disk errors in the system log.
 
       - alert: QuireEventLoopLate
         expr: avg_over_time(nodejs_eventloop_lag_p99_seconds{job="quire"}[1m]) > 0.1
@@ -209,9 +209,9 @@ groups:
           severity: warning
         annotations:
           summary: The event loop of broker {{ $labels.instance }} is up to {{ $value | humanizeDuration }} late
-          cause: The processor is overloaded, or memory is short and garbage collection takes long.
+          cause: The CPU is overloaded, or low memory causes long garbage collections.
           effect: All requests to this broker wait. After a second, other brokers take over its partitions.
-          first_step: Check the processor and memory of the machine. `quire broker drain` relieves the broker meanwhile.
+          first_step: Check the machine's CPU and memory. `quire broker drain` relieves the broker meanwhile.
 
       - alert: QuireBrokerErrors
         expr: |
@@ -224,7 +224,7 @@ groups:
           summary: Broker {{ $labels.instance }} failed to answer requests ({{ $labels.reason }})
           cause: A bug in Quire, or a damaged disk.
           effect: The affected requests fail.
-          first_step: The log of the broker has the details. Please report bugs.
+          first_step: The broker's log has the details. Please report bugs.
 
       - alert: QuireRequestsThrottled
         expr: sum by (cluster, instance, reason) (rate(quire_requests_refused_total{reason=~"THROTTLED|QUOTA_EXCEEDED|TOO_MANY_STREAMS"}[1m])) > 0
@@ -235,7 +235,7 @@ groups:
           summary: Broker {{ $labels.instance }} refuses {{ $value | humanize }} requests per second ({{ $labels.reason }})
           cause: Clients send more than the broker can store, or open too many streams.
           effect: Clients try again, so records arrive late.
-          first_step: Look for slow brokers in the dashboard. The limits are settings of the broker, which `quire config` shows.
+          first_step: Look for slow brokers in the dashboard. `quire config` shows the broker's limits.
 
       # The time series of a reason begins with its first refusals, which `increase` does not see.
       - alert: QuireRequestsInvalid
@@ -252,7 +252,7 @@ groups:
           summary: Brokers refused {{ $value | humanize }} requests in 5 minutes ({{ $labels.reason }})
           cause: An application sends records that are too large or damaged, or reads from an offset whose records have expired.
           effect: These records are not stored, or not read.
-          first_step: The application's log has the error with the topic. The manual of the protocol (proto/README.md) explains each reason.
+          first_step: The application's log has the error with the topic. The protocol manual (proto/README.md) explains each reason.
 
   - name: quire-groups
     interval: 5s
@@ -274,7 +274,7 @@ groups:
           summary: Consumer group {{ $labels.group }} is {{ $value | humanizeDuration }} behind in topic {{ $labels.topic }} and falls further behind
           cause: The consumers are too slow or too few, or none is running.
           effect: Records are processed later and later. Those older than the retention time of the topic are lost for this group.
-          first_step: Run `quire group describe {{ $labels.group }}{{ if $labels.kind }} --kafka{{ end }}`. If the consumers use their whole processor, start more, at most one for each partition. If they wait, for example for a database, shorten the wait or add partitions.
+          first_step: Run `quire group describe {{ $labels.group }}{{ if $labels.kind }} --kafka{{ end }}`. If the consumers are CPU-bound, start more, up to one per partition. If they wait, for example on a database, shorten the wait or add partitions.
 
       - alert: QuireGroupStalled
         expr: group:quire_group_stalled_seconds:max > 60
@@ -314,7 +314,7 @@ groups:
           severity: warning
         annotations:
           summary: Queue group {{ $labels.group }} of topic {{ $labels.topic }} has waiting jobs ({{ $value | humanize }}) and no worker
-          cause: The workers have ended, or cannot reach the brokers.
+          cause: The workers have exited, or cannot reach the brokers.
           effect: No jobs run. Retention keeps their records, so the topic grows.
           first_step: Start the workers. If nobody needs the group any more, run `quire queue delete {{ $labels.group }} --topic {{ $labels.topic }}`.
 
@@ -347,9 +347,9 @@ groups:
           severity: warning
         annotations:
           summary: Queue group {{ $labels.group }} of topic {{ $labels.topic }} has new dead letters ({{ $value | humanize }} in all)
-          cause: Jobs have failed too often, were rejected by their handler, have expired, or end their workers.
+          cause: Jobs have failed too often, were rejected by their handler, have expired, or crash their workers.
           effect: These jobs do not run until somebody retries them.
-          first_step: Read the errors with `quire queue dead list {{ $labels.group }} --topic {{ $labels.topic }}`, repair their cause, and run `quire queue dead retry`.
+          first_step: Read the errors with `quire queue dead list {{ $labels.group }} --topic {{ $labels.topic }}`, fix their cause, and run `quire queue dead retry`.
 
       - alert: QuireQueueKeysHeld
         expr: sum by (cluster, group, topic) (quire_queue_held_keys) > 0
@@ -368,9 +368,9 @@ groups:
           severity: warning
         annotations:
           summary: Queue group {{ $labels.group }} of topic {{ $labels.topic }} begins no new jobs in {{ $value | humanize }} of its partitions
-          cause: Very many jobs have failed, usually because a service that they need is down.
+          cause: Too many jobs have failed, usually because a service that they need is down.
           effect: Only jobs that have failed before run in these partitions, until some of them are finished.
-          first_step: Read the errors with `quire queue jobs {{ $labels.group }} --topic {{ $labels.topic }} --state retrying`, and repair their cause.
+          first_step: Read the errors with `quire queue jobs {{ $labels.group }} --topic {{ $labels.topic }} --state retrying`, and fix their cause.
 
   - name: quire-transactions
     interval: 5s
@@ -415,7 +415,7 @@ groups:
           severity: warning
         annotations:
           summary: Brokers ({{ $value }}) listen beyond loopback and do not require {{ $labels.missing }}
-          cause: The cluster was set up without security, or the change to it is not finished.
+          cause: The cluster was set up without security, or securing it is not finished.
           effect: Everybody who reaches these brokers can read, change and delete records.
           first_step: Run `quire cluster status`, which names the brokers and the settings.
 

@@ -30,7 +30,7 @@ export const metrics = {
   quire_series_omitted: {
     type: "gauge",
     labels: ["metric"],
-    help: "Time series that are missing, by metric, because the metric has too many.",
+    help: "Time series omitted because their metric has too many.",
   },
   quire_elections_won_total: {
     type: "counter",
@@ -102,18 +102,18 @@ export const metrics = {
   quire_requests_refused_total: {
     type: "counter",
     labels: ["reason"],
-    help: "Requests of clients that this broker answered with an error, by the reason of the error. Refused parts of a request, such as batches, count one by one.",
+    help: "Client requests answered with an error, by reason. Refused parts of a request, such as batches, count separately.",
   },
   quire_quota_delay_seconds_total: {
     type: "counter",
     unit: "seconds",
     labels: ["quota", "user", "client_id"],
-    help: "Time that calls and streams have waited for a quota, by the limit that was reached and by the user and client id that the quota names.",
+    help: "Time that calls and streams have waited for a quota, by limit and by the quota's user and client id.",
   },
   quire_quota_refusals_total: {
     type: "counter",
     labels: ["quota", "user", "client_id"],
-    help: "Calls that exceeded a quota and were refused because they could not wait, by the limit and by the user and client id that the quota names.",
+    help: "Calls that exceeded a quota and were refused because they could not wait, by limit and by the quota's user and client id.",
   },
   quire_replication_lag_records: {
     type: "gauge",
@@ -197,12 +197,12 @@ export const metrics = {
   quire_compaction_passes_total: {
     type: "counter",
     labels: ["outcome"],
-    help: "Passes of compaction over partitions that this broker leads: completed, interrupted (for example by an election) or failed.",
+    help: "Compaction passes over partitions that this broker leads: completed, interrupted (for example by an election) or failed.",
   },
   quire_compaction_removed_records_total: {
     type: "counter",
     labels: [],
-    help: "Records that completed passes of compaction have removed.",
+    help: "Records removed by completed compaction passes.",
   },
   quire_compaction_read_bytes_total: {
     type: "counter",
@@ -238,7 +238,7 @@ export const metrics = {
     unit: "seconds",
     labels: [],
     buckets: REQUEST_SECONDS,
-    help: "Time for which a transaction has held up the readers of a partition: from its first record until its end.",
+    help: "How long a transaction held up the readers of a partition, from its first record to its end.",
   },
   quire_disk_size_bytes: {
     type: "gauge",
@@ -278,37 +278,37 @@ export const metrics = {
     type: "gauge",
     unit: "seconds",
     labels: ["kind"],
-    help: "When the first of the loaded certificates expires, in seconds since 1970, by kind: broker, authority or client_authority. Absent without TLS.",
+    help: "Earliest expiry of the loaded certificates, in Unix time, by kind: broker, authority or client_authority. Absent without TLS.",
   },
   quire_client_connections: {
     type: "gauge",
     labels: [],
-    help: "Open connections of clients.",
+    help: "Open client connections.",
   },
   quire_kafka_connections: {
     type: "gauge",
     labels: [],
-    help: "Open connections of Kafka's clients.",
+    help: "Open Kafka connections.",
   },
   quire_kafka_connections_closed_total: {
     type: "counter",
     labels: ["reason"],
-    help: "Connections of Kafka's clients that this broker closed or refused, by reason. The log has the details.",
+    help: "Kafka connections that this broker closed or refused, by reason. The log has the details.",
   },
   quire_kafka_requests_total: {
     type: "counter",
     labels: ["api"],
-    help: "Requests of Kafka's clients, by API.",
+    help: "Kafka requests, by API.",
   },
   quire_kafka_request_bytes: {
     type: "gauge",
     labels: [],
-    help: "Size of the requests of Kafka's clients that are being received or handled. From 64 MiB on, large requests wait.",
+    help: "Size of the Kafka requests that are being received or handled. Above 64 MiB, large requests wait.",
   },
   quire_client_streams: {
     type: "gauge",
     labels: ["method"],
-    help: "Open streams of clients, by gRPC method.",
+    help: "Open client streams, by gRPC method.",
   },
   quire_partition_high_watermark: {
     type: "gauge",

@@ -43,24 +43,24 @@ export const topicMetrics = {
     type: "gauge",
     unit: "seconds",
     labels: ["group", "topic"],
-    help: "Time since which a consumer group has made no progress in a partition with unprocessed records, 0 if it makes progress in all. Use the maximum, not the sum.",
+    help: "How long a consumer group has made no progress in a partition with unprocessed records, otherwise 0. Use the maximum, not the sum.",
   },
   quire_kafka_group_lag_records: {
     type: "gauge",
     labels: ["group", "topic", "partition"],
-    help: "Like `quire_group_lag_records`, for the groups of Kafka's clients that this broker coordinates. Partitions without a committed offset do not count.",
+    help: "Like `quire_group_lag_records`, for the Kafka groups that this broker coordinates. Partitions without a committed offset do not count.",
   },
   quire_kafka_group_lag_seconds: {
     type: "gauge",
     unit: "seconds",
     labels: ["group", "topic", "partition"],
-    help: "Like `quire_group_lag_seconds`, for the groups of Kafka's clients that this broker coordinates.",
+    help: "Like `quire_group_lag_seconds`, for the Kafka groups that this broker coordinates.",
   },
   quire_kafka_group_stalled_seconds: {
     type: "gauge",
     unit: "seconds",
     labels: ["group", "topic"],
-    help: "Like `quire_group_stalled_seconds`, for the groups of Kafka's clients that this broker coordinates.",
+    help: "Like `quire_group_stalled_seconds`, for the Kafka groups that this broker coordinates.",
   },
   quire_group_rebalances_total: {
     type: "counter",
@@ -76,7 +76,7 @@ export const topicMetrics = {
     type: "gauge",
     unit: "seconds",
     labels: ["group", "topic"],
-    help: "Time since which the oldest waiting job has been due, 0 if none waits. Use the maximum, not the sum.",
+    help: "How long the oldest waiting job has been due, 0 if none waits. Use the maximum, not the sum.",
   },
   quire_queue_workers: {
     type: "gauge",

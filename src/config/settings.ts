@@ -40,46 +40,46 @@ export const settings = {
   }),
   newCluster: yesOrNo({
     default: false,
-    doc: "Lets founders with empty data folders create a cluster at once, even if a running cluster calls them. Set it for one start only.",
+    doc: "Lets founders with empty data folders create a cluster at once, even if a running cluster contacts them. Set it for one start only.",
   }),
   rack: text({ default: "", lengthMax: 255, doc: "Rack of this broker. The replicas of a partition are spread over racks." }),
   machine: text({
     default: "",
     lengthMax: 255,
-    doc: "Name of this broker's machine. Brokers with the same name get no two replicas of a partition. The brokers of `processes` share a machine without it.",
+    doc: "Name of this broker's machine. Replicas are spread over machines. The brokers of `processes` share a machine automatically.",
   }),
   processes: integer({
     default: 1,
     min: 1,
     max: limits.processesPerMachine,
-    doc: "Number of brokers that `quire server` runs on this machine. Each further one adds 1,000 to the node id and 1 to every port.",
+    doc: "Number of brokers that `quire server` runs on this machine. Each additional one adds 1,000 to the node id and 1 to every port.",
   }),
 
   "http.listen": address({
     default: "127.0.0.1:9601",
     portMin: 0,
     canBeOff: true,
-    doc: "Address at which this broker serves the console, metrics and probes over HTTP. off: nowhere.",
+    doc: "Address at which this broker serves the console, metrics and probes over HTTP. off: disabled.",
   }),
   "http.hosts": hostNames({
-    doc: "Further host names by which browsers may open the console. IP addresses, `localhost` and the hosts in `http.listen` and `advertise` always work.",
+    doc: "Additional host names for the console. IP addresses, `localhost` and the hosts in `http.listen` and `advertise` always work.",
   }),
-  "http.readOnly": yesOrNo({ default: false, doc: "Whether the console only shows the cluster, and changes nothing." }),
-  "http.openMetrics": yesOrNo({ default: false, doc: "Whether `/metrics` needs no credentials although `auth.mode` is required." }),
+  "http.readOnly": yesOrNo({ default: false, doc: "Whether the console is read-only." }),
+  "http.openMetrics": yesOrNo({ default: false, doc: "Whether `/metrics` is served without credentials even if `auth.mode` is required." }),
 
-  "kafka.listen": address({ default: "off", portMin: 0, canBeOff: true, doc: "Address on which this broker listens for Kafka's clients. off: nowhere." }),
+  "kafka.listen": address({ default: "off", portMin: 0, canBeOff: true, doc: "Address on which this broker listens for Kafka clients. off: disabled." }),
   "kafka.advertise": address({
     default: "",
     portMin: 1,
     optional: true,
-    doc: "Address at which Kafka's clients reach this broker. Without it, `kafka.listen`; if that has the host 0.0.0.0, with the host of `advertise`.",
+    doc: "Address at which Kafka clients reach this broker. Defaults to `kafka.listen`, with the host of `advertise` in place of 0.0.0.0.",
   }),
   "kafka.autoCreateTopics": yesOrNo({ default: false, doc: "Whether a missing topic is created, with one partition, when a Kafka client asks for it." }),
   "kafka.initialRebalanceDelayMs": duration({
     default: 300,
     min: 0,
     max: 60 * SECOND_MS,
-    doc: "The first rebalance of an empty Kafka group waits this long for each further member, so that members that start together share it.",
+    doc: "How long the first rebalance of an empty Kafka group waits for each additional member.",
   }),
   "kafka.sessionTimeoutMs": duration({
     default: 45_000,
@@ -95,7 +95,7 @@ export const settings = {
   "tls.mode": choice({
     default: "require",
     of: ["allow", "prefer", "require"],
-    doc: "For the change to TLS. allow: accept connections with and without TLS, and connect to brokers without it. prefer: accept both, and connect with TLS. require: accept only TLS.",
+    doc: "For migrating to TLS. allow: accept connections with and without TLS, and connect to brokers without it. prefer: accept both, and connect with TLS. require: accept only TLS.",
   }),
 
   "auth.mode": choice({
@@ -125,7 +125,7 @@ export const settings = {
     doc: "json: for machines. pretty: for people. auto: pretty at a terminal, otherwise json.",
   }),
 
-  "topics.retentionMs": duration({ default: 7 * DAY_MS, ...topicBounds.retentionMs, doc: "How long a new topic keeps its records. 0: without limit." }),
+  "topics.retentionMs": duration({ default: 7 * DAY_MS, ...topicBounds.retentionMs, doc: "How long a new topic keeps its records. 0: no limit." }),
   "topics.retentionBytes": bytes({
     default: 0,
     ...topicBounds.retentionBytes,
@@ -212,27 +212,27 @@ export const settings = {
     default: limits.journalAppendBytes,
     min: 0,
     max: 256 * KIB,
-    doc: "Appends up to this size go to a journal, in which all partitions share syncs. 0: each partition is synced by itself.",
+    doc: "Appends up to this size go to a journal, in which all partitions share syncs. 0: each partition is synced separately.",
   }),
   "disk.reserveBytes": bytes({
     default: 256 * MIB,
     min: 0,
     max: 1024 * GIB,
-    doc: "Minimum free space on the disk. If less is free, the broker accepts no records from producers.",
+    doc: "Free disk space below which the broker refuses records from producers.",
   }),
-  "balance.newBrokers": yesOrNo({ default: true, doc: "Whether new brokers receive their share of the existing partitions by themselves." }),
+  "balance.newBrokers": yesOrNo({ default: true, doc: "Whether new brokers automatically receive their share of the existing partitions." }),
   "balance.delayMs": duration({
     default: 60 * SECOND_MS,
     min: 100,
     max: DAY_MS,
     doc: "Time from the last join of a broker until new brokers receive their share. Brokers that join within this time share one plan.",
   }),
-  "balance.fullDisks": yesOrNo({ default: true, doc: "Whether replicas move by themselves from a nearly full disk to brokers with room." }),
+  "balance.fullDisks": yesOrNo({ default: true, doc: "Whether replicas move automatically from a nearly full disk to brokers with room." }),
   "balance.diskPercentMax": integer({
     default: 85,
     min: 10,
     max: 100,
-    doc: "Use of a disk in percent above which it is nearly full. Plans fill disks only up to 5 points less.",
+    doc: "Disk usage in percent above which a disk is nearly full. Plans stay 5 points below it.",
   }),
   "streams.perBrokerMax": integer({
     default: limits.streamsPerBroker,
