@@ -3,12 +3,13 @@
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { consoleAssets, writeConsolePage } from "./lib/console-page.mjs";
-import { writeBundles, writeCommonJs, writeDescriptors, writeGoogleFiles, writeMemberThread, writeMessageTypes } from "./lib/generate.mjs";
+import { writeBundles, writeCommonJs, writeDescriptors, writeGoogleFiles, writeKafkaCodecs, writeMemberThread, writeMessageTypes } from "./lib/generate.mjs";
 import { ensureInstalled, root, runTool } from "./lib/project.mjs";
 
 ensureInstalled();
-removeLeftovers();
 writeMessageTypes();
+await writeKafkaCodecs();
+removeLeftovers();
 runTool("tsc", ["-p", "."], { quiet: true });
 stripInternal();
 runTool("buf", ["build", "--path=proto/quire/v1", "--path=proto/google/rpc", "--output=dist/src/rpc/protocol.binpb"], { quiet: true });

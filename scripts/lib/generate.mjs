@@ -29,6 +29,17 @@ export function writeMessageTypes() {
   runTool("proto-loader-gen-types", [...decoding, ...naming, "--includeDirs=proto", `--outDir=${folder}`, "--", ...PUBLIC_FILES], { quiet: true });
 }
 
+/** Writes the codecs of Kafka's protocol into src and test, from the schemas in scripts/kafka-codec. */
+export async function writeKafkaCodecs() {
+  const { GENERATED_FOLDERS, generateModules } = await import("../kafka-codec/modules.mjs");
+  const modules = generateModules();
+  for (const folder of GENERATED_FOLDERS) {
+    mkdirSync(join(root, folder), { recursive: true });
+    for (const name of readdirSync(join(root, folder))) if (!modules.has(`${folder}/${name}`)) rmSync(join(root, folder, name));
+  }
+  for (const [path, text] of modules) write(join(root, path), text);
+}
+
 /** Writes the `.proto` files as a module, so that no program reads them when it runs. */
 export async function writeDescriptors() {
   const { describeProtocol } = await import("./describe-protocol.mjs");

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 
-const SCRIPTS = ["check", "deb", "kafka-codec", "languages", "model", "runners", "test"].map((name) => `scripts/${name}.mjs`);
+const SCRIPTS = ["check", "deb", "languages", "model", "runners", "test"].map((name) => `scripts/${name}.mjs`);
 /** Their scripts build first. */
 const PROGRAMS = ["measure", "profile"].map((name) => `dist/scripts/${name}/main.js`);
 

@@ -47,6 +47,15 @@ test("the links and source maps in the package lead to files of the package", ()
   assert.deepEqual([...links, ...sources], []);
 });
 
+test("the package contains exactly the Kafka codecs that its modules import", () => {
+  const isCodec = (file: string): boolean => /^dist\/src\/kafka\/.*\/generated\/.*\.js$/.test(file);
+  const modules = [...packed].filter((file) => /^src\/.*\.ts$/.test(file));
+  const imported = modules.flatMap((file) =>
+    [...readFileSync(file, "utf8").matchAll(/from "(\.[^"]+)"/g)].map(([, path = ""]) => posix.join("dist", posix.dirname(file), path)),
+  );
+  assert.deepEqual(new Set([...packed].filter(isCodec)), new Set(imported.filter(isCodec)));
+});
+
 test("the package contains the files that its package.json names, and no tests", () => {
   for (const file of [manifest.bin.quire, ...entryPoints.flatMap((entry) => [entry.types, entry.default])]) assert.ok(packed.has(posix.normalize(file)), file);
   assert.deepEqual(

@@ -1,7 +1,5 @@
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import fc from "fast-check";
 import { decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription } from "../../../src/kafka/protocol/consumer-protocol.js";
 import { encodeRequest, encodeResponse, readRequestBody, readRequestHeader, readResponseBody } from "../../../src/kafka/protocol/headers.js";
@@ -59,10 +57,4 @@ test("subscriptions and assignments are read in every version, also in one that 
   }
   assert.equal(decodeAssignment(Buffer.alloc(0)), undefined);
   assert.equal(decodeSubscription(Buffer.from("bytes of another protocol")), undefined);
-});
-
-test("the generated files are what the generator writes", () => {
-  const script = fileURLToPath(new URL("../../../../scripts/kafka-codec.mjs", import.meta.url));
-  const { status, stderr } = spawnSync(process.execPath, [script, "--check"], { encoding: "utf8" });
-  assert.equal(status, 0, stderr);
 });
