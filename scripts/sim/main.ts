@@ -2,9 +2,8 @@ import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
 import { BUG_SEEDS } from "../../test/simulation/run/bug-seeds.js";
 import { ClusterSimulation } from "../../test/simulation/run/cluster-simulation.js";
-import { emptyTally } from "../../test/simulation/run/tally.js";
-import { runSeeds } from "./run-seeds.js";
-import { addTotal, type Mode, reportOf, type SeedRange, summaryOf, type Total } from "./seed-report.js";
+import { runSeeds, seedsFrom } from "./run-seeds.js";
+import { type Mode, reportOf, summaryOf } from "./seed-report.js";
 
 const HELP = `Runs whole clusters with their clients in simulated time. A seed determines everything that happens in a run.
 
@@ -49,7 +48,7 @@ const options = await yargs(hideBin(process.argv))
   .parseAsync();
 
 if (options.seed !== undefined) await repeatRun(options.seed);
-else await runMany(options.seeds.split(",").flatMap(rangesOf));
+else await runMany([...new Set(options.seeds.split(",").flatMap(seedsOf))]);
 
 async function repeatRun(seed: number): Promise<void> {
   const { minutes, pace, brokers, queues, transactions, compaction, operations } = options;
@@ -74,18 +73,14 @@ async function repeatRun(seed: number): Promise<void> {
   process.exitCode = 1;
 }
 
-async function runMany(ranges: readonly SeedRange[]): Promise<void> {
+async function runMany(seeds: readonly number[]): Promise<void> {
   const { mode, minutes, pace, brokers, queues, transactions, compaction, operations, jobs } = options;
-  const sum: Total = { seeds: 0, violations: 0, tally: emptyTally(), realMs: 0 };
-  for (const range of ranges) {
-    const total = await runSeeds(
-      { range, jobs, minutes, pace, brokers, queues, transactions, compaction, operations, mode: mode === "both" ? modeOf : () => mode },
-      (failure) => console.error(`${reportOf(failure)}\n`),
-    );
-    addTotal(sum, total);
-  }
-  console.log(summaryOf(sum));
-  if (sum.violations > 0) process.exitCode = 1;
+  const total = await runSeeds(
+    { seeds, jobs, minutes, pace, brokers, queues, transactions, compaction, operations, mode: mode === "both" ? modeOf : () => mode },
+    (failure) => console.error(`${reportOf(failure)}\n`),
+  );
+  console.log(summaryOf(total));
+  if (total.violations > 0) process.exitCode = 1;
 }
 
 /** Every third seed has faults beyond those that the cluster must survive. */
@@ -93,15 +88,15 @@ function modeOf(seed: number): Mode {
   return seed % 3 === 0 ? "beyond" : "within";
 }
 
-function rangesOf(text: string): SeedRange[] {
-  if (text === "found") return BUG_SEEDS.map((seed) => ({ first: seed, count: 1 }));
+function seedsOf(text: string): readonly number[] {
+  if (text === "found") return BUG_SEEDS;
   const random = /^random:(\d+)$/.exec(text);
-  if (random !== null) return [{ first: Math.floor(Math.random() * 2 ** 31), count: Number(random[1]) }];
+  if (random !== null) return seedsFrom(Math.floor(Math.random() * 2 ** 31), Number(random[1]));
   const range = /^(\d+)\.\.(\d+)$/.exec(text);
   const [first, last] = [Number(range?.[1] ?? text), Number(range?.[2] ?? text)];
   if (!Number.isSafeInteger(first) || !Number.isSafeInteger(last) || last < first) {
     console.error(`--seeds contains ${JSON.stringify(text)}; use FIRST..LAST, random:COUNT or found`);
     process.exit(2);
   }
-  return [{ first, count: last - first + 1 }];
+  return seedsFrom(first, last - first + 1);
 }

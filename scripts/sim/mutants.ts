@@ -4,8 +4,8 @@ import { ALL_MUTANTS } from "../../test/simulation/mutants/all-mutants.js";
 import { type Mutant, PARTS } from "../../test/simulation/mutants/mutant.js";
 import { failsTests } from "./failing-tests.js";
 import { MutantBuild } from "./mutant-build.js";
-import { runSeeds } from "./run-seeds.js";
-import type { Failure, SeedRange } from "./seed-report.js";
+import { runSeeds, seedsFrom } from "./run-seeds.js";
+import type { Failure } from "./seed-report.js";
 
 const HELP = `Builds the code with one deliberate mistake at a time, and runs the simulation until it finds the mistake.
 A few mistakes are left to other tests, which are run instead.
@@ -62,7 +62,7 @@ async function find(mutant: Mutant): Promise<Finding> {
     const workload =
       mutant.part === "queues" || mutant.part === "transactions" || mutant.part === "compaction" || mutant.part === "operations" ? mutant.part : undefined;
     for (let first = 1; first <= seeds; ) {
-      const failure = await firstFailure({ first, count: seeds - first + 1 }, workload, build.worker);
+      const failure = await firstFailure(seedsFrom(first, seeds - first + 1), workload, build.worker);
       if (failure === undefined) break;
       if (await isSound(failure.seed, workload)) return { mutant, foundBy: failure.report.split(":")[0] ?? "", seed: failure.seed };
       first = failure.seed + 1;
@@ -76,17 +76,17 @@ async function find(mutant: Mutant): Promise<Finding> {
 /** Whether the seed finds nothing in the correct code. */
 async function isSound(seed: number, workload: Workload): Promise<boolean> {
   const run = `seed ${seed}${workload === undefined ? "" : ` with --${workload}`}`;
-  const known = soundSeeds.get(run) ?? (await firstFailure({ first: seed, count: 1 }, workload)) === undefined;
+  const known = soundSeeds.get(run) ?? (await firstFailure([seed], workload)) === undefined;
   if (!known && !soundSeeds.has(run)) console.error(`${run} finds a violation in the correct code too, so it is skipped`);
   soundSeeds.set(run, known);
   return known;
 }
 
 /** The failure of the lowest seed. Seeds start in order, and every seed that has started is finished. */
-async function firstFailure(range: SeedRange, workload: Workload, worker?: string): Promise<Failure | undefined> {
+async function firstFailure(seeds: readonly number[], workload: Workload, worker?: string): Promise<Failure | undefined> {
   const failures: Failure[] = [];
   await runSeeds(
-    { range, jobs, minutes, ...(workload && { [workload]: true }), mode: () => "within", stopAtFirst: true, ...(worker !== undefined && { worker }) },
+    { seeds, jobs, minutes, ...(workload && { [workload]: true }), mode: () => "within", stopAtFirst: true, ...(worker !== undefined && { worker }) },
     (failure) => failures.push(failure),
   );
   return failures.sort((a, b) => a.seed - b.seed)[0];

@@ -2,13 +2,14 @@ import { fileURLToPath } from "node:url";
 import { WorkerProcess } from "../../src/cli/local/worker-process.js";
 import { showProgressBar } from "../../src/cli/output/progress-bar.js";
 import { addTally, emptyTally } from "../../test/simulation/run/tally.js";
-import type { Failure, Mode, SeedRange, Total } from "./seed-report.js";
+import type { Failure, Mode, Total } from "./seed-report.js";
 import type { SeedCalls, Task } from "./worker.js";
 
 const WORKER = fileURLToPath(new URL("./worker.js", import.meta.url));
 
 export interface SeedsOptions {
-  readonly range: SeedRange;
+  /** They start in this order. */
+  readonly seeds: readonly number[];
   readonly jobs: number;
   readonly minutes: number;
   readonly mode: (seed: number) => Mode;
@@ -24,19 +25,21 @@ export interface SeedsOptions {
   readonly worker?: string;
 }
 
+export const seedsFrom = (first: number, count: number): number[] => Array.from({ length: count }, (_, at) => first + at);
+
 /** Runs seeds in `jobs` processes. Calls `onFailure` for each violation. */
 export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failure) => void): Promise<Total> {
-  const { range, jobs, minutes, mode, pace, brokers, queues, transactions, compaction, operations, stopAtFirst = false, worker = WORKER } = options;
+  const { seeds, jobs, minutes, mode, pace, brokers, queues, transactions, compaction, operations, stopAtFirst = false, worker = WORKER } = options;
   const startMs = performance.now();
   const tally = emptyTally();
   const progress = showProgressBar("seeds");
-  let [next, done, violations] = [range.first, 0, 0];
-  const isOver = (): boolean => next >= range.first + range.count || (stopAtFirst && violations > 0);
+  const unstarted = seeds.values();
+  let [done, violations] = [0, 0];
   const work = async (): Promise<void> => {
     const child = new WorkerProcess<SeedCalls>({ name: "a simulation", program: worker, nodeArguments: ["--max-semi-space-size=32"] });
     try {
-      while (!isOver()) {
-        const seed = next++;
+      for (const seed of unstarted) {
+        if (stopAtFirst && violations > 0) return;
         const task: Task = { seed, mode: mode(seed), minutes, pace, brokers, queues, transactions, compaction, operations };
         const answer = await child.call("run", task);
         done += 1;
@@ -45,14 +48,14 @@ export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failu
           violations += 1;
           onFailure({ ...task, report: answer.report });
         }
-        progress.update(done / range.count, () => `${done} of ${range.count}, ${violations} violations`);
+        progress.update(done / seeds.length, () => `${done} of ${seeds.length}, ${violations} violations`);
       }
     } finally {
       child.kill();
     }
   };
   try {
-    await Promise.all(Array.from({ length: Math.min(jobs, range.count) }, work));
+    await Promise.all(Array.from({ length: Math.min(jobs, seeds.length) }, work));
   } finally {
     progress.stop();
   }

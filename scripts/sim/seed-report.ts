@@ -1,25 +1,13 @@
 import type { Mode, PlanOptions } from "../../test/simulation/run/plan.js";
-import { addTally, type Tally } from "../../test/simulation/run/tally.js";
+import type { Tally } from "../../test/simulation/run/tally.js";
 
 export type { Mode };
 
-export interface SeedRange {
-  readonly first: number;
-  readonly count: number;
-}
-
 export interface Total {
-  seeds: number;
-  violations: number;
+  readonly seeds: number;
+  readonly violations: number;
   readonly tally: Tally;
-  realMs?: number;
-}
-
-export function addTotal(to: Total, { seeds, violations, tally, realMs = 0 }: Total): void {
-  to.seeds += seeds;
-  to.violations += violations;
-  to.realMs = (to.realMs ?? 0) + realMs;
-  addTally(to.tally, tally);
+  readonly realMs?: number;
 }
 
 const HOUR_MS = 3_600_000;
