@@ -2,7 +2,6 @@
 import fs from "node:fs";
 import os from "node:os";
 import { join } from "node:path";
-import { after } from "node:test";
 import { freePorts } from "../../src/cli/local/free-ports.js";
 import { connect, type Quire } from "../../src/client/index.js";
 import { resolve } from "../../src/config/resolve.js";
@@ -11,7 +10,7 @@ import { startBroker } from "../../src/node/broker.js";
 import { WAIT_MS_MAX } from "../support/until.js";
 
 export const parent = fs.realpathSync(fs.mkdtempSync(join(os.tmpdir(), "quire-test-")));
-after(() => fs.rmSync(parent, { recursive: true, force: true }));
+process.once("exit", () => fs.rmSync(parent, { recursive: true, force: true }));
 const [port, peerPort] = await freePorts(2);
 
 export function configOf(folder: string, flags: Readonly<Record<string, unknown>> = {}): Config {

@@ -3,13 +3,13 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { connect as connectPlain, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, type TestContext } from "node:test";
+import type { TestContext } from "node:test";
 import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
 import type { TlsMaterial } from "../../src/tls/tls-material.js";
 import { type CertificateFiles, makeCertificates } from "../support/certificates.js";
 
 export const folder = mkdtempSync(join(tmpdir(), "quire-tls-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
 
 export const ours = await makeCertificates(join(folder, "ours"), { brokers: [1, 2, 3], users: ["ada"] });
 export const foreign = await makeCertificates(join(folder, "foreign"), { brokers: [1, 2], users: ["ada"] });

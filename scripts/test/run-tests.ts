@@ -1,0 +1,66 @@
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { availableParallelism, tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { run } from "node:test";
+import { fileURLToPath } from "node:url";
+import { groupsOf, isSystemTest } from "./groups.js";
+import type { Group } from "./run-group.js";
+import { TestReport } from "./test-report.js";
+
+export interface TestSelection {
+  /** Runs only the files whose path contains one of these, if there are any. */
+  readonly parts: readonly string[];
+  readonly withSystem: boolean;
+  /** The folder that contains the compiled folder `test`. Default: `dist`. */
+  readonly folder?: string;
+}
+
+const DIST = fileURLToPath(new URL("../..", import.meta.url));
+/** Only ends tests that hang. */
+const TIMEOUT_MS_PER_FILE = 10 * 60_000;
+/** Many tests wait for timers or other processes, so one process for each core would leave the cores partly idle. */
+const PROCESSES = Math.min(availableParallelism() + 1, 8);
+
+/** Runs the tests and prints the report. Returns whether all passed. */
+export async function runTests({ parts, withSystem, folder = DIST }: TestSelection): Promise<boolean> {
+  const files = testFilesIn(folder).filter((file) => (parts.length === 0 || parts.some((part) => file.includes(part))) && (withSystem || !isSystemTest(file)));
+  if (files.length === 0) {
+    console.error(parts.length === 0 ? "there are no tests" : `no path of a test contains ${parts.join(" or ")}`);
+    return false;
+  }
+  const scratch = mkdtempSync(join(tmpdir(), "quire-tests-"));
+  process.on("exit", () => rmSync(scratch, { recursive: true, force: true }));
+  for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(1));
+  // The profiles of the person who runs the tests may name a real cluster.
+  process.env["XDG_CONFIG_HOME"] = join(scratch, "config");
+  delete process.env["QUIRE_PROFILE"];
+  // The tests trust only their own certificates, and Node would parse these in each of their processes, for about 100 ms.
+  delete process.env["NODE_EXTRA_CA_CERTS"];
+
+  const startMs = performance.now();
+  const report = new TestReport({ namesEachTest: parts.length > 0 });
+  const programs = groupsOf(files).map((group) => writeProgram(group, { compiled: folder, scratch }));
+  // The longer limit also ends a process that a test has kept alive.
+  for await (const event of run({ files: programs, concurrency: PROCESSES, timeout: 1.5 * TIMEOUT_MS_PER_FILE })) report.add(event);
+  if (!withSystem) console.log("\ntest/system was left out; `npm test -- --all` includes it, as CI does.");
+  return report.end(performance.now() - startMs);
+}
+
+/** Returns the paths of the source files, as a user types them. */
+function testFilesIn(folder: string): string[] {
+  return readdirSync(join(folder, "test"), { recursive: true, encoding: "utf8" })
+    .filter((file) => file.endsWith(".test.js"))
+    .map((file) => `test/${file.replaceAll("\\", "/").replace(/\.js$/, ".ts")}`);
+}
+
+/** Writes the program that runs a group, and returns its path. The report shows that path if the process itself fails, so it names the first file. */
+function writeProgram(files: readonly string[], { compiled, scratch }: { compiled: string; scratch: string }): string {
+  const group: Group = {
+    files: Object.fromEntries(files.map((file) => [file, join(compiled, file.replace(/\.ts$/, ".js"))])),
+    timeoutMsPerFile: TIMEOUT_MS_PER_FILE,
+  };
+  const program = join(scratch, `${files[0]}-and-${files.length - 1}-more.mjs`);
+  mkdirSync(dirname(program), { recursive: true });
+  writeFileSync(program, `import { runGroup } from ${JSON.stringify(new URL("run-group.js", import.meta.url))};\nrunGroup(${JSON.stringify(group)});\n`);
+  return program;
+}

@@ -1,0 +1,82 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { groupsOf } from "../../scripts/test/groups.js";
+
+/** Runs test files, which are given as their code, in one group. */
+function run(files: Record<string, string>) {
+  const folder = mkdtempSync(join(tmpdir(), "quire-runner-"));
+  try {
+    mkdirSync(join(folder, "test/x"), { recursive: true });
+    writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
+    for (const [name, code] of Object.entries(files)) {
+      writeFileSync(join(folder, `test/x/${name}.test.js`), `import { after, afterEach, before, describe, test } from "node:test";\n${code}`);
+    }
+    const main = `import { runTests } from ${JSON.stringify(new URL("../../scripts/test/run-tests.js", import.meta.url))};
+      process.exitCode = (await runTests({ parts: [], withSystem: true, folder: ${JSON.stringify(folder)} })) ? 0 : 1;`;
+    writeFileSync(join(folder, "main.js"), main);
+    return spawnSync(process.execPath, [join(folder, "main.js")], { encoding: "utf8", env: { ...process.env, NODE_TEST_CONTEXT: undefined } });
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+test("files share a process, but each has its own hooks, and skipped tests are named", () => {
+  const { status, stdout } = run({
+    a: `globalThis.calls = [];
+      before(async () => calls.push(await "before"));
+      afterEach(() => calls.push("afterEach"));
+      after(() => calls.push("after"));
+      test("one", () => calls.push("one"));`,
+    b: `describe("suite", () => { after(() => calls.push("suite ended")); test("two", () => calls.push("two")); });
+      test("three", { skip: "needs a tool" }, () => { throw new Error(); });
+      test("four", () => console.log(calls.join()));`,
+  });
+  assert.equal(status, 0, stdout);
+  assert.match(stdout, /^before,one,afterEach,after,two,suite ended$/m);
+  assert.match(stdout, /- three \(skipped: needs a tool\)/);
+  assert.match(stdout, /The slowest of 2 files.*\n.* s {2}test\/x\/[ab].test.ts\n/);
+  assert.match(stdout, / passed, 0 failed, 1 skipped\n$/);
+});
+
+test("each kind of failure is reported with its file, and the other files still run", () => {
+  const failures = {
+    thrown: `test("t", () => { throw new Error("thrown!"); });`,
+    nested: `describe("d", () => { test("t", () => { throw new Error("nested!"); }); });`,
+    before: `before(() => { throw new Error("before!"); }); test("t", () => {});`,
+    after: `after(() => { throw new Error("after!"); }); test("t", () => {});`,
+    import: `throw new Error("import!");`,
+    uncaught: `test("t", () => new Promise(() => setTimeout(() => { throw new Error("uncaught!"); })));`,
+    unhandled: `test("t", () => new Promise(() => { setTimeout(() => {}, 50); Promise.reject(new Error("unhandled!")); }));`,
+  };
+  const { status, stdout } = run({ ...failures, empty: "", z: `test("t", () => {});` });
+  assert.equal(status, 1);
+  for (const name of Object.keys(failures)) assert.match(stdout, new RegExp(`✖ test/x/${name}.test.ts.*\\n +Error: ${name}!`));
+  assert.match(stdout, /✖ test\/x\/empty.test.ts\n +Error: the file declares no test/);
+  assert.match(stdout, /✔ test\/x\/z.test.ts/);
+});
+
+for (const [what, body] of Object.entries({
+  "ends its process": "process.exit(0)",
+  "never ends": "new Promise(() => {})",
+  "throws after its end": "void setTimeout(() => { throw new Error(); }, 50)",
+})) {
+  test(`a test that ${what} fails the run`, () => {
+    const { status, stdout } = run({ a: `test("t", () => {});`, b: `test("t", () => ${body});` });
+    assert.equal(status, 1, stdout);
+    assert.match(stdout, /passed, [1-9]\d* failed/);
+  });
+}
+
+test("groups stay within a folder, have even sizes, and contain each file once", () => {
+  const broker = Array.from({ length: 50 }, (_, at) => `test/broker/${100 + at}.test.ts`);
+  const groups = groupsOf(["test/system/b.test.ts", "test/system/a.test.ts", ...broker, "test/base/a.test.ts"]);
+  assert.deepEqual(
+    groups.map(({ length }) => length),
+    [1, 17, 16, 17, 1, 1],
+  );
+  assert.deepEqual(groups.slice(1, 4).flat(), broker);
+});
