@@ -1,5 +1,4 @@
-// `npm run bench -- [--rows a,b] [--rounds 3] [--quick] [--peers] [--no-baseline] [--no-released] [--no-kafka]`:
-// measures the rows of scripts/bench/rows.ts, and writes scripts/bench/RESULTS.md.
+// `npm run bench -- SCENARIO … [options]`: measures, compares and profiles. `--help` lists the options.
 import "./build.mjs";
 
 await import("../dist/scripts/bench/main.js");

@@ -1,203 +1,93 @@
-/**
- * Measures the rows of the matrix, the brokers and what they are compared with in turn. Writes the results after each row, so that an
- * interrupted run keeps them.
- */
-import { type ChildProcess, execFile, spawn } from "node:child_process";
-import { once } from "node:events";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { createInterface } from "node:readline";
-import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
-import type { BenchResult } from "../../src/cli/bench/result.js";
-import { releasedVersion } from "../../test/support/released-version.js";
-import { KafkaStreams } from "./kafka-streams.js";
-import { readOptions } from "./options.js";
-import { type Figures, type QueueRow, queueRows } from "./queues/rows.js";
-import { figureOutcome, halfRateOf, outcomeOf, page, type RowOutcome } from "./results-page.js";
-import { type BaselineResult, type KafkaResult, type Row, type Run, rows, type Scale } from "./rows.js";
-import { type MeasuredRow, transactionRows } from "./transactions/rows.js";
+/** The command `npm run bench`. The README of this folder describes it. */
+import { ExitCode } from "../../src/cli/command-line/exit-codes.js";
+import { interruption } from "../../src/cli/command-line/signals.js";
+import { print, printMessage } from "../../src/cli/output/print.js";
+import { describeMachine, formatManualTable, MANUAL_ROWS } from "./manual-table.js";
+import { listScenarios, type Options, readOptions, USAGE } from "./options.js";
+import { planSides, type Sides } from "./plan-sides.js";
+import { formatReport } from "./profile/format-report.js";
+import { profileSide } from "./profile/profile-side.js";
+import { alternate, formatRounds, type SideResult } from "./rounds.js";
+import type { Figures } from "./scenario.js";
+import { SCENARIOS } from "./scenarios.js";
+import { Side } from "./side.js";
 
-const HERE = join("scripts", "bench");
-const RESULTS = join(HERE, "results.json");
-const PAGE = join(HERE, "RESULTS.md");
-const QUIRE = fileURLToPath(new URL("../../src/cli/quire.js", import.meta.url));
-const QUEUE_BENCH = join("dist", HERE, "queues", "main.js");
-const TRANSACTION_BENCH = join("dist", HERE, "transactions", "main.js");
-/** That program is itself the client, and gets the same room as all other clients (docs/performance.md). */
-const TRANSACTION_COMMAND = ["--initial-old-space-size=96", TRANSACTION_BENCH];
-const ALL_ROWS = [...rows, ...queueRows, ...transactionRows];
-const QUICK_SHARE = 0.1;
-const OUTPUT_BYTES_MAX = 64 * 1024 * 1024;
+const signal = interruption();
+const messageOf = (thrown: unknown): string => (thrown instanceof Error ? thrown.message : String(thrown));
 
-const options = readOptions(ALL_ROWS.map(({ name }) => name));
-const { rounds } = options;
-const share = options.quick ? QUICK_SHARE : 1;
-const printMessage = (message: string): void => {
-  process.stderr.write(`${message}\n`);
-};
-
-let running: ChildProcess | undefined;
-let isInterrupted = false;
-/**
- * A benchmark that is interrupted stops its brokers and removes their folders. Ctrl-C reaches it directly. SIGTERM
- * reaches only this process, which passes it on.
- */
-process.on("SIGINT", () => {
-  isInterrupted = true;
-});
-process.on("SIGTERM", () => {
-  isInterrupted = true;
-  running?.kill("SIGTERM");
-});
-
-/** Runs a program that prints one JSON object. After a failed benchmark, the object is in the output too. */
-async function run<T>(args: readonly string[]): Promise<T> {
-  if (isInterrupted) throw new Error("interrupted");
+/** Starts the sides one after the other, so that each has the machine for its warm-up, and runs the rounds. */
+async function measure(plans: Sides, rounds: number): Promise<[SideResult, ...SideResult[]]> {
+  const sides = plans.map((plan) => new Side(plan));
+  const stop = () => Promise.all(sides.map((side) => side[Symbol.asyncDispose]()));
+  signal.addEventListener("abort", stop);
   try {
-    const execution = promisify(execFile)(process.execPath, [...args], { maxBuffer: OUTPUT_BYTES_MAX });
-    running = execution.child;
-    const { stdout } = await execution;
-    return JSON.parse(stdout) as T;
-  } catch (thrown) {
-    const stdout = thrown instanceof Error && "stdout" in thrown ? String(thrown.stdout) : "";
-    if (!stdout.startsWith("{")) throw thrown;
-    return JSON.parse(stdout) as T;
+    for (const side of sides) await side.start();
+    const turns = sides.map((side) => () => side.turn());
+    const figures = await alternate(turns, rounds);
+    const resultOf = (at: number): SideResult => ({ name: plans[at]?.name ?? "", rounds: figures[at] ?? [] });
+    return [resultOf(0), ...plans.slice(1).map((_, at) => resultOf(at + 1))];
+  } finally {
+    signal.removeEventListener("abort", stop);
+    await stop();
   }
 }
 
-const runBench = (args: readonly string[], program = QUIRE): Promise<BenchResult> => run([program, "bench", ...args, "--json"]);
-
-/** Returns the command line of the released version, which has the same benchmarks. Undefined, after a message, if it cannot be built. */
-function releasedProgram(): string | undefined {
-  const released = releasedVersion();
-  if (typeof released !== "string") return released.program;
-  printMessage(`The released version is skipped: it ${released}`);
-  return undefined;
+async function runScenario(plans: Sides, { profile, json, rounds }: Options): Promise<void> {
+  const [{ scenario }] = plans;
+  const { title, obstacle } = SCENARIOS.get(scenario) ?? {};
+  const missing = obstacle?.();
+  if (missing !== undefined) return printMessage(`skipped: ${scenario} (${missing})`);
+  printMessage(`Running ${scenario} …`);
+  if (profile) {
+    const report = await profileSide(plans[0], signal);
+    return print(json ? JSON.stringify({ scenario, ...report }) : `${formatReport(`${scenario}: ${title}`, report)}\n`);
+  }
+  const sides = await measure(plans, rounds);
+  print(json ? JSON.stringify({ scenario, sides }) : `${scenario}: ${title}\n${formatRounds(sides)}\n`);
 }
 
-let kafka: Promise<KafkaStreams | undefined> | undefined;
-
-async function stopKafka(): Promise<void> {
-  const started = kafka;
-  kafka = Promise.resolve(undefined);
-  // A failure of the start has already been reported.
-  await (await started?.catch(() => undefined))?.[Symbol.asyncDispose]();
-}
-
-/** After a failure, the rows continue without Kafka, so that their other figures are kept. */
-async function measureKafka({ kafkaRecordBytes }: Row): Promise<KafkaResult | undefined> {
-  if (kafkaRecordBytes === undefined || !options.peers || options["no-kafka"]) return undefined;
-  try {
-    if (isInterrupted) throw new Error("interrupted");
-    kafka ??= KafkaStreams.start(share);
-    return await (await kafka)?.measure(kafkaRecordBytes);
-  } catch (thrown) {
-    if (isInterrupted) throw thrown;
-    process.exitCode = 1;
-    printMessage(`Kafka failed, and is skipped from now on: ${thrown instanceof Error ? thrown.message : String(thrown)}`);
-    await stopKafka();
-    return undefined;
+async function runScenarios(all: readonly Sides[], options: Options): Promise<void> {
+  printMessage(describeMachine());
+  for (const plans of all) {
+    signal.throwIfAborted();
+    try {
+      await runScenario(plans, options);
+    } catch (thrown) {
+      signal.throwIfAborted();
+      // The other scenarios still run.
+      process.exitCode = ExitCode.failed;
+      printMessage(`FAILED: ${plans[0].scenario}: ${messageOf(thrown)}`);
+    }
   }
 }
 
-async function measureRow(row: Row, scale: Scale): Promise<RowOutcome | undefined> {
-  const args = row.bench(scale);
-  const releasedQuire = row.runsReleased === true && !options["no-released"] ? releasedProgram() : undefined;
-  const baselineArgs = options["no-baseline"] ? undefined : row.baseline?.(scale);
-  const runs: Run[] = [];
-  for (let round = 1; round <= rounds; round++) {
-    printMessage(`${row.name}, ${round} of ${rounds}: quire bench ${args.join(" ")}`);
-    // The brokers run between their comparisons, because the speed of a machine drifts.
-    const released = releasedQuire === undefined ? undefined : await runBench(args, releasedQuire);
-    const bench = await runBench(args);
-    const baseline = baselineArgs && (await run<BaselineResult>([join(HERE, row.baselineScript ?? "baseline.mjs"), ...baselineArgs]));
-    runs.push({ released, bench, baseline, kafka: await measureKafka(row) });
+async function printManualTable(options: Options): Promise<void> {
+  const machine = describeMachine();
+  const results = new Map<string, readonly Figures[]>();
+  for (const scenario of MANUAL_ROWS.keys()) {
+    signal.throwIfAborted();
+    printMessage(`Running ${scenario} …`);
+    const [{ rounds }] = await measure(planSides(scenario, options), options.rounds);
+    results.set(scenario, rounds);
   }
-  return outcomeOf(row, runs, `quire bench ${args.join(" ")}`);
+  print(`${formatManualTable(results)}\n\n${machine}`);
 }
 
-async function measureQueueRow(row: QueueRow): Promise<RowOutcome | undefined> {
-  const { name } = row;
-  const runs: { readonly conditions: RowOutcome["conditions"]; readonly figures: Figures }[] = [];
-  for (let round = 1; round <= rounds; round++) {
-    printMessage(`${name}, ${round} of ${rounds}`);
-    runs.push(await run([QUEUE_BENCH, name, String(share)]));
-  }
-  return runs[0] && namedOutcome(row, QUEUE_BENCH, { name, conditions: runs[0].conditions, rounds: runs.map(({ figures }) => figures) });
+/** Returns the command to run. Mistakes in the command line are found here, before anything is measured. */
+function prepare(): () => Promise<void> | void {
+  const options = readOptions(process.argv.slice(2));
+  if (options.help) return () => print(USAGE);
+  if (options.list) return () => print(listScenarios());
+  if (options.table) return () => printManualTable(options);
+  const all = options.scenarios.map((scenario) => planSides(scenario, options));
+  return () => runScenarios(all, options);
 }
 
-/** The outcome of a row whose program prints figures by their names. */
-function namedOutcome({ name, title, figures }: QueueRow, program: string, measured: MeasuredRow): RowOutcome {
-  const valuesOf = (figure: string): number[] => measured.rounds.flatMap((each) => each[figure] ?? []);
-  const outcomes = Object.entries(figures).map(([figure, shown]) => figureOutcome(shown, valuesOf(figure)));
-  return { name, title, command: `node ${program} ${name}`, runs: rounds, conditions: measured.conditions, figures: outcomes, processes: [] };
+let run: ReturnType<typeof prepare> | undefined;
+try {
+  run = prepare();
+  await run();
+} catch (thrown) {
+  printMessage(signal.aborted ? "interrupted" : messageOf(thrown));
+  process.exitCode ??= run === undefined ? ExitCode.usage : ExitCode.failed;
 }
-
-const chosenRows = ALL_ROWS.filter(({ name }) => options.rows.includes(name));
-
-/** Stored results by the name of the row. A quick run does not use them, because it does not store its own either. */
-const known = new Map<string, RowOutcome>(
-  existsSync(RESULTS) && !options.quick ? (JSON.parse(readFileSync(RESULTS, "utf8")) as RowOutcome[]).map((row): [string, RowOutcome] => [row.name, row]) : [],
-);
-
-/** Half of the rate of the row named by `halfOf`; 0 while that is unknown. */
-const halfRate = ({ halfOf }: Row): number => halfRateOf(halfOf === undefined ? undefined : known.get(halfOf));
-
-const outcomes = (): RowOutcome[] => ALL_ROWS.flatMap(({ name }) => known.get(name) ?? []);
-
-function keep(outcome: RowOutcome): void {
-  known.set(outcome.name, outcome);
-  if (options.quick) return;
-  writeFileSync(RESULTS, `${JSON.stringify(outcomes(), null, 2)}\n`);
-  writeFileSync(PAGE, page(outcomes()));
-}
-
-async function measureAndKeep(row: Row | QueueRow): Promise<void> {
-  const scale: Scale = {
-    share,
-    halfRate: "bench" in row ? halfRate(row) : 0,
-    mayDropCaches: process.platform === "linux" && process.getuid?.() === 0,
-  };
-  const outcome = await ("bench" in row ? measureRow(row, scale) : measureQueueRow(row));
-  if (outcome !== undefined) keep(outcome);
-}
-
-/** One process measures all chosen rows of transactions with all their rounds, because they share Kafka. */
-async function measureAndKeepTransactions(chosen: readonly QueueRow[]): Promise<void> {
-  const args = [
-    ...TRANSACTION_COMMAND,
-    chosen.map(({ name }) => name).join(","),
-    String(share),
-    String(rounds),
-    ...(options["no-kafka"] ? ["--without-kafka"] : []),
-  ];
-  const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] });
-  const ended = once(child, "exit");
-  running = child;
-  for await (const line of createInterface(child.stdout)) {
-    const measured = JSON.parse(line) as MeasuredRow;
-    const row = chosen.find(({ name }) => name === measured.name);
-    if (row !== undefined) keep(namedOutcome(row, TRANSACTION_COMMAND.join(" "), measured));
-  }
-  const [code] = await ended;
-  if (code !== 0) process.exitCode = 1;
-}
-
-const chosenTransactions = transactionRows.filter((row) => chosenRows.includes(row));
-for (const row of chosenRows.filter((each) => !chosenTransactions.some(({ name }) => name === each.name))) {
-  try {
-    const peakRow = "bench" in row && halfRate(row) === 0 ? rows.find(({ name }) => name === row.halfOf) : undefined;
-    if (peakRow !== undefined) await measureAndKeep(peakRow);
-    await measureAndKeep(row);
-  } catch (thrown) {
-    // The next rows are still measured.
-    process.exitCode = 1;
-    if (isInterrupted) break;
-    printMessage(`${row.name} failed: ${thrown instanceof Error ? thrown.message : String(thrown)}`);
-  }
-}
-await stopKafka();
-if (chosenTransactions.length > 0 && !isInterrupted) await measureAndKeepTransactions(chosenTransactions);
-if (options.quick) process.stdout.write(page(outcomes()));
-else printMessage(`The results are in ${PAGE}`);

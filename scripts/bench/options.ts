@@ -1,42 +1,77 @@
+/** Reads the command line of `npm run bench`. */
 import { parseArgs } from "node:util";
+import { prose } from "../../src/cli/output/print.js";
+import type { Setup } from "./scenario.js";
+import { SCENARIOS } from "./scenarios.js";
 
-const USAGE = `Measures the benchmarks and writes scripts/bench/RESULTS.md. All rows together take hours.
+export const USAGE = `npm run bench -- SCENARIO … [options]
 
-npm run bench -- [options]
+Measures scenarios with three real brokers on this machine. Each takes one to a few minutes.
 
-  --rows a,b      only these rows
-  --rounds N      runs of each row (default 3)
-  --quick         one short run of each row; prints the results and does not store them
-  --peers         compares the rows "end-to-end" with Kafka too, which needs Java and Maven
-  --no-baseline, --no-released, --no-kafka
-                  leave out a comparison`;
+  --list             List the scenarios and their peers
+  --against OTHER    Run OTHER in alternating turns, and print the ratios. OTHER is a commit, the folder of a built
+                     checkout, a peer of the scenario, or another scenario. May be repeated
+  --no-fsync         Let Quire and its peers acknowledge records without a sync
+  --rounds N         Turns of each side. Default: 3
+  --seconds N        Length of a turn. Default: that of the scenario
+  --warm-up N        Seconds of load before the measurement. Default: that of the scenario
+  --profile          Print where each process spends CPU time, allocates and copies
+  --json             Print the figures of all rounds, or the profile, as one line of JSON for each scenario
+  --smoke            Run one tiny turn, to see that a scenario works. Without a scenario, runs all
+  --table            Measure and print the table of docs/performance.md, in about five minutes
 
-type Flag = "quick" | "peers" | "no-baseline" | "no-released" | "no-kafka";
+Examples:
+  npm run bench -- end-to-end-1k --against HEAD~1
+  npm run bench -- jobs --against bullmq --against rabbitmq
+  npm run bench -- tls --against end-to-end-1k
+  npm run bench -- many-clients --profile`;
 
-interface BenchOptions extends Readonly<Record<Flag, boolean>> {
-  readonly rows: readonly string[];
+export interface Options extends Readonly<Record<"help" | "list" | "profile" | "json" | "table", boolean>> {
+  readonly scenarios: readonly string[];
+  readonly against: readonly string[];
   readonly rounds: number;
+  readonly setup: Omit<Setup, "build">;
 }
 
-/** Reads the command line. Ends the process after `--help` or a mistake. */
-export function readOptions(rowNames: readonly string[]): BenchOptions {
+const SMOKE = { rounds: 1, warmUpSeconds: 0.5, turnSeconds: 1 };
+const ROUNDS = 3;
+
+export const listScenarios = (): string =>
+  prose([["SCENARIO", "PEERS", "LOAD"], ...[...SCENARIOS].map(([name, { peers = {}, title }]) => [name, Object.keys(peers).join(", "), title])]);
+
+/** @throws Error with a message for the user */
+export function readOptions(args: readonly string[]): Options {
   const [text, flag] = [{ type: "string" }, { type: "boolean", default: false }] as const;
-  try {
-    const { values } = parseArgs({
-      options: { rows: text, rounds: text, quick: flag, peers: flag, "no-baseline": flag, "no-released": flag, "no-kafka": flag, help: flag },
-    });
-    if (values.help) {
-      process.stdout.write(`${USAGE}\n\nRows:\n  ${rowNames.join("\n  ")}\n`);
-      process.exit(0);
-    }
-    const rows = values.rows?.split(",") ?? rowNames;
-    const wrong = rows.find((name) => !rowNames.includes(name));
-    if (wrong !== undefined) throw new Error(`There is no row ${wrong}`);
-    const rounds = Number(values.rounds ?? (values.quick ? 1 : 3));
-    if (!Number.isInteger(rounds) || rounds < 1) throw new Error(`--rounds is ${values.rounds}; use a whole number above 0`);
-    return { ...values, rows, rounds };
-  } catch (thrown) {
-    process.stderr.write(`${(thrown as Error).message}\nnpm run bench -- --help lists the options and the rows.\n`);
-    process.exit(2);
+  const flags = { help: flag, list: flag, profile: flag, json: flag, table: flag, smoke: flag, "no-fsync": flag };
+  const { values, positionals: scenarios } = parseArgs({
+    args: [...args],
+    allowPositionals: true,
+    options: { ...flags, against: { type: "string", multiple: true }, rounds: text, seconds: text, "warm-up": text },
+  });
+  const { help, list, profile, json, table, smoke, against = [] } = values;
+  const unknown = scenarios.find((name) => !SCENARIOS.has(name));
+  if (unknown !== undefined) throw new Error(`There is no scenario ${unknown}; --list shows them`);
+  if (profile && against.length > 0) throw new Error("--profile records one side; leave out --against");
+  if (table && (scenarios.length > 0 || against.length > 0 || profile || json || values["no-fsync"])) {
+    throw new Error("--table has fixed scenarios and settings; give only --rounds, --seconds, --warm-up or --smoke with it");
   }
+  const numberOf = (name: "rounds" | "seconds" | "warm-up", min: number): number | undefined => {
+    const given = values[name];
+    if (given !== undefined && !(Number(given) >= min && Number.isFinite(Number(given))))
+      throw new Error(`--${name} ${given} is not a number of at least ${min}`);
+    return given === undefined ? undefined : Number(given);
+  };
+  const presets = smoke ? SMOKE : undefined;
+  return {
+    ...{ list, profile, json, table, against },
+    help: help || (scenarios.length === 0 && !list && !table && !smoke),
+    scenarios: scenarios.length > 0 ? scenarios : [...SCENARIOS.keys()],
+    rounds: numberOf("rounds", 1) ?? presets?.rounds ?? (table ? 1 : ROUNDS),
+    setup: {
+      fsync: !values["no-fsync"],
+      isSmoke: smoke,
+      warmUpSeconds: numberOf("warm-up", 0) ?? presets?.warmUpSeconds,
+      turnSeconds: numberOf("seconds", 0.1) ?? presets?.turnSeconds,
+    },
+  };
 }

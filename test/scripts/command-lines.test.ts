@@ -3,8 +3,8 @@ import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 
 const SCRIPTS = ["check", "deb", "languages", "model", "runners", "test"].map((name) => `scripts/${name}.mjs`);
-/** Their scripts build first. */
-const PROGRAMS = ["measure", "profile"].map((name) => `dist/scripts/${name}/main.js`);
+/** Its script builds first. */
+const PROGRAMS = ["dist/scripts/bench/main.js"];
 
 for (const file of [...SCRIPTS, ...PROGRAMS]) {
   test(`${file} answers --help, and refuses an unknown option without a stack`, () => {

@@ -21,6 +21,8 @@ export interface LocalClusterOptions {
   readonly flagsOf?: (nodeId: number) => readonly string[];
   /** Arguments of Node itself, for every broker. */
   readonly nodeArguments?: readonly string[];
+  /** The main file of the command line, for example of another build. Default: that of this one. */
+  readonly program?: string;
   /** Called with each line that a broker prints. */
   readonly onLine?: (nodeId: number, line: string) => void;
   /** Called when a broker ends unexpectedly. */
@@ -104,7 +106,7 @@ export class LocalCluster {
 
   /** @param clusterFlags the flags with which the broker finds its cluster */
   #add(ports: Ports, clusterFlags: readonly string[]): BrokerProcess {
-    const { folder, flags = [], flagsOf, nodeArguments, onLine, onDeath } = this.#options;
+    const { folder, flags = [], flagsOf, nodeArguments, program, onLine, onDeath } = this.#options;
     const { client, peer, http, kafka } = ports;
     const nodeId = this.#brokers.length + 1;
     const others = (): BrokerProcess[] => this.#brokers.filter((other) => other !== broker);
@@ -121,6 +123,7 @@ export class LocalCluster {
         ...(flagsOf?.(nodeId) ?? []),
       ],
       ...(nodeArguments === undefined ? {} : { nodeArguments }),
+      ...(program === undefined ? {} : { program }),
       onLine: (line) => onLine?.(nodeId, line),
       onDeath: (how) => onDeath?.(broker, how, others()),
     });

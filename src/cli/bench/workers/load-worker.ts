@@ -4,10 +4,7 @@ import { WorkerProcess } from "../../local/worker-process.js";
 import type { Job, LoadCalls, WorkerReport } from "./worker-messages.js";
 
 const PROGRAM = fileURLToPath(new URL("./worker-program.js", import.meta.url));
-/**
- * An argument that gives V8 more initial memory for old objects, so that it collects the whole heap less often (`docs/performance.md`). The baseline of `npm
- * run bench` uses the same value.
- */
+/** An argument that gives V8 more initial memory for old objects, so that it collects the whole heap less often (`docs/performance.md`). */
 const MEMORY_ARGUMENTS = ["--initial-old-space-size=96"];
 
 /** Starts a process that produces or consumes, and receives its reports. */

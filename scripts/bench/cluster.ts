@@ -1,0 +1,60 @@
+import { rmSync } from "node:fs";
+import { Probes } from "../../src/cli/bench/probes/probes.js";
+import { LocalCluster, type LocalClusterOptions } from "../../src/cli/local/local-cluster.js";
+import { untilComplete } from "../../src/cli/status/until-complete.js";
+import type { ConnectOptions, CreateTopicOptions, Quire, Topic } from "../../src/client/index.js";
+import type { Client } from "./builds.js";
+import { probeMeter } from "./costs.js";
+import { createFolder } from "./programs.js";
+import type { Meter, Setup } from "./scenario.js";
+
+const BROKERS = 3;
+const TIMEOUT_MS = 120_000;
+
+type ClusterOptions = Pick<LocalClusterOptions, "http" | "kafkaPortBase" | "flags" | "flagsOf"> & Pick<ConnectOptions, "tls">;
+
+/** Three brokers and a client of the side's build. Only a cluster that must end before its side needs to be disposed. */
+export interface Cluster extends AsyncDisposable {
+  readonly local: LocalCluster;
+  readonly quire: Quire;
+  /** @param noun what the work counts, such as "job" */
+  meter(noun: string): Meter;
+  /** Creates a topic for bytes, with the durability of the run, and waits for its replicas. */
+  createTopic(name: string, options: CreateTopicOptions): Promise<Topic<Uint8Array>>;
+  untilComplete(): Promise<unknown>;
+}
+
+export async function startCluster({ build, fsync }: Setup, { tls, ...options }: ClusterOptions = {}): Promise<Cluster> {
+  const { connect, bytes } = (await import(build.client)) as Client;
+  const folder = createFolder("cluster");
+  const probes = await Probes.listen();
+  const local = await LocalCluster.start({ ...options, folder, brokers: BROKERS, program: build.program, nodeArguments: probes.nodeArguments });
+  // Left alone, the brokers would stop cleanly, and write into the folder while it is removed.
+  const kill = (): void => {
+    for (const broker of local.brokers) broker.signal("SIGKILL");
+  };
+  process.once("exit", kill);
+  const quire = await connect({ brokers: local.addresses, connectTimeoutMs: TIMEOUT_MS, adminTimeoutMs: TIMEOUT_MS, ...(tls && { tls }) });
+  const cluster: Cluster = {
+    local,
+    quire,
+    meter: (noun) => probeMeter(probes, noun),
+    untilComplete: () => untilComplete(quire, { brokers: local.brokers.length, timeoutMs: TIMEOUT_MS }),
+    async createTopic(name, topicOptions) {
+      const topic = quire.topic(name, { serializer: bytes });
+      await topic.create({ ...topicOptions, settings: { flush: fsync ? "batch" : "interval", ...topicOptions.settings } });
+      await cluster.untilComplete();
+      return topic;
+    },
+    async [Symbol.asyncDispose]() {
+      await quire.close();
+      process.off("exit", kill);
+      kill();
+      await Promise.all(local.brokers.map((broker) => broker.gone()));
+      probes.close();
+      rmSync(folder, { recursive: true, force: true });
+    },
+  };
+  await cluster.untilComplete();
+  return cluster;
+}

@@ -1,0 +1,30 @@
+/** Relates the CPU time, messages and syncs of servers to the work that they have done. */
+import { announcePhase } from "../../src/cli/bench/probes/announce-phase.js";
+import type { ProbeFigures } from "../../src/cli/bench/probes/probe-messages.js";
+import type { Probes } from "../../src/cli/bench/probes/probes.js";
+import type { Figures, Meter } from "./scenario.js";
+
+export const PEAK_MEMORY = "peak memory of a broker, MB";
+export const cpuLabel = (noun: string): string => `CPU of all brokers, µs per ${noun}`;
+
+type Usage = Pick<ProbeFigures, "cpuSeconds" | "messages" | "syncs" | "peakBytes">;
+
+/** The counts of messages and syncs depend less on a noisy machine than times do. @param noun what `count` counts */
+export function costsOf(brokers: readonly Usage[], count: number, noun: string): Figures {
+  const each = (field: keyof Usage): number => brokers.reduce((sum, usage) => sum + usage[field], 0) / count;
+  return {
+    [cpuLabel(noun)]: 1e6 * each("cpuSeconds"),
+    [`messages of all brokers per 1,000 ${noun}s`]: 1_000 * each("messages"),
+    [`syncs of all brokers per 1,000 ${noun}s`]: 1_000 * each("syncs"),
+    [PEAK_MEMORY]: Math.max(...brokers.map(({ peakBytes }) => peakBytes / 1e6)),
+  };
+}
+
+/** A meter for the processes that run with `probes.nodeArguments`. Its work is the phase that `--profile` records. */
+export const probeMeter =
+  (probes: Probes, noun: string): Meter =>
+  async (work) => {
+    await probes.startPhase();
+    const { count, figures } = await announcePhase("measured", work);
+    return { ...figures, ...costsOf([...(await probes.figures()).values()], count, noun) };
+  };

@@ -1,0 +1,21 @@
+import { join } from "node:path";
+import { Probes } from "../../../src/cli/bench/probes/probes.js";
+import { probeMeter } from "../costs.js";
+import { CLIENT_NODE_ARGUMENTS, createFolder, startWorker } from "../programs.js";
+import { type Load, warmUp } from "../scenario.js";
+import type { BaselineCalls } from "./baseline-program.js";
+
+const PROGRAM = new URL("baseline-program.js", import.meta.url);
+/** The baseline has little code, which V8 compiles soon. */
+const WARM_UP_SECONDS = 5;
+
+/** The most that Node, gRPC and the disk allow for the scenario `many-clients`: three servers that only append, replicate, sync and acknowledge. */
+export const baseline: Load = async (setup) => {
+  const [folder, probes] = [createFolder("baseline"), await Probes.listen()];
+  const servers = [1, 2, 3].map((number) => startWorker<BaselineCalls>(PROGRAM, `server ${number}`, [...CLIENT_NODE_ARGUMENTS, ...probes.nodeArguments]));
+  const ports = await Promise.all(servers.map((server, at) => server.call("serve", join(folder, String(at)), setup.fsync)));
+  await Promise.all(servers.map((server, at) => server.call("replicateTo", ports.toSpliced(at, 1))));
+  const clients = startWorker<BaselineCalls>(PROGRAM, "clients");
+  await clients.call("connect", ports, setup.isSmoke ? 4 : 64);
+  return await warmUp(setup, { warmUpSeconds: WARM_UP_SECONDS, meter: probeMeter(probes, "record"), run: (durationMs) => clients.call("send", durationMs) });
+};

@@ -1,0 +1,22 @@
+import { buildIn, findBuild, ROOT } from "./builds.js";
+import type { Options } from "./options.js";
+import { PEERS } from "./scenario.js";
+import { SCENARIOS } from "./scenarios.js";
+import type { SidePlan } from "./side.js";
+
+export type Sides = readonly [own: SidePlan, ...others: SidePlan[]];
+
+/** Returns the side of this build, and one for each `--against`. @throws Error if one of those names nothing that can run the scenario */
+export function planSides(scenario: string, { against, setup }: Pick<Options, "against" | "setup">): Sides {
+  const own: SidePlan = { name: "this build", scenario, peer: undefined, setup: { ...setup, build: buildIn(ROOT) } };
+  const planOther = (name: string): SidePlan => {
+    if (SCENARIOS.has(name)) return { ...own, name, scenario: name };
+    const peer = PEERS.find((each) => each === name);
+    if (peer !== undefined && SCENARIOS.get(scenario)?.peers?.[peer] === undefined) throw new Error(`${scenario} has no peer ${peer}; --list shows the peers`);
+    if (peer !== undefined) return { ...own, name, peer };
+    const build = findBuild(name);
+    if (build === undefined) throw new Error(`--against ${name} is not a commit, a checkout, a peer or a scenario`);
+    return { ...own, name, setup: { ...setup, build } };
+  };
+  return [own, ...against.map(planOther)];
+}

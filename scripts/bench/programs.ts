@@ -1,0 +1,54 @@
+/** Starts the child programs of a side. All of them end with the side's process. */
+import { type ChildProcessByStdio, spawn } from "node:child_process";
+import { mkdtempSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Readable, Writable } from "node:stream";
+import { fileURLToPath } from "node:url";
+import { WorkerProcess } from "../../src/cli/local/worker-process.js";
+
+/** The clients of `quire bench` get the same room (docs/performance.md). */
+export const CLIENT_NODE_ARGUMENTS = ["--initial-old-space-size=96"];
+
+export type Program = ChildProcessByStdio<Writable, Readable, null>;
+type Functions<Calls> = { readonly [Name in keyof Calls]: (...parameters: never) => unknown };
+
+const running = new Set<Program>();
+process.on("exit", () => {
+  for (const program of running) signalProgram(program, "SIGKILL");
+});
+
+/** Starts any program in a process group of its own, so that signals also reach its children. The caller must read or discard its output. */
+export function startProgram(command: string, args: readonly string[], environment: NodeJS.ProcessEnv = {}): Program {
+  const program = spawn(command, args, { cwd: tmpdir(), env: { ...process.env, ...environment }, stdio: ["pipe", "pipe", "inherit"], detached: true });
+  running.add(program);
+  return program.once("exit", () => running.delete(program));
+}
+
+export function signalProgram({ pid }: Program, signal: NodeJS.Signals): void {
+  try {
+    if (pid !== undefined) process.kill(-pid, signal);
+  } catch (thrown) {
+    // The group may have ended before Node has reported it.
+    if ((thrown as NodeJS.ErrnoException).code !== "ESRCH") throw thrown;
+  }
+}
+
+/** Runs a program to its end, and returns its output. @throws Error if it fails */
+export async function runProgram(command: string, args: readonly string[], environment?: NodeJS.ProcessEnv): Promise<string> {
+  const program = startProgram(command, args, environment);
+  let output = "";
+  program.stdout.setEncoding("utf8").on("data", (text) => {
+    output += text;
+  });
+  const code = await new Promise((resolve, reject) => program.once("close", resolve).once("error", reject));
+  if (code !== 0) throw new Error(`${[command, ...args].join(" ")} failed with exit code ${code}\n${output}`);
+  return output;
+}
+
+/** Starts a module that calls `serveParent`. The name is its argument, and appears in profiles. */
+export const startWorker = <Calls extends Functions<Calls>>(module: URL, name: string, nodeArguments = CLIENT_NODE_ARGUMENTS): WorkerProcess<Calls> =>
+  new WorkerProcess<Calls>({ name, program: fileURLToPath(module), programArguments: [name], nodeArguments });
+
+/** Creates a folder inside the side's temporary folder, which is removed with the side. */
+export const createFolder = (name: string): string => mkdtempSync(join(tmpdir(), `${name}-`));

@@ -1,0 +1,67 @@
+/** The types that all scenarios share, and the warm-up of a load. */
+import type { Build } from "./builds.js";
+
+/** Measured values by their labels, which include the units. The first one is the main figure. NaN means that a value is unknown. */
+export type Figures = Readonly<Record<string, number>>;
+
+/** Measures once. Between its turns a load must be idle, because the other sides of a comparison run then. */
+export type Turn = () => Promise<Figures>;
+
+/** Starts the servers and clients of a scenario, and warms them up. It needs no cleanup: its programs and temporary files end with its side. */
+export type Load = (setup: Setup) => Promise<Turn>;
+
+export interface Setup {
+  readonly build: Build;
+  /** Whether servers sync records before they acknowledge them. */
+  readonly fsync: boolean;
+  /** Whether to use tiny amounts, which only show that the scenario works. */
+  readonly isSmoke: boolean;
+  /** These two replace the times of the scenario. */
+  readonly warmUpSeconds: number | undefined;
+  readonly turnSeconds: number | undefined;
+}
+
+export const PEERS = ["kafka", "bullmq", "rabbitmq", "baseline"] as const;
+export type Peer = (typeof PEERS)[number];
+
+export interface Scenario {
+  readonly title: string;
+  readonly load: Load;
+  /** The `quire bench` command that the load runs, if there is one. */
+  readonly command?: string;
+  /** The same load on other systems. Their figures have the same labels. */
+  readonly peers?: Readonly<Partial<Record<Peer, Load>>>;
+  /** Returns what this machine lacks for the scenario, if anything. */
+  readonly obstacle?: () => string | undefined;
+}
+
+/** The result of some seconds of load. `count` is the number of records, jobs or transactions, by which costs are divided. */
+export interface Work {
+  readonly count: number;
+  readonly figures: Figures;
+}
+
+/** Runs work, and adds the servers' costs to its figures. */
+export type Meter = (work: () => Promise<Work>) => Promise<Figures>;
+
+const TURN_SECONDS = 8;
+
+interface SteadyLoad {
+  readonly warmUpSeconds: number;
+  readonly meter: Meter;
+  readonly run: (durationMs: number) => Promise<Work>;
+}
+
+/** Warms up servers that stay up for all turns, and returns the turn. */
+export async function warmUp(setup: Setup, { warmUpSeconds, meter, run }: SteadyLoad): Promise<Turn> {
+  const turnMs = 1_000 * (setup.turnSeconds ?? TURN_SECONDS);
+  const warmMs = performance.now() + 1_000 * (setup.warmUpSeconds ?? warmUpSeconds);
+  while (performance.now() < warmMs) await run(Math.ceil(Math.min(turnMs, warmMs - performance.now())));
+  return () => meter(() => run(turnMs));
+}
+
+export const perSecond = (count: number, sinceMs: number): number => (1_000 * count) / (performance.now() - sinceMs);
+
+/** NaN without values. */
+export const quantile = (values: readonly number[], share: number): number =>
+  values.toSorted((a, b) => a - b)[Math.floor((values.length - 1) * share)] ?? Number.NaN;

@@ -1,0 +1,65 @@
+/** All scenarios of `npm run bench`. Each backs a figure of the manual, or measures a property on which users rely. */
+
+import { delayedJobs, jobs } from "./loads/jobs.js";
+import { type JavaLoad, javaClients, javaTools, missingJava, onKafka, onQuire } from "./loads/kafka-clients.js";
+import { compaction, grow, rollingRestart, scrape } from "./loads/operations.js";
+import { catchUp, coldRead, failover, idlePartitions, overTls, replace, restart, steady } from "./loads/quire-bench.js";
+import { startup, testClusters } from "./loads/startup.js";
+import { smallTransactions, transform } from "./loads/transactions.js";
+import { baseline } from "./peers/baseline.js";
+import { bullmqJobs, rabbitmqJobs } from "./peers/job-servers.js";
+import type { Scenario } from "./scenario.js";
+
+const KIB = { "record-bytes": "1KiB" };
+
+const withJava = (title: string, client: JavaLoad): Scenario => ({
+  title,
+  load: onQuire(client),
+  peers: { kafka: onKafka(client) },
+  obstacle: missingJava,
+});
+
+export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
+  Object.entries<Scenario>({
+    "end-to-end-100": { title: "One producer and one consumer, 100 B records", ...steady("end-to-end", {}), peers: { kafka: onKafka(javaTools(100)) } },
+    "end-to-end-1k": { title: "One producer and one consumer, 1 KiB records", ...steady("end-to-end", KIB), peers: { kafka: onKafka(javaTools(1_024)) } },
+    "partitions-4": { title: "Like end-to-end-100, with 4 partitions", ...steady("end-to-end", { partitions: 4 }) },
+    "partitions-64": { title: "Like end-to-end-100, with 64 partitions", ...steady("end-to-end", { partitions: 64 }) },
+    tls: { title: "Like end-to-end-1k, over TLS", load: overTls(KIB) },
+    latency: { title: "A steady 20,000 records/s of 1 KiB", ...steady("latency", { ...KIB, rate: 20_000 }, { rate: 500 }) },
+    "one-at-a-time": { title: "One 1 KiB record at a time", ...steady("produce", { ...KIB, partitions: 1, "under-way": 1 }) },
+    "many-senders": { title: "64 senders that share a client and await each 1 KiB record", ...steady("produce", { ...KIB, "under-way": 64 }) },
+    "many-clients": {
+      title: "64 separate clients that await each 1 KiB record",
+      ...steady("produce", { ...KIB, producers: 64, "under-way": 1 }, { producers: 4 }),
+      peers: { baseline, kafka: onKafka(javaClients) },
+    },
+    spread: {
+      title: "5,000 records/s spread over 1,000 partitions",
+      ...steady("produce", { partitions: 1_000, keys: 10_000, rate: 5_000 }, { partitions: 10, rate: 500 }),
+    },
+
+    jobs: { title: "One sender and one worker, 100 B jobs", load: jobs({}), peers: { bullmq: bullmqJobs, rabbitmq: rabbitmqJobs } },
+    "jobs-ordered": { title: "Like jobs, in the order of each of 10,000 keys", load: jobs({ keys: 10_000 }) },
+    "jobs-delayed": { title: "A million jobs that are due in random order within 50 s", load: delayedJobs },
+    transactions: { title: "64 concurrent transactions of three 100 B records", load: smallTransactions },
+    transform: { title: "Consume, transform and produce 1 KiB records in transactions", load: transform },
+
+    "kafka-tools-100": withJava("Kafka's ProducerPerformance and ConsumerPerformance, 100 B records", javaTools(100)),
+    "kafka-tools-1k": withJava("Kafka's ProducerPerformance and ConsumerPerformance, 1 KiB records", javaTools(1_024)),
+    "kafka-many-clients": withJava("64 Java producers that await each 1 KiB record", javaClients),
+
+    failover: { title: "A leader is killed at 20,000 records/s", ...failover },
+    "cold-read": { title: "5 GB are read from disk beside a producer", ...coldRead },
+    "catch-up": { title: "A broker that was down for a minute catches up under load", ...catchUp },
+    replace: { title: "A new broker replaces a lost one with 2 GB under load", ...replace },
+    restart: { title: "A broker with 5 GB in 1,000 partitions restarts", ...restart },
+    "idle-partitions": { title: "1,000 idle partitions", ...idlePartitions },
+    "rolling-restart": { title: "Three brokers with 48 partitions restart one after the other under load", load: rollingRestart },
+    grow: { title: "Three brokers with 1,000 partitions become six under load", load: grow },
+    compaction: { title: "An idle broker compacts 1 GB with a million keys", load: compaction },
+    scrape: { title: "Prometheus reads the metrics of 1,000 partitions and 100 groups", load: scrape },
+    startup: { title: "A new cluster starts, and a new process imports the client and connects", load: startup },
+    "test-clusters": { title: "100 tests, each with a test cluster, a failover and a delayed job", load: testClusters },
+  }),
+);

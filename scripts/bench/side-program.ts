@@ -1,0 +1,22 @@
+/** The process of a `Side`. */
+import { serveParent } from "../../src/cli/local/worker-process.js";
+import type { Turn } from "./scenario.js";
+import { SCENARIOS } from "./scenarios.js";
+import type { SideCalls } from "./side.js";
+
+let turn: Turn | undefined;
+
+// The child programs are killed on "exit", which a signal alone does not cause.
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => process.exit(1));
+
+serveParent<SideCalls>({
+  async start({ scenario, peer, setup }) {
+    const { load, peers } = SCENARIOS.get(scenario) ?? {};
+    turn = await (peer === undefined ? load : peers?.[peer])?.(setup);
+  },
+  async turn() {
+    if (turn === undefined) throw new Error("no load has started");
+    return await turn();
+  },
+  exit: () => process.exit(0),
+});

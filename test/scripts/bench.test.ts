@@ -1,0 +1,83 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { formatManualTable, MANUAL_ROWS } from "../../scripts/bench/manual-table.js";
+import { readOptions } from "../../scripts/bench/options.js";
+import { planSides } from "../../scripts/bench/plan-sides.js";
+import { alternate, formatRounds } from "../../scripts/bench/rounds.js";
+
+const roundsOf = (...rates: number[]) => rates.map((rate) => ({ "records/s": rate }));
+const cellsOf = (line: string | undefined, between: RegExp): string[] => line?.split(between) ?? [];
+
+test("the sides take turns in alternating order, and each keeps its own figures", async () => {
+  let turns = 0;
+  const turn = async () => ({ position: ++turns });
+
+  const sides = await alternate([turn, turn], 3);
+
+  assert.deepEqual(
+    sides.map((rounds) => rounds.map(({ position }) => position)),
+    [
+      [1, 4, 5],
+      [2, 3, 6],
+    ],
+  );
+});
+
+test("a ratio is the median of the ratios of the rounds, not the ratio of the medians", () => {
+  const text = formatRounds([
+    { name: "this build", rounds: roundsOf(1_000, 2_000, 9_000) },
+    { name: "kafka", rounds: roundsOf(500, 4_000, 3_000) },
+  ]);
+
+  assert.deepEqual(cellsOf(text.split("\n")[1], / {2,}/), ["records/s", "2,000 (1,000 to 9,000)", "3,000 (500 to 4,000)", "2 (0.5 to 3)"]);
+});
+
+test("a figure that one side lacks has no ratio", () => {
+  const text = formatRounds([
+    { name: "this build", rounds: [{ syncs: 7 }] },
+    { name: "kafka", rounds: [{}] },
+  ]);
+
+  assert.deepEqual(cellsOf(text.split("\n")[1], / {2,}/), ["syncs", "7", "–", "–"]);
+});
+
+test("--against takes a peer, another scenario or a checkout, and all sides have the same durability", () => {
+  const sides = planSides("jobs", readOptions(["jobs", "--no-fsync", "--against", "bullmq", "--against", "jobs-ordered", "--against", "."]));
+
+  assert.deepEqual(
+    sides.map(({ name, scenario, peer, setup }) => [name, scenario, peer, setup.fsync]),
+    [
+      ["this build", "jobs", undefined, false],
+      ["bullmq", "jobs", "bullmq", false],
+      ["jobs-ordered", "jobs-ordered", undefined, false],
+      [".", "jobs", undefined, false],
+    ],
+  );
+});
+
+test("mistakes in the command line are refused before anything runs", () => {
+  const plan = (line: string) => () => planSides("jobs", readOptions(line.split(" ")));
+
+  assert.throws(plan("job"), /no scenario job;/);
+  assert.throws(plan("jobs --rounds 0"), /--rounds 0 is not a number of at least 1/);
+  assert.throws(plan("jobs --against kafka"), /jobs has no peer kafka/);
+  assert.throws(plan("jobs --against no-such-thing"), /not a commit, a checkout, a peer or a scenario/);
+  assert.throws(plan("jobs --profile --against bullmq"), /leave out --against/);
+  assert.throws(plan("--table --no-fsync"), /--table has fixed scenarios/);
+});
+
+test("docs/performance.md has the rows and commands that --table prints", () => {
+  const figuresOf = (text: string) => Object.fromEntries([...text.matchAll(/\{(.+?)\}/g)].map(([, label]) => [label, 1]));
+  const withoutResults = (text: string): string[][] =>
+    (text.match(/^\| .+ \| .+ \| `np[mx] .+` \|$/gm) ?? []).map((row) => cellsOf(row, / \| /).toSpliced(1, 1));
+
+  const printed = withoutResults(formatManualTable(new Map([...MANUAL_ROWS].map(([name, text]) => [name, [figuresOf(text)]]))));
+
+  assert.equal(printed.length, MANUAL_ROWS.size);
+  assert.deepEqual(withoutResults(readFileSync("docs/performance.md", "utf8")), printed);
+});
+
+test("--table prints no row whose figure is missing", () => {
+  assert.throws(() => formatManualTable(new Map([["end-to-end-100", roundsOf(5)]])), /end-to-end-100 has not measured "peak memory/);
+});
