@@ -27,7 +27,7 @@ async function main() {
 main();
 `;
 
-/** The options that docs/client.md gives. */
+/** The options that docs/client-reference.md gives. */
 const FORMATS: Readonly<Record<string, BuildOptions>> = {
   cjs: { format: "cjs", minify: true },
   mjs: { format: "esm", banner: { js: 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);' } },

@@ -29,3 +29,31 @@ test("every link in a page leads to an existing file", () => {
     });
   assert.deepEqual(broken, []);
 });
+
+/** The anchors that GitHub gives to the headings of a page. */
+function anchorsOf(page: string): string[] {
+  const prose = readFileSync(page, "utf8").replace(/^```.*?^```/gms, "");
+  return [...prose.matchAll(/^#+ (.*)/gm)].map(([, heading = ""]) =>
+    heading
+      .toLowerCase()
+      .replace(/[^\w -]/g, "")
+      .replaceAll(" ", "-"),
+  );
+}
+
+test("every link to a heading leads to an existing one", () => {
+  const broken = pages
+    .filter((page) => page.endsWith(".md"))
+    .flatMap((page) =>
+      [...readFileSync(page, "utf8").matchAll(/\]\((?!https?:)([^)#\s]+\.md)?#([^)]+)\)/g)]
+        .filter(([, target, anchor = ""]) => !anchorsOf(target === undefined ? page : join(dirname(page), target)).includes(anchor))
+        .map(([link]) => `${page}: ${link}`),
+    );
+  assert.deepEqual(broken, []);
+});
+
+test("a newcomer can read the README, concepts, client and queues in half an hour", () => {
+  const text = ["README.md", "docs/concepts.md", "docs/client.md", "docs/queues.md"].map((page) => readFileSync(page, "utf8")).join("\n");
+  const words = text.trim().split(/\s+/).length;
+  assert.ok(words <= 7_500, `these pages have ${words} words; the limit is 7,500. Move rare cases to docs/client-reference.md`);
+});
