@@ -14,6 +14,7 @@ const NAMESPACES = ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-ch
 /** The programs without which a part is skipped. The first part skips its checks one by one. */
 const PARTS = {
   files: [],
+  alerts: ["promtool"],
   package: ["dpkg", "dpkg-deb", "useradd", "deb-systemd-invoke"],
   image: [],
   compose: ["docker-compose"],
@@ -21,10 +22,11 @@ const PARTS = {
 } as const;
 type Part = keyof typeof PARTS;
 const ALL = Object.keys(PARTS) as Part[];
+const needsNamespaces = (part: Part): boolean => part !== "files" && part !== "alerts";
 
 const args = await yargs(hideBin(process.argv))
   .locale("en")
-  .usage("npm run test:deploy -- [options]\n\nChecks and runs the image, the Compose file, the Helm chart and the Debian package.")
+  .usage("npm run test:deploy -- [options]\n\nChecks and runs the image, the Compose file, the Helm chart, the Debian package and the alerts.")
   .options({
     only: { type: "array", requiresArg: true, choices: ALL, default: ALL, describe: "Run only these parts" },
     buildah: { type: "boolean", default: false, describe: "Build the Dockerfile, and run all containers from its image; takes some minutes more" },
@@ -51,7 +53,7 @@ const withoutNamespaces = await findObstacle();
 let tarball: Promise<string> | undefined;
 let image: Promise<Image> | undefined;
 for (const part of args.only as Part[]) {
-  const obstacle = (part !== "files" && withoutNamespaces) || lacks(...PARTS[part]);
+  const obstacle = (needsNamespaces(part) && withoutNamespaces) || lacks(...PARTS[part]);
   console.log(obstacle === false ? `\n${part}` : `\nskipped: ${part} (${obstacle})`);
   if (obstacle === false && !(await check(part))) process.exitCode = 1;
 }
@@ -68,9 +70,9 @@ async function findObstacle(): Promise<string | false> {
 async function check(part: Part): Promise<boolean> {
   const own = join(folder, `check-${part}`);
   mkdirSync(own);
-  const needs = part === "files" ? {} : part === "package" ? { deb: await makeDeb() } : { image: await makeImage() };
+  const needs = !needsNamespaces(part) ? {} : part === "package" ? { deb: await makeDeb() } : { image: await makeImage() };
   const file = fileURLToPath(new URL(`check-${part}.js`, import.meta.url));
-  const [program = "", ...rest] = [...(part === "files" ? [] : NAMESPACES), process.execPath, "--test-reporter=spec", file];
+  const [program = "", ...rest] = [...(needsNamespaces(part) ? NAMESPACES : []), process.execPath, "--test-reporter=spec", file];
   // The tools get a home of their own, because that of the person who runs the checks may name a real cluster.
   const env = { PATH: process.env["PATH"], HOME: own };
   const child = spawn(program, [...rest, JSON.stringify({ folder: own, ...needs })], { stdio: "inherit", env, signal: stop.signal, killSignal: "SIGKILL" });

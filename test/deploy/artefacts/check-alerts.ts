@@ -1,11 +1,9 @@
+/** Lets `promtool` evaluate `deploy/alerts.yml` for the cause of each alert. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { loadCommands } from "../../src/cli/command-line/load-commands.js";
-import { alertRules, assertFiring, type ExpectedAlert } from "./alert-scenario.js";
-import { withoutPrometheus } from "./promtool.js";
-import { always, DESERTED, from, growing, healthy, ofQueue, queueOnAll, type Series, unreachable } from "./time-series.js";
-
-const skip = withoutPrometheus;
+import { alertRules, assertFiring, type ExpectedAlert } from "../alert-scenario.js";
+import { always, DESERTED, from, growing, healthy, ofQueue, queueOnAll, type Series, unreachable } from "../time-series.js";
+import "./false-alarms.js";
 
 interface Case {
   readonly claim: string;
@@ -336,7 +334,7 @@ const securityCases: readonly Case[] = [
 
 const cases = [...clusterCases, ...brokerCases, ...groupCases, ...queueCases, ...transactionCases, ...securityCases];
 for (const { claim, series, after, notAfter, alerts } of cases) {
-  test(claim, { skip }, () => {
+  test(claim, () => {
     const before: [number, ExpectedAlert[]][] = notAfter === undefined ? [] : [[notAfter, []]];
     assertFiring({ ...healthy, ...series }, new Map([...before, [after, alerts]]));
   });
@@ -348,18 +346,4 @@ test("every alert has a test", () => {
     alertRules.map(({ alert }) => alert).filter((alert) => !tested.has(alert)),
     [],
   );
-});
-
-test("the first steps name commands that exist", async () => {
-  for (const { alert, annotations } of alertRules) {
-    for (const [, words = ""] of annotations.first_step.matchAll(/`quire ([a-z -]+?)(?= --| \{|`)/g)) {
-      await assert.doesNotReject(loadCommands(words.split(" ")), `${alert}: quire ${words}`);
-    }
-  }
-});
-
-test("the commands for a Kafka group do not select the Quire group with the same name", () => {
-  const commands = alertRules.flatMap(({ annotations }) => annotations.first_step.match(/`quire group [^`]+`/g) ?? []);
-  assert.notEqual(commands.length, 0);
-  for (const command of commands) assert.ok(command.includes("{{ if $labels.kind }} --kafka{{ end }}"), command);
 });

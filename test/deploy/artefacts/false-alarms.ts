@@ -1,9 +1,8 @@
+/** The part of `check-alerts.ts` in which no alert may fire. */
 import { test } from "node:test";
-import { assertFiring, assertHaveFired, type ExpectedAlert } from "./alert-scenario.js";
-import { withoutPrometheus } from "./promtool.js";
-import { always, between, DESERTED, from, growing, healthy, queueOnAll, type Series, unreachable, type Values } from "./time-series.js";
+import { assertFiring, assertHaveFired, type ExpectedAlert } from "../alert-scenario.js";
+import { always, between, DESERTED, from, growing, healthy, queueOnAll, type Series, unreachable, type Values } from "../time-series.js";
 
-const skip = withoutPrometheus;
 const BROKERS = ["b1", "b2", "b3"];
 /** The same values for all brokers. */
 const ofAll = (metric: string, labels: string, values: Values): Series =>
@@ -57,11 +56,11 @@ const harmless: readonly { readonly claim: string; readonly series: Series; read
   { claim: "an old dead letter that moves to another broker", series: queueOnAll({ 'jobs state="dead"': from(100, 0, 3) }) },
 ];
 for (const { claim, series, seconds = 5 * MINUTE } of harmless) {
-  test(`${claim} is no alert`, { skip }, () => assertHaveFired({ ...healthy, ...series }, seconds, []));
+  test(`${claim} is no alert`, () => assertHaveFired({ ...healthy, ...series }, seconds, []));
 }
 
 for (const seconds of [10, 30]) {
-  test(`during a restart of ${seconds} seconds, the only alert is that the broker is down, until the first scrape after its start`, { skip }, () => {
+  test(`during a restart of ${seconds} seconds, the only alert is that the broker is down, until the first scrape after its start`, () => {
     const end = 100 + seconds;
     const others: Series = {
       'quire_brokers_connected{instance="b2"}': between(100, end, 2, 3),
@@ -78,7 +77,7 @@ for (const seconds of [10, 30]) {
   });
 }
 
-test("a failed scrape does not turn old errors into new ones", { skip }, () => {
+test("a failed scrape does not turn old errors into new ones", () => {
   const errors = { 'quire_replicas_failed_total{instance="b2"}': always(1), 'quire_requests_refused_total{instance="b2",reason="INTERNAL"}': always(1) };
   const series = unreachable(unreachable({ ...healthy, ...errors }, 2, 100, 104), 2, 700, 704);
   assertFiring(series, new Map([[100 + 15 * MINUTE, []]]));
