@@ -1,4 +1,4 @@
-import type { CredentialKind, Permissions } from "./access.js";
+import type { CredentialKind, Permissions } from "./access/access.js";
 import type { Clock } from "./ports.js";
 
 /** The client that made a call, or the broker itself for its own calls. */

@@ -2,7 +2,7 @@
  * Interfaces that a real process and the simulation implement differently. Only their implementations may read the system's clock, draw random numbers or set
  * timers; the linter enforces this.
  */
-import type { LabelValues, MetricName } from "./metrics.js";
+import type { LabelValues, MetricName } from "./metrics/metrics.js";
 
 /** A timer that a `Clock` has started. `cancel` prevents all further calls to the timer's function. */
 export interface Timer {

@@ -1,8 +1,8 @@
-import { crc32 } from "../base/crc32.js";
+import { crc32 } from "../base/algorithms/crc32.js";
 import { QuireError, type Reason } from "../base/errors.js";
 import { limits } from "../base/limits.js";
-import { Compression, type CompressionCode, type RecordBatchHeader } from "../base/record-batch.js";
-import { walkRecords } from "../base/records-walk.js";
+import { Compression, type CompressionCode, type RecordBatchHeader } from "../base/records/record-batch.js";
+import { walkRecords } from "../base/records/records-walk.js";
 import type { OfferedBatch } from "./data-plane-port.js";
 
 export interface BatchLimits {

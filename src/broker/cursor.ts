@@ -1,8 +1,8 @@
 import { QuireError } from "../base/errors.js";
-import { endOffsetOf, type Frame, isHiddenBatch } from "../base/frame.js";
-import { frameBytes } from "../base/frame-codec.js";
 import { indexPlus, type LogIndex, type Offset, offset } from "../base/ids.js";
 import { KIB } from "../base/limits.js";
+import { endOffsetOf, type Frame, isHiddenBatch } from "../base/records/frame.js";
+import { frameBytes } from "../base/records/frame-codec.js";
 import { EntryKind, type Replica } from "../replica/replica-ports.js";
 import type { ChunkCache } from "./compaction/chunk-cache.js";
 import { ChunkDirectory } from "./compaction/chunk-directory.js";

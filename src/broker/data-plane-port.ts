@@ -5,8 +5,8 @@
 
 import type { QuireError } from "../base/errors.js";
 import type { NodeId, Offset, Term } from "../base/ids.js";
-import type { BatchJob, Duplicate } from "../base/job-options.js";
-import type { AcksName, RecordBatchHeader } from "../base/record-batch.js";
+import type { BatchJob, Duplicate } from "../base/queues/job-options.js";
+import type { AcksName, RecordBatchHeader } from "../base/records/record-batch.js";
 import type { TopicPartition } from "../cluster/view.js";
 import type { Frame } from "../storage/log.js";
 import type { LocalBackup } from "./backup/local-backup.js";

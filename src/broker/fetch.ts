@@ -1,6 +1,6 @@
 import { QuireError } from "../base/errors.js";
-import { frameBytes } from "../base/frame-codec.js";
 import type { Clock } from "../base/ports.js";
+import { frameBytes } from "../base/records/frame-codec.js";
 import type { Replica } from "../replica/replica-ports.js";
 import type { Frame } from "../storage/log.js";
 import type { ConfirmOptions } from "./confirm-read.js";

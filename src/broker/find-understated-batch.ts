@@ -6,9 +6,9 @@
  * search grow with the log.
  */
 import { QuireError } from "../base/errors.js";
-import { endOffsetOf, type Frame } from "../base/frame.js";
 import { logIndex, offset } from "../base/ids.js";
 import { KIB, MIB } from "../base/limits.js";
+import { endOffsetOf, type Frame } from "../base/records/frame.js";
 import { EntryKind, type Replica } from "../replica/replica-ports.js";
 import { ChunkDirectory } from "./compaction/chunk-directory.js";
 import { endOfFragment, type Fragment, fragmentOfFrame } from "./compaction/fragments.js";

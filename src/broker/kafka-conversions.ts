@@ -1,12 +1,12 @@
-import { ConversionCache } from "../base/conversion-cache.js";
-import { crc32 } from "../base/crc32.js";
+import { crc32 } from "../base/algorithms/crc32.js";
 import { QuireError } from "../base/errors.js";
-import { BodyFormat, endOffsetOf, type Frame, isCompressed } from "../base/frame.js";
 import { offset } from "../base/ids.js";
-import { kafkaCompressionOf } from "../base/kafka-batch.js";
 import { KIB, limits, MIB } from "../base/limits.js";
 import type { Clock } from "../base/ports.js";
-import { Compression, type RecordBatchHeader } from "../base/record-batch.js";
+import { ConversionCache } from "../base/records/conversion-cache.js";
+import { BodyFormat, endOffsetOf, type Frame, isCompressed } from "../base/records/frame.js";
+import { kafkaCompressionOf } from "../base/records/kafka-batch.js";
+import { Compression, type RecordBatchHeader } from "../base/records/record-batch.js";
 import type { ReadTarget } from "./data-plane-port.js";
 import type { RecordCodec } from "./queues/record-codec.js";
 

@@ -1,8 +1,8 @@
 import { unreachable } from "../base/assert.js";
 import { QuireError } from "../base/errors.js";
-import { endOffsetOf, type Frame } from "../base/frame.js";
 import { indexPlus, type Offset, offset, type Term } from "../base/ids.js";
 import { MIB } from "../base/limits.js";
+import { endOffsetOf, type Frame } from "../base/records/frame.js";
 import type { TopicPartition } from "../cluster/view.js";
 import { EntryKind, type Replica } from "../replica/replica-ports.js";
 import { ChunkDirectory } from "./compaction/chunk-directory.js";

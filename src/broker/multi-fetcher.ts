@@ -1,7 +1,7 @@
 import { assert, InvariantError } from "../base/assert.js";
 import { QuireError, toQuireError } from "../base/errors.js";
-import type { Frame } from "../base/frame.js";
-import { frameBytes } from "../base/frame-codec.js";
+import type { Frame } from "../base/records/frame.js";
+import { frameBytes } from "../base/records/frame-codec.js";
 import type { Replica } from "../replica/replica-ports.js";
 import { withConfirmedRange } from "./confirm-read.js";
 import { Cursor } from "./cursor.js";

@@ -2,10 +2,11 @@
  * The interface of partition modules. A module is a feature that keeps replicated state in partitions, for example idempotent producers. Every module
  * has a folder with a file `…-module.ts`, and a line in `installed-modules.ts`.
  */
-import type { EntryKindCode } from "../base/entry-kind.js";
-import type { Frame } from "../base/frame.js";
+
 import type { Offset } from "../base/ids.js";
 import type { Clock, ClusterTime } from "../base/ports.js";
+import type { EntryKindCode } from "../base/records/entry-kind.js";
+import type { Frame } from "../base/records/frame.js";
 import type { GroupsView } from "../cluster/group-info.js";
 import type { ClusterView } from "../cluster/view.js";
 import type { Replica, StateMachine } from "../replica/replica-ports.js";

@@ -1,10 +1,10 @@
+import { readInt64, writeInt64 } from "../base/algorithms/int64.js";
 import { assert, assertSafeInteger } from "../base/assert.js";
 import { QuireError } from "../base/errors.js";
-import { endOffsetOf, type Frame } from "../base/frame.js";
 import { type Offset, offset } from "../base/ids.js";
-import { readInt64, writeInt64 } from "../base/int64.js";
-import { decodeTrimEntry } from "../base/trim-entry.js";
+import { endOffsetOf, type Frame } from "../base/records/frame.js";
 import { EntryKind, type ReadDetail, type Replica, type StateMachine } from "../replica/replica-ports.js";
+import { decodeTrimEntry } from "./formats/trim-entry.js";
 import { installedModules } from "./installed-modules.js";
 import type { ModuleState, ModuleStates, PartitionModule, StateClass } from "./partition-module.js";
 import { decodeSnapshot, encodeSnapshot, newerSnapshot, type SnapshotSection, type SnapshotVersion } from "./partition-snapshot.js";

@@ -1,5 +1,5 @@
-import type { Frame } from "../base/frame.js";
 import type { ReplicaSetId } from "../base/ids.js";
+import type { Frame } from "../base/records/frame.js";
 
 /** The records that were written to a partition and sent from it to consumers, while this broker led it. The sizes are those of the batches' bodies. */
 export class PartitionTraffic {

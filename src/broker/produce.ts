@@ -1,13 +1,13 @@
 import { InvariantError } from "../base/assert.js";
-import { compactionOf } from "../base/cleanup.js";
 import { QuireError, toQuireError } from "../base/errors.js";
 import { MERGED_BATCHES_LEVEL } from "../base/feature-level.js";
-import { BodyFormat } from "../base/frame.js";
 import { type NodeId, offset, type Term } from "../base/ids.js";
-import type { Duplicate } from "../base/job-options.js";
 import type { Clock } from "../base/ports.js";
-import type { RecordBatchHeader } from "../base/record-batch.js";
+import type { Duplicate } from "../base/queues/job-options.js";
+import { BodyFormat } from "../base/records/frame.js";
+import type { RecordBatchHeader } from "../base/records/record-batch.js";
 import { metadataNotRead } from "../base/refusals.js";
+import { compactionOf } from "../base/topics/cleanup.js";
 import type { ClusterView, TopicPartition } from "../cluster/view.js";
 import { type Committed, EntryKind, type Placed, type Replica } from "../replica/replica-ports.js";
 import { checkBatch, omitsLargestTimestamp } from "./check-batch.js";

@@ -1,5 +1,5 @@
-import type { Frame } from "../base/frame.js";
 import type { Clock, ClusterTime, Histogram, Metrics } from "../base/ports.js";
+import type { Frame } from "../base/records/frame.js";
 import type { Replica } from "../replica/replica-ports.js";
 
 /** Records how long reads for consumers take, and how old new records are when a consumer that keeps up gets them. */

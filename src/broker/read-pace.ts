@@ -1,7 +1,7 @@
-import { Fifo } from "../base/fifo.js";
+import { Fifo } from "../base/algorithms/fifo.js";
+import { YieldingRate } from "../base/algorithms/yielding-rate.js";
 import { MIB } from "../base/limits.js";
 import type { Clock, Timer } from "../base/ports.js";
-import { YieldingRate } from "../base/yielding-rate.js";
 
 /**
  * The lowest pace is the higher of `BYTES_PER_SECOND_MIN` and the committed bytes per second × `WRITTEN_TIMES_MIN` × the largest number of readers of one

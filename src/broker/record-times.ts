@@ -1,8 +1,8 @@
+import { Slots } from "../base/algorithms/slots.js";
 import { QuireError } from "../base/errors.js";
 import { limits, MIB } from "../base/limits.js";
 import type { Clock } from "../base/ports.js";
-import { Compression } from "../base/record-batch.js";
-import { Slots } from "../base/slots.js";
+import { Compression } from "../base/records/record-batch.js";
 import type { Fragment } from "./compaction/fragments.js";
 import type { RecordCodec, RecordCursor } from "./queues/record-codec.js";
 

@@ -1,7 +1,7 @@
-import { hasRetention } from "../base/cleanup.js";
 import { toQuireError } from "../base/errors.js";
 import type { Offset } from "../base/ids.js";
 import type { Clock, ClusterTime, Logger, Moment, Timer } from "../base/ports.js";
+import { hasRetention } from "../base/topics/cleanup.js";
 import type { ClusterView, TopicPartition } from "../cluster/view.js";
 import type { Replica } from "../replica/replica-ports.js";
 import type { SegmentInfo } from "../storage/log.js";

@@ -1,9 +1,9 @@
 import { QuireError } from "../base/errors.js";
 import { type Offset, offset as toOffset } from "../base/ids.js";
-import { encodeTrimEntry } from "../base/trim-entry.js";
 import type { TopicPartition } from "../cluster/view.js";
 import { EntryKind } from "../replica/replica-ports.js";
 import type { Deadlines } from "./deadlines.js";
+import { encodeTrimEntry } from "./formats/trim-entry.js";
 import { findState } from "./partition-state.js";
 import type { LocalQueues } from "./queues/local-queues.js";
 import { earliestOffset } from "./readable-range.js";

@@ -4,7 +4,7 @@
  * error in a release that is too old.
  */
 try {
-  await import("../base/crc32.js");
+  await import("../base/algorithms/crc32.js");
 } catch (tooOld) {
   console.error(tooOld instanceof Error ? tooOld.message : tooOld);
   process.exit(1);

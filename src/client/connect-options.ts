@@ -2,7 +2,7 @@ import { assert } from "../base/assert.js";
 import { KIB, limits, MIB } from "../base/limits.js";
 import { checkProducerName } from "../base/names.js";
 import { type Logger, silentLogger } from "../base/ports.js";
-import { Acks, type AcksName, Compression, type CompressionName } from "../base/record-batch.js";
+import { Acks, type AcksName, Compression, type CompressionName } from "../base/records/record-batch.js";
 import { type ResolvedSecurity, resolveSecurity, SECURITY_NAMES, type SecurityOptions } from "./access/security-options.js";
 import type { ThrottleEvent } from "./connection/throttle-dial.js";
 import { checkNames, checkNumber, type NumberOption, refuse } from "./option-checks.js";

@@ -1,9 +1,9 @@
 /** The public interface of the TypeScript client. Programs cannot import any other module of the package. */
-export type { AccessRule, CredentialKind, Operation, Quota, Resource } from "../base/access.js";
-export type { BrokerStateName } from "../base/broker-state.js";
+export type { AccessRule, CredentialKind, Operation, Quota, Resource } from "../base/access/access.js";
+export type { BrokerStateName } from "../base/cluster/broker-state.js";
+export type { ReplicaCondition } from "../base/cluster/replica-condition.js";
 export { QuireError, type Reason } from "../base/errors.js";
-export type { AcksName, CompressionName } from "../base/record-batch.js";
-export type { ReplicaCondition } from "../base/replica-condition.js";
+export type { AcksName, CompressionName } from "../base/records/record-batch.js";
 export type { CreateTokenOptions, CreateUserOptions, RuleOptions, Security, UpdateUserOptions } from "./access/security.js";
 export type { Caller, CreatedToken, TokenDescription, UserDescription } from "./access/security-description.js";
 export type { Secret, SecurityOptions, TlsOptions } from "./access/security-options.js";

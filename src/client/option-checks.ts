@@ -2,7 +2,7 @@
 
 import { QuireError } from "../base/errors.js";
 import { shortened, shown } from "../base/shown.js";
-import { suggest } from "../base/suggest.js";
+import { suggest } from "../base/text/suggest.js";
 import { optionRemedy } from "./option-remedy.js";
 
 /** The default (`value`) and the limits of a numeric option. */

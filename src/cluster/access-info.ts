@@ -1,4 +1,4 @@
-import type { AccessRule, Quota } from "../base/access.js";
+import type { AccessRule, Quota } from "../base/access/access.js";
 
 /** The users, rules and quotas in this broker's copy of the cluster metadata. */
 export interface AccessView {

@@ -1,4 +1,4 @@
-import { INTERNAL_TOPICS } from "../base/coordinator-topic.js";
+import { INTERNAL_TOPICS } from "../base/topics/coordinator-topic.js";
 import type { ClusterView, TopicInfo } from "./view.js";
 
 /** Returns the topics of users and the internal ones, whose replicas need the same care. */

@@ -14,7 +14,7 @@
  * The system clock is also compared with the last saved time, so a restart can count as a jump. If the only broker of a cluster was off or suspended for a
  * week, its records do not immediately become a week older. This delay protects the records if the clock is wrong.
  */
-import { majority } from "../base/quorum-settings.js";
+import { majority } from "../base/topics/quorum-settings.js";
 
 /** Two clocks agree if they differ by less than this. The delay of a message and the duration of a quick restart are shorter. */
 export const AGREEMENT_MS = 120_000;

@@ -1,6 +1,7 @@
 /** Decides from the brokers' reports which replicas are complete. */
+
+import type { ReplicaCondition } from "../base/cluster/replica-condition.js";
 import type { LogIndex, NodeId, ReplicaSetId, Term } from "../base/ids.js";
-import type { ReplicaCondition } from "../base/replica-condition.js";
 import type { CompletenessReport, IncompleteReplica, OwnReplica } from "./completeness.js";
 
 export interface ReplicaSetMembers {

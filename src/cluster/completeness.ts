@@ -9,8 +9,9 @@
  * Two decisions deliberately require less than a complete replica: when a learner may vote (`learner-catch-up.ts`), and when a voter may become the leader
  * (`transfer-leader.ts`).
  */
+
+import type { ReplicaCondition } from "../base/cluster/replica-condition.js";
 import { indexPlus, type LogIndex, logIndex, type NodeId, type ReplicaId, type ReplicaSetId, type Term } from "../base/ids.js";
-import type { ReplicaCondition } from "../base/replica-condition.js";
 import type { Replica, ReplicaManager } from "../replica/replica-ports.js";
 import type { TargetConfiguration } from "./metadata/metadata-state.js";
 

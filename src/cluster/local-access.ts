@@ -1,4 +1,4 @@
-import type { AccessRule, Quota } from "../base/access.js";
+import type { AccessRule, Quota } from "../base/access/access.js";
 import type { IdentityView, StoredUser } from "./access-info.js";
 import type { Access } from "./metadata/access.js";
 

@@ -1,8 +1,8 @@
-import { isInternalTopic } from "../base/coordinator-topic.js";
+import { placeOf } from "../base/algorithms/sorted-names.js";
 import { NEWEST_FEATURE_LEVEL } from "../base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
-import { placeOf } from "../base/sorted-names.js";
+import { isInternalTopic } from "../base/topics/coordinator-topic.js";
 import type { Replica } from "../replica/replica-ports.js";
 import type { GroupInfo, GroupsView } from "./group-info.js";
 import { LeaderTable } from "./leader-table.js";

@@ -1,7 +1,7 @@
 /** Decides which brokers vote on the cluster metadata. The function is pure. `broker-changes.ts` stores its decision. */
 
 import type { NodeId } from "../base/ids.js";
-import { majority } from "../base/quorum-settings.js";
+import { majority } from "../base/topics/quorum-settings.js";
 import { countMachines, machineOf } from "./failure-domains.js";
 import type { BrokerInfo } from "./view.js";
 

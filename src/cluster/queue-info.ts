@@ -1,6 +1,6 @@
 /** Queue groups and schedules in the cluster metadata, and the ports to read and change them. The state of jobs is in the partitions. */
-import type { QueueSettings } from "../base/queue-settings.js";
-import type { Recurrence } from "../base/recurrence.js";
+import type { QueueSettings } from "../base/queues/queue-settings.js";
+import type { Recurrence } from "../base/queues/recurrence.js";
 
 export interface QueueGroupInfo {
   /** Groups and schedules share one counter for ids. No id is used twice. */

@@ -2,8 +2,9 @@
  * The ports of the control plane: a broker's view of its cluster, and the requests that change the cluster. Topics and brokers come from the
  * replicated metadata. Leaders are soft state that the leaders themselves announce; the highest term wins.
  */
-import type { Cleanup } from "../base/cleanup.js";
+
 import type { NodeId, ReplicaId, ReplicaSetId, Term } from "../base/ids.js";
+import type { Cleanup } from "../base/topics/cleanup.js";
 import type { IdentityView } from "./access-info.js";
 
 export interface BrokerInfo {

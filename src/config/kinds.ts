@@ -2,8 +2,8 @@
 
 import { addressProblem } from "../base/address.js";
 import { limits } from "../base/limits.js";
-import { describeBounds, isWithin, type NumberBounds } from "../base/number-bounds.js";
 import { shown } from "../base/shown.js";
+import { describeBounds, isWithin, type NumberBounds } from "../base/topics/number-bounds.js";
 import { durationAmbiguity, formatBytes, formatDuration, numberAmbiguity, parseBytes, parseCount, parseDuration } from "./units.js";
 
 /** Describes a setting and parses its values. `T` is the type of a parsed value. */

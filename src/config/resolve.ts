@@ -2,7 +2,7 @@
 
 import { QuireError } from "../base/errors.js";
 import { shortened, shown } from "../base/shown.js";
-import { suggest } from "../base/suggest.js";
+import { suggest } from "../base/text/suggest.js";
 import { contradictions } from "./contradictions.js";
 import { isServiceVariable } from "./service-variables.js";
 import { type Config, flagOf, isSettingName, type Resolved, type SettingName, settingNames, settings, variableOf } from "./settings.js";

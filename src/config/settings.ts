@@ -3,7 +3,7 @@
  * `produce.batchBytesMax` is `QUIRE_PRODUCE_BATCH_BYTES_MAX`, and the flag is `--produce-batch-bytes-max`.
  */
 import { KIB, limits, MIB, timing } from "../base/limits.js";
-import { topicBounds } from "../base/number-bounds.js";
+import { topicBounds } from "../base/topics/number-bounds.js";
 import { address, addresses, bytes, choice, duration, founders, hostNames, integer, type Setting, text, userNames, yesOrNo } from "./kinds.js";
 
 const SECOND_MS = 1000;

@@ -1,4 +1,4 @@
-export { formatBytes, formatDuration } from "../base/exact-units.js";
+export { formatBytes, formatDuration } from "../base/text/exact-units.js";
 
 const BYTE_UNITS: Readonly<Record<string, number>> = {
   b: 1,

@@ -1,7 +1,7 @@
 /** Compares configurations, and plans the steps from one to another. */
 import { assert } from "../base/assert.js";
 import type { ReplicaId } from "../base/ids.js";
-import { quorumProblem } from "../base/quorum-settings.js";
+import { quorumProblem } from "../base/topics/quorum-settings.js";
 import { everySet } from "./quorum.js";
 import type { Configuration, Member, QuorumSet } from "./types.js";
 

@@ -1,6 +1,6 @@
 /**
  * Counts voters. W voters commit an entry; R voters elect a leader or confirm reads. A joint configuration has two sets
- * of voters and needs a quorum of each. `base/quorum-settings.ts` checks which pairs of W and R are safe (Howard,
+ * of voters and needs a quorum of each. `base/topics/quorum-settings.ts` checks which pairs of W and R are safe (Howard,
  * Flexible Paxos).
  */
 import { type LogIndex, logIndex, type ReplicaId } from "../base/ids.js";

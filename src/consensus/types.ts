@@ -9,10 +9,11 @@
  *
  * The safety rules that the comments cite are in `docs/safety.md`.
  */
-import type { EntryKindCode } from "../base/entry-kind.js";
-import type { LogIndex, NodeId, ReplicaId, Term } from "../base/ids.js";
 
-export { EntryKind, type EntryKindCode } from "../base/entry-kind.js";
+import type { LogIndex, NodeId, ReplicaId, Term } from "../base/ids.js";
+import type { EntryKindCode } from "../base/records/entry-kind.js";
+
+export { EntryKind, type EntryKindCode } from "../base/records/entry-kind.js";
 
 /** One entry of the replicated log. `P` is the type of its payload. */
 export interface Entry<P = unknown> {

@@ -1,4 +1,4 @@
-import { formatDuration } from "../base/format.js";
+import { formatDuration } from "../base/text/format.js";
 import type { TransactionList } from "../client/index.js";
 
 /** Younger transactions are normal, and do not explain a wait that a person notices. */

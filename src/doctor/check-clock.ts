@@ -1,4 +1,4 @@
-import { formatDuration } from "../base/format.js";
+import { formatDuration } from "../base/text/format.js";
 import { AGREEMENT_MS } from "../cluster/cluster-time.js";
 import { type Finding, ok, problem, skipped, warning } from "./finding.js";
 

@@ -1,9 +1,9 @@
 /** The checks that need a stopped broker: databases, journal and logs. */
 import { resolve } from "node:path";
 import { QuireError } from "../base/errors.js";
-import { formatBytes, plural } from "../base/format.js";
 import { METADATA_REPLICA_SET } from "../base/ids.js";
-import { shellWord } from "../base/shell-word.js";
+import { formatBytes, plural } from "../base/text/format.js";
+import { shellWord } from "../base/text/shell-word.js";
 import type { Config } from "../config/settings.js";
 import { loadPendingRecovery } from "../node/pending-recovery.js";
 import { explainUnusable } from "../node/unusable-folder.js";

@@ -1,9 +1,9 @@
 /** Checks the file system of the data folder, and the limit of open files. */
 import { constants, type FileHandle, open, readFile, realpath } from "node:fs/promises";
 import { resolve } from "node:path";
-import { formatBytes, formatCount, formatDuration } from "../base/format.js";
 import { KIB } from "../base/limits.js";
 import { systemClock } from "../base/system-ports.js";
+import { formatBytes, formatCount, formatDuration } from "../base/text/format.js";
 import type { Config } from "../config/settings.js";
 import { nodeFiles } from "../storage/disk/node-files.js";
 import type { FileSystemSpace } from "../storage/files.js";

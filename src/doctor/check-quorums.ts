@@ -1,5 +1,5 @@
-import { plural } from "../base/format.js";
 import { METADATA_REPLICA_SET } from "../base/ids.js";
+import { plural } from "../base/text/format.js";
 import { brokersText, type Finding, problem } from "./finding.js";
 import { hasQuorum } from "./recovery/quorum.js";
 import type { LogExtent, ReplicaCopy } from "./replica-copy.js";

@@ -1,5 +1,5 @@
 /** Checks what the resolution of the settings does not refuse: an open broker, and the expiry of certificates. */
-import { formatDuration } from "../base/format.js";
+import { formatDuration } from "../base/text/format.js";
 import { exposureOf } from "../config/exposure.js";
 import type { Config } from "../config/settings.js";
 import type { CertificateExpiry } from "../tls/check-material.js";

@@ -1,8 +1,9 @@
 /** Reads one replica of a stopped broker: the extent of its log, and the state after its last entry. */
-import { EntryKind } from "../base/entry-kind.js";
-import { endOffsetOf, type Frame } from "../base/frame.js";
+
 import { indexPlus, type LogIndex, type Offset, type Term } from "../base/ids.js";
 import { MIB } from "../base/limits.js";
+import { EntryKind } from "../base/records/entry-kind.js";
+import { endOffsetOf, type Frame } from "../base/records/frame.js";
 import type { Configuration, Doubt, LogPosition, TermRun } from "../consensus/types.js";
 import type { Disk } from "../node/disk.js";
 import { decodeConfiguration } from "../replica/configuration-codec.js";

@@ -2,8 +2,9 @@
  * Encodes and decodes the messages of `PeerService.ReportCompleteness`. The codecs are written by hand for speed,
  * because a report can cover thousands of replicas.
  */
+
+import { conditionNumber, conditionOfNumber, type ReplicaCondition } from "../base/cluster/replica-condition.js";
 import { logIndex, nodeId, type ReplicaSetId, replicaId, replicaSetId, term } from "../base/ids.js";
-import { conditionNumber, conditionOfNumber, type ReplicaCondition } from "../base/replica-condition.js";
 import type { CompletenessReport, IncompleteReplica, Leading, OwnReplica } from "../cluster/completeness.js";
 import type { Codec } from "../wire/method.js";
 import { ProtoReader } from "../wire/proto-reader.js";

@@ -1,9 +1,9 @@
 /** Encodes and decodes `Envelope` (peer.proto), a message between two replicas of one replica set. */
 import { assert, unreachable } from "../base/assert.js";
-import { EntryKind } from "../base/entry-kind.js";
-import type { Frame } from "../base/frame.js";
-import { decodeFrames, headerBytesOf, writeFrameHeader } from "../base/frame-codec.js";
 import { type LogIndex, logIndex, type Offset, offset, replicaId, replicaSetId, type Term, term } from "../base/ids.js";
+import { EntryKind } from "../base/records/entry-kind.js";
+import type { Frame } from "../base/records/frame.js";
+import { decodeFrames, headerBytesOf, writeFrameHeader } from "../base/records/frame-codec.js";
 import { decodeConfiguration, encodeConfiguration } from "../replica/configuration-codec.js";
 import type { Payload, ReplicaEnvelope, SnapshotMeta } from "../replica/replica-ports.js";
 import { MalformedError, type ProtoReader } from "../wire/proto-reader.js";

@@ -8,7 +8,7 @@
  */
 
 import { addressProblem } from "../base/address.js";
-import type { DiskRoom } from "../base/disk-room.js";
+import type { DiskRoom } from "../base/cluster/disk-room.js";
 import { QuireError } from "../base/errors.js";
 import { OLDEST_FEATURE_LEVEL } from "../base/feature-level.js";
 import type { NodeId, ReplicaSetId, Term } from "../base/ids.js";

@@ -3,11 +3,11 @@
  * their responses). A field has the same number in all of these messages.
  */
 
-import type { DiskRoom } from "../base/disk-room.js";
+import type { DiskRoom } from "../base/cluster/disk-room.js";
 import { OLDEST_FEATURE_LEVEL } from "../base/feature-level.js";
-import { frameBytes } from "../base/frame-codec.js";
 import { replicaSetId, term } from "../base/ids.js";
 import { limits, MIB } from "../base/limits.js";
+import { frameBytes } from "../base/records/frame-codec.js";
 import type { Leadership } from "../cluster/view.js";
 import type { ReplicaEnvelope } from "../replica/replica-ports.js";
 import type { Serialized } from "../wire/message-parts.js";

@@ -1,5 +1,5 @@
 import { addressProblem } from "../base/address.js";
-import type { DiskRoom } from "../base/disk-room.js";
+import type { DiskRoom } from "../base/cluster/disk-room.js";
 import { QuireError } from "../base/errors.js";
 import { OPERATIONS_LEVEL } from "../base/feature-level.js";
 import { type NodeId, nodeId, type ReplicaSetId, type Term } from "../base/ids.js";

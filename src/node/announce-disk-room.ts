@@ -1,4 +1,4 @@
-import type { DiskRoom } from "../base/disk-room.js";
+import type { DiskRoom } from "../base/cluster/disk-room.js";
 import type { PeerNetwork } from "../links/peer-network.js";
 import type { BrokerContext } from "./broker-context.js";
 

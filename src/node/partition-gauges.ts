@@ -1,5 +1,5 @@
-import { isInternalTopic } from "../base/coordinator-topic.js";
 import type { Metrics } from "../base/ports.js";
+import { isInternalTopic } from "../base/topics/coordinator-topic.js";
 import type { ClusterView } from "../cluster/view.js";
 import type { Replica, ReplicaManager } from "../replica/replica-ports.js";
 

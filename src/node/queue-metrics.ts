@@ -1,5 +1,5 @@
-import { JOB_STATES } from "../base/job-states.js";
 import type { Metrics } from "../base/ports.js";
+import { JOB_STATES } from "../base/queues/job-states.js";
 import type { Finish } from "../broker/queues/state/group-state.js";
 import type { MeasuredQueue } from "../statistics/queue-meter.js";
 

@@ -1,6 +1,6 @@
+import { murmur2 } from "../base/algorithms/murmur2.js";
 import { QuireError } from "../base/errors.js";
 import { limits, MIB } from "../base/limits.js";
-import { murmur2 } from "../base/murmur2.js";
 import { keyHash, type RecordCodec, type RecordLayout } from "../broker/queues/record-codec.js";
 import { loadCodec } from "../wire/compression/codecs.js";
 import { uncompressBatch } from "../wire/compression/uncompress-batch.js";

@@ -1,4 +1,4 @@
-import type { MetricName } from "../base/metrics.js";
+import type { MetricName } from "../base/metrics/metrics.js";
 import type { Clock, Histogram, Metrics } from "../base/ports.js";
 import { FollowerDelays } from "../statistics/follower-delays.js";
 import { RecentDurations } from "../statistics/recent-durations.js";

@@ -1,4 +1,4 @@
-import { type LabelValues, type MetricName, metrics } from "../base/metrics.js";
+import { type LabelValues, type MetricName, metrics } from "../base/metrics/metrics.js";
 import type { Clock, Counter, Histogram, Metrics } from "../base/ports.js";
 import type { MetricFamily } from "./metric-family.js";
 

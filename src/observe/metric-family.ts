@@ -1,4 +1,4 @@
-import type { metrics } from "../base/metrics.js";
+import type { metrics } from "../base/metrics/metrics.js";
 
 /**
  * All time series of one metric at one moment. Numbers and texts are in flat lists, which a broker passes to another thread several times faster than an object

@@ -1,7 +1,7 @@
 /** Converts between a record and its row. */
 import { QuireError } from "../base/errors.js";
-import type { JobOptions } from "../base/job-options.js";
 import { checkTopicName } from "../base/names.js";
+import type { JobOptions } from "../base/queues/job-options.js";
 import type { WriteRequest } from "../client/produce/topic-writer.js";
 
 /** The row of a record. Numbers and JSON are text. */

@@ -1,9 +1,9 @@
+import type { Slots } from "../base/algorithms/slots.js";
 import { assert } from "../base/assert.js";
 import { QuireError } from "../base/errors.js";
-import { endOffsetOf } from "../base/frame.js";
 import { indexPlus, type LogIndex, type Offset, type Term } from "../base/ids.js";
 import { KIB, MIB } from "../base/limits.js";
-import type { Slots } from "../base/slots.js";
+import { endOffsetOf } from "../base/records/frame.js";
 import { type Configuration, EntryKind } from "../consensus/types.js";
 import type { Frame, Log } from "../storage/log.js";
 import { decodeConfiguration } from "./configuration-codec.js";

@@ -4,7 +4,7 @@
  */
 import { QuireError } from "../base/errors.js";
 import { nodeId, replicaId } from "../base/ids.js";
-import { quorumProblem } from "../base/quorum-settings.js";
+import { quorumProblem } from "../base/topics/quorum-settings.js";
 import type { Configuration, Member, QuorumSet } from "../consensus/types.js";
 
 type MemberJson = readonly [replica: number, node: number];

@@ -1,6 +1,6 @@
+import { Fifo } from "../base/algorithms/fifo.js";
 import { unreachable } from "../base/assert.js";
 import { QuireError } from "../base/errors.js";
-import { Fifo } from "../base/fifo.js";
 import { offset, type ReplicaId, type ReplicaSetId } from "../base/ids.js";
 import type { Core } from "../consensus/core.js";
 import type { Effect, Entry, Event, HardState, LogPosition, Member, Message, RequestId, SnapshotMeta } from "../consensus/types.js";

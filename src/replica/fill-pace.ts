@@ -1,7 +1,7 @@
-import { Fifo } from "../base/fifo.js";
+import { Fifo } from "../base/algorithms/fifo.js";
+import { YieldingRate } from "../base/algorithms/yielding-rate.js";
 import { MIB } from "../base/limits.js";
 import type { Clock, Timer } from "../base/ports.js";
-import { YieldingRate } from "../base/yielding-rate.js";
 
 /** The longest wait before the rate is read again, so that a raised throttle takes effect soon. */
 const WAIT_MS_MAX = 500;

@@ -1,9 +1,9 @@
 /** Converts the entries of the consensus core to frames of the log, and back. */
 import { QuireError } from "../base/errors.js";
-import { bodyFormatOf, endOffsetOf } from "../base/frame.js";
 import type { Offset } from "../base/ids.js";
 import type { ClusterTime } from "../base/ports.js";
-import { plainHeader } from "../base/record-batch.js";
+import { bodyFormatOf, endOffsetOf } from "../base/records/frame.js";
+import { plainHeader } from "../base/records/record-batch.js";
 import { type Entry, EntryKind } from "../consensus/types.js";
 import type { Frame } from "../storage/log.js";
 import { decodeConfiguration, encodeConfiguration } from "./configuration-codec.js";

@@ -3,9 +3,10 @@
  * `StateMachine`. The control plane starts and removes replicas through `ReplicaManager`. `links/` implements `Peers`,
  * which sends messages to other brokers.
  */
-import type { BodyFormatCode } from "../base/frame.js";
+
 import type { LogIndex, NodeId, Offset, ReplicaId, ReplicaSetId, Term } from "../base/ids.js";
-import type { RecordBatchHeader, RecordIndex } from "../base/record-batch.js";
+import type { BodyFormatCode } from "../base/records/frame.js";
+import type { RecordBatchHeader, RecordIndex } from "../base/records/record-batch.js";
 import type { Configuration, EntryKindCode, Member, MemberProgress, Message, QuorumSet, Role, SnapshotMeta } from "../consensus/types.js";
 import type { Frame, Log, LogSettings, ReadDetail } from "../storage/log.js";
 import type { ReplicaRecord } from "../storage/replica-store.js";

@@ -1,6 +1,6 @@
-import { Fifo } from "../base/fifo.js";
+import { Fifo } from "../base/algorithms/fifo.js";
+import { Slots } from "../base/algorithms/slots.js";
 import type { NodeId } from "../base/ids.js";
-import { Slots } from "../base/slots.js";
 import type { FillPace } from "./fill-pace.js";
 
 /** The maximum number of concurrent reads from disk for followers. Each one reads about half a megabyte, or one larger frame. */

@@ -1,4 +1,4 @@
-import { Fifo } from "../base/fifo.js";
+import { Fifo } from "../base/algorithms/fifo.js";
 import type { LogIndex, Term } from "../base/ids.js";
 import type { LogPosition } from "../consensus/types.js";
 import { notWritten, unknownOutcome } from "./replica-errors.js";

@@ -1,8 +1,9 @@
 /** Changes users, rules and quotas through any broker. */
+
+import { checkRuleNamesAtLevel } from "../base/access/rule-names.js";
 import type { CallContext } from "../base/call-context.js";
 import { SECURITY_LEVEL } from "../base/feature-level.js";
 import { usersNotEnabled } from "../base/refusals.js";
-import { checkRuleNamesAtLevel } from "../base/rule-names.js";
 import type { AccessChange, AccessCommand, IdentityView } from "../cluster/access-info.js";
 import type { ClusterView } from "../cluster/view.js";
 import { awaitBrokers } from "./await-brokers.js";

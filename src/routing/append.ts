@@ -1,8 +1,8 @@
+import { partitionOfKey } from "../base/algorithms/murmur2.js";
 import type { CallContext } from "../base/call-context.js";
 import { QUEUES_LEVEL } from "../base/feature-level.js";
-import type { BatchJob, JobOptions } from "../base/job-options.js";
-import { partitionOfKey } from "../base/murmur2.js";
-import type { AcksName } from "../base/record-batch.js";
+import type { BatchJob, JobOptions } from "../base/queues/job-options.js";
+import type { AcksName } from "../base/records/record-batch.js";
 import { metadataNotRead, queuesNotEnabled } from "../base/refusals.js";
 import type { OfferedBatch, ProduceResult } from "../broker/data-plane-port.js";
 import type { TopicPartition } from "../cluster/view.js";

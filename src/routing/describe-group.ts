@@ -1,7 +1,7 @@
+import { matcher } from "../base/algorithms/matcher.js";
 import { type CallContext, maySee } from "../base/call-context.js";
 import { type QuireError, type Reason, toQuireError } from "../base/errors.js";
 import type { NodeId, ReplicaSetId } from "../base/ids.js";
-import { matcher } from "../base/matcher.js";
 import { chooseCoordinator } from "../broker/groups/choose-coordinator.js";
 import type { GroupRunner } from "../broker/groups/group-runner.js";
 import { isPattern } from "../broker/groups/missing-start-offsets.js";

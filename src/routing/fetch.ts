@@ -1,5 +1,5 @@
 import { type CallContext, countdown } from "../base/call-context.js";
-import { BodyFormat, type Frame } from "../base/frame.js";
+import { BodyFormat, type Frame } from "../base/records/frame.js";
 import type { FetchRequest, FetchResult, OfferedBatch } from "../broker/data-plane-port.js";
 import type { Routing } from "./routing.js";
 

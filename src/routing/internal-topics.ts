@@ -1,10 +1,10 @@
 /** Creates the topics of coordinators at their first use. */
 
 import type { CallContext } from "../base/call-context.js";
-import { COORDINATOR_PARTITIONS, COORDINATOR_TOPIC, KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../base/coordinator-topic.js";
 import { QuireError } from "../base/errors.js";
 import { MIB } from "../base/limits.js";
 import { metadataBehind } from "../base/refusals.js";
+import { COORDINATOR_PARTITIONS, COORDINATOR_TOPIC, KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../base/topics/coordinator-topic.js";
 import { countMachines } from "../cluster/failure-domains.js";
 import { isLost } from "../cluster/lost-broker.js";
 import { awaitView } from "./await-view.js";

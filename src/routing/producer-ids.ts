@@ -1,9 +1,9 @@
+import { ownedId, SERIAL_NUMBERS } from "../base/access/producer-owner.js";
 import { type CallContext, countdown, ownCall } from "../base/call-context.js";
-import { COORDINATOR_PARTITIONS, coordinatorOf } from "../base/coordinator-topic.js";
 import { QuireError } from "../base/errors.js";
 import { PRODUCER_SHARES_LEVEL } from "../base/feature-level.js";
 import { limits } from "../base/limits.js";
-import { ownedId, SERIAL_NUMBERS } from "../base/producer-owner.js";
+import { COORDINATOR_PARTITIONS, coordinatorOf } from "../base/topics/coordinator-topic.js";
 import type { ProducerInfo } from "../cluster/view.js";
 import type { Routing } from "./routing.js";
 import { fenceEarlier } from "./transactions/transaction-steps.js";

@@ -1,9 +1,9 @@
 import type { CallContext } from "../base/call-context.js";
-import { usesCompaction } from "../base/cleanup.js";
 import { QuireError } from "../base/errors.js";
 import { OPERATIONS_LEVEL } from "../base/feature-level.js";
 import type { NodeId, Offset } from "../base/ids.js";
 import { compactionNotEnabled, metadataNotRead, topicNotFound } from "../base/refusals.js";
+import { usesCompaction } from "../base/topics/cleanup.js";
 import type { ClusterView, PartitionInfo, PartitionLeader, TopicChange, TopicInfo, TopicPartition, TopicRequest } from "../cluster/view.js";
 import { awaitView } from "./await-view.js";
 import type { Routing } from "./routing.js";

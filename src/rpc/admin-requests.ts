@@ -1,7 +1,8 @@
 /** Checks and converts the requests of `AdminService` that create and change topics. */
-import type { Cleanup } from "../base/cleanup.js";
+
 import { limits } from "../base/limits.js";
-import { describeBounds, isWithin, topicBounds } from "../base/number-bounds.js";
+import type { Cleanup } from "../base/topics/cleanup.js";
+import { describeBounds, isWithin, topicBounds } from "../base/topics/number-bounds.js";
 import type { TopicChange, TopicRequest, TopicSettings } from "../cluster/view.js";
 import {
   type CreateTopicRequest,

@@ -1,6 +1,6 @@
 import { type CallContext, maySee } from "../base/call-context.js";
-import { isInternalTopic } from "../base/coordinator-topic.js";
 import { limits } from "../base/limits.js";
+import { isInternalTopic } from "../base/topics/coordinator-topic.js";
 import { raiseClusterFeatureLevel } from "../routing/feature-level.js";
 import { confirmTopic } from "../routing/newest-topic.js";
 import * as routing from "../routing/topics.js";

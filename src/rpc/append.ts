@@ -1,9 +1,9 @@
 import type { CallContext } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
-import { checkJobOptions, PROTOCOL_NAMES } from "../base/job-options.js";
 import { limits, queueLimits } from "../base/limits.js";
-import { type AcksName, plainHeader } from "../base/record-batch.js";
-import { walkRecords } from "../base/records-walk.js";
+import { checkJobOptions, PROTOCOL_NAMES } from "../base/queues/job-options.js";
+import { type AcksName, plainHeader } from "../base/records/record-batch.js";
+import { walkRecords } from "../base/records/records-walk.js";
 import type { OfferedBatch } from "../broker/data-plane-port.js";
 import * as routing from "../routing/append.js";
 import { producerIdRefusal } from "../security/producer-id-refusal.js";

@@ -1,8 +1,8 @@
 import { type CallContext, maySee } from "../base/call-context.js";
-import { batchEnd, copyLimits, type QueuePosition } from "../base/copied-batch.js";
 import { QuireError } from "../base/errors.js";
 import { WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
 import { backupLimits, limits } from "../base/limits.js";
+import { batchEnd, copyLimits, type QueuePosition } from "../base/records/copied-batch.js";
 import { metadataNotRead } from "../base/refusals.js";
 import type { CopyTarget, CopyWrite } from "../broker/copies/copies-port.js";
 import * as routing from "../routing/copies.js";

@@ -1,8 +1,8 @@
 /** Describes the cluster and its topics, with their incomplete replicas. */
 
-import { brokerStateNumber } from "../base/broker-state.js";
+import { brokerStateNumber } from "../base/cluster/broker-state.js";
+import { conditionNumber } from "../base/cluster/replica-condition.js";
 import { METADATA_REPLICA_SET, type NodeId } from "../base/ids.js";
-import { conditionNumber } from "../base/replica-condition.js";
 import { allTopics } from "../cluster/all-topics.js";
 import type { Amount, IncompleteReplica } from "../cluster/completeness.js";
 import type { Completeness } from "../cluster/completeness-survey.js";

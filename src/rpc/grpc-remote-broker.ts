@@ -1,8 +1,8 @@
 import type { CallContext } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
 import { type NodeId, type Offset, offset } from "../base/ids.js";
-import { ALL_KAFKA_COMPRESSIONS } from "../base/kafka-batch.js";
-import { Acks } from "../base/record-batch.js";
+import { ALL_KAFKA_COMPRESSIONS } from "../base/records/kafka-batch.js";
+import { Acks } from "../base/records/record-batch.js";
 import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../broker/copies/copies-port.js";
 import type { FetchRequest } from "../broker/data-plane-port.js";
 import type { CommittedOffsetQuery, OffsetCommit } from "../broker/group-offsets/group-offsets-port.js";

@@ -1,6 +1,6 @@
-import { isInternalTopic } from "../base/coordinator-topic.js";
 import type { ReplicaSetId } from "../base/ids.js";
 import type { Clock, Timer } from "../base/ports.js";
+import { isInternalTopic } from "../base/topics/coordinator-topic.js";
 import type { ClusterView, ViewChange } from "../cluster/view.js";
 import type { WatchMetadataResponse } from "../wire/admin-messages.js";
 import type { Init } from "../wire/messages.js";

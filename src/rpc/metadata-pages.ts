@@ -1,6 +1,7 @@
 /** Divides topics, sorted by name, into pages that each fit into one message. */
+
+import { placeOf } from "../base/algorithms/sorted-names.js";
 import { limits } from "../base/limits.js";
-import { placeOf } from "../base/sorted-names.js";
 import type { ClusterView, TopicInfo } from "../cluster/view.js";
 import { fitting } from "./response-size.js";
 

@@ -1,5 +1,5 @@
-import type { HeldDeadLetter } from "../base/copied-batch.js";
 import { queueLimits } from "../base/limits.js";
+import type { HeldDeadLetter } from "../base/records/copied-batch.js";
 import { DEAD_REASONS, type DeadLetter } from "../broker/queues/state/queue-steps.js";
 import { integer, offsetField, timestampField } from "./validate.js";
 

@@ -1,5 +1,5 @@
 /** Converts statistics to messages. */
-import { brokerStateNumber } from "../base/broker-state.js";
+import { brokerStateNumber } from "../base/cluster/broker-state.js";
 import type { ReplicaSetId } from "../base/ids.js";
 import type { ClusterView, PartitionInfo } from "../cluster/view.js";
 import type { PartitionReport } from "../statistics/broker-report.js";

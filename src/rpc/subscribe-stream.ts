@@ -1,9 +1,9 @@
 import { unreachable } from "../base/assert.js";
 import { maySee } from "../base/call-context.js";
 import { QuireError, toQuireError } from "../base/errors.js";
-import { endOffsetOf } from "../base/frame.js";
 import type { Offset } from "../base/ids.js";
 import { KIB, limits, MIB } from "../base/limits.js";
+import { endOffsetOf } from "../base/records/frame.js";
 import type { FetchResult, Position, ReadTarget } from "../broker/data-plane-port.js";
 import { fetchedBatch } from "../routing/fetch.js";
 import type { Init, RecordBatch, SubscribeAdd, SubscribeRequest, SubscribeResponse } from "../wire/messages.js";

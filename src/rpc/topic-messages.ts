@@ -1,7 +1,8 @@
 /** Converts topics to messages and back. */
-import { compactionOf } from "../base/cleanup.js";
+
 import { QuireError } from "../base/errors.js";
 import { nodeId, term } from "../base/ids.js";
+import { compactionOf } from "../base/topics/cleanup.js";
 import type { TopicChange, TopicRequest, TopicSettings } from "../cluster/view.js";
 import type { TopicDescription } from "../routing/topics.js";
 import {

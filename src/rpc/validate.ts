@@ -3,7 +3,7 @@ import { QuireError, type Reason } from "../base/errors.js";
 import { type NodeId, nodeId, type Offset, offset } from "../base/ids.js";
 import { limits } from "../base/limits.js";
 import { checkGroupName, checkProducerName, checkTopicName } from "../base/names.js";
-import { Acks, type AcksName } from "../base/record-batch.js";
+import { Acks, type AcksName } from "../base/records/record-batch.js";
 import type { Position } from "../broker/data-plane-port.js";
 import { NamedPosition, type PositionMessage } from "../wire/messages.js";
 

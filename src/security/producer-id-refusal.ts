@@ -1,6 +1,6 @@
+import { hasOtherOwner, hasOwner } from "../base/access/producer-owner.js";
 import type { CallContext } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
-import { hasOtherOwner, hasOwner } from "../base/producer-owner.js";
 import type { ClusterView } from "../cluster/view.js";
 
 /**

@@ -1,5 +1,5 @@
-import type { AccessRule } from "../base/access.js";
-import { JWT_PREFIX } from "../base/access-names.js";
+import type { AccessRule } from "../base/access/access.js";
+import { JWT_PREFIX } from "../base/access/access-names.js";
 import type { IdentityView } from "../cluster/access-info.js";
 
 type Rules = Pick<IdentityView, "version" | "rules">;

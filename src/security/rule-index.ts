@@ -1,4 +1,4 @@
-import type { AccessRule, Permission } from "../base/access.js";
+import type { AccessRule, Permission } from "../base/access/access.js";
 
 /** Up to this many rules, reading all of them is as fast as an index, and needs no memory. */
 const UNINDEXED_MAX = 8;

@@ -1,4 +1,4 @@
-import { type AccessRule, allows, type Permission, type Permissions, principalsOf } from "../base/access.js";
+import { type AccessRule, allows, type Permission, type Permissions, principalsOf } from "../base/access/access.js";
 import type { Caller } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
 import { limits } from "../base/limits.js";

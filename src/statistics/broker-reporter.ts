@@ -1,7 +1,7 @@
-import { isInternalTopic } from "../base/coordinator-topic.js";
 import { QuireError } from "../base/errors.js";
 import type { NodeId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
+import { isInternalTopic } from "../base/topics/coordinator-topic.js";
 import { runSliced, type Sliced } from "../broker/groups/sliced.js";
 import type { HeldSchedule } from "../broker/queues/queues-port.js";
 import { earliestOffset } from "../broker/readable-range.js";

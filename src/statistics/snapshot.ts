@@ -1,5 +1,5 @@
-import { COORDINATOR_TOPIC, isInternalTopic, KAFKA_GROUPS_TOPIC } from "../base/coordinator-topic.js";
 import type { NodeId } from "../base/ids.js";
+import { COORDINATOR_TOPIC, isInternalTopic, KAFKA_GROUPS_TOPIC } from "../base/topics/coordinator-topic.js";
 import type { Sliced } from "../broker/groups/sliced.js";
 import type { GroupInfo } from "../cluster/group-info.js";
 import type { QueueGroupInfo } from "../cluster/queue-info.js";

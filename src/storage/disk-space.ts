@@ -1,4 +1,4 @@
-import type { DiskRoom } from "../base/disk-room.js";
+import type { DiskRoom } from "../base/cluster/disk-room.js";
 import type { Clock, Timer } from "../base/ports.js";
 import type { FileSystemSpace, Files } from "./files.js";
 

@@ -4,13 +4,13 @@
  */
 
 import { QuireError } from "../base/errors.js";
-import type { Frame } from "../base/frame.js";
 import type { LogIndex, Offset, Term } from "../base/ids.js";
 import { KIB } from "../base/limits.js";
 import type { Moment } from "../base/ports.js";
+import type { Frame } from "../base/records/frame.js";
 import type { Doubt, LogPosition, TermRun } from "../consensus/types.js";
 
-export type { Frame } from "../base/frame.js";
+export type { Frame } from "../base/records/frame.js";
 
 export interface Log {
   /** The position of the entry before the first one that is kept; (0, 0) if the log begins with entry 1. */

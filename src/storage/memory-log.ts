@@ -1,10 +1,10 @@
 import { assert } from "../base/assert.js";
-import { EntryKind } from "../base/entry-kind.js";
 import { QuireError } from "../base/errors.js";
-import { endOffsetOf, type Frame } from "../base/frame.js";
-import { frameBytes } from "../base/frame-codec.js";
 import { type LogIndex, logIndex, type Offset, offset, type Term, term } from "../base/ids.js";
 import type { Clock, ClusterTime, Moment } from "../base/ports.js";
+import { EntryKind } from "../base/records/entry-kind.js";
+import { endOffsetOf, type Frame } from "../base/records/frame.js";
+import { frameBytes } from "../base/records/frame-codec.js";
 import type { Doubt, LogPosition, TermRun } from "../consensus/types.js";
 import { dropped, type Log, type LogCallbacks, type LogSettings, type ReadDetail, type SegmentInfo } from "./log.js";
 import { LogState } from "./segments/log-state.js";

@@ -1,5 +1,5 @@
 /** The messages of quire/v1/admin.proto, quire/v1/cluster.proto and quire/v1/replica.proto. */
-import { CLEANUPS, type Cleanup } from "../base/cleanup.js";
+import { CLEANUPS, type Cleanup } from "../base/topics/cleanup.js";
 import type { GeneratedMessage } from "./generated-message.js";
 
 export const FlushMode = { unspecified: 0, batch: 1, interval: 2 } as const;

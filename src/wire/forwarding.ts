@@ -1,6 +1,6 @@
 /** The headers of a request that one broker forwards to another. */
 import { Metadata } from "@grpc/grpc-js";
-import type { CredentialKind } from "../base/access.js";
+import type { CredentialKind } from "../base/access/access.js";
 import type { Caller } from "../base/call-context.js";
 
 /** The header that marks a forwarded request. The broker that receives the request answers or refuses it, and does not forward it again. */

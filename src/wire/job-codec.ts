@@ -1,5 +1,5 @@
 /** The codecs of `BatchJob` and `Duplicate`, which travel with batches and their results. */
-import type { BatchJob, Duplicate, JobOptions } from "../base/job-options.js";
+import type { BatchJob, Duplicate, JobOptions } from "../base/queues/job-options.js";
 import type { Init } from "./messages.js";
 import type { ProtoReader } from "./proto-reader.js";
 import type { Sink } from "./proto-writer.js";

@@ -1,6 +1,6 @@
 import { QuireError } from "../base/errors.js";
-import { KafkaAttribute, KafkaBatchAt, kafkaAttributesOf, readInt64BE } from "../base/kafka-batch.js";
 import { limits } from "../base/limits.js";
+import { KafkaAttribute, KafkaBatchAt, kafkaAttributesOf, readInt64BE } from "../base/records/kafka-batch.js";
 
 /** The most headers that fit into the largest uncompressed record. Without this limit, one record of a compressed batch could block a broker for seconds. */
 export const KAFKA_HEADERS_MAX = limits.recordBytes / 2;

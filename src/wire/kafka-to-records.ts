@@ -1,8 +1,8 @@
 /** Converts a Kafka batch to a serialized `Records` message (records.proto). Brokers and the client use it. */
 import { isUtf8 } from "node:buffer";
 import { QuireError } from "../base/errors.js";
-import { KafkaBatchAt, KafkaCompression, kafkaCompressionOf } from "../base/kafka-batch.js";
 import { MIB } from "../base/limits.js";
+import { KafkaBatchAt, KafkaCompression, kafkaCompressionOf } from "../base/records/kafka-batch.js";
 import { uncompressKafkaRecords } from "./compression/uncompress-kafka-records.js";
 import { GrowingBytes, signedSize } from "./growing-bytes.js";
 import { KafkaCursor } from "./kafka-cursor.js";

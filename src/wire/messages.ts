@@ -7,8 +7,8 @@
  * - A `oneof` has two properties: the field that was sent, and a property with the name of the `oneof`, which contains the name of that field. If no field was
  *   sent, both are absent.
  */
-import type { Throttle } from "../base/access.js";
-import type { BatchJob, Duplicate } from "../base/job-options.js";
+import type { Throttle } from "../base/access/access.js";
+import type { BatchJob, Duplicate } from "../base/queues/job-options.js";
 
 /** The type that a serializer accepts for a message. Every field may be left out, and bytes may be any `Uint8Array`. */
 export type Init<T> = T extends Buffer

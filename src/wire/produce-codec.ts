@@ -1,5 +1,5 @@
-import type { Throttle } from "../base/access.js";
-import type { BatchJob, Duplicate } from "../base/job-options.js";
+import type { Throttle } from "../base/access/access.js";
+import type { BatchJob, Duplicate } from "../base/queues/job-options.js";
 import { readBatch, readLeader, readStatus, writeBatch, writeLeader, writeStatus } from "./batch-codec.js";
 import { readBatchJob, readDuplicate, writeBatchJob, writeDuplicate } from "./job-codec.js";
 import { serializerInParts } from "./message-parts.js";

@@ -1,4 +1,4 @@
-import type { Throttle } from "../base/access.js";
+import type { Throttle } from "../base/access/access.js";
 import { readBatch, readLeader, readPosition, readStatus, writeBatch, writeLeader, writePosition, writeStatus } from "./batch-codec.js";
 import { serializerInParts } from "./message-parts.js";
 import type {

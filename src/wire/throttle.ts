@@ -1,6 +1,6 @@
 /** The notices with which a broker tells a client that a quota delays it: the message `Throttle` on streams, and response headers for whole calls. */
 import { Metadata } from "@grpc/grpc-js";
-import type { Throttle } from "../base/access.js";
+import type { Throttle } from "../base/access/access.js";
 import type { Init } from "./messages.js";
 import type { ProtoReader } from "./proto-reader.js";
 import type { Sink } from "./proto-writer.js";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
-import { BodyFormat, type Frame } from "../../src/base/frame.js";
 import { offset } from "../../src/base/ids.js";
 import { KIB, MIB } from "../../src/base/limits.js";
-import { Compression } from "../../src/base/record-batch.js";
+import { BodyFormat, type Frame } from "../../src/base/records/frame.js";
+import { Compression } from "../../src/base/records/record-batch.js";
 import type { FetchRequest, FetchResult } from "../../src/broker/data-plane-port.js";
 import { offerKafkaBatch } from "../../src/kafka/records/offer-kafka-batch.js";
 import { countDiskReads } from "../support/count-disk-reads.js";

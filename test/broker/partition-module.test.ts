@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Frame } from "../../src/base/frame.js";
 import { type ReplicaSetId, term } from "../../src/base/ids.js";
+import type { Frame } from "../../src/base/records/frame.js";
 import { installedModules } from "../../src/broker/installed-modules.js";
 import { ModuleLeaderships } from "../../src/broker/module-leaderships.js";
 import { ModuleTicks } from "../../src/broker/module-ticks.js";

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Frame, FrameVersion } from "../../src/base/frame.js";
-import { encodeGroupOffsetsEntry } from "../../src/base/group-offsets-entry.js";
 import { logIndex, offset, term } from "../../src/base/ids.js";
 import { limits } from "../../src/base/limits.js";
-import { encodeProducersEntry } from "../../src/base/producers-entry.js";
-import { encodeTrimEntry } from "../../src/base/trim-entry.js";
+import type { Frame, FrameVersion } from "../../src/base/records/frame.js";
+import { encodeTrimEntry } from "../../src/broker/formats/trim-entry.js";
 import { GroupOffsetTable } from "../../src/broker/group-offsets/group-offset-table.js";
+import { encodeGroupOffsetsEntry } from "../../src/broker/group-offsets/group-offsets-entry.js";
 import { PartitionState } from "../../src/broker/partition-state.js";
 import { ProducerTable } from "../../src/broker/producers/producer-table.js";
+import { encodeProducersEntry } from "../../src/broker/producers/producers-entry.js";
 import { EntryKind } from "../../src/replica/replica-ports.js";
 import { batchOf, headerOf } from "../support/batches.js";
 import { type Version1Fields, version1Frame } from "../support/frames.js";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../src/base/errors.js";
 import { nodeId, replicaId, type Term, term } from "../../src/base/ids.js";
-import { type AcksName, plainHeader } from "../../src/base/record-batch.js";
+import { type AcksName, plainHeader } from "../../src/base/records/record-batch.js";
 import type { DataPlane, OfferedBatch, ProduceResult } from "../../src/broker/data-plane-port.js";
 import { RecordsEncoder } from "../../src/wire/records-codec.js";
 import { batchOf } from "../support/batches.js";

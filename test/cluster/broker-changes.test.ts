@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COORDINATOR_TOPIC } from "../../src/base/coordinator-topic.js";
 import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
 import { METADATA_REPLICA_SET } from "../../src/base/ids.js";
 import { silentLogger } from "../../src/base/ports.js";
+import { COORDINATOR_TOPIC } from "../../src/base/topics/coordinator-topic.js";
 import { BrokerChanges } from "../../src/cluster/broker-changes.js";
 import { LeaderBalancer } from "../../src/cluster/leader-balancer.js";
 import { LeadershipDrain } from "../../src/cluster/leadership-drain.js";

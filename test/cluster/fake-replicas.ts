@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { QuireError } from "../../src/base/errors.js";
 import { type LogIndex, METADATA_REPLICA_SET, type NodeId, type Offset, type ReplicaId, type ReplicaSetId, type Term } from "../../src/base/ids.js";
-import { checkQuorum } from "../../src/base/quorum-settings.js";
+import { checkQuorum } from "../../src/base/topics/quorum-settings.js";
 import type {
   Committed,
   Configuration,

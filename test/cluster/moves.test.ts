@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COORDINATOR_TOPIC } from "../../src/base/coordinator-topic.js";
 import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
 import { METADATA_REPLICA_SET } from "../../src/base/ids.js";
+import { COORDINATOR_TOPIC } from "../../src/base/topics/coordinator-topic.js";
 import { MetadataState } from "../../src/cluster/metadata/metadata-state.js";
 import { JOINING_PER_BROKER_MAX } from "../../src/cluster/moves/plan-steps.js";
 import type { TopicRequest } from "../../src/cluster/view.js";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { ReplicaCondition } from "../../src/base/cluster/replica-condition.js";
 import { nodeId, type ReplicaSetId } from "../../src/base/ids.js";
-import type { ReplicaCondition } from "../../src/base/replica-condition.js";
 import { OwnCompleteness } from "../../src/cluster/own-completeness.js";
 
 type Row = readonly [replicaSet: number, broker: number, condition: ReplicaCondition];

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { majority, quorumProblem } from "../../src/base/quorum-settings.js";
+import { majority, quorumProblem } from "../../src/base/topics/quorum-settings.js";
 import { planConfiguration, planReplica, type ReplicaSituation } from "../../src/cluster/reconcile-plan.js";
 import type { Configuration, Member } from "../../src/replica/replica-ports.js";
 import { node, rid } from "./examples.js";

@@ -7,7 +7,7 @@ import fc from "fast-check";
 import iconv from "iconv-lite";
 import { QuireError } from "../../src/base/errors.js";
 import { limits, MIB } from "../../src/base/limits.js";
-import { suggest } from "../../src/base/suggest.js";
+import { suggest } from "../../src/base/text/suggest.js";
 import { readSettingsFile } from "../../src/config/read-file.js";
 import { checkEnvironment, resolve, type Sources, settingValue, show } from "../../src/config/resolve.js";
 import { isServiceVariable } from "../../src/config/service-variables.js";

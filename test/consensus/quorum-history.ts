@@ -3,7 +3,7 @@
  * R. It has only logs, and the voters stay.
  */
 import { nodeId, replicaId } from "../../src/base/ids.js";
-import { quorumProblem } from "../../src/base/quorum-settings.js";
+import { quorumProblem } from "../../src/base/topics/quorum-settings.js";
 import { leaveJoint, planChange } from "../../src/consensus/configuration.js";
 import { hasQuorum } from "../../src/consensus/quorum.js";
 import type { Configuration } from "../../src/consensus/types.js";

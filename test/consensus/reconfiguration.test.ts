@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { quorumProblem } from "../../src/base/quorum-settings.js";
+import { quorumProblem } from "../../src/base/topics/quorum-settings.js";
 import { planChange } from "../../src/consensus/configuration.js";
 import { configurationOf } from "./model-cluster.js";
 import { scenario } from "./scenario.js";

@@ -11,7 +11,7 @@
  */
 import assert from "node:assert/strict";
 import { logIndex, replicaId } from "../../src/base/ids.js";
-import { majority } from "../../src/base/quorum-settings.js";
+import { majority } from "../../src/base/topics/quorum-settings.js";
 import type { CoreOptions } from "../../src/consensus/types.js";
 import { configurationOf, type Envelope, ModelCluster } from "./model-cluster.js";
 import { type ModelNode, member } from "./model-node.js";

@@ -1,7 +1,7 @@
 /** A random run of a model cluster from one seed: faults for a number of steps, then none, until all replicas agree. */
 import { assert } from "../../src/base/assert.js";
 import { logIndex, replicaId } from "../../src/base/ids.js";
-import { quorumProblem } from "../../src/base/quorum-settings.js";
+import { quorumProblem } from "../../src/base/topics/quorum-settings.js";
 import type { Configuration, CoreOptions } from "../../src/consensus/types.js";
 import { damage, loseUnsynced } from "./disk-faults.js";
 import { configurationOf, type Envelope, ModelCluster } from "./model-cluster.js";

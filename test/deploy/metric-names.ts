@@ -1,4 +1,4 @@
-import { metrics } from "../../src/base/metrics.js";
+import { metrics } from "../../src/base/metrics/metrics.js";
 
 /** The metrics of Node processes come from `prom-client`, and `up` from Prometheus. */
 const SELECTOR = /((?:\w+:)?(?:quire|nodejs|process)_\w+(?::\w+)?|\bup\b)(?:\{([^}]*)\})?/g;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { logIndex, nodeId, offset, replicaId, replicaSetId, term } from "../../src/base/ids.js";
-import { majority } from "../../src/base/quorum-settings.js";
+import { majority } from "../../src/base/topics/quorum-settings.js";
 import { lossText } from "../../src/cli/doctor/loss-text.js";
 import { makeFoundingRecord } from "../../src/cluster/formation/cluster-membership.js";
 import { MetadataState } from "../../src/cluster/metadata/metadata-state.js";

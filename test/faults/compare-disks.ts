@@ -1,8 +1,8 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { EntryKind } from "../../src/base/entry-kind.js";
 import { logIndex } from "../../src/base/ids.js";
 import { noOpMetrics } from "../../src/base/ports.js";
+import { EntryKind } from "../../src/base/records/entry-kind.js";
 import { systemClock } from "../../src/base/system-ports.js";
 import { TailCache } from "../../src/storage/cache/tail-cache.js";
 import { nodeFiles } from "../../src/storage/disk/node-files.js";

@@ -1,15 +1,15 @@
 /** The parsers for the content of logs, which comes from a disk or from another broker. */
 
-import { crc32 } from "../../src/base/crc32.js";
-import { decodeFrames, frameBytes, writeFrame } from "../../src/base/frame-codec.js";
-import { decodeGroupOffsetsEntry, encodeGroupOffsetsEntry } from "../../src/base/group-offsets-entry.js";
+import { crc32 } from "../../src/base/algorithms/crc32.js";
 import { nodeId, offset, replicaId, replicaSetId } from "../../src/base/ids.js";
-import { decodeMergedIndex, encodeMergedIndex } from "../../src/base/merged-index.js";
-import { decodeProducersEntry, encodeProducersEntry } from "../../src/base/producers-entry.js";
-import { decodeTrimEntry, encodeTrimEntry } from "../../src/base/trim-entry.js";
+import { decodeFrames, frameBytes, writeFrame } from "../../src/base/records/frame-codec.js";
 import { decodeFragments, type Fragment, FragmentTableWriter } from "../../src/broker/compaction/fragments.js";
 import { decodeStep, encodeStep } from "../../src/broker/compaction/pass-steps.js";
 import { encodeOrigins, readOrigins } from "../../src/broker/copies/copy-state.js";
+import { decodeMergedIndex, encodeMergedIndex } from "../../src/broker/formats/merged-index.js";
+import { decodeTrimEntry, encodeTrimEntry } from "../../src/broker/formats/trim-entry.js";
+import { decodeGroupOffsetsEntry, encodeGroupOffsetsEntry } from "../../src/broker/group-offsets/group-offsets-entry.js";
+import { decodeProducersEntry, encodeProducersEntry } from "../../src/broker/producers/producers-entry.js";
 import { ByteReader } from "../../src/broker/queues/state/bytes.js";
 import { decodeCarriedRecords, encodeCarried } from "../../src/broker/queues/state/carried-entry.js";
 import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../../src/broker/queues/state/job-index.js";

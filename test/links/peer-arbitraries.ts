@@ -1,8 +1,8 @@
 /** Any envelope that a broker may send. */
 import fc from "fast-check";
-import { EntryKind } from "../../src/base/entry-kind.js";
 import { logIndex, nodeId, offset, replicaId, replicaSetId, term } from "../../src/base/ids.js";
-import { plainHeader } from "../../src/base/record-batch.js";
+import { EntryKind } from "../../src/base/records/entry-kind.js";
+import { plainHeader } from "../../src/base/records/record-batch.js";
 import { encodeConfiguration } from "../../src/replica/configuration-codec.js";
 import type { Configuration, ReplicaEnvelope } from "../../src/replica/replica-ports.js";
 import { version1Frame } from "../support/frames.js";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { metrics } from "../../src/base/metrics.js";
+import { metrics } from "../../src/base/metrics/metrics.js";
 import type { MetricFamily } from "../../src/observe/metric-family.js";
 import { formatMetrics, type MetricsFormat } from "../../src/observe/metrics-text.js";
 import { withoutPrometheus } from "../deploy/promtool.js";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Slots } from "../../src/base/algorithms/slots.js";
 import { logIndex, offset, term } from "../../src/base/ids.js";
-import { Slots } from "../../src/base/slots.js";
 import { PartitionState } from "../../src/broker/partition-state.js";
 import { AppliedState } from "../../src/replica/applied-state.js";
 import { MemoryLog } from "../../src/storage/memory-log.js";

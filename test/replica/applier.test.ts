@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EntryKind } from "../../src/base/entry-kind.js";
+import { Slots } from "../../src/base/algorithms/slots.js";
 import { QuireError } from "../../src/base/errors.js";
 import { type LogIndex, logIndex, offset } from "../../src/base/ids.js";
-import { Slots } from "../../src/base/slots.js";
+import { EntryKind } from "../../src/base/records/entry-kind.js";
 import { Applier } from "../../src/replica/applier.js";
 import type { Frame } from "../../src/storage/log.js";
 import { settle } from "../support/fake-clock.js";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Frame } from "../../src/base/frame.js";
-import { frameBytes, writeFrame } from "../../src/base/frame-codec.js";
 import { indexPlus, type NodeId, nodeId } from "../../src/base/ids.js";
 import { timing } from "../../src/base/limits.js";
+import type { Frame } from "../../src/base/records/frame.js";
+import { frameBytes, writeFrame } from "../../src/base/records/frame-codec.js";
 import type { LocalReplica } from "../../src/replica/replica.js";
 import { batchOf, proposeTo, ReplicaCluster } from "./replica-cluster.js";
 

@@ -1,7 +1,7 @@
 /** Ends all faults of a run and restarts what has failed. Then all replicas must agree, and have every acknowledged record. */
 import assert from "node:assert/strict";
-import { EntryKind } from "../../src/base/entry-kind.js";
 import { indexPlus } from "../../src/base/ids.js";
+import { EntryKind } from "../../src/base/records/entry-kind.js";
 import type { LocalReplica } from "../../src/replica/replica.js";
 import type { CutPolicy } from "../../src/replica/snapshot-plan.js";
 import { type FaultyCluster, SET, turn } from "./faulty-cluster.js";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "node:zlib";
-import { EntryKind } from "../../src/base/entry-kind.js";
 import { logIndex, nodeId, offset, replicaId, term } from "../../src/base/ids.js";
+import { EntryKind } from "../../src/base/records/entry-kind.js";
 import type { Configuration, Entry } from "../../src/consensus/types.js";
 import { decodeConfiguration, encodeConfiguration } from "../../src/replica/configuration-codec.js";
 import { entryOf, type FrameOptions, framesOf } from "../../src/replica/frames.js";

@@ -7,12 +7,13 @@
  * With `flush: interval`, a power cut or a disk error loses acknowledged entries of its broker. These faults then hit at most
  * W - 1 brokers at a time, so that the replica set must still lose nothing. Processes are killed without a limit.
  */
-import { EntryKind } from "../../src/base/entry-kind.js";
+
 import { nodeId, offset, replicaId } from "../../src/base/ids.js";
 import { timing } from "../../src/base/limits.js";
-import { quorumProblem } from "../../src/base/quorum-settings.js";
-import type { Flush } from "../../src/base/tolerance.js";
-import { encodeTrimEntry } from "../../src/base/trim-entry.js";
+import { EntryKind } from "../../src/base/records/entry-kind.js";
+import { quorumProblem } from "../../src/base/topics/quorum-settings.js";
+import type { Flush } from "../../src/base/topics/tolerance.js";
+import { encodeTrimEntry } from "../../src/broker/formats/trim-entry.js";
 import type { Member } from "../../src/consensus/types.js";
 import type { CutPolicy } from "../../src/replica/snapshot-plan.js";
 import { SeededRandom } from "../consensus/seeded-random.js";

@@ -1,8 +1,8 @@
 import { crc32 } from "node:zlib";
-import { EntryKind } from "../../src/base/entry-kind.js";
 import { type NodeId, nodeId, replicaId, replicaSetId } from "../../src/base/ids.js";
 import { KIB, timing } from "../../src/base/limits.js";
 import { silentLogger } from "../../src/base/ports.js";
+import { EntryKind } from "../../src/base/records/entry-kind.js";
 import { PartitionState } from "../../src/broker/partition-state.js";
 import type { Configuration } from "../../src/consensus/types.js";
 import type { LocalReplica } from "../../src/replica/replica.js";

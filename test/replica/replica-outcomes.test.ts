@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { assert as assertInvariant } from "../../src/base/assert.js";
-import { EntryKind } from "../../src/base/entry-kind.js";
 import { QuireError } from "../../src/base/errors.js";
 import { nodeId, offset } from "../../src/base/ids.js";
-import { encodeTrimEntry } from "../../src/base/trim-entry.js";
+import { EntryKind } from "../../src/base/records/entry-kind.js";
+import { encodeTrimEntry } from "../../src/broker/formats/trim-entry.js";
 import type { LocalReplica } from "../../src/replica/replica.js";
 import type { Committed } from "../../src/replica/replica-ports.js";
 import { settle } from "../support/fake-clock.js";

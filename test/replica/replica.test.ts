@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EntryKind } from "../../src/base/entry-kind.js";
 import { QuireError } from "../../src/base/errors.js";
 import { nodeId, offset, replicaId } from "../../src/base/ids.js";
-import { encodeTrimEntry } from "../../src/base/trim-entry.js";
+import { EntryKind } from "../../src/base/records/entry-kind.js";
+import { encodeTrimEntry } from "../../src/broker/formats/trim-entry.js";
 import type { Committed, ReplicaEnvelope } from "../../src/replica/replica-ports.js";
 import { batchOf, proposeTo, ReplicaCluster, SET, visible } from "./replica-cluster.js";
 

@@ -1,8 +1,8 @@
 /** Records every acknowledgement, refusal, applied entry and read of a run, and checks that they do not contradict each other. */
 import assert from "node:assert/strict";
 import { crc32 } from "node:zlib";
-import { EntryKind } from "../../src/base/entry-kind.js";
 import type { LogIndex, Offset } from "../../src/base/ids.js";
+import { EntryKind } from "../../src/base/records/entry-kind.js";
 import { PartitionState } from "../../src/broker/partition-state.js";
 import type { LocalReplica } from "../../src/replica/replica.js";
 import type { Committed, Frame } from "../../src/replica/replica-ports.js";

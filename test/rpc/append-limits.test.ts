@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { partitionOfKey } from "../../src/base/algorithms/murmur2.js";
 import { QUEUES_LEVEL } from "../../src/base/feature-level.js";
-import { partitionOfKey } from "../../src/base/murmur2.js";
 import { fromStatus } from "../../src/wire/status.js";
 import { refusal } from "../support/refusals.js";
 import type { Message } from "../support/stubs.js";

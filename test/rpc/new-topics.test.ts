@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { partitionOfKey } from "../../src/base/algorithms/murmur2.js";
 import { nodeId } from "../../src/base/ids.js";
-import { partitionOfKey } from "../../src/base/murmur2.js";
 import { refusal } from "../support/refusals.js";
 import { type Message, until } from "../support/stubs.js";
 import { startPair } from "./edge-fixture.js";

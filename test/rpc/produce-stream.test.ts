@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Permissions } from "../../src/base/access.js";
+import type { Permissions } from "../../src/base/access/access.js";
 import { QuireError } from "../../src/base/errors.js";
 import { term } from "../../src/base/ids.js";
 import type { CallStep } from "../../src/rpc/call-pipeline.js";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { type AccessRule, allows, OPERATIONS, type Operation, type Permission } from "../../src/base/access.js";
+import { type AccessRule, allows, OPERATIONS, type Operation, type Permission } from "../../src/base/access/access.js";
 import type { IdentityView } from "../../src/cluster/access-info.js";
 import { UserPermissions } from "../../src/security/user-permissions.js";
 import { forwardedCaller, forwardingHeaders } from "../../src/wire/forwarding.js";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ownCall } from "../../src/base/call-context.js";
-import { EntryKind } from "../../src/base/entry-kind.js";
 import { offset } from "../../src/base/ids.js";
+import { EntryKind } from "../../src/base/records/entry-kind.js";
 import { BatchTimes } from "../../src/broker/group-offsets/batch-times.js";
 import { PartitionState } from "../../src/broker/partition-state.js";
 import { encodeSteps } from "../../src/broker/transactions/steps-codec.js";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { defaultQueueSettings } from "../../src/base/queue-settings.js";
+import { defaultQueueSettings } from "../../src/base/queues/queue-settings.js";
 import { sumReports } from "../../src/broker/queues/queue-report.js";
 import { noTotals } from "../../src/broker/queues/state/group-state.js";
 import { type MeasuredQueue, QueueMeter } from "../../src/statistics/queue-meter.js";

@@ -1,9 +1,9 @@
 /** The contract of the log port. `segments/segmented-log.test.ts` and `memory-log.test.ts` run it for their adapters. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Frame } from "../../src/base/frame.js";
-import { frameBytes } from "../../src/base/frame-codec.js";
 import { logIndex, offset, term } from "../../src/base/ids.js";
+import type { Frame } from "../../src/base/records/frame.js";
+import { frameBytes } from "../../src/base/records/frame-codec.js";
 import type { LogPosition } from "../../src/consensus/types.js";
 import type { Log, LogCallbacks, LogSettings } from "../../src/storage/log.js";
 import { type FrameVersions, makerOf } from "../support/frames.js";

@@ -1,4 +1,4 @@
-import { plainHeader, type RecordBatchHeader } from "../../src/base/record-batch.js";
+import { plainHeader, type RecordBatchHeader } from "../../src/base/records/record-batch.js";
 import type { OfferedBatch } from "../../src/broker/data-plane-port.js";
 import { RecordsEncoder } from "../../src/wire/records-codec.js";
 

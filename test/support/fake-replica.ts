@@ -1,8 +1,8 @@
 import { QuireError } from "../../src/base/errors.js";
-import { endOffsetOf, type Frame } from "../../src/base/frame.js";
 import { type LogIndex, logIndex, type Offset, offset, type ReplicaId, type ReplicaSetId, replicaId, type Term, term } from "../../src/base/ids.js";
-import type { RecordBatchHeader } from "../../src/base/record-batch.js";
-import { decodeTrimEntry } from "../../src/base/trim-entry.js";
+import { endOffsetOf, type Frame } from "../../src/base/records/frame.js";
+import type { RecordBatchHeader } from "../../src/base/records/record-batch.js";
+import { decodeTrimEntry } from "../../src/broker/formats/trim-entry.js";
 import { GroupOffsetTable } from "../../src/broker/group-offsets/group-offset-table.js";
 import { PartitionState } from "../../src/broker/partition-state.js";
 import { ProducerTable } from "../../src/broker/producers/producer-table.js";

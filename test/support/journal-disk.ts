@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import type { Frame } from "../../src/base/frame.js";
 import { logIndex, replicaId, replicaSetId } from "../../src/base/ids.js";
 import { type Clock, noOpMetrics } from "../../src/base/ports.js";
+import type { Frame } from "../../src/base/records/frame.js";
 import { RetryingFiles } from "../../src/storage/disk/retrying-files.js";
 import { JOURNAL_LIMITS, type Journal, type JournalLimits, openJournal } from "../../src/storage/journal/journal.js";
 import type { Log } from "../../src/storage/log.js";

@@ -1,5 +1,5 @@
 /** Journal files that are written by a test instead of a journal. */
-import type { Frame } from "../../src/base/frame.js";
+import type { Frame } from "../../src/base/records/frame.js";
 import { writeFile } from "../../src/storage/files.js";
 import { encodeFileHeader, encodeGroup, type JournalFileHeader, type JournalPart } from "../../src/storage/journal/journal-codec.js";
 import { journalName } from "../../src/storage/journal/journal-list.js";

@@ -1,4 +1,4 @@
-import type { LabelValues, MetricName } from "../../src/base/metrics.js";
+import type { LabelValues, MetricName } from "../../src/base/metrics/metrics.js";
 import type { Counter, Histogram, Metrics } from "../../src/base/ports.js";
 
 type Report<Name extends MetricName> = (value: number, labels: LabelValues<Name>) => void;

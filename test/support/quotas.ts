@@ -1,4 +1,4 @@
-import type { Quota } from "../../src/base/access.js";
+import type { Quota } from "../../src/base/access/access.js";
 import { Quotas } from "../../src/security/quotas/quotas.js";
 import { FakeAccess } from "./fake-access.js";
 import { FakeClock } from "./fake-clock.js";

@@ -1,7 +1,7 @@
 /** Appends at given offsets, and everything that reads a partition with gaps. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { type CopiedBatch, copyLimits } from "../../src/base/copied-batch.js";
+import { type CopiedBatch, copyLimits } from "../../src/base/records/copied-batch.js";
 import { encodeJobIndex } from "../../src/broker/queues/state/job-index.js";
 import type { Copier } from "../../src/client/copy/copier.js";
 import type { Quire } from "../../src/client/index.js";

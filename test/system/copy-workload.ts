@@ -1,7 +1,7 @@
 /** What the tests of copies and mirrors share. */
 
-import type { CopiedBatch } from "../../src/base/copied-batch.js";
-import { crc32 } from "../../src/base/crc32.js";
+import { crc32 } from "../../src/base/algorithms/crc32.js";
+import type { CopiedBatch } from "../../src/base/records/copied-batch.js";
 import type { Quire } from "../../src/client/index.js";
 import { recordCodec } from "../../src/node/record-codec.js";
 import { callUnary } from "../../src/wire/call.js";

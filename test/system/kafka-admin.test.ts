@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import kafkajs, { type Admin, type SASLOptions } from "kafkajs";
-import { COORDINATOR_TOPIC } from "../../src/base/coordinator-topic.js";
+import { COORDINATOR_TOPIC } from "../../src/base/topics/coordinator-topic.js";
 import { AlterUserScramCredentialsClient } from "../../src/kafka/client/generated/alter-user-scram-credentials.js";
 import { CreateAclsClient } from "../../src/kafka/client/generated/create-acls.js";
 import { CreatePartitionsClient } from "../../src/kafka/client/generated/create-partitions.js";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import type { Quota } from "../../src/base/access.js";
+import type { Quota } from "../../src/base/access/access.js";
 import type { ConnectOptions, Quire, ThrottleEvent } from "../../src/client/index.js";
 import { Stubs } from "../support/stubs.js";
 import { createJobs, GROUP, numbers, untilQueue } from "./queue-workload.js";

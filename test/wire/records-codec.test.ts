@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { MessageTypeDefinition } from "@grpc/proto-loader";
 import fc from "fast-check";
 import { QuireError } from "../../src/base/errors.js";
-import { walkRecords } from "../../src/base/records-walk.js";
+import { walkRecords } from "../../src/base/records/records-walk.js";
 import { RecordsCursor, RecordsEncoder } from "../../src/wire/records-codec.js";
 import { loadProto, publicProtoFiles } from "../support/load-proto.js";
 import { bytes, record, text } from "./message-arbitraries.js";

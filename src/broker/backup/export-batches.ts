@@ -1,10 +1,11 @@
 /** Reads the batches of a partition for a backup. */
-import type { CopiedBatch } from "../../base/copied-batch.js";
+
 import { QuireError } from "../../base/errors.js";
-import { endOffsetOf, type Frame, hasPlainBody } from "../../base/frame.js";
 import { logIndex, offset as toOffset } from "../../base/ids.js";
 import { backupLimits } from "../../base/limits.js";
-import { plainHeader } from "../../base/record-batch.js";
+import type { CopiedBatch } from "../../base/records/copied-batch.js";
+import { endOffsetOf, type Frame, hasPlainBody } from "../../base/records/frame.js";
+import { plainHeader } from "../../base/records/record-batch.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import { EntryKind, type Replica } from "../../replica/replica-ports.js";
 import { PassState } from "../compaction/pass-state.js";

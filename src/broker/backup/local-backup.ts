@@ -1,6 +1,6 @@
-import { COORDINATOR_TOPIC } from "../../base/coordinator-topic.js";
 import { QuireError } from "../../base/errors.js";
 import { backupLimits } from "../../base/limits.js";
+import { COORDINATOR_TOPIC } from "../../base/topics/coordinator-topic.js";
 import type { GroupsView } from "../../cluster/group-info.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";

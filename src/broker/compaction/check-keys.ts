@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import { Compression } from "../../base/record-batch.js";
+import { Compression } from "../../base/records/record-batch.js";
 import type { ProduceRequest } from "../data-plane-port.js";
 import type { RecordCodec, RecordCursor } from "../queues/record-codec.js";
 

@@ -1,5 +1,5 @@
-import type { Frame } from "../../base/frame.js";
-import { frameBytes } from "../../base/frame-codec.js";
+import type { Frame } from "../../base/records/frame.js";
+import { frameBytes } from "../../base/records/frame-codec.js";
 import type { RecordCodec } from "../queues/record-codec.js";
 import { firstPosition } from "../queues/state/first-position.js";
 import type { Chunk } from "./chunk-directory.js";

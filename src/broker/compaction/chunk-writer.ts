@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { KIB, limits, MIB } from "../../base/limits.js";
 import type { Moment } from "../../base/ports.js";
-import { Compression } from "../../base/record-batch.js";
+import { Compression } from "../../base/records/record-batch.js";
 import type { RecordCodec } from "../queues/record-codec.js";
 import type { ChunkSummary } from "./chunk-directory.js";
 import { endOfFragment, type Fragment, FragmentTableWriter } from "./fragments.js";

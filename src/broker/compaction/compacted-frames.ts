@@ -1,4 +1,4 @@
-import type { Frame } from "../../base/frame.js";
+import type { Frame } from "../../base/records/frame.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import { findState } from "../partition-state.js";
 import type { ChunkCache } from "./chunk-cache.js";

@@ -1,8 +1,8 @@
-import { compactionOf, hasRetention } from "../../base/cleanup.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { type NodeId, offset } from "../../base/ids.js";
 import { MIB } from "../../base/limits.js";
 import type { Clock, ClusterTime, Logger, Metrics, Random } from "../../base/ports.js";
+import { compactionOf, hasRetention } from "../../base/topics/cleanup.js";
 import type { ClusterView, TopicPartition, TopicSettings } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import { PartitionState } from "../partition-state.js";

@@ -5,15 +5,15 @@
  * before, so that a fragment costs about 7 bytes, whereas the header of a frame has 128.
  */
 
-import { corruptEntry } from "../../base/corrupt-entry.js";
-import { crc32 } from "../../base/crc32.js";
-import { EntryKind } from "../../base/entry-kind.js";
-import { BodyFormat, type Frame } from "../../base/frame.js";
+import { crc32 } from "../../base/algorithms/crc32.js";
 import { logIndex, offset, term } from "../../base/ids.js";
-import { KafkaCompression, kafkaCompressionOf } from "../../base/kafka-batch.js";
 import { limits } from "../../base/limits.js";
-import { jobIndexOf } from "../../base/merged-index.js";
-import { Compression, type CompressionCode } from "../../base/record-batch.js";
+import { EntryKind } from "../../base/records/entry-kind.js";
+import { BodyFormat, type Frame } from "../../base/records/frame.js";
+import { KafkaCompression, kafkaCompressionOf } from "../../base/records/kafka-batch.js";
+import { Compression, type CompressionCode } from "../../base/records/record-batch.js";
+import { corruptEntry } from "../formats/corrupt-entry.js";
+import { jobIndexOf } from "../formats/merged-index.js";
 import { ByteReader, ByteWriter } from "../queues/state/bytes.js";
 
 export interface Fragment {

@@ -1,9 +1,9 @@
 import { QuireError } from "../../base/errors.js";
-import { endOffsetOf, type Frame, hasRecords } from "../../base/frame.js";
-import { frameBytes } from "../../base/frame-codec.js";
 import { indexPlus, type LogIndex, offset } from "../../base/ids.js";
 import { MIB } from "../../base/limits.js";
 import type { Counter } from "../../base/ports.js";
+import { endOffsetOf, type Frame, hasRecords } from "../../base/records/frame.js";
+import { frameBytes } from "../../base/records/frame-codec.js";
 import { EntryKind, type Placed, type Proposal, type Replica } from "../../replica/replica-ports.js";
 import { memoryForReads } from "../../storage/log.js";
 import type { RecordCodec } from "../queues/record-codec.js";

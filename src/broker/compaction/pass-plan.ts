@@ -1,7 +1,8 @@
 /** Decides when a partition needs a pass. A pass writes all remaining records again, so the work that waits must be in proportion to their size. */
-import type { CompactionSettings } from "../../base/cleanup.js";
+
 import { KIB, MIB } from "../../base/limits.js";
 import type { Moment } from "../../base/ports.js";
+import type { CompactionSettings } from "../../base/topics/cleanup.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { PartitionState } from "../partition-state.js";
 import { QueueState } from "../queues/state/queue-state.js";

@@ -3,7 +3,7 @@
  *
  * Format (`queues/state/bytes.ts`): the version 1, the pass, the sequence, 0 for a chunk or 1 for the end, and then the fields in the order of `encodeStep`.
  */
-import { corruptEntry } from "../../base/corrupt-entry.js";
+import { corruptEntry } from "../formats/corrupt-entry.js";
 import { ByteReader, ByteWriter } from "../queues/state/bytes.js";
 import { checkVersion } from "../queues/state/job-index.js";
 import { type ChunkSummary, readSummary, writeSummary } from "./chunk-directory.js";

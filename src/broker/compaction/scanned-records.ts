@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { MIB } from "../../base/limits.js";
-import { Compression } from "../../base/record-batch.js";
+import { Compression } from "../../base/records/record-batch.js";
 import type { RecordCodec, RecordCursor } from "../queues/record-codec.js";
 import { decodeJobIndex } from "../queues/state/job-index.js";
 import type { Fragment } from "./fragments.js";

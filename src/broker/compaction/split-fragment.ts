@@ -1,5 +1,5 @@
 import { KIB } from "../../base/limits.js";
-import { Compression } from "../../base/record-batch.js";
+import { Compression } from "../../base/records/record-batch.js";
 import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../queues/state/job-index.js";
 import { timestampAfter } from "../record-times.js";
 import type { Fragment } from "./fragments.js";

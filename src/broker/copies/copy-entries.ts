@@ -1,15 +1,16 @@
 /** Turns a request to write a copy into log entries. */
-import { batchEnd, type CopiedBatch } from "../../base/copied-batch.js";
-import { crc32 } from "../../base/crc32.js";
-import { EntryKind } from "../../base/entry-kind.js";
+
+import { crc32 } from "../../base/algorithms/crc32.js";
 import { QuireError } from "../../base/errors.js";
-import { BodyFormat } from "../../base/frame.js";
 import { offset } from "../../base/ids.js";
 import { limits, queueLimits } from "../../base/limits.js";
-import type { RecordBatchHeader, RecordIndex } from "../../base/record-batch.js";
-import { encodeTrimEntry } from "../../base/trim-entry.js";
+import { batchEnd, type CopiedBatch } from "../../base/records/copied-batch.js";
+import { EntryKind } from "../../base/records/entry-kind.js";
+import { BodyFormat } from "../../base/records/frame.js";
+import type { RecordBatchHeader, RecordIndex } from "../../base/records/record-batch.js";
 import type { Proposal, Replica } from "../../replica/replica-ports.js";
 import { checkBatch } from "../check-batch.js";
+import { encodeTrimEntry } from "../formats/trim-entry.js";
 import { findState } from "../partition-state.js";
 import { UNIQUE_UNTIL_MS_MAX } from "../queues/state/job-ids.js";
 import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../queues/state/job-index.js";

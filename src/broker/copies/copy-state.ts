@@ -1,6 +1,6 @@
-import { copyLimits } from "../../base/copied-batch.js";
-import { EntryKind } from "../../base/entry-kind.js";
-import { endOffsetOf, type Frame, isHiddenBatch } from "../../base/frame.js";
+import { copyLimits } from "../../base/records/copied-batch.js";
+import { EntryKind } from "../../base/records/entry-kind.js";
+import { endOffsetOf, type Frame, isHiddenBatch } from "../../base/records/frame.js";
 import type { ModuleState, ModuleStates } from "../partition-module.js";
 import { ByteReader, ByteWriter } from "../queues/state/bytes.js";
 import { QueueState } from "../queues/state/queue-state.js";

@@ -1,7 +1,8 @@
 /** The positions, finished jobs and held dead letters of queue groups, which are all of their state that a copy has. */
-import type { QueuePosition } from "../../base/copied-batch.js";
-import { EntryKind } from "../../base/entry-kind.js";
+
 import { QuireError } from "../../base/errors.js";
+import type { QueuePosition } from "../../base/records/copied-batch.js";
+import { EntryKind } from "../../base/records/entry-kind.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import type { Proposal, Replica } from "../../replica/replica-ports.js";
 import { findState } from "../partition-state.js";

@@ -1,7 +1,7 @@
-import { EntryKind } from "../../base/entry-kind.js";
 import { QuireError } from "../../base/errors.js";
-import { FRAME_HEADER_BYTES_MAX } from "../../base/frame-codec.js";
 import { logIndex, offset, term } from "../../base/ids.js";
+import { EntryKind } from "../../base/records/entry-kind.js";
+import { FRAME_HEADER_BYTES_MAX } from "../../base/records/frame-codec.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { Proposal, Replica } from "../../replica/replica-ports.js";
 import { confirm } from "../confirm-read.js";

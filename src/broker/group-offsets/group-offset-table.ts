@@ -1,8 +1,8 @@
 import { assert, assertSafeInteger } from "../../base/assert.js";
-import { decodeGroupOffsetsEntry, type GroupOffsetChange, type GroupOffsetsEntry } from "../../base/group-offsets-entry.js";
 import { type Offset, offset } from "../../base/ids.js";
 import type { Frame } from "../../replica/replica-ports.js";
 import type { ModuleState } from "../partition-module.js";
+import { decodeGroupOffsetsEntry, type GroupOffsetChange, type GroupOffsetsEntry } from "./group-offsets-entry.js";
 
 /** The state of one consumer group in a partition. */
 export interface GroupOffset {

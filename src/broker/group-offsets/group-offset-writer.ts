@@ -1,12 +1,12 @@
 import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
-import { encodeGroupOffsetsEntry, type GroupOffsetChange, groupOffsetChangeBytes } from "../../base/group-offsets-entry.js";
 import type { Term } from "../../base/ids.js";
 import { KIB, limits } from "../../base/limits.js";
 import { type Committed, EntryKind } from "../../replica/replica-ports.js";
 import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition-module.js";
 import { BatchTimes } from "./batch-times.js";
 import { type GroupOffsetDecision, GroupOffsetTable } from "./group-offset-table.js";
+import { encodeGroupOffsetsEntry, type GroupOffsetChange, groupOffsetChangeBytes } from "./group-offsets-entry.js";
 import { isDeletedGroup } from "./group-owners.js";
 import { RisingRate } from "./rising-rate.js";
 

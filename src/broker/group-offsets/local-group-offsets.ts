@@ -1,5 +1,4 @@
 import { QuireError } from "../../base/errors.js";
-import type { GroupOffsetChange } from "../../base/group-offsets-entry.js";
 import { type Offset, offset } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
 import type { GroupsView } from "../../cluster/group-info.js";
@@ -12,6 +11,7 @@ import { untilOffsetFree } from "../transactions/participant/until-offset-free.j
 import type { BatchTime } from "./batch-times.js";
 import type { GroupOffset } from "./group-offset-table.js";
 import { GroupOffsetWriter, type WrittenGroupOffset } from "./group-offset-writer.js";
+import type { GroupOffsetChange } from "./group-offsets-entry.js";
 import type { CommittedOffset, CommittedOffsetQuery, GroupOffsets, OffsetCommit } from "./group-offsets-port.js";
 import { GroupOwners, isDeletedGroup, staleGeneration } from "./group-owners.js";
 

@@ -1,6 +1,6 @@
+import { matcher } from "../../base/algorithms/matcher.js";
+import { placeOf } from "../../base/algorithms/sorted-names.js";
 import type { ReplicaSetId } from "../../base/ids.js";
-import { matcher } from "../../base/matcher.js";
-import { placeOf } from "../../base/sorted-names.js";
 import type { GroupMemberInfo, GroupSubscription } from "../../cluster/group-info.js";
 import type { TopicInfo } from "../../cluster/view.js";
 import type { AssignmentInput, MemberClass } from "./assignment.js";

@@ -1,5 +1,5 @@
+import { murmur2 } from "../../base/algorithms/murmur2.js";
 import type { NodeId } from "../../base/ids.js";
-import { murmur2 } from "../../base/murmur2.js";
 import type { GroupInfo } from "../../cluster/group-info.js";
 import type { ClusterView } from "../../cluster/view.js";
 

@@ -1,7 +1,7 @@
+import { placeOf } from "../../base/algorithms/sorted-names.js";
 import type { ReplicaSetId } from "../../base/ids.js";
 import type { Clock, ClusterTime, Counter, Logger, Metrics, Timer } from "../../base/ports.js";
 import { leaderUnknown, metadataNotRead } from "../../base/refusals.js";
-import { placeOf } from "../../base/sorted-names.js";
 import type { AssignmentStrategy, GroupInfo, GroupMemberInfo, GroupsAdmin, GroupsView } from "../../cluster/group-info.js";
 import type { ClusterView, TopicInfo, ViewChange } from "../../cluster/view.js";
 import { subscribesTo } from "./assignment-input.js";

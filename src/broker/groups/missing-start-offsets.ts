@@ -1,5 +1,5 @@
+import { matcher } from "../../base/algorithms/matcher.js";
 import { limits } from "../../base/limits.js";
-import { matcher } from "../../base/matcher.js";
 import type { GroupInfo, GroupSubscription } from "../../cluster/group-info.js";
 import type { TopicInfo } from "../../cluster/view.js";
 

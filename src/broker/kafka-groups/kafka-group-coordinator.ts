@@ -1,8 +1,8 @@
-import { EntryKind } from "../../base/entry-kind.js";
 import { QuireError } from "../../base/errors.js";
 import type { ReplicaSetId, Term } from "../../base/ids.js";
 import { kafkaGroupLimits } from "../../base/limits.js";
 import type { Clock, ClusterTime, Logger, Random } from "../../base/ports.js";
+import { EntryKind } from "../../base/records/entry-kind.js";
 import { leaderUnknown } from "../../base/refusals.js";
 import type { TransactionId } from "../../base/transaction-id.js";
 import type { ClusterView, TopicPartition } from "../../cluster/view.js";

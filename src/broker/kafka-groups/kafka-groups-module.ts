@@ -1,4 +1,4 @@
-import { EntryKind } from "../../base/entry-kind.js";
+import { EntryKind } from "../../base/records/entry-kind.js";
 import type { PartitionModule } from "../partition-module.js";
 import { StoredGroups } from "./stored-groups.js";
 

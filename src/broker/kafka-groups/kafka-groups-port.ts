@@ -1,7 +1,8 @@
 /** The plain data that edges exchange with the coordinators of Kafka's groups. */
-import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../base/coordinator-topic.js";
+
+import { partitionOfKey } from "../../base/algorithms/murmur2.js";
 import type { ReplicaSetId } from "../../base/ids.js";
-import { partitionOfKey } from "../../base/murmur2.js";
+import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../base/topics/coordinator-topic.js";
 import type { TopicPartition } from "../../cluster/view.js";
 
 /** Returns the partition whose leader coordinates a group. */

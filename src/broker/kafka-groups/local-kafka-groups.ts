@@ -1,7 +1,7 @@
 import { assert } from "../../base/assert.js";
-import { KAFKA_GROUPS_TOPIC } from "../../base/coordinator-topic.js";
 import { QuireError } from "../../base/errors.js";
 import type { Timer } from "../../base/ports.js";
+import { KAFKA_GROUPS_TOPIC } from "../../base/topics/coordinator-topic.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import { PartitionState } from "../partition-state.js";

@@ -1,8 +1,8 @@
-import { corruptEntry, readEntrySteps } from "../../base/corrupt-entry.js";
-import type { Frame } from "../../base/frame.js";
 import type { ReplicaSetId } from "../../base/ids.js";
 import { kafkaGroupLimits } from "../../base/limits.js";
+import type { Frame } from "../../base/records/frame.js";
 import { type TransactionId, transactionName } from "../../base/transaction-id.js";
+import { corruptEntry, readEntrySteps } from "../formats/corrupt-entry.js";
 import type { ModuleState } from "../partition-module.js";
 import { checkVersion } from "../queues/state/job-index.js";
 import type { GroupStep, GroupStepResult } from "./group-steps.js";

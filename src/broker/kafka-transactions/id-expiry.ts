@@ -1,4 +1,4 @@
-import { EntryKind } from "../../base/entry-kind.js";
+import { EntryKind } from "../../base/records/entry-kind.js";
 import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition-module.js";
 import { encodeSteps } from "../transactions/steps-codec.js";
 import type { IdStep } from "./id-steps.js";

@@ -1,7 +1,7 @@
 import { assert } from "../../base/assert.js";
-import { EntryKind } from "../../base/entry-kind.js";
 import { QuireError } from "../../base/errors.js";
 import { PRODUCER_SHARES_LEVEL } from "../../base/feature-level.js";
+import { EntryKind } from "../../base/records/entry-kind.js";
 import { type TransactionId, transactionName } from "../../base/transaction-id.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";

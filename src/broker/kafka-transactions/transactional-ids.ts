@@ -1,7 +1,7 @@
+import { hasOwner, hasReserve } from "../../base/access/producer-owner.js";
 import { unreachable } from "../../base/assert.js";
-import type { Frame } from "../../base/frame.js";
 import { limits, transactionLimits } from "../../base/limits.js";
-import { hasOwner, hasReserve } from "../../base/producer-owner.js";
+import type { Frame } from "../../base/records/frame.js";
 import type { TransactionId } from "../../base/transaction-id.js";
 import type { ModuleState } from "../partition-module.js";
 import { decodeSteps } from "../transactions/steps-codec.js";

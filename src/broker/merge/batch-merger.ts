@@ -1,11 +1,11 @@
-import { EntryKind } from "../../base/entry-kind.js";
 import { QuireError } from "../../base/errors.js";
 import { offset, type Term } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
-import { encodeMergedIndex } from "../../base/merged-index.js";
-import { Compression, type RecordBatchHeader } from "../../base/record-batch.js";
+import { EntryKind } from "../../base/records/entry-kind.js";
+import { Compression, type RecordBatchHeader } from "../../base/records/record-batch.js";
 import type { Committed, Placed, Proposal, Replica } from "../../replica/replica-ports.js";
 import type { ProduceRequest } from "../data-plane-port.js";
+import { encodeMergedIndex } from "../formats/merged-index.js";
 import { type EncodedBatch, isMergeable, mergedBytesMax, mergeRecords } from "./merge-records.js";
 
 /** An admitted batch. Its callbacks are those of `Replica.propose`, with the offset of the batch's own first record. */

@@ -1,6 +1,6 @@
 /** Joins the bodies of batches to one `Records` message (records.proto). Keys, values and headers keep their bytes, and only the timestamps are encoded again. */
 import { isUtf8 } from "node:buffer";
-import { plainHeader, type RecordBatchHeader } from "../../base/record-batch.js";
+import { plainHeader, type RecordBatchHeader } from "../../base/records/record-batch.js";
 
 export interface EncodedBatch {
   readonly batch: RecordBatchHeader;

@@ -1,12 +1,12 @@
 import { assert, assertSafeInteger } from "../../base/assert.js";
-import { BodyFormat } from "../../base/frame.js";
 import { type Offset, offset } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
-import { type BatchPart, partsOf } from "../../base/merged-index.js";
-import { decodeProducersEntry, type ProducersEntry } from "../../base/producers-entry.js";
+import { BodyFormat } from "../../base/records/frame.js";
 import { EntryKind, type Frame } from "../../replica/replica-ports.js";
+import { type BatchPart, partsOf } from "../formats/merged-index.js";
 import type { ModuleState } from "../partition-module.js";
 import { kafkaSequenceAfter } from "./kafka-sequences.js";
+import { decodeProducersEntry, type ProducersEntry } from "./producers-entry.js";
 import { RecencyMap } from "./recency-map.js";
 
 /** The fields of a committed batch that are needed to answer a retry. */

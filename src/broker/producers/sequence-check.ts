@@ -1,15 +1,15 @@
+import { ownerMarkOf } from "../../base/access/producer-owner.js";
 import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
-import { ownerMarkOf } from "../../base/producer-owner.js";
-import { encodeProducersEntry } from "../../base/producers-entry.js";
-import { producersToForget } from "../../base/producers-to-forget.js";
-import type { RecordBatchHeader } from "../../base/record-batch.js";
+import type { RecordBatchHeader } from "../../base/records/record-batch.js";
 import { type Committed, EntryKind } from "../../replica/replica-ports.js";
 import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition-module.js";
 import { AbortedOffsets } from "../transactions/participant/aborted-offsets.js";
 import { isAtOrBefore, kafkaSequenceAfter } from "./kafka-sequences.js";
 import { type ProducerState, ProducerTable, sequenceAfter, type WrittenBatch } from "./producer-table.js";
+import { encodeProducersEntry } from "./producers-entry.js";
+import { producersToForget } from "./producers-to-forget.js";
 
 type Outcome = Committed | Error;
 type Sequences = Pick<WrittenBatch, "baseSequence" | "recordCount">;

@@ -1,5 +1,5 @@
 import type { Timer } from "../../base/ports.js";
-import { isLimited } from "../../base/queue-settings.js";
+import { isLimited } from "../../base/queues/queue-settings.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import type { Dispatcher } from "./dispatch/dispatcher.js";
 import type { QueueServices } from "./queue-services.js";

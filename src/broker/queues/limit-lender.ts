@@ -1,5 +1,5 @@
-import { highestOf, PriorityShare } from "../../base/priority-share.js";
-import type { QueueSettings } from "../../base/queue-settings.js";
+import { highestOf, PriorityShare } from "../../base/queues/priority-share.js";
+import type { QueueSettings } from "../../base/queues/queue-settings.js";
 import { LOAN_MS } from "./limit-borrower.js";
 import type { Demand, Loan } from "./queues-port.js";
 

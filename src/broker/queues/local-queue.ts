@@ -1,5 +1,5 @@
 import type { QuireError } from "../../base/errors.js";
-import { highestOf, type PrioritySet, PriorityShare } from "../../base/priority-share.js";
+import { highestOf, type PrioritySet, PriorityShare } from "../../base/queues/priority-share.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import type { Dispatcher, DispatcherOwner } from "./dispatch/dispatcher.js";
 import { LeaseDraft } from "./dispatch/lease-draft.js";

@@ -3,7 +3,7 @@ import { QUEUES_LEVEL } from "../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type Offset, offset, type ReplicaSetId } from "../../base/ids.js";
 import { MIB } from "../../base/limits.js";
 import type { Timer } from "../../base/ports.js";
-import { isLimited } from "../../base/queue-settings.js";
+import { isLimited } from "../../base/queues/queue-settings.js";
 import { queuesNotEnabled } from "../../base/refusals.js";
 import type { QueueGroupInfo, QueuesView } from "../../cluster/queue-info.js";
 import type { ViewChange } from "../../cluster/view.js";

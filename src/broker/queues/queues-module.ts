@@ -1,5 +1,5 @@
-import { EntryKind } from "../../base/entry-kind.js";
-import { jobIndexOf } from "../../base/merged-index.js";
+import { EntryKind } from "../../base/records/entry-kind.js";
+import { jobIndexOf } from "../formats/merged-index.js";
 import type { PartitionModule } from "../partition-module.js";
 import { QueueState } from "./state/queue-state.js";
 

@@ -1,6 +1,6 @@
 /** The requests that queue groups answer, and what they need from the rest of the cluster. Requests and answers are plain data, so JSON can carry them. */
 import type { QuireError } from "../../base/errors.js";
-import type { PrioritySet } from "../../base/priority-share.js";
+import type { PrioritySet } from "../../base/queues/priority-share.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import type { DecodedRecord } from "./record-codec.js";
 import type { Totals } from "./state/group-state.js";

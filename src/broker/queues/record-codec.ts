@@ -1,4 +1,4 @@
-import type { RecordBatchHeader } from "../../base/record-batch.js";
+import type { RecordBatchHeader } from "../../base/records/record-batch.js";
 
 export interface DecodedRecord {
   readonly key: Buffer | undefined;

@@ -1,8 +1,8 @@
-import type { EntryKindCode } from "../../base/entry-kind.js";
 import { QuireError } from "../../base/errors.js";
 import type { Term } from "../../base/ids.js";
 import { KIB } from "../../base/limits.js";
 import type { Timer } from "../../base/ports.js";
+import type { EntryKindCode } from "../../base/records/entry-kind.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import type { Committed, Replica } from "../../replica/replica-ports.js";
 import { encodeSteps } from "./steps-codec.js";

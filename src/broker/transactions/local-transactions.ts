@@ -1,9 +1,9 @@
 import { unreachable } from "../../base/assert.js";
-import { COORDINATOR_TOPIC, coordinatorOf } from "../../base/coordinator-topic.js";
 import { QuireError } from "../../base/errors.js";
 import { TRANSACTIONS_LEVEL } from "../../base/feature-level.js";
 import type { ReplicaSetId } from "../../base/ids.js";
 import { metadataBehind, metadataNotRead, transactionsNotEnabled } from "../../base/refusals.js";
+import { COORDINATOR_TOPIC, coordinatorOf } from "../../base/topics/coordinator-topic.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { KafkaCoordinator } from "../kafka-transactions/kafka-coordinator.js";

@@ -1,5 +1,5 @@
 /** The entries of participants and coordinators have the same format: a version byte, and a list of steps as JSON. */
-import { readEntrySteps } from "../../base/corrupt-entry.js";
+import { readEntrySteps } from "../formats/corrupt-entry.js";
 import { checkVersion } from "../queues/state/job-index.js";
 
 const VERSION = 1;

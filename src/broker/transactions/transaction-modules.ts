@@ -1,4 +1,4 @@
-import { EntryKind } from "../../base/entry-kind.js";
+import { EntryKind } from "../../base/records/entry-kind.js";
 import { IdExpiry } from "../kafka-transactions/id-expiry.js";
 import { TransactionalIds } from "../kafka-transactions/transactional-ids.js";
 import { housekeepingMs, type PartitionModule } from "../partition-module.js";

@@ -1,6 +1,6 @@
 /** The arguments and options that the commands for users, tokens, rules and quotas share. */
 import type { InferredOptionTypes } from "yargs";
-import { OPERATIONS } from "../../base/access.js";
+import { OPERATIONS } from "../../base/access/access.js";
 import { QuireError } from "../../base/errors.js";
 import { accessLimits } from "../../base/limits.js";
 import type { AccessRule, Quota } from "../../client/index.js";

@@ -1,6 +1,6 @@
 /** Users, tokens, rules and quotas as text. */
-import { formatBytes } from "../../base/exact-units.js";
-import { formatCount } from "../../base/format.js";
+import { formatBytes } from "../../base/text/exact-units.js";
+import { formatCount } from "../../base/text/format.js";
 import type { AccessRule, Quota, UserDescription } from "../../client/index.js";
 import { table } from "../output/print.js";
 

@@ -4,7 +4,7 @@ import { homedir } from "node:os";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import type { Document } from "yaml";
 import { QuireError } from "../../base/errors.js";
-import { suggest } from "../../base/suggest.js";
+import { suggest } from "../../base/text/suggest.js";
 
 export interface ProfileSettings {
   readonly brokers?: readonly string[] | undefined;

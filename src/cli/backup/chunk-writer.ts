@@ -1,4 +1,4 @@
-import { batchEnd } from "../../base/copied-batch.js";
+import { batchEnd } from "../../base/records/copied-batch.js";
 import { encodeChunk, type StoredBatch } from "../../client/backup/chunk-codec.js";
 import { sha256 } from "./document.js";
 import { type Chunk, chunkKey, sumOf } from "./manifest.js";

@@ -1,5 +1,5 @@
 /** The content of a manifest, in format 1. docs/backup.md describes it for users. */
-import type { AccessRule, Quota } from "../../base/access.js";
+import type { AccessRule, Quota } from "../../base/access/access.js";
 import type { FinishedJobs, RawQueue, RawSchedule } from "../../client/backup/backup-calls.js";
 import type { TopicDescription } from "../../client/index.js";
 

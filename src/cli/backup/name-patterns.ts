@@ -1,5 +1,5 @@
+import { matcher } from "../../base/algorithms/matcher.js";
 import { QuireError } from "../../base/errors.js";
-import { matcher } from "../../base/matcher.js";
 
 export interface NamePatterns {
   /** Without patterns, every name matches. */

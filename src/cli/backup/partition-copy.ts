@@ -1,8 +1,8 @@
-import { batchEnd } from "../../base/copied-batch.js";
 import { QuireError } from "../../base/errors.js";
 import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
-import { formatCount } from "../../base/format.js";
+import { batchEnd } from "../../base/records/copied-batch.js";
 import { systemClock } from "../../base/system-ports.js";
+import { formatCount } from "../../base/text/format.js";
 import type { BackupCalls, BackupPartition, CapturedPartition, ExportedPage } from "../../client/backup/backup-calls.js";
 import type { TopicDescription } from "../../client/index.js";
 import { ChunkWriter } from "./chunk-writer.js";

@@ -1,5 +1,5 @@
 /** The plan of a restore, for programs and for people. */
-import { formatBytes } from "../../base/format.js";
+import { formatBytes } from "../../base/text/format.js";
 import { paragraph, plural, table } from "../output/print.js";
 import { kafkaGroupsOf } from "./kafka-offsets.js";
 import { sumOf } from "./manifest.js";

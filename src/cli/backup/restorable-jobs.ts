@@ -1,4 +1,4 @@
-import { batchEnd } from "../../base/copied-batch.js";
+import { batchEnd } from "../../base/records/copied-batch.js";
 import type { FinishedJobs } from "../../client/backup/backup-calls.js";
 import type { Destination } from "./destination.js";
 import { chunkKey, type Range } from "./manifest.js";

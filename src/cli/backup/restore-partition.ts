@@ -1,4 +1,4 @@
-import { batchEnd } from "../../base/copied-batch.js";
+import { batchEnd } from "../../base/records/copied-batch.js";
 import type { StoredBatch } from "../../client/backup/chunk-codec.js";
 import type { CopyWriter } from "../../client/copy/copy-writer.js";
 import type { Destination } from "./destination.js";

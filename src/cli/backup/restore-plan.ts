@@ -1,8 +1,9 @@
 /** Decides what a restore does, and finds what would stop it, without changing anything. */
-import { RESTORE_ORIGIN_PREFIX } from "../../base/copied-batch.js";
+
 import { QuireError } from "../../base/errors.js";
 import { KAFKA_LEVEL, WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
 import { checkTopicName } from "../../base/names.js";
+import { RESTORE_ORIGIN_PREFIX } from "../../base/records/copied-batch.js";
 import type { CreateTopicOptions, Quire, TopicDescription } from "../../client/index.js";
 import type { Destination } from "./destination.js";
 import { sha256 } from "./document.js";

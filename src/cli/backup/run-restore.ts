@@ -1,7 +1,7 @@
 /** Carries out the plan of a restore. Every step can be repeated, so the same command continues after an interruption. README.md explains the order. */
 import { QuireError } from "../../base/errors.js";
 import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
-import { QUEUE_NUMBERS } from "../../base/queue-settings.js";
+import { QUEUE_NUMBERS } from "../../base/queues/queue-settings.js";
 import type { BackupCalls, RawQueue, RawSchedule } from "../../client/backup/backup-calls.js";
 import type { CopyWriter } from "../../client/copy/copy-writer.js";
 import type { Quire } from "../../client/index.js";

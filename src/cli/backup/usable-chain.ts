@@ -1,6 +1,7 @@
 /** Decides which chunks of an earlier backup a new one keeps. */
-import { compactionOf } from "../../base/cleanup.js";
+
 import { KIB, MIB } from "../../base/limits.js";
+import { compactionOf } from "../../base/topics/cleanup.js";
 import type { TopicDescription } from "../../client/index.js";
 import { type Chain, type Chunk, sumOf } from "./manifest.js";
 

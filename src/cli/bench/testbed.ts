@@ -1,7 +1,7 @@
 import { accessSync, constants, mkdirSync, rmSync, statfsSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { assert } from "../../base/assert.js";
-import { freeBytesOf } from "../../base/disk-room.js";
+import { freeBytesOf } from "../../base/cluster/disk-room.js";
 import { QuireError } from "../../base/errors.js";
 import { systemClock, systemRandom } from "../../base/system-ports.js";
 import { type CreateTopicOptions, connect, type Quire, type Topic } from "../../client/index.js";

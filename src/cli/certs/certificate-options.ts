@@ -1,10 +1,10 @@
 /** The options that `quire certs` and `quire init` share, and their checks. */
 import { isIP } from "node:net";
-import { isStoredName } from "../../base/access-names.js";
+import { isStoredName } from "../../base/access/access-names.js";
 import { QuireError } from "../../base/errors.js";
 import { accessLimits, limits } from "../../base/limits.js";
-import { shellWord } from "../../base/shell-word.js";
 import { systemClock } from "../../base/system-ports.js";
+import { shellWord } from "../../base/text/shell-word.js";
 import type { Holder, Validity } from "./certificate.js";
 
 const DAY_MS = 86_400_000;

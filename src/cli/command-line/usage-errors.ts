@@ -2,7 +2,7 @@
  * Creates the errors for wrong use of commands. Each error names the problem and the command that prints the help text.
  */
 import { QuireError } from "../../base/errors.js";
-import { suggest } from "../../base/suggest.js";
+import { suggest } from "../../base/text/suggest.js";
 import { withoutMark } from "./operands.js";
 
 /** Names that other programs use, with the commands that the user probably means. */

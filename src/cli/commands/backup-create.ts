@@ -1,4 +1,4 @@
-import { formatBytes, formatDuration } from "../../base/format.js";
+import { formatBytes, formatDuration } from "../../base/text/format.js";
 import { destinationArgument, openStore, storeOptions } from "../backup/stores/open-store.js";
 import { summaryOf } from "../backup/summary.js";
 import { command } from "../command-line/command.js";

@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import { formatBytes, formatCount } from "../../base/format.js";
+import { formatBytes, formatCount } from "../../base/text/format.js";
 import { destinationArgument, openStore, storeOptions } from "../backup/stores/open-store.js";
 import { summaryOf, timeText } from "../backup/summary.js";
 import { command } from "../command-line/command.js";

@@ -1,4 +1,4 @@
-import { formatBytes } from "../../base/format.js";
+import { formatBytes } from "../../base/text/format.js";
 import { destinationArgument, openStore, storeOptions } from "../backup/stores/open-store.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";

@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import { formatCount } from "../../base/format.js";
+import { formatCount } from "../../base/text/format.js";
 import type { BrokerProgress } from "../../client/index.js";
 import { command } from "../command-line/command.js";
 import { follow } from "../moves/follow.js";

@@ -1,5 +1,5 @@
-import { formatDuration } from "../../base/format.js";
 import { systemClock } from "../../base/system-ports.js";
+import { formatDuration } from "../../base/text/format.js";
 import { readCertificate } from "../certs/certificate.js";
 import { authorityFiles, holderName, readAuthorities, readIssued } from "../certs/certificate-folder.js";
 import { folderOption } from "../certs/certificate-options.js";

@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import { formatBytes, formatDuration } from "../../base/format.js";
+import { formatBytes, formatDuration } from "../../base/text/format.js";
 import type { ClusterDescription, Quire } from "../../client/index.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";

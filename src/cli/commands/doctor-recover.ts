@@ -1,6 +1,6 @@
 import { unreachable } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
-import { shellWord } from "../../base/shell-word.js";
+import { shellWord } from "../../base/text/shell-word.js";
 import { brokersText } from "../../doctor/finding.js";
 import type { RecoveryOutcome } from "../../doctor/recovery/recover.js";
 import { command } from "../command-line/command.js";

@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import { formatBytes, formatCount } from "../../base/format.js";
+import { formatBytes, formatCount } from "../../base/text/format.js";
 import type { MoveList, Quire } from "../../client/index.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";

@@ -1,4 +1,4 @@
-import { JOB_STATES } from "../../base/job-states.js";
+import { JOB_STATES } from "../../base/queues/job-states.js";
 import type { QueueDescription } from "../../client/index.js";
 import { formatDuration } from "../../config/units.js";
 import { formatOldest, formatReported, formatWorkers, queueCondition, queueSettingRows, queueTotalRows } from "../../console/web/model/queues.js";

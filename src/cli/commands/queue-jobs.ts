@@ -1,4 +1,4 @@
-import { JOB_STATES } from "../../base/job-states.js";
+import { JOB_STATES } from "../../base/queues/job-states.js";
 import { command } from "../command-line/command.js";
 import { queueArgument } from "../queues/find-queue.js";
 import { jobListOptions, showJobs } from "../queues/show-jobs.js";

@@ -1,4 +1,4 @@
-import { JOB_STATES } from "../../base/job-states.js";
+import { JOB_STATES } from "../../base/queues/job-states.js";
 import type { QueueDescription } from "../../client/index.js";
 import { formatOldest, formatReported, formatWorkers, queueCondition } from "../../console/web/model/queues.js";
 import { command } from "../command-line/command.js";

@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
-import { formatBytes } from "../../base/format.js";
 import { systemClock } from "../../base/system-ports.js";
+import { formatBytes } from "../../base/text/format.js";
 import type { Quire } from "../../client/index.js";
 import type { RestoreChoices } from "../backup/restore-plan.js";
 import { destinationArgument, openStore, storeOptions } from "../backup/stores/open-store.js";

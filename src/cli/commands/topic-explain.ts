@@ -1,8 +1,8 @@
-import { compactionOf } from "../../base/cleanup.js";
 import { QuireError } from "../../base/errors.js";
-import { explainCompaction } from "../../base/explain-compaction.js";
-import { type DurabilitySettings, explainDurability } from "../../base/explain-durability.js";
-import { majority } from "../../base/quorum-settings.js";
+import { compactionOf } from "../../base/topics/cleanup.js";
+import { explainCompaction } from "../../base/topics/explain-compaction.js";
+import { type DurabilitySettings, explainDurability } from "../../base/topics/explain-durability.js";
+import { majority } from "../../base/topics/quorum-settings.js";
 import type { PartitionDescription, TopicDescription } from "../../client/index.js";
 import { command } from "../command-line/command.js";
 import { currentTolerance, type PartitionReplicas } from "../explain/current-tolerance.js";

@@ -1,5 +1,5 @@
-import { compactionOf } from "../../base/cleanup.js";
 import { QuireError } from "../../base/errors.js";
+import { compactionOf } from "../../base/topics/cleanup.js";
 import type { TopicDescription } from "../../client/index.js";
 import { command } from "../command-line/command.js";
 import { newRemovals } from "../explain/new-removals.js";

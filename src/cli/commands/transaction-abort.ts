@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import { formatDuration } from "../../base/format.js";
+import { formatDuration } from "../../base/text/format.js";
 import type { OpenTransaction, TransactionList } from "../../client/index.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";

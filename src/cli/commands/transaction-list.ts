@@ -1,4 +1,4 @@
-import { formatCount, formatDuration } from "../../base/format.js";
+import { formatCount, formatDuration } from "../../base/text/format.js";
 import type { OpenTransaction, TransactionList } from "../../client/index.js";
 import { formatPartitions, noneOpenText, omittedText, unreportedText } from "../../console/web/model/transactions.js";
 import { command } from "../command-line/command.js";

@@ -1,6 +1,6 @@
 /** Asks a running broker, as a client, what its cluster reports. */
 import { toQuireError } from "../../base/errors.js";
-import { plural } from "../../base/format.js";
+import { plural } from "../../base/text/format.js";
 import type { ClusterDescription, Problem, Quire } from "../../client/index.js";
 import type { Config } from "../../config/settings.js";
 import { IF_DOUBT_HALTS } from "../../doctor/check-quorums.js";

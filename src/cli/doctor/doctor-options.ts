@@ -1,4 +1,4 @@
-import { shellWord } from "../../base/shell-word.js";
+import { shellWord } from "../../base/text/shell-word.js";
 import { flagOf, settingNames } from "../../config/settings.js";
 
 export const deepOption = {

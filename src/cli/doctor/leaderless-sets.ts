@@ -1,5 +1,5 @@
-import { COORDINATOR_REPLICAS } from "../../base/coordinator-topic.js";
-import { majority } from "../../base/quorum-settings.js";
+import { COORDINATOR_REPLICAS } from "../../base/topics/coordinator-topic.js";
+import { majority } from "../../base/topics/quorum-settings.js";
 import type { ClusterDescription, PartitionDescription, TopicDescription } from "../../client/index.js";
 import type { Leaderless } from "../../doctor/check-quorums.js";
 

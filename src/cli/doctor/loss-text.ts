@@ -1,6 +1,7 @@
 /** The report of `quire doctor recover` for people. */
-import { isInternalTopic, KAFKA_GROUPS_TOPIC } from "../../base/coordinator-topic.js";
+
 import { NEWEST_FEATURE_LEVEL } from "../../base/feature-level.js";
+import { isInternalTopic, KAFKA_GROUPS_TOPIC } from "../../base/topics/coordinator-topic.js";
 import { brokersText, listed } from "../../doctor/finding.js";
 import type { LossReport, PartitionReport } from "../../doctor/recovery/loss-report.js";
 import { paragraph, plural, table } from "../output/print.js";

@@ -1,4 +1,4 @@
-import type { Tolerance } from "../../base/tolerance.js";
+import type { Tolerance } from "../../base/topics/tolerance.js";
 import type { ReplicaCondition } from "../../client/index.js";
 
 export interface PartitionReplicas {

@@ -1,4 +1,4 @@
-import { compactionOf, hasRetention } from "../../base/cleanup.js";
+import { compactionOf, hasRetention } from "../../base/topics/cleanup.js";
 import type { TopicDescription, TopicSettings } from "../../client/index.js";
 import { formatBytes, formatDuration } from "../../config/units.js";
 

@@ -1,7 +1,7 @@
 /** A record as one line of JSON: `quire consume --json` writes it, and `quire produce --records` reads it. */
 import { isUtf8 } from "node:buffer";
 import { QuireError } from "../../base/errors.js";
-import { NO_TIMESTAMP } from "../../base/kafka-batch.js";
+import { NO_TIMESTAMP } from "../../base/records/kafka-batch.js";
 import type { ReceivedRecord, RecordHeader } from "../../client/index.js";
 import type { LineRecord } from "./parse-line.js";
 

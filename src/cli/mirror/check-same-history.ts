@@ -1,6 +1,7 @@
 /** A source that has lost records gives their offsets to new ones. When it has grown again, only a comparison of records shows the loss. */
-import { batchEnd, type CopiedBatch } from "../../base/copied-batch.js";
+
 import { QuireError } from "../../base/errors.js";
+import { batchEnd, type CopiedBatch } from "../../base/records/copied-batch.js";
 import type { CopiedPartition, ReadRange } from "../../client/copy/copier.js";
 import { firstDifference } from "../../client/copy/first-difference.js";
 import { at, type MirrorContext } from "./mirror-context.js";

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { QUEUE_NUMBERS } from "../../base/queue-settings.js";
+import { QUEUE_NUMBERS } from "../../base/queues/queue-settings.js";
 import type { QueueOptions, QueueSummary } from "../../client/index.js";
 import { at, type MirrorContext } from "./mirror-context.js";
 

@@ -1,7 +1,8 @@
 /** Copies the dead letters that hold keys. If they counted as done like the others, the target would run the jobs that wait behind them. */
-import type { HeldDeadLetter } from "../../base/copied-batch.js";
+
 import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
 import { backupLimits } from "../../base/limits.js";
+import type { HeldDeadLetter } from "../../base/records/copied-batch.js";
 import type { Range } from "../backup/manifest.js";
 import { without } from "./finished-jobs.js";
 import { at, type MirrorContext } from "./mirror-context.js";

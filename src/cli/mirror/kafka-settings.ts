@@ -1,5 +1,5 @@
 /** Translates the settings of a Kafka topic that decide which records it keeps. */
-import { type NumberBounds, topicBounds } from "../../base/number-bounds.js";
+import { type NumberBounds, topicBounds } from "../../base/topics/number-bounds.js";
 import type { TopicSettings } from "../../client/index.js";
 import type { TopicConfigs } from "../../kafka/client/topic-configs.js";
 

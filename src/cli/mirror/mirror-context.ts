@@ -1,7 +1,8 @@
 /** What the parts of a mirror share. */
+
+import type { Slots } from "../../base/algorithms/slots.js";
 import { QuireError } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
-import type { Slots } from "../../base/slots.js";
 import type { Quire } from "../../client/index.js";
 import type { Findings } from "./findings.js";
 import type { MirrorSource } from "./mirror-source.js";

@@ -1,5 +1,5 @@
 /** The state of a mirror, for programs and for people. */
-import { formatByteRate, formatBytes, formatCount, formatDuration, formatRate, plural } from "../../base/format.js";
+import { formatByteRate, formatBytes, formatCount, formatDuration, formatRate, plural } from "../../base/text/format.js";
 import { table } from "../output/print.js";
 import type { Mirror } from "./mirror.js";
 

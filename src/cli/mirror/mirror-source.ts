@@ -1,6 +1,7 @@
 /** The port for the cluster that a mirror copies from. `quire-source.ts` and `kafka-source.ts` implement it. */
-import type { HeldDeadLetter } from "../../base/copied-batch.js";
+
 import type { QuireError } from "../../base/errors.js";
+import type { HeldDeadLetter } from "../../base/records/copied-batch.js";
 import type { CopiedPartition, ReadCopyOptions, ReadRange } from "../../client/copy/copier.js";
 import type { GroupPosition } from "../../client/copy/group-positions.js";
 import type { QueueDescription, TopicDescription } from "../../client/index.js";

@@ -1,5 +1,5 @@
+import { Slots } from "../../base/algorithms/slots.js";
 import { QuireError } from "../../base/errors.js";
-import { Slots } from "../../base/slots.js";
 import { pause } from "../../client/abortable.js";
 import type { QueueDescription, TopicDescription } from "../../client/index.js";
 import { FinishedJobsReader } from "./finished-jobs.js";

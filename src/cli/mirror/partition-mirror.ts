@@ -1,5 +1,5 @@
 import { type QuireError, toQuireError } from "../../base/errors.js";
-import { formatCount } from "../../base/format.js";
+import { formatCount } from "../../base/text/format.js";
 import { pause } from "../../client/abortable.js";
 import type { CopiedPartition, ReadCopyOptions, ReadRange } from "../../client/copy/copier.js";
 import type { CopyWriter } from "../../client/copy/copy-writer.js";

@@ -1,6 +1,7 @@
 /** Decides which topics and groups a mirror copies, and under which names. */
+
+import { matcher } from "../../base/algorithms/matcher.js";
 import { QuireError } from "../../base/errors.js";
-import { matcher } from "../../base/matcher.js";
 
 export interface ChoiceFlags {
   /** Names, or patterns in which `*` matches any characters. */

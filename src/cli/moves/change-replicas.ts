@@ -1,4 +1,4 @@
-import { checkQuorum, majority } from "../../base/quorum-settings.js";
+import { checkQuorum, majority } from "../../base/topics/quorum-settings.js";
 import type { Quire, TopicDescription, UpdateTopicOptions } from "../../client/index.js";
 import { plural, printMessage } from "../output/print.js";
 import { approvePlan, estimateFor, type PlanArgs } from "./approve-plan.js";

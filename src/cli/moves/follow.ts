@@ -1,7 +1,7 @@
 /** Shows the progress of a change that the cluster carries out by itself. */
 import { QuireError } from "../../base/errors.js";
-import { formatBytes, formatDuration } from "../../base/format.js";
 import { systemClock } from "../../base/system-ports.js";
+import { formatBytes, formatDuration } from "../../base/text/format.js";
 import type { MoveSelection, MoveTotals, Quire, WaitOptions } from "../../client/index.js";
 import { interruption } from "../command-line/signals.js";
 import { plural, printMessage } from "../output/print.js";

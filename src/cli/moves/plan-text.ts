@@ -1,4 +1,4 @@
-import { formatByteRate, formatBytes, formatCount, formatDuration } from "../../base/format.js";
+import { formatByteRate, formatBytes, formatCount, formatDuration } from "../../base/text/format.js";
 import type { BrokerLoad, MovePlan } from "../../client/index.js";
 import { paragraph, plural, table } from "../output/print.js";
 

@@ -2,7 +2,7 @@
 
 import type { InferredOptionTypes } from "yargs";
 import { QuireError } from "../../base/errors.js";
-import { QUEUE_NUMBERS } from "../../base/queue-settings.js";
+import { QUEUE_NUMBERS } from "../../base/queues/queue-settings.js";
 import type { QueueOptions, QueueSummary } from "../../client/index.js";
 import { formatDuration } from "../../config/units.js";
 import { durationWithin, numberWithin } from "./job-options.js";

@@ -1,6 +1,7 @@
 /** The settings of a topic: as options of commands, and as rows of a table. */
-import { CLEANUPS, type CompactionSettings, compactionOf, hasRetention } from "../../base/cleanup.js";
+
 import { QuireError } from "../../base/errors.js";
+import { CLEANUPS, type CompactionSettings, compactionOf, hasRetention } from "../../base/topics/cleanup.js";
 import type { TopicDescription, TopicSettings } from "../../client/index.js";
 import { formatBytes, formatDuration } from "../../config/units.js";
 import { durationOf, sizeOf } from "./unit-options.js";

@@ -2,7 +2,7 @@
 import Table, { type TableConstructorOptions } from "cli-table3";
 import { printable, widthOf } from "./fit-text.js";
 
-export { plural } from "../../base/format.js";
+export { plural } from "../../base/text/format.js";
 
 /** Formats aligned columns without lines between them, like `docker ps` and `kubectl get`. Replaces control characters. */
 export function table(head: readonly string[], rows: readonly (readonly (string | number)[])[]): string {

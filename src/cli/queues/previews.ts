@@ -1,6 +1,6 @@
 /** The beginnings of keys, values and errors in the cells of a table. */
 import { isUtf8 } from "node:buffer";
-import { wholeCharacters } from "../../base/whole-characters.js";
+import { wholeCharacters } from "../../base/text/whole-characters.js";
 import { fitText, printable } from "../output/fit-text.js";
 
 /** Returns a text as one line of at most `width` columns. */

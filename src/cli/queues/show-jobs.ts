@@ -1,6 +1,6 @@
 /** The output of `queue jobs` and `queue dead list`. */
 import { systemClock } from "../../base/system-ports.js";
-import { wholeCharacters } from "../../base/whole-characters.js";
+import { wholeCharacters } from "../../base/text/whole-characters.js";
 import type { JobDescription, JobState, QueueDescription } from "../../client/index.js";
 import { formatShare } from "../../console/web/model/format.js";
 import { countedJobs, formatFromNow, formatPlace } from "../../console/web/model/queues.js";

@@ -1,4 +1,4 @@
-import { formatDuration } from "../../base/format.js";
+import { formatDuration } from "../../base/text/format.js";
 import type { GroupPartitionDescription } from "../../client/index.js";
 
 export type Lag = Pick<GroupPartitionDescription, "lag" | "lagMs" | "recordsPerSecond" | "owner"> & Partial<Pick<GroupPartitionDescription, "committedMs">>;

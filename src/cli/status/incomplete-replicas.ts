@@ -1,8 +1,9 @@
 /** Describes incomplete replicas, with one line for each broker that has any. */
-import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC } from "../../base/coordinator-topic.js";
+
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
-import { formatBytes, formatDuration } from "../../base/format.js";
 import { MIB } from "../../base/limits.js";
+import { formatBytes, formatDuration } from "../../base/text/format.js";
+import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC } from "../../base/topics/coordinator-topic.js";
 import type { ClusterDescription, ReplicaCondition, TopicDescription } from "../../client/index.js";
 import { plural } from "../output/print.js";
 

@@ -1,6 +1,6 @@
 /** The columns of the lists in `quire top`. They have the words and numbers of the console's tables. */
 
-import { formatByteRate, formatBytes, formatCount, formatDuration, formatRate, formatShare, UNKNOWN } from "../../base/format.js";
+import { formatByteRate, formatBytes, formatCount, formatDuration, formatRate, formatShare, UNKNOWN } from "../../base/text/format.js";
 import type { BrokerStatistics, GroupStatistics, QueueStatistics, StalledPartition, TopicStatistics, Traffic } from "../../client/index.js";
 import { diskUse, QUANTITIES } from "../../console/web/model/broker-resources.js";
 import { standOuts } from "../../console/web/model/comparison.js";

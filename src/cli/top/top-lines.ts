@@ -1,6 +1,6 @@
 /** The screen of `quire top`. */
 
-import { formatByteRate, formatCount, formatRate, formatShare, UNKNOWN } from "../../base/format.js";
+import { formatByteRate, formatCount, formatRate, formatShare, UNKNOWN } from "../../base/text/format.js";
 import type { ClusterStatistics } from "../../client/index.js";
 import { diskUse } from "../../console/web/model/broker-resources.js";
 import type { Size } from "../live/run-live.js";

@@ -1,4 +1,4 @@
-import type { AccessRule, CredentialKind, Quota } from "../../base/access.js";
+import type { AccessRule, CredentialKind, Quota } from "../../base/access/access.js";
 import { QuireError, type Reason } from "../../base/errors.js";
 import type { Init } from "../../wire/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";

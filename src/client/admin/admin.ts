@@ -1,10 +1,10 @@
-import { CLEANUPS, usesCompaction } from "../../base/cleanup.js";
 import { QuireError } from "../../base/errors.js";
 import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import { checkTopicName } from "../../base/names.js";
-import { NUMBER_SETTINGS } from "../../base/number-settings.js";
 import { compactionNotEnabled } from "../../base/refusals.js";
 import { shown } from "../../base/shown.js";
+import { CLEANUPS, usesCompaction } from "../../base/topics/cleanup.js";
+import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
 import type { TopicMessage } from "../../wire/admin-messages.js";
 import { adminService, clusterService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";

@@ -1,6 +1,6 @@
-import { type BrokerStateName, brokerStateOfNumber } from "../../base/broker-state.js";
+import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
+import { conditionOfNumber, type ReplicaCondition } from "../../base/cluster/replica-condition.js";
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
-import { conditionOfNumber, type ReplicaCondition } from "../../base/replica-condition.js";
 import type { BrokerDescription as BrokerMessage, DescribeClusterResponse, ReplicaStateMessage } from "../../wire/admin-messages.js";
 
 export interface ReplicaDescription {

@@ -1,5 +1,5 @@
 /** The types of `Quire.admin`, and their conversion from messages. */
-import { type BrokerStateName, brokerStateOfNumber } from "../../base/broker-state.js";
+import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
 import {
   type GetBrokerStateResponse,
   type ListMovesResponse,

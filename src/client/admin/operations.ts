@@ -1,4 +1,4 @@
-import { type BrokerStateName, brokerStateNumber } from "../../base/broker-state.js";
+import { type BrokerStateName, brokerStateNumber } from "../../base/cluster/broker-state.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import { limits as bounds } from "../../base/limits.js";

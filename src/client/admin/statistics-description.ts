@@ -1,4 +1,4 @@
-import { type BrokerStateName, brokerStateOfNumber } from "../../base/broker-state.js";
+import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
 import {
   type BrokerStatisticsMessage,
   type GetClusterStatisticsResponse,

@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { backupLimits, limits } from "../../base/limits.js";
-import type { QueueSettings } from "../../base/queue-settings.js";
+import type { QueueSettings } from "../../base/queues/queue-settings.js";
 import type { BackupPartition, CapturedPartition, CaptureJobsResponse, CapturePartitionsResponse } from "../../wire/backup-messages.js";
 import type { ScheduleMessage } from "../../wire/queue-messages.js";
 import { adminService, backupService, groupService, queueService } from "../../wire/services.js";

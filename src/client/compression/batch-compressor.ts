@@ -1,5 +1,5 @@
-import { Fifo } from "../../base/fifo.js";
-import { Compression, type CompressionCode, type CompressionName } from "../../base/record-batch.js";
+import { Fifo } from "../../base/algorithms/fifo.js";
+import { Compression, type CompressionCode, type CompressionName } from "../../base/records/record-batch.js";
 import { type Codec, loadCodec } from "../../wire/compression/codecs.js";
 
 /** Batches with fewer bytes are sent uncompressed, because compression would save less than the transfer to another thread costs. */

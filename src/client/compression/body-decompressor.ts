@@ -1,7 +1,7 @@
-import { crc32 } from "../../base/crc32.js";
+import { crc32 } from "../../base/algorithms/crc32.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
-import { KafkaCompression, kafkaCompressionOf, kafkaCompressionSet } from "../../base/kafka-batch.js";
-import { Compression } from "../../base/record-batch.js";
+import { KafkaCompression, kafkaCompressionOf, kafkaCompressionSet } from "../../base/records/kafka-batch.js";
+import { Compression } from "../../base/records/record-batch.js";
 import { hasNativeZstd } from "../../wire/compression/codecs.js";
 import { uncompressBatch } from "../../wire/compression/uncompress-batch.js";
 import { kafkaToRecords, plainKafkaToRecords } from "../../wire/kafka-to-records.js";

@@ -1,5 +1,5 @@
 import type { Metadata } from "@grpc/grpc-js";
-import type { Throttle } from "../../base/access.js";
+import type { Throttle } from "../../base/access/access.js";
 import type { Logger } from "../../base/ports.js";
 import { throttleInHeaders } from "../../wire/throttle.js";
 import type { Dial } from "../../wire/transport.js";

@@ -1,5 +1,4 @@
 import { unreachable } from "../../base/assert.js";
-import { calendarOf } from "../../base/calendar-of.js";
 import { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Timer } from "../../base/ports.js";
@@ -11,6 +10,7 @@ import type { Metadata } from "../connection/metadata.js";
 import { latest } from "../read/topic-position.js";
 import { schemaOf } from "../schema/topic-schema.js";
 import type { Serializer } from "../serializers.js";
+import { calendarOf } from "../shared/calendar-of.js";
 import type { Tracing } from "../tracing/tracing.js";
 import type { Committer } from "../transaction/committer.js";
 import { AssignedPartitions } from "./assigned-partitions.js";

@@ -1,4 +1,4 @@
-import { deadLetterHeaders } from "../../base/dead-letter-headers.js";
+import { deadLetterHeaders } from "../../base/queues/dead-letter-headers.js";
 import type { ReceivedRecord } from "../read/received-record.js";
 import type { Topic } from "../topic.js";
 import type { Transaction } from "../transaction/transaction.js";

@@ -1,10 +1,10 @@
-import { calendarOf } from "../../base/calendar-of.js";
 import type { Logger } from "../../base/ports.js";
 import { pause } from "../abortable.js";
 import type { ClientPorts } from "../client-ports.js";
 import { retryDelayMs } from "../connection/retry.js";
 import type { ReceivedRecord } from "../read/received-record.js";
 import type { TopicSchema } from "../schema/topic-schema.js";
+import { calendarOf } from "../shared/calendar-of.js";
 import type { Transaction } from "../transaction/transaction.js";
 import type { ResolvedConsumeOptions } from "./consume-options.js";
 import { type Handler, type HandlerContext, HandlerFailure, isThenable, messageOf } from "./handler.js";

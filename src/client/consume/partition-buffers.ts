@@ -1,4 +1,4 @@
-import { Fifo } from "../../base/fifo.js";
+import { Fifo } from "../../base/algorithms/fifo.js";
 import type { FetchedBatch } from "../read/partition-subscription.js";
 import type { ReadSession } from "../read/read-session.js";
 

@@ -1,7 +1,6 @@
-import { calendarOf } from "../../base/calendar-of.js";
+import type { Slots } from "../../base/algorithms/slots.js";
 import { QuireError } from "../../base/errors.js";
 import type { Logger, Timer } from "../../base/ports.js";
-import type { Slots } from "../../base/slots.js";
 import type { ClientPorts } from "../client-ports.js";
 import { BodyDecompressor } from "../compression/body-decompressor.js";
 import type { FetchedBatch } from "../read/partition-subscription.js";
@@ -9,6 +8,7 @@ import { ReceivedBatch, type ReceivedRecord } from "../read/received-record.js";
 import { endOfKnownVersions } from "../schema/checked-reading.js";
 import { schemaOf } from "../schema/topic-schema.js";
 import type { Serializer } from "../serializers.js";
+import { calendarOf } from "../shared/calendar-of.js";
 import { Transaction } from "../transaction/transaction.js";
 import { warnVisibly } from "../warn-visibly.js";
 import type { ResolvedConsumeOptions } from "./consume-options.js";

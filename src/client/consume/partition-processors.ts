@@ -1,5 +1,5 @@
+import { Slots } from "../../base/algorithms/slots.js";
 import type { QuireError } from "../../base/errors.js";
-import { Slots } from "../../base/slots.js";
 import type { ReadSessionParts } from "../read/read-session.js";
 import type { Serializer } from "../serializers.js";
 import type { StartOffset } from "./claim-partitions.js";

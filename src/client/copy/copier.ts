@@ -1,4 +1,4 @@
-import { type CopiedBatch, copyLimits, type QueuePosition } from "../../base/copied-batch.js";
+import { type CopiedBatch, copyLimits, type QueuePosition } from "../../base/records/copied-batch.js";
 import { copyService } from "../../wire/services.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { CallLimits } from "../connection/calls.js";

@@ -1,7 +1,7 @@
-import { batchEnd, type CopiedBatch, copyLimits, type QueuePosition } from "../../base/copied-batch.js";
 import { QuireError } from "../../base/errors.js";
 import { limits as sharedLimits } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
+import { batchEnd, type CopiedBatch, copyLimits, type QueuePosition } from "../../base/records/copied-batch.js";
 import type { WriteCopyRequest } from "../../wire/copy-messages.js";
 import type { Init } from "../../wire/messages.js";
 import { copyService } from "../../wire/services.js";

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import type { CopiedBatch } from "../../base/copied-batch.js";
-import { Compression } from "../../base/record-batch.js";
+import type { CopiedBatch } from "../../base/records/copied-batch.js";
+import { Compression } from "../../base/records/record-batch.js";
 import { uncompressBatch } from "../../wire/compression/uncompress-batch.js";
 import { RecordsCursor } from "../../wire/records-codec.js";
 

@@ -1,9 +1,9 @@
+import { crc32 } from "../../base/algorithms/crc32.js";
+import { murmur2 } from "../../base/algorithms/murmur2.js";
 import { assert } from "../../base/assert.js";
-import { crc32 } from "../../base/crc32.js";
 import type { QuireError } from "../../base/errors.js";
-import type { BatchJob, Duplicate, JobOptions } from "../../base/job-options.js";
-import { murmur2 } from "../../base/murmur2.js";
-import { plainHeader, type RecordBatchHeader, withBody } from "../../base/record-batch.js";
+import type { BatchJob, Duplicate, JobOptions } from "../../base/queues/job-options.js";
+import { plainHeader, type RecordBatchHeader, withBody } from "../../base/records/record-batch.js";
 import type { HeaderContent, RecordsEncoder } from "../../wire/records-codec.js";
 import { type BatchCompressor, COMPRESS_BYTES_MIN } from "../compression/batch-compressor.js";
 import type { EncoderPool } from "./encoder-pool.js";

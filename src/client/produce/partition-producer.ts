@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
-import { Acks } from "../../base/record-batch.js";
+import { Acks } from "../../base/records/record-batch.js";
 import type { ProduceResult } from "../../wire/messages.js";
 import { fromStatus } from "../../wire/status.js";
 import { isRefusal } from "../access/refusal.js";

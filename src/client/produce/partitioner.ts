@@ -1,4 +1,4 @@
-import { partitionOfKey } from "../../base/murmur2.js";
+import { partitionOfKey } from "../../base/algorithms/murmur2.js";
 import type { Random } from "../../base/ports.js";
 
 const HANDOVER_MS_MAX = 5;

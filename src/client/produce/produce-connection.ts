@@ -1,11 +1,11 @@
 import type * as grpc from "@grpc/grpc-js";
-import type { Throttle } from "../../base/access.js";
+import type { Throttle } from "../../base/access/access.js";
+import { InFlightMap } from "../../base/algorithms/in-flight-map.js";
 import { assert } from "../../base/assert.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
-import { InFlightMap } from "../../base/in-flight-map.js";
-import type { BatchJob } from "../../base/job-options.js";
 import { limits, MIB } from "../../base/limits.js";
-import type { RecordBatchHeader } from "../../base/record-batch.js";
+import type { BatchJob } from "../../base/queues/job-options.js";
+import type { RecordBatchHeader } from "../../base/records/record-batch.js";
 import { openBidi } from "../../wire/call.js";
 import type { Init, ProduceRequest, ProduceResponse, ProduceResult } from "../../wire/messages.js";
 import { produceService } from "../../wire/services.js";

@@ -1,5 +1,5 @@
 /** Computes the size of a record before it is encoded. */
-import type { JobOptions } from "../../base/job-options.js";
+import type { JobOptions } from "../../base/queues/job-options.js";
 import type { OutgoingRecord } from "./outgoing-batch.js";
 
 /** An upper bound for the encoded size in bytes of a record without its key, value and headers. */

@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import { checkJobOptions, type JobOptionNames, type JobOptions } from "../../base/job-options.js";
+import { checkJobOptions, type JobOptionNames, type JobOptions } from "../../base/queues/job-options.js";
 import { shown } from "../../base/shown.js";
 
 /** How queue groups deliver a record. Readers and consumer groups ignore these options, and get every record in its place in the log. */

@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.js";
-import { withBody } from "../../base/record-batch.js";
+import { withBody } from "../../base/records/record-batch.js";
 import type { ReleasedNumbers } from "./released-numbers.js";
 
 /** A producer id, and the epochs that this client may use with it. */

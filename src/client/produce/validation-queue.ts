@@ -1,5 +1,5 @@
+import { Fifo } from "../../base/algorithms/fifo.js";
 import { QuireError } from "../../base/errors.js";
-import { Fifo } from "../../base/fifo.js";
 import type { Clock, Timer } from "../../base/ports.js";
 import type { ClientOptions } from "../connect-options.js";
 import type { WaitingSend } from "./send-buffer.js";

@@ -1,5 +1,5 @@
+import { InFlightMap } from "../../base/algorithms/in-flight-map.js";
 import { QuireError } from "../../base/errors.js";
-import { InFlightMap } from "../../base/in-flight-map.js";
 import type { LeasedJobsMessage, LeaseMessage } from "../../wire/queue-messages.js";
 import type { Serializer } from "../serializers.js";
 import { HeldLease, type LeaseOwner, type LeaseSource } from "./held-lease.js";

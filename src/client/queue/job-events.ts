@@ -1,6 +1,6 @@
 import type * as grpc from "@grpc/grpc-js";
+import { Fifo } from "../../base/algorithms/fifo.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
-import { Fifo } from "../../base/fifo.js";
 import { onAbort } from "../../base/on-abort.js";
 import { openServerStream } from "../../wire/call.js";
 import type { WatchJobsResponse } from "../../wire/queue-messages.js";

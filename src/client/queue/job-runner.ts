@@ -1,8 +1,8 @@
-import { calendarOf } from "../../base/calendar-of.js";
+import { Fifo } from "../../base/algorithms/fifo.js";
 import { QuireError } from "../../base/errors.js";
-import { Fifo } from "../../base/fifo.js";
 import type { Clock } from "../../base/ports.js";
 import { isThenable } from "../consume/handler.js";
+import { calendarOf } from "../shared/calendar-of.js";
 import { errorText } from "./error-text.js";
 import type { HeldLease } from "./held-lease.js";
 import type { Isolation } from "./isolation.js";

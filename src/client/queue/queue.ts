@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
-import type { QueueSettings } from "../../base/queue-settings.js";
+import type { QueueSettings } from "../../base/queues/queue-settings.js";
 import { JOB_STATE_NAMES, type QueueMessage } from "../../wire/queue-messages.js";
 import { queueService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";

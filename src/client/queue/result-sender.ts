@@ -1,5 +1,5 @@
+import { InFlightMap } from "../../base/algorithms/in-flight-map.js";
 import { DELAYED_RELEASE_LEVEL } from "../../base/feature-level.js";
-import { InFlightMap } from "../../base/in-flight-map.js";
 import { queueLimits } from "../../base/limits.js";
 import { OUTCOMES, type SettlementResult } from "../../wire/queue-messages.js";
 import { fromStatus } from "../../wire/status.js";

@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { limits, queueLimits } from "../../base/limits.js";
 import { checkGroupName } from "../../base/names.js";
-import { QUEUE_NUMBERS, type QueueSettings } from "../../base/queue-settings.js";
+import { QUEUE_NUMBERS, type QueueSettings } from "../../base/queues/queue-settings.js";
 import { checkNames, checkNumber, refuse } from "../option-checks.js";
 import type { Job } from "./job.js";
 

@@ -1,4 +1,3 @@
-import { calendarOf } from "../../base/calendar-of.js";
 import { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Timer } from "../../base/ports.js";
@@ -10,6 +9,7 @@ import type { Connections } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, checkNumber } from "../option-checks.js";
 import type { Serializer } from "../serializers.js";
+import { calendarOf } from "../shared/calendar-of.js";
 import type { Committer } from "../transaction/committer.js";
 import { HeldJobs } from "./held-jobs.js";
 import type { HeldLease } from "./held-lease.js";

@@ -1,5 +1,5 @@
+import { Fifo } from "../../base/algorithms/fifo.js";
 import type { QuireError } from "../../base/errors.js";
-import { Fifo } from "../../base/fifo.js";
 import type { Timer } from "../../base/ports.js";
 import type { PositionMessage } from "../../wire/messages.js";
 import { isRefusal } from "../access/refusal.js";

@@ -1,7 +1,7 @@
 /** The headers of requests and replies. docs/request-reply.md describes them for other languages. */
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
-import { wholeCharacters } from "../../base/whole-characters.js";
+import { wholeCharacters } from "../../base/text/whole-characters.js";
 import type { RecordHeader } from "../read/received-record.js";
 
 const ID = "quire-request-id";

@@ -1,4 +1,3 @@
-import { calendarOf } from "../../base/calendar-of.js";
 import { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Logger } from "../../base/ports.js";
@@ -9,6 +8,7 @@ import { checkNames, checkNumber, refuse } from "../option-checks.js";
 import { headerList, type SendResult } from "../produce/send-options.js";
 import { type ReceivedRecord, unreadableValue } from "../read/received-record.js";
 import { json, type Serializer } from "../serializers.js";
+import { calendarOf } from "../shared/calendar-of.js";
 import type { Topic } from "../topic.js";
 import { Canceller } from "./canceller.js";
 import { Inbox } from "./inbox.js";

@@ -1,8 +1,8 @@
-import { calendarOf } from "../../base/calendar-of.js";
 import type { Clock, Timer } from "../../base/ports.js";
 import { checkNumber } from "../option-checks.js";
 import type { Job } from "../queue/job.js";
 import { CLOSE_MS, type Worker } from "../queue/worker.js";
+import { calendarOf } from "../shared/calendar-of.js";
 
 type Respond<Value> = (value: Value, job: Job<Value>) => Promise<void>;
 

@@ -1,6 +1,6 @@
-import { tombstoneRetentionOf } from "../../base/cleanup.js";
 import { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
+import { tombstoneRetentionOf } from "../../base/topics/cleanup.js";
 import { abortable, pause } from "../abortable.js";
 import type { Admin } from "../admin/admin.js";
 import type { CallLimits } from "../connection/calls.js";

@@ -1,6 +1,6 @@
+import { partitionOfKey } from "../../base/algorithms/murmur2.js";
 import { QuireError } from "../../base/errors.js";
 import { transactionLimits } from "../../base/limits.js";
-import { partitionOfKey } from "../../base/murmur2.js";
 import type { Random } from "../../base/ports.js";
 import { partitionNotFound } from "../../base/refusals.js";
 import type { Metadata } from "../connection/metadata.js";

@@ -1,5 +1,5 @@
 import { assert } from "../../base/assert.js";
-import type { JobOptions } from "../../base/job-options.js";
+import type { JobOptions } from "../../base/queues/job-options.js";
 import type { Content, HeaderContent } from "../../wire/records-codec.js";
 import type { OutgoingRecord } from "../produce/outgoing-batch.js";
 import { recordSize } from "../produce/record-size.js";

@@ -1,5 +1,4 @@
 import { AsyncLocalStorage } from "node:async_hooks";
-import { calendarOf } from "../../base/calendar-of.js";
 import { QuireError } from "../../base/errors.js";
 import { transactionLimits } from "../../base/limits.js";
 import { onAbort } from "../../base/on-abort.js";
@@ -9,6 +8,7 @@ import { closedError } from "../connection/connections.js";
 import { isThenable } from "../consume/handler.js";
 import { checkNames, checkNumber, refuse } from "../option-checks.js";
 import type { SendResult } from "../produce/send-options.js";
+import { calendarOf } from "../shared/calendar-of.js";
 import type { Committer } from "./committer.js";
 import { Transaction, withValidations } from "./transaction.js";
 

@@ -1,9 +1,9 @@
 import { toQuireError } from "../../base/errors.js";
 import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
-import { formatBytes } from "../../base/format.js";
 import type { NodeId, ReplicaSetId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import type { Clock, Logger, Timer } from "../../base/ports.js";
+import { formatBytes } from "../../base/text/format.js";
 import { allTopics } from "../all-topics.js";
 import type { BalanceAdmin } from "../balance-info.js";
 import { brokersPerMachine } from "../failure-domains.js";

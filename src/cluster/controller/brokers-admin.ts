@@ -1,9 +1,9 @@
+import { Slots } from "../../base/algorithms/slots.js";
 import { QuireError } from "../../base/errors.js";
 import { DOMAIN_CHECK_LEVEL, KAFKA_LEVEL, MACHINES_LEVEL, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import type { NodeId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import { operationsNotEnabled } from "../../base/refusals.js";
-import { Slots } from "../../base/slots.js";
 import type { BrokerState, BrokersAdmin, RemovalOptions } from "../broker-info.js";
 import { checkDomainsStay, checkEnoughStay, checkSuccessor, unfitSuccessor } from "../metadata/check-leaving.js";
 import type { MoveRequest } from "../move-info.js";

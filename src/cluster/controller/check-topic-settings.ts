@@ -1,8 +1,8 @@
-import { CLEANUPS, usesCompaction } from "../../base/cleanup.js";
 import { QuireError } from "../../base/errors.js";
 import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
-import { describeBounds, isWithin, topicBounds } from "../../base/number-bounds.js";
 import { compactionNotEnabled } from "../../base/refusals.js";
+import { CLEANUPS, usesCompaction } from "../../base/topics/cleanup.js";
+import { describeBounds, isWithin, topicBounds } from "../../base/topics/number-bounds.js";
 import type { TopicSettings } from "../view.js";
 
 /** @throws QuireError INVALID_SETTING for an invalid value or an unknown setting */

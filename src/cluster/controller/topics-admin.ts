@@ -1,11 +1,11 @@
-import { isInternalTopic } from "../../base/coordinator-topic.js";
 import { QuireError } from "../../base/errors.js";
 import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, replicaId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import { checkTopicName, checkTopicNameAtLevel } from "../../base/names.js";
-import { checkQuorum, majority } from "../../base/quorum-settings.js";
 import { metadataNotRead, operationsNotEnabled, topicNotFound } from "../../base/refusals.js";
+import { isInternalTopic } from "../../base/topics/coordinator-topic.js";
+import { checkQuorum, majority } from "../../base/topics/quorum-settings.js";
 import { finalBrokers } from "../metadata/partition-move.js";
 import type { CreateTopic, StoredTopic } from "../metadata/topics.js";
 import { BrokerChooser } from "../moves/choose-brokers.js";

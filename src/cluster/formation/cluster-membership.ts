@@ -2,7 +2,7 @@ import { QuireError } from "../../base/errors.js";
 import { MACHINES_LEVEL, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import type { NodeId, ReplicaId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
-import { majority } from "../../base/quorum-settings.js";
+import { majority } from "../../base/topics/quorum-settings.js";
 import type { QuorumSet } from "../../replica/replica-ports.js";
 import type { BrokerInfo } from "../view.js";
 

@@ -1,4 +1,4 @@
-import type { AccessRule, Quota } from "../../base/access.js";
+import type { AccessRule, Quota } from "../../base/access/access.js";
 import {
   type AccessChange,
   type ChangeRules,

@@ -1,8 +1,9 @@
 /** The conditions under which a broker may begin to leave the cluster, and under which it may be removed. */
-import { COORDINATOR_TOPIC, isInternalTopic } from "../../base/coordinator-topic.js";
+
 import { QuireError } from "../../base/errors.js";
-import { plural } from "../../base/format.js";
 import type { NodeId } from "../../base/ids.js";
+import { plural } from "../../base/text/format.js";
+import { COORDINATOR_TOPIC, isInternalTopic } from "../../base/topics/coordinator-topic.js";
 import { countMachines, countRacks } from "../failure-domains.js";
 import type { BrokerInfo, PartitionInfo, TopicInfo } from "../view.js";
 

@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
-import { plural } from "../../base/format.js";
 import type { ReplicaSetId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
+import { plural } from "../../base/text/format.js";
 import type { GroupChange, GroupInfo, GroupMemberInfo, GroupOwner } from "../group-info.js";
 
 export interface GroupChangeContext {

@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
-import { majority } from "../../base/quorum-settings.js";
+import { majority } from "../../base/topics/quorum-settings.js";
 import type { Configuration, Member } from "../../replica/replica-ports.js";
 import type { FoundingRecord } from "../formation/cluster-membership.js";
 import { unknownCommand } from "./metadata-command.js";

@@ -1,8 +1,8 @@
+import { hasReserve } from "../../base/access/producer-owner.js";
 import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { TRANSACTIONS_LEVEL } from "../../base/feature-level.js";
 import { limits } from "../../base/limits.js";
-import { hasReserve } from "../../base/producer-owner.js";
 import type { ProducerInfo } from "../view.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
 

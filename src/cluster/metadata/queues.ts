@@ -1,8 +1,8 @@
+import { partitionOfKey } from "../../base/algorithms/murmur2.js";
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
-import { partitionOfKey } from "../../base/murmur2.js";
 import { checkTopicNameAtLevel } from "../../base/names.js";
-import { checkQueueSettings, defaultQueueSettings } from "../../base/queue-settings.js";
+import { checkQueueSettings, defaultQueueSettings } from "../../base/queues/queue-settings.js";
 import { queueNotFound, topicNotFound } from "../../base/refusals.js";
 import type { ConfigureQueue, DeleteQueue, DeleteSchedule, QueueChange, QueueGroupInfo, QueuesView, ScheduleInfo, SetSchedule } from "../queue-info.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";

@@ -1,4 +1,4 @@
-import type { Quota } from "../../base/access.js";
+import type { Quota } from "../../base/access/access.js";
 import { accessLimits } from "../../base/limits.js";
 import { checkAccessLimit } from "./access-limit.js";
 

@@ -1,4 +1,4 @@
-import type { AccessRule } from "../../base/access.js";
+import type { AccessRule } from "../../base/access/access.js";
 import { accessLimits } from "../../base/limits.js";
 import type { ChangeRules } from "../access-info.js";
 import { checkAccessLimit } from "./access-limit.js";

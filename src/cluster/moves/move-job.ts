@@ -1,8 +1,8 @@
-import { COORDINATOR_REPLICAS, INTERNAL_TOPICS } from "../../base/coordinator-topic.js";
 import { toQuireError } from "../../base/errors.js";
 import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import type { ReplicaSetId } from "../../base/ids.js";
 import type { Timer } from "../../base/ports.js";
+import { COORDINATOR_REPLICAS, INTERNAL_TOPICS } from "../../base/topics/coordinator-topic.js";
 import type { Controller, ControllerOptions } from "../controller/controller.js";
 import { MetadataLeader } from "../controller/metadata-leader.js";
 import { MOVES_PER_COMMAND } from "../controller/moves-admin.js";

@@ -1,5 +1,5 @@
-import { CLEANUPS } from "../../base/cleanup.js";
-import { NUMBER_SETTINGS } from "../../base/number-settings.js";
+import { CLEANUPS } from "../../base/topics/cleanup.js";
+import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
 import type { CreateTopicOptions, Quire, ResetGroupOptions, ResetPartition, TopicSettings, UpdateTopicOptions } from "../../client/index.js";
 import { Fields, given } from "./fields.js";
 import type { ResetAnswer } from "./messages.js";

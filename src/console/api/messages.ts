@@ -36,7 +36,7 @@
  * The server refuses every `POST` with 403 if it comes from another site or lacks the header `Content-Type: application/json`. A read-only console accepts only
  * login and logout. All requests but the first three get 401 if their session has ended, or if they have none and `auth.mode` is required.
  */
-import type { AccessRule } from "../../base/access.js";
+import type { AccessRule } from "../../base/access/access.js";
 import type { ClusterStatistics, JobDescription, PartitionStatistics, ScheduleDescription, TopicDescription } from "../../client/index.js";
 import type { ConsoleSecurity } from "../console-security.js";
 import type { PlaygroundAction, PlaygroundBroker } from "../playground.js";

@@ -1,6 +1,6 @@
-import { JOB_STATES } from "../../base/job-states.js";
 import { MIB, queueLimits } from "../../base/limits.js";
-import { wholeCharacters } from "../../base/whole-characters.js";
+import { JOB_STATES } from "../../base/queues/job-states.js";
+import { wholeCharacters } from "../../base/text/whole-characters.js";
 import type { JobDescription, JobPlace, Queue, Quire, ScheduleDescription } from "../../client/index.js";
 import { dataOf, LIST_PREVIEW_BYTES } from "./data.js";
 import { Fields, given } from "./fields.js";

@@ -1,8 +1,8 @@
 /** Changes the data folder of a survivor. Every step can be repeated after an interruption at any point. */
 import { dirname } from "node:path";
 import { assert } from "../../base/assert.js";
-import { EntryKind } from "../../base/entry-kind.js";
 import { indexPlus, METADATA_REPLICA_SET, offset } from "../../base/ids.js";
+import { EntryKind } from "../../base/records/entry-kind.js";
 import type { IdStep } from "../../broker/kafka-transactions/id-steps.js";
 import { encodeSteps } from "../../broker/transactions/steps-codec.js";
 import { encodeClusterMembership } from "../../cluster/formation/cluster-membership.js";

@@ -1,5 +1,5 @@
 /** States what a recovery keeps and loses. Pure. */
-import { COORDINATOR_TOPIC, coordinatorOf } from "../../base/coordinator-topic.js";
+import { COORDINATOR_TOPIC, coordinatorOf } from "../../base/topics/coordinator-topic.js";
 import type { PartitionPlan } from "./plan-partitions.js";
 import { codeOf, type RecoveryPlan } from "./plan-recovery.js";
 

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { QuireError } from "../../base/errors.js";
 import { logIndex, METADATA_REPLICA_SET, type NodeId, type ReplicaSetId, replicaId, term } from "../../base/ids.js";
-import { majority } from "../../base/quorum-settings.js";
+import { majority } from "../../base/topics/quorum-settings.js";
 import { type FoundingRecord, metadataInitial } from "../../cluster/formation/cluster-membership.js";
 import { isLost } from "../../cluster/lost-broker.js";
 import { MetadataState } from "../../cluster/metadata/metadata-state.js";

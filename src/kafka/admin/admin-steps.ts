@@ -1,5 +1,5 @@
 /** The steps that all administrative requests share: bounds, permissions and the audit log. */
-import type { Operation, Resource } from "../../base/access.js";
+import type { Operation, Resource } from "../../base/access/access.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
 import { mapSome } from "../../routing/map-some.js";

@@ -1,5 +1,5 @@
 /** The errors of administrative requests, and their form in a response. */
-import type { Resource } from "../../base/access.js";
+import type { Resource } from "../../base/access/access.js";
 import { QuireError, type Reason } from "../../base/errors.js";
 import { ErrorCode } from "../protocol/error-codes.js";
 import { toErrorCode } from "../server/to-error-code.js";

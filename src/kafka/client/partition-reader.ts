@@ -1,5 +1,5 @@
-import { type CopiedBatch, copyLimits } from "../../base/copied-batch.js";
 import { QuireError } from "../../base/errors.js";
+import { type CopiedBatch, copyLimits } from "../../base/records/copied-batch.js";
 import { ZERO_UUID } from "../protocol/empty-values.js";
 import { ErrorCode } from "../protocol/error-codes.js";
 import { committedBatches } from "./committed-batches.js";

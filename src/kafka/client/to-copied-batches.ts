@@ -2,11 +2,12 @@
  * Converts a batch of Kafka to batches of a copy. The records of such a batch have consecutive offsets, so a batch in which compaction has left holes becomes
  * several. So does a large one, because Kafka's limit can be higher than Quire's.
  */
-import { type CopiedBatch, copyLimits } from "../../base/copied-batch.js";
-import { crc32 } from "../../base/crc32.js";
+
+import { crc32 } from "../../base/algorithms/crc32.js";
 import { QuireError } from "../../base/errors.js";
-import { KafkaBatchAt as At, KafkaCompression, kafkaCompressionOf, readInt64BE } from "../../base/kafka-batch.js";
-import { Compression } from "../../base/record-batch.js";
+import { type CopiedBatch, copyLimits } from "../../base/records/copied-batch.js";
+import { KafkaBatchAt as At, KafkaCompression, kafkaCompressionOf, readInt64BE } from "../../base/records/kafka-batch.js";
+import { Compression } from "../../base/records/record-batch.js";
 import { loadCodec } from "../../wire/compression/codecs.js";
 import { uncompressKafkaRecords } from "../../wire/compression/uncompress-kafka-records.js";
 import { GrowingBytes, signedSize } from "../../wire/growing-bytes.js";

@@ -1,8 +1,8 @@
 import { QuireError } from "../../base/errors.js";
-import { BodyFormat, type Frame } from "../../base/frame.js";
-import { frameBytes } from "../../base/frame-codec.js";
 import { offset } from "../../base/ids.js";
 import { MIB } from "../../base/limits.js";
+import { BodyFormat, type Frame } from "../../base/records/frame.js";
+import { frameBytes } from "../../base/records/frame-codec.js";
 import type { FetchedPartition, FetchTarget, MultiFetcher } from "../../broker/data-plane-port.js";
 import type { TopicInfo } from "../../cluster/view.js";
 import { limitFailureLog, type ReportFailure } from "../../tls/failure-log.js";

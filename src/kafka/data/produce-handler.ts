@@ -1,7 +1,7 @@
 import { hostOf } from "../../base/address.js";
 import { InvariantError } from "../../base/assert.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
-import type { AcksName } from "../../base/record-batch.js";
+import type { AcksName } from "../../base/records/record-batch.js";
 import type { ProduceResult } from "../../broker/data-plane-port.js";
 import { EdgeMetrics } from "../../routing/edge-metrics.js";
 import { isMissing } from "../../routing/topic-lookup.js";

@@ -1,6 +1,6 @@
-import type { Operation } from "../../base/access.js";
-import { isInternalTopic } from "../../base/coordinator-topic.js";
+import type { Operation } from "../../base/access/access.js";
 import { limits } from "../../base/limits.js";
+import { isInternalTopic } from "../../base/topics/coordinator-topic.js";
 import { ErrorCode } from "../protocol/error-codes.js";
 import type { KafkaCall } from "../server/api.js";
 

@@ -1,4 +1,4 @@
-import { KafkaBatchAt as At, KAFKA_MAGIC, writeInt64BE } from "../../base/kafka-batch.js";
+import { KafkaBatchAt as At, KAFKA_MAGIC, writeInt64BE } from "../../base/records/kafka-batch.js";
 import { crc32c } from "./crc32c.js";
 
 export interface BatchHeader {

@@ -1,7 +1,7 @@
-import { BodyFormat, type Frame } from "../../base/frame.js";
 import { MIB } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
-import { Compression } from "../../base/record-batch.js";
+import { BodyFormat, type Frame } from "../../base/records/frame.js";
+import { Compression } from "../../base/records/record-batch.js";
 import { uncompressBatch } from "../../wire/compression/uncompress-batch.js";
 import { kafkaToRecords } from "../../wire/kafka-to-records.js";
 import { RecordsCursor } from "../../wire/records-codec.js";

@@ -1,4 +1,4 @@
-import { KafkaAttribute, KafkaBatchAt, NO_TIMESTAMP } from "../../base/kafka-batch.js";
+import { KafkaAttribute, KafkaBatchAt, NO_TIMESTAMP } from "../../base/records/kafka-batch.js";
 import type { PartitionData } from "../protocol/fetch.js";
 import { writeBatchHeader } from "./batch-header.js";
 

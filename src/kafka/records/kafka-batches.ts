@@ -1,10 +1,10 @@
-import { ConversionCache } from "../../base/conversion-cache.js";
 import { QuireError } from "../../base/errors.js";
-import type { Frame } from "../../base/frame.js";
-import { KafkaBatchAt, KafkaCompression } from "../../base/kafka-batch.js";
 import { limits, MIB } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
-import { Compression } from "../../base/record-batch.js";
+import { ConversionCache } from "../../base/records/conversion-cache.js";
+import type { Frame } from "../../base/records/frame.js";
+import { KafkaBatchAt, KafkaCompression } from "../../base/records/kafka-batch.js";
+import { Compression } from "../../base/records/record-batch.js";
 import { loadCodec } from "../../wire/compression/codecs.js";
 import { uncompressBatch } from "../../wire/compression/uncompress-batch.js";
 import { writeBatchHeader } from "./batch-header.js";

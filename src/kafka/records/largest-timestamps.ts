@@ -1,7 +1,7 @@
-import { KafkaBatchAt as At, kafkaCompressionOf } from "../../base/kafka-batch.js";
+import { Slots } from "../../base/algorithms/slots.js";
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
-import { Slots } from "../../base/slots.js";
+import { KafkaBatchAt as At, kafkaCompressionOf } from "../../base/records/kafka-batch.js";
 import { uncompressKafkaRecords } from "../../wire/compression/uncompress-kafka-records.js";
 import { KafkaCursor } from "../../wire/kafka-cursor.js";
 import { SLICE_BYTES } from "./kafka-batches.js";

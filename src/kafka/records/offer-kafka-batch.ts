@@ -1,4 +1,5 @@
 import { QuireError, type Reason } from "../../base/errors.js";
+import { limits } from "../../base/limits.js";
 import {
   KafkaBatchAt as At,
   KAFKA_MAGIC,
@@ -8,9 +9,8 @@ import {
   kafkaCompressionOf,
   NO_TIMESTAMP,
   readInt64BE,
-} from "../../base/kafka-batch.js";
-import { limits } from "../../base/limits.js";
-import { Compression } from "../../base/record-batch.js";
+} from "../../base/records/kafka-batch.js";
+import { Compression } from "../../base/records/record-batch.js";
 import type { KafkaRecords, OfferedBatch } from "../../broker/data-plane-port.js";
 import { KafkaCursor } from "../../wire/kafka-cursor.js";
 import { crc32c } from "./crc32c.js";

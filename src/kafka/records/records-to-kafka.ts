@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
-import { KafkaBatchAt } from "../../base/kafka-batch.js";
-import type { RecordBatchHeader } from "../../base/record-batch.js";
+import { KafkaBatchAt } from "../../base/records/kafka-batch.js";
+import type { RecordBatchHeader } from "../../base/records/record-batch.js";
 import { GrowingBytes, signedSize } from "../../wire/growing-bytes.js";
 import { KAFKA_HEADERS_MAX } from "../../wire/kafka-cursor.js";
 import { ProtoReader } from "../../wire/proto-reader.js";

@@ -1,5 +1,5 @@
 /** What the handlers of Kafka's APIs receive from the listener, and what they give to it. */
-import type { Operation, Resource } from "../../base/access.js";
+import type { Operation, Resource } from "../../base/access/access.js";
 import type { CallContext } from "../../base/call-context.js";
 import type { NodeId, ReplicaSetId } from "../../base/ids.js";
 import type { Logger, Metrics } from "../../base/ports.js";

@@ -1,4 +1,4 @@
-import type { Operation, Resource } from "../../base/access.js";
+import type { Operation, Resource } from "../../base/access/access.js";
 import type { CallContext } from "../../base/call-context.js";
 
 /** Kafka's number of each operation that a resource has, and the operation of Quire that allows it. 10 and 11 describe and alter configurations. */

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
+import { Fifo } from "../../base/algorithms/fifo.js";
 import { QuireError } from "../../base/errors.js";
-import { Fifo } from "../../base/fifo.js";
 import { KIB } from "../../base/limits.js";
 import { ConnectionRefusal } from "./connection-refusal.js";
 import { type ListenerLimits, SMALL_REQUEST_BYTES } from "./listener-limits.js";

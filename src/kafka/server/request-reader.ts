@@ -1,4 +1,4 @@
-import { Fifo } from "../../base/fifo.js";
+import { Fifo } from "../../base/algorithms/fifo.js";
 import { LENGTH_BYTES } from "../protocol/headers.js";
 import { SMALL_REQUEST_BYTES } from "./listener-limits.js";
 import type { RequestBudget } from "./request-budget.js";

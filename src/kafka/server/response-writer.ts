@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { Fifo } from "../../base/fifo.js";
+import { Fifo } from "../../base/algorithms/fifo.js";
 import { KIB } from "../../base/limits.js";
 
 /** Larger than the high-water mark of a socket, so `drain` follows each full step. */

@@ -1,9 +1,9 @@
 import { setMaxListeners } from "node:events";
-import type { Operation, Permissions, Resource } from "../../base/access.js";
+import type { Operation, Permissions, Resource } from "../../base/access/access.js";
 import { type Caller, countdown } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
-import { formatCount } from "../../base/format.js";
 import { accessLimits } from "../../base/limits.js";
+import { formatCount } from "../../base/text/format.js";
 import { checkReady } from "../../routing/topics.js";
 import type { Audit } from "../../security/audit.js";
 import { callerOf } from "../../security/logins/login.js";

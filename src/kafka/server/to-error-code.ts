@@ -1,4 +1,4 @@
-import type { Resource } from "../../base/access.js";
+import type { Resource } from "../../base/access/access.js";
 import { InvariantError } from "../../base/assert.js";
 import { QuireError, type Reason } from "../../base/errors.js";
 import { ErrorCode } from "../protocol/error-codes.js";

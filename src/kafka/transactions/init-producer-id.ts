@@ -1,7 +1,7 @@
-import { COORDINATOR_PARTITIONS } from "../../base/coordinator-topic.js";
+import { transactionalOwner } from "../../base/access/producer-owner.js";
 import { QuireError } from "../../base/errors.js";
 import { transactionLimits } from "../../base/limits.js";
-import { transactionalOwner } from "../../base/producer-owner.js";
+import { COORDINATOR_PARTITIONS } from "../../base/topics/coordinator-topic.js";
 import { ErrorCode } from "../protocol/error-codes.js";
 import type { InitProducerIdRequest, InitProducerIdResponse } from "../protocol/generated/init-producer-id.js";
 import type { KafkaCall } from "../server/api.js";

@@ -1,5 +1,5 @@
-import { isInternalTopic } from "../../base/coordinator-topic.js";
 import type { ReplicaSetId } from "../../base/ids.js";
+import { isInternalTopic } from "../../base/topics/coordinator-topic.js";
 import type { Routing } from "../../routing/routing.js";
 import { ErrorCode } from "../protocol/error-codes.js";
 import type { KafkaCall } from "../server/api.js";

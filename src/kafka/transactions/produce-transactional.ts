@@ -1,6 +1,6 @@
+import { hasOtherOwner, transactionalOwner } from "../../base/access/producer-owner.js";
 import { QuireError } from "../../base/errors.js";
 import { transactionLimits } from "../../base/limits.js";
-import { hasOtherOwner, transactionalOwner } from "../../base/producer-owner.js";
 import type { ProduceRequest, ProduceResult } from "../../broker/data-plane-port.js";
 import { describeId, idRefusal } from "../../broker/kafka-transactions/id-errors.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";

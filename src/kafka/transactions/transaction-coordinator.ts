@@ -1,8 +1,8 @@
+import { partitionOfKey } from "../../base/algorithms/murmur2.js";
 import type { CallContext } from "../../base/call-context.js";
-import { COORDINATOR_PARTITIONS, COORDINATOR_TOPIC } from "../../base/coordinator-topic.js";
 import { QuireError } from "../../base/errors.js";
 import { transactionLimits } from "../../base/limits.js";
-import { partitionOfKey } from "../../base/murmur2.js";
+import { COORDINATOR_PARTITIONS, COORDINATOR_TOPIC } from "../../base/topics/coordinator-topic.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import type { Routing } from "../../routing/routing.js";
 import { ensureCoordinators } from "../../routing/transactions/coordinators.js";

@@ -1,10 +1,10 @@
 /** Lists, describes, resets and deletes Kafka's groups for Quire's own clients. */
 
 import { type CallContext, maySee } from "../../base/call-context.js";
-import { KAFKA_GROUPS_TOPIC } from "../../base/coordinator-topic.js";
 import { QuireError } from "../../base/errors.js";
 import { KAFKA_LEVEL } from "../../base/feature-level.js";
 import type { Offset } from "../../base/ids.js";
+import { KAFKA_GROUPS_TOPIC } from "../../base/topics/coordinator-topic.js";
 import { kafkaCoordinatorOf } from "../../broker/kafka-groups/kafka-groups-port.js";
 import { type DescribedPartition, type GroupDescription, type GroupPlace, type GroupSummary, visibleSummary } from "../describe-group.js";
 import type { GroupOffset } from "../group-offsets.js";

@@ -1,4 +1,4 @@
-import type { BrokerStateName } from "../../base/broker-state.js";
+import type { BrokerStateName } from "../../base/cluster/broker-state.js";
 import type { NodeId } from "../../base/ids.js";
 import { allTopics } from "../../cluster/all-topics.js";
 import type { MoveProgress } from "../../cluster/move-info.js";

@@ -3,7 +3,7 @@ import { unreachable } from "../../base/assert.js";
 import type { CallContext } from "../../base/call-context.js";
 import { QuireError, type Reason, toQuireError } from "../../base/errors.js";
 import type { NodeId } from "../../base/ids.js";
-import type { PrioritySet } from "../../base/priority-share.js";
+import type { PrioritySet } from "../../base/queues/priority-share.js";
 import type { LocalQueue } from "../../broker/queues/local-queue.js";
 import { answerRequest } from "../../broker/queues/partition-requests.js";
 import { reportOf } from "../../broker/queues/queue-report.js";

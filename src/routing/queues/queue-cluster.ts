@@ -1,6 +1,6 @@
 import { countdown, ownCall } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
-import { plainHeader } from "../../base/record-batch.js";
+import { plainHeader } from "../../base/records/record-batch.js";
 import { LOAN_MS } from "../../broker/queues/limit-borrower.js";
 import type { QueueCluster } from "../../broker/queues/queues-port.js";
 import type { RecordCodec } from "../../broker/queues/record-codec.js";

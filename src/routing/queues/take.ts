@@ -1,7 +1,7 @@
 import type { CallContext } from "../../base/call-context.js";
 import type { NodeId } from "../../base/ids.js";
-import { highestOf, type PrioritySet } from "../../base/priority-share.js";
-import { isLimited } from "../../base/queue-settings.js";
+import { highestOf, type PrioritySet } from "../../base/queues/priority-share.js";
+import { isLimited } from "../../base/queues/queue-settings.js";
 import type { LeaseDelivery } from "../../broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import { awaitView } from "../await-view.js";

@@ -1,5 +1,5 @@
 import type { CallContext } from "../../base/call-context.js";
-import { COORDINATOR_TOPIC } from "../../base/coordinator-topic.js";
+import { COORDINATOR_TOPIC } from "../../base/topics/coordinator-topic.js";
 import { ensureInternalTopic } from "../internal-topics.js";
 import type { Routing } from "../routing.js";
 

@@ -1,7 +1,7 @@
 import type { CallContext } from "../../base/call-context.js";
-import { coordinatorOf } from "../../base/coordinator-topic.js";
 import { QuireError } from "../../base/errors.js";
 import type { NodeId } from "../../base/ids.js";
+import { coordinatorOf } from "../../base/topics/coordinator-topic.js";
 import { mergeTransactions } from "../../broker/transactions/merge-transactions.js";
 import type { Registration, ReportedTransaction, TransactionReport } from "../../broker/transactions/transactions-port.js";
 import type { Routing } from "../routing.js";

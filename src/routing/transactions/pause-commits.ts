@@ -1,6 +1,6 @@
 /** Pauses the commits of all coordinators for a backup. */
 import type { CallContext } from "../../base/call-context.js";
-import { COORDINATOR_PARTITIONS, COORDINATOR_TOPIC } from "../../base/coordinator-topic.js";
+import { COORDINATOR_PARTITIONS, COORDINATOR_TOPIC } from "../../base/topics/coordinator-topic.js";
 import type { Routing } from "../routing.js";
 import { ensureCoordinators } from "./coordinators.js";
 import { askLeader } from "./peer-requests.js";

@@ -1,10 +1,10 @@
 /** The steps of a transaction, through any broker. */
 
 import type { CallContext } from "../../base/call-context.js";
-import { COORDINATOR_TOPIC, coordinatorOf } from "../../base/coordinator-topic.js";
 import type { QuireError } from "../../base/errors.js";
 import { SECURITY_LEVEL } from "../../base/feature-level.js";
 import type { Term } from "../../base/ids.js";
+import { COORDINATOR_TOPIC, coordinatorOf } from "../../base/topics/coordinator-topic.js";
 import type { Ending, NamedInstance, Registration } from "../../broker/transactions/transactions-port.js";
 import type { ProducerInfo } from "../../cluster/view.js";
 import type { Routing } from "../routing.js";

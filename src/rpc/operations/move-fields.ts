@@ -1,7 +1,8 @@
 /** Checks and converts the fields that name partitions and their moves. */
-import { isInternalTopic } from "../../base/coordinator-topic.js";
+
 import type { NodeId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
+import { isInternalTopic } from "../../base/topics/coordinator-topic.js";
 import type { MoveRequest } from "../../cluster/move-info.js";
 import type { MoveSelection } from "../../routing/operations/moves.js";
 import type { PartitionTargetMessage } from "../../wire/operations-messages.js";

@@ -1,6 +1,7 @@
 /** The RPCs of `OperationsService` that the controller answers. */
-import { brokerStateNumber, brokerStateOfNumber } from "../../base/broker-state.js";
+
 import { type CallContext, maySee } from "../../base/call-context.js";
+import { brokerStateNumber, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
 import { limits } from "../../base/limits.js";
 import { askController } from "../../routing/operations/ask-controller.js";
 import type { Empty, Init } from "../../wire/messages.js";

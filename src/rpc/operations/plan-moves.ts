@@ -1,8 +1,8 @@
 import type { CallContext } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
-import { plural } from "../../base/format.js";
 import { limits } from "../../base/limits.js";
 import { partitionNotFound } from "../../base/refusals.js";
+import { plural } from "../../base/text/format.js";
 import { allTopics } from "../../cluster/all-topics.js";
 import { estimateDurationMs } from "../../cluster/balance/estimate-duration.js";
 import { newestTopic } from "../../routing/newest-topic.js";

@@ -1,7 +1,7 @@
 /** The RPCs about queue groups as a whole. */
 
 import { type CallContext, maySee } from "../../base/call-context.js";
-import { checkQueueNumbers, QUEUE_NUMBERS, type QueueSettings } from "../../base/queue-settings.js";
+import { checkQueueNumbers, QUEUE_NUMBERS, type QueueSettings } from "../../base/queues/queue-settings.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import { allAnswered, askPartitions } from "../../routing/queues/peer-requests.js";
 import * as routing from "../../routing/queues/queue-groups.js";

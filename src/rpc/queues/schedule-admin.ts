@@ -2,10 +2,10 @@
 
 import { type CallContext, maySee } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
-import { checkJobOptions, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../base/job-options.js";
 import { KIB, limits, queueLimits } from "../../base/limits.js";
 import { checkScheduleName } from "../../base/names.js";
-import { checkRecurrence, nextOrObstacle } from "../../base/recurrence.js";
+import { checkJobOptions, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../base/queues/job-options.js";
+import { checkRecurrence, nextOrObstacle } from "../../base/queues/recurrence.js";
 import { metadataBehind } from "../../base/refusals.js";
 import { queueTime, timeUnknown } from "../../broker/queues/queue-services.js";
 import type { ScheduleInfo, ScheduleSpec } from "../../cluster/queue-info.js";

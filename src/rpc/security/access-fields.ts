@@ -1,8 +1,8 @@
 /** Checks of the fields of SecurityService. An error never repeats a field that may hold a secret by mistake. */
-import { type AccessRule, OPERATIONS, type Quota, RESOURCES } from "../../base/access.js";
-import { isJwtName, isStoredName, JWT_PREFIX } from "../../base/access-names.js";
+import { type AccessRule, OPERATIONS, type Quota, RESOURCES } from "../../base/access/access.js";
+import { isJwtName, isStoredName, JWT_PREFIX } from "../../base/access/access-names.js";
+import { isRuleName } from "../../base/access/rule-names.js";
 import { accessLimits } from "../../base/limits.js";
-import { isRuleName } from "../../base/rule-names.js";
 import { isTokenId } from "../../security/logins/api-token.js";
 import type { ChangeRulesRequest, SetQuotaRequest } from "../../wire/security-messages.js";
 import { count, integer, refuseField, required } from "../validate.js";

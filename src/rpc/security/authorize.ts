@@ -1,4 +1,4 @@
-import type { Permission } from "../../base/access.js";
+import type { Permission } from "../../base/access/access.js";
 import { assert } from "../../base/assert.js";
 import type { QuireError } from "../../base/errors.js";
 import type { Routing } from "../../routing/routing.js";

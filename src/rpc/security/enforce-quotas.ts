@@ -1,4 +1,4 @@
-import type { Throttle } from "../../base/access.js";
+import type { Throttle } from "../../base/access/access.js";
 import type { CountedConnection } from "../../security/quotas/connection-counts.js";
 import type { Meter, Usage } from "../../security/quotas/meter.js";
 import type { Quotas } from "../../security/quotas/quotas.js";

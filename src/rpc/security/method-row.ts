@@ -1,5 +1,5 @@
 /** The types of the table in `method-table.ts`. */
-import type { Permission } from "../../base/access.js";
+import type { Permission } from "../../base/access/access.js";
 import type { Caller } from "../../base/call-context.js";
 import type { BidiMethod } from "../../wire/method.js";
 import type { Lookup } from "./needs.js";

@@ -3,7 +3,7 @@
  * for users. A test compares the table with the `.proto` files.
  */
 
-import type { Permission } from "../../base/access.js";
+import type { Permission } from "../../base/access/access.js";
 import { type ControllerRequest, isRead } from "../../routing/operations/controller-request.js";
 import { isTokenId } from "../../security/logins/api-token.js";
 import type { JoinEnter } from "../../wire/group-messages.js";

@@ -1,6 +1,7 @@
 /** What the calls and messages of each method use of a quota. A unary call or a server stream that is not listed here is one request. */
-import type { CopiedBatch } from "../../base/copied-batch.js";
+
 import { limits } from "../../base/limits.js";
+import type { CopiedBatch } from "../../base/records/copied-batch.js";
 import type { Usage } from "../../security/quotas/meter.js";
 import type { ExportBatchesResponse } from "../../wire/backup-messages.js";
 import type { ReadCopyResponse, WriteCopyRequest } from "../../wire/copy-messages.js";

@@ -1,9 +1,9 @@
 /** The permissions that several methods need, and those that depend on the cluster metadata. */
 
-import type { Operation, Permission } from "../../base/access.js";
+import type { Operation, Permission } from "../../base/access/access.js";
 import type { Caller } from "../../base/call-context.js";
 import { queueLimits } from "../../base/limits.js";
-import { defaultQueueSettings, type QueueSettings } from "../../base/queue-settings.js";
+import { defaultQueueSettings, type QueueSettings } from "../../base/queues/queue-settings.js";
 import type { ConfigureQueue } from "../../cluster/queue-info.js";
 import type { Routing } from "../../routing/routing.js";
 import type { ProgressMessage } from "../../wire/transaction-messages.js";

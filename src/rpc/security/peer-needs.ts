@@ -1,6 +1,6 @@
 /** The permissions for the requests that a broker sends to another one on behalf of a user. A broker's own requests need none. */
 
-import type { Permission } from "../../base/access.js";
+import type { Permission } from "../../base/access/access.js";
 import { unreachable } from "../../base/assert.js";
 import type { Caller } from "../../base/call-context.js";
 import type { PartitionRequest } from "../../broker/queues/queues-port.js";

@@ -1,4 +1,4 @@
-import type { Throttle } from "../../base/access.js";
+import type { Throttle } from "../../base/access/access.js";
 import type { Meter } from "../../security/quotas/meter.js";
 import { Outflow } from "../../security/quotas/outflow.js";
 import type { WaitingRoom } from "../../security/quotas/waiting-room.js";

@@ -1,7 +1,7 @@
 import { type CallContext, maySee } from "../../base/call-context.js";
-import { COORDINATOR_PARTITIONS, coordinatorOf } from "../../base/coordinator-topic.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { limits, transactionLimits } from "../../base/limits.js";
+import { COORDINATOR_PARTITIONS, coordinatorOf } from "../../base/topics/coordinator-topic.js";
 import type { TransactionId } from "../../base/transaction-id.js";
 import * as progress from "../../routing/transactions/add-progress.js";
 import * as list from "../../routing/transactions/list-transactions.js";

@@ -1,4 +1,4 @@
-import { isJwtName, JWT_PREFIX } from "../../base/access-names.js";
+import { isJwtName, JWT_PREFIX } from "../../base/access/access-names.js";
 import { accessLimits } from "../../base/limits.js";
 import { isObject } from "./fetch-provider-keys.js";
 import { credentialsRefused, type Login } from "./login.js";

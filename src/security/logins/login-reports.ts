@@ -1,4 +1,4 @@
-import type { CredentialKind } from "../../base/access.js";
+import type { CredentialKind } from "../../base/access/access.js";
 import type { QuireError } from "../../base/errors.js";
 import type { Metrics } from "../../base/ports.js";
 import type { IdentityView } from "../../cluster/access-info.js";

@@ -1,4 +1,4 @@
-import type { CredentialKind } from "../../base/access.js";
+import type { CredentialKind } from "../../base/access/access.js";
 import type { Caller } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 

@@ -2,7 +2,7 @@
  * Compares credentials with the users in this broker's copy of the metadata. A login refers to ids and not to names, so a user that is deleted and created
  * again does not inherit it.
  */
-import { JWT_PREFIX } from "../../base/access-names.js";
+import { JWT_PREFIX } from "../../base/access/access-names.js";
 import type { IdentityView, StoredPassword } from "../../cluster/access-info.js";
 import { hashOfToken, idOfToken } from "./api-token.js";
 import { type CertificateCredentials, credentialsExpired, credentialsRefused, type Login } from "./login.js";

@@ -1,4 +1,4 @@
-import type { Quota } from "../../base/access.js";
+import type { Quota } from "../../base/access/access.js";
 import type { Clock } from "../../base/ports.js";
 import type { AccessView } from "../../cluster/access-info.js";
 import type { Account, Accounts } from "./accounts.js";

@@ -1,4 +1,4 @@
-import type { Throttle } from "../../base/access.js";
+import type { Throttle } from "../../base/access/access.js";
 import type { Meter } from "./meter.js";
 import type { WaitingRoom } from "./waiting-room.js";
 

@@ -1,5 +1,5 @@
 /** Decides which quotas apply to a client. */
-import type { Quota } from "../../base/access.js";
+import type { Quota } from "../../base/access/access.js";
 import type { AccessView } from "../../cluster/access-info.js";
 
 /** The limits of a quota, with their names in the protocol. */

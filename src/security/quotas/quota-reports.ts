@@ -1,4 +1,4 @@
-import type { Quota, Throttle } from "../../base/access.js";
+import type { Quota, Throttle } from "../../base/access/access.js";
 import { QuireError } from "../../base/errors.js";
 import type { Clock, Logger, Metrics } from "../../base/ports.js";
 import { type Client, LIMIT_NAMES, type Limit } from "./precedence.js";

@@ -1,4 +1,4 @@
-import type { Throttle } from "../../base/access.js";
+import type { Throttle } from "../../base/access/access.js";
 import type { QuireError } from "../../base/errors.js";
 import { MIB } from "../../base/limits.js";
 import type { Clock, Timer } from "../../base/ports.js";

@@ -1,9 +1,9 @@
 /** Tells an operator what a change would move, before it starts. */
 
 import { unreachable } from "../../base/assert.js";
-import { plural } from "../../base/format.js";
 import type { NodeId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
+import { plural } from "../../base/text/format.js";
 import { runSliced } from "../../broker/groups/sliced.js";
 import type { PlannedMove } from "../../cluster/balance/balance-types.js";
 import type { Work } from "../../cluster/balance/estimate-duration.js";

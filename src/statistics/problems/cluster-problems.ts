@@ -1,4 +1,4 @@
-import { plural } from "../../base/format.js";
+import { plural } from "../../base/text/format.js";
 import { isLost } from "../../cluster/lost-broker.js";
 import type { Loss } from "../placements.js";
 import type { BrokerState, Snapshot } from "../snapshot.js";

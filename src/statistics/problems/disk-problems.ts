@@ -1,4 +1,4 @@
-import { formatBytes, formatDuration } from "../../base/format.js";
+import { formatBytes, formatDuration } from "../../base/text/format.js";
 import type { BrokerReport, TopicReport } from "../broker-report.js";
 import type { BrokerState, Snapshot } from "../snapshot.js";
 import type { Findings } from "./findings.js";

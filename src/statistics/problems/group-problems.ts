@@ -1,5 +1,5 @@
-import { formatCount, formatDuration, plural } from "../../base/format.js";
-import { shellWord } from "../../base/shell-word.js";
+import { formatCount, formatDuration, plural } from "../../base/text/format.js";
+import { shellWord } from "../../base/text/shell-word.js";
 import { groupKeyOf } from "../group-facts.js";
 import { type GroupProgress, isUnread, longestStalled, ownerOf, progressOf, type StalledAt } from "../group-progress.js";
 import type { GroupState, Snapshot } from "../snapshot.js";

@@ -1,4 +1,4 @@
-import { plural } from "../../base/format.js";
+import { plural } from "../../base/text/format.js";
 import type { Snapshot } from "../snapshot.js";
 import { isDown } from "./cluster-problems.js";
 import { type Findings, hasJustStarted } from "./findings.js";

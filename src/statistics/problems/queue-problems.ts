@@ -1,5 +1,5 @@
-import { formatDuration, plural } from "../../base/format.js";
-import { QUEUE_BEHIND_MS } from "../../base/job-states.js";
+import { QUEUE_BEHIND_MS } from "../../base/queues/job-states.js";
+import { formatDuration, plural } from "../../base/text/format.js";
 import type { QueueProgress } from "../queue-progress.js";
 import type { Findings } from "./findings.js";
 import type { Problem } from "./problem.js";

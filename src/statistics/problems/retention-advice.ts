@@ -1,6 +1,7 @@
 /** Commands that relieve a disk. They limit the size of a topic, because a fixed age does not help if all records are younger. */
-import { hasRetention } from "../../base/cleanup.js";
+
 import { MIB } from "../../base/limits.js";
+import { hasRetention } from "../../base/topics/cleanup.js";
 import type { Snapshot } from "../snapshot.js";
 
 /** Says how a topic keeps about its present size. A partition exceeds its retention size by up to one segment. */

@@ -1,4 +1,4 @@
-import { plural } from "../../base/format.js";
+import { plural } from "../../base/text/format.js";
 import { countMachines } from "../../cluster/failure-domains.js";
 import type { Findings } from "./findings.js";
 import type { Problem } from "./problem.js";

@@ -3,9 +3,9 @@
  * still uses the frame.
  */
 import { assert } from "../../base/assert.js";
-import { EntryKind } from "../../base/entry-kind.js";
-import type { Frame } from "../../base/frame.js";
-import { type FrameHeader, frameOf, headerBytesOf, readFrameHeader } from "../../base/frame-codec.js";
+import { EntryKind } from "../../base/records/entry-kind.js";
+import type { Frame } from "../../base/records/frame.js";
+import { type FrameHeader, frameOf, headerBytesOf, readFrameHeader } from "../../base/records/frame-codec.js";
 import type { ReadDetail } from "../log.js";
 
 export function headerAt(from: Buffer, at: number): FrameHeader {

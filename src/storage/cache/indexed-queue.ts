@@ -1,5 +1,5 @@
+import { Fifo } from "../../base/algorithms/fifo.js";
 import { assert } from "../../base/assert.js";
-import { Fifo } from "../../base/fifo.js";
 import { indexPlus, type LogIndex, logIndex } from "../../base/ids.js";
 
 /** A queue of values for consecutive log indexes. Values are added at the end, and removed at either end. */

@@ -1,7 +1,7 @@
 import { assert } from "../../base/assert.js";
-import type { Frame } from "../../base/frame.js";
-import { type FrameHeader, frameBytes, writeFrame } from "../../base/frame-codec.js";
 import { KIB } from "../../base/limits.js";
+import type { Frame } from "../../base/records/frame.js";
+import { type FrameHeader, frameBytes, writeFrame } from "../../base/records/frame-codec.js";
 import type { ReadDetail } from "../log.js";
 import { copyOfFrameAt, headerAt } from "./frame-memory.js";
 

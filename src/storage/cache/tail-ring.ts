@@ -1,7 +1,7 @@
 import { assert } from "../../base/assert.js";
-import { EntryKind } from "../../base/entry-kind.js";
-import type { Frame } from "../../base/frame.js";
-import { type FrameHeader, frameBytes, writeFrame, writeFrameOutline } from "../../base/frame-codec.js";
+import { EntryKind } from "../../base/records/entry-kind.js";
+import type { Frame } from "../../base/records/frame.js";
+import { type FrameHeader, frameBytes, writeFrame, writeFrameOutline } from "../../base/records/frame-codec.js";
 import type { ReadDetail } from "../log.js";
 import { copyOfFrameAt, headerAt } from "./frame-memory.js";
 

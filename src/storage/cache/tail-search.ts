@@ -1,7 +1,7 @@
 /** Searches the frames of a log that are in memory. */
 import { assert } from "../../base/assert.js";
-import { endOffsetOf } from "../../base/frame.js";
 import { type LogIndex, logIndex, type Offset } from "../../base/ids.js";
+import { endOffsetOf } from "../../base/records/frame.js";
 import type { TailEntry, TailWindow } from "./tail-window.js";
 
 /** The entries to search, from the one after `after` through `last`. The first entries may no longer be in memory. */

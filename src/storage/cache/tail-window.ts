@@ -1,8 +1,8 @@
 import { assert } from "../../base/assert.js";
-import type { Frame } from "../../base/frame.js";
-import { type FrameHeader, frameBytes } from "../../base/frame-codec.js";
 import { indexPlus, type LogIndex, logIndex } from "../../base/ids.js";
 import { KIB } from "../../base/limits.js";
+import type { Frame } from "../../base/records/frame.js";
+import { type FrameHeader, frameBytes } from "../../base/records/frame-codec.js";
 import type { ReadDetail } from "../log.js";
 import { IndexedQueue } from "./indexed-queue.js";
 import type { TailBlocks } from "./tail-blocks.js";

@@ -1,4 +1,4 @@
-import { crc32 } from "../../base/crc32.js";
+import { crc32 } from "../../base/algorithms/crc32.js";
 
 const CHECKSUM_BYTES = 4;
 

@@ -1,6 +1,6 @@
 import fs from "node:fs";
 import fsp from "node:fs/promises";
-import { freeBytesOf, sizeBytesOf } from "../../base/disk-room.js";
+import { freeBytesOf, sizeBytesOf } from "../../base/cluster/disk-room.js";
 import { holdProcess, systemClock } from "../../base/system-ports.js";
 import { type Files, firstBytesOf, type OpenFile, type OpenMode, totalBytes } from "../files.js";
 import { BLOCK_BYTES } from "./aligned-buffers.js";

@@ -34,12 +34,12 @@
  * can therefore still show which logs have entries in the group.
  */
 
+import { crc32 } from "../../base/algorithms/crc32.js";
+import { readInt64, writeInt64 } from "../../base/algorithms/int64.js";
 import { assert } from "../../base/assert.js";
-import { crc32 } from "../../base/crc32.js";
-import type { Frame } from "../../base/frame.js";
-import { contentAt, frameOf, isContentIntact, readFrameHeader, writeFrame } from "../../base/frame-codec.js";
 import { type LogIndex, logIndex, type ReplicaId, type ReplicaSetId, replicaId, replicaSetId } from "../../base/ids.js";
-import { readInt64, writeInt64 } from "../../base/int64.js";
+import type { Frame } from "../../base/records/frame.js";
+import { contentAt, frameOf, isContentIntact, readFrameHeader, writeFrame } from "../../base/records/frame-codec.js";
 import type { ReplicaRecord } from "../replica-store.js";
 
 export const JOURNAL_HEADER_BYTES = 32;

@@ -1,5 +1,5 @@
-import { crc32 } from "../../base/crc32.js";
-import { readInt64, writeInt64 } from "../../base/int64.js";
+import { crc32 } from "../../base/algorithms/crc32.js";
+import { readInt64, writeInt64 } from "../../base/algorithms/int64.js";
 import type { Clock } from "../../base/ports.js";
 import type { Files, OpenFile } from "../files.js";
 import { NoteFile } from "../note-file.js";

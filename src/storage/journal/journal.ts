@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
-import type { Frame } from "../../base/frame.js";
 import { limits as bounds, MIB } from "../../base/limits.js";
 import type { Clock, Histogram, Metrics } from "../../base/ports.js";
+import type { Frame } from "../../base/records/frame.js";
 import { type Files, makeLastingFolder, writeFully } from "../files.js";
 import { logKeyOf, type ReplicaRecord, type ReplicaStore } from "../replica-store.js";
 import { encodeGroup, GROUP_HEADER_BYTES, type JournalPart, partBytes } from "./journal-codec.js";

@@ -1,7 +1,7 @@
-import type { Frame } from "../../base/frame.js";
-import { frameBytes } from "../../base/frame-codec.js";
 import { indexPlus, type LogIndex, logIndex } from "../../base/ids.js";
 import { KIB } from "../../base/limits.js";
+import type { Frame } from "../../base/records/frame.js";
+import { frameBytes } from "../../base/records/frame-codec.js";
 import type { TailWindow } from "../cache/tail-window.js";
 import { logKeyOf, type ReplicaRecord } from "../replica-store.js";
 import type { Journal, JournaledLog, JournalOutcome } from "./journal.js";

@@ -1,6 +1,7 @@
 /** Pure functions that decide which entries of the journal a log takes over when it is opened. `README.md` explains the rules. */
-import { endOffsetOf, type Frame } from "../../base/frame.js";
+
 import { indexPlus, type LogIndex } from "../../base/ids.js";
+import { endOffsetOf, type Frame } from "../../base/records/frame.js";
 import type { Doubt } from "../../consensus/types.js";
 import type { LogState } from "../segments/log-state.js";
 import { mergeDoubts } from "../segments/recovery-rules.js";

@@ -1,8 +1,8 @@
 import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
-import { FRAME_HEADER_BYTES_MAX, readFrameHeader } from "../../base/frame-codec.js";
 import { indexPlus, type LogIndex } from "../../base/ids.js";
 import { KIB } from "../../base/limits.js";
+import { FRAME_HEADER_BYTES_MAX, readFrameHeader } from "../../base/records/frame-codec.js";
 import type { TailWindow } from "../cache/tail-window.js";
 import type { Files } from "../files.js";
 import type { EntryPlace, LogState } from "./log-state.js";

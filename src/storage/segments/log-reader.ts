@@ -1,6 +1,8 @@
-import { EntryKind } from "../../base/entry-kind.js";
 import { QuireError } from "../../base/errors.js";
-import { endOffsetOf, type Frame } from "../../base/frame.js";
+import { indexPlus, type LogIndex } from "../../base/ids.js";
+import { KIB, MIB } from "../../base/limits.js";
+import { EntryKind } from "../../base/records/entry-kind.js";
+import { endOffsetOf, type Frame } from "../../base/records/frame.js";
 import {
   FRAME_HEADER_BYTES_MAX,
   type FrameHeader,
@@ -10,9 +12,7 @@ import {
   isContentIntact,
   isRecordIndexIntact,
   readFrameHeader,
-} from "../../base/frame-codec.js";
-import { indexPlus, type LogIndex } from "../../base/ids.js";
-import { KIB, MIB } from "../../base/limits.js";
+} from "../../base/records/frame-codec.js";
 import type { TailWindow } from "../cache/tail-window.js";
 import { type OpenFile, readFully } from "../files.js";
 import { READ_SLACK_BYTES, type ReadDetail } from "../log.js";

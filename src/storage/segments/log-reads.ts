@@ -1,8 +1,8 @@
 import { assert } from "../../base/assert.js";
-import { EntryKind } from "../../base/entry-kind.js";
 import { QuireError } from "../../base/errors.js";
-import { endOffsetOf, type Frame } from "../../base/frame.js";
 import { type LogIndex, logIndex, type Offset } from "../../base/ids.js";
+import { EntryKind } from "../../base/records/entry-kind.js";
+import { endOffsetOf, type Frame } from "../../base/records/frame.js";
 import { firstWhere, frameWithOffset } from "../cache/tail-search.js";
 import type { TailWindow } from "../cache/tail-window.js";
 import { dropped, isDamage, type LogCallbacks, type ReadDetail } from "../log.js";

@@ -1,8 +1,8 @@
 import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
-import type { FrameHeader } from "../../base/frame-codec.js";
 import type { LogIndex } from "../../base/ids.js";
 import { KIB } from "../../base/limits.js";
+import type { FrameHeader } from "../../base/records/frame-codec.js";
 import type { Doubt } from "../../consensus/types.js";
 import { type Files, type OpenFile, readFully, withFile } from "../files.js";
 import type { Checkpoint } from "./checkpoint.js";

@@ -1,9 +1,9 @@
 import { assert } from "../../base/assert.js";
-import { EntryKind } from "../../base/entry-kind.js";
-import { endOffsetOf, type Frame } from "../../base/frame.js";
 import { indexPlus, type LogIndex, logIndex, type Offset, offset, type Term } from "../../base/ids.js";
 import { KIB } from "../../base/limits.js";
 import type { Moment } from "../../base/ports.js";
+import { EntryKind } from "../../base/records/entry-kind.js";
+import { endOffsetOf, type Frame } from "../../base/records/frame.js";
 import type { LogPosition, TermRun } from "../../consensus/types.js";
 import type { LogSettings, SegmentInfo } from "../log.js";
 import { beginSegment, SEGMENT_HEADER_BYTES, type Segment, type SegmentExtent, type SegmentStart, segmentOfExtent } from "./segment.js";

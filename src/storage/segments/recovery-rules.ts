@@ -7,8 +7,9 @@
  * A crash can therefore leave bad bytes only in the last write group of the last segment. Bad bytes before an intact frame of a later group are damage, not an
  * interrupted write.
  */
-import type { FrameHeader } from "../../base/frame-codec.js";
+
 import { indexPlus, type LogIndex, type Offset, type Term } from "../../base/ids.js";
+import type { FrameHeader } from "../../base/records/frame-codec.js";
 import type { Doubt } from "../../consensus/types.js";
 
 /** The last entry that a scan has accepted. */

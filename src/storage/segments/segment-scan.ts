@@ -1,6 +1,7 @@
 /** Reads segments during recovery, when a file may contain bytes that are not frames. */
-import { contentAt, FRAME_HEADER_BYTES_MAX, FRAME_MAGIC, type FrameHeader, isContentIntact, readFrameHeader } from "../../base/frame-codec.js";
+
 import { MIB } from "../../base/limits.js";
+import { contentAt, FRAME_HEADER_BYTES_MAX, FRAME_MAGIC, type FrameHeader, isContentIntact, readFrameHeader } from "../../base/records/frame-codec.js";
 import { type OpenFile, readFully } from "../files.js";
 
 const CHUNK_BYTES = MIB;

@@ -1,5 +1,5 @@
-import { FRAME_HEADER_BYTES_MAX, type FrameHeader, type HeaderProblem, readFrameHeader } from "../../base/frame-codec.js";
 import { KIB } from "../../base/limits.js";
+import { FRAME_HEADER_BYTES_MAX, type FrameHeader, type HeaderProblem, readFrameHeader } from "../../base/records/frame-codec.js";
 import { type OpenFile, readFully } from "../files.js";
 
 const CHUNK_BYTES = 128 * KIB;

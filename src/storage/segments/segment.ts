@@ -13,7 +13,7 @@
  * | 48 | 12 | 0, reserved |
  * | 60 | 4 | CRC-32 of bytes 0 to 59 |
  */
-import { crc32 } from "../../base/crc32.js";
+import { crc32 } from "../../base/algorithms/crc32.js";
 import { QuireError } from "../../base/errors.js";
 import { type LogIndex, logIndex, type Offset, offset, type Term, term } from "../../base/ids.js";
 import { OffsetIndex } from "./offset-index.js";

@@ -1,9 +1,9 @@
 import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
-import type { Frame } from "../../base/frame.js";
-import { frameBytes } from "../../base/frame-codec.js";
 import { type LogIndex, logIndex, type Offset, type Term } from "../../base/ids.js";
 import type { Clock, ClusterTime, Histogram, Moment } from "../../base/ports.js";
+import type { Frame } from "../../base/records/frame.js";
+import { frameBytes } from "../../base/records/frame-codec.js";
 import type { Doubt, LogPosition, TermRun } from "../../consensus/types.js";
 import type { TailCache } from "../cache/tail-cache.js";
 import type { TailWindow } from "../cache/tail-window.js";

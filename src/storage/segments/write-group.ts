@@ -1,8 +1,8 @@
 import { assert } from "../../base/assert.js";
-import { endOffsetOf, type Frame } from "../../base/frame.js";
-import { frameBytes, headerBytesOf, type WriteGroupMark, writeFrameHeader } from "../../base/frame-codec.js";
 import { indexPlus, type LogIndex } from "../../base/ids.js";
 import { MIB } from "../../base/limits.js";
+import { endOffsetOf, type Frame } from "../../base/records/frame.js";
+import { frameBytes, headerBytesOf, type WriteGroupMark, writeFrameHeader } from "../../base/records/frame-codec.js";
 import type { TailWindow } from "../cache/tail-window.js";
 import { encodeSegmentHeader, SEGMENT_HEADER_BYTES, type Segment } from "./segment.js";
 import type { PendingGroup } from "./write-state.js";

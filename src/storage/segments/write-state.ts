@@ -1,5 +1,5 @@
-import type { WriteGroupMark } from "../../base/frame-codec.js";
 import { type LogIndex, logIndex } from "../../base/ids.js";
+import type { WriteGroupMark } from "../../base/records/frame-codec.js";
 import type { Durable, EntryPlace } from "./log-state.js";
 
 /**

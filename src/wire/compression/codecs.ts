@@ -2,7 +2,7 @@
 import zlib from "node:zlib";
 import { QuireError } from "../../base/errors.js";
 import { MIB } from "../../base/limits.js";
-import { Compression, type CompressionName } from "../../base/record-batch.js";
+import { Compression, type CompressionName } from "../../base/records/record-batch.js";
 import { importPackage } from "./import-package.js";
 import { lz4FrameBytes } from "./lz4-frame.js";
 import { zstdFrames } from "./zstd-frames.js";

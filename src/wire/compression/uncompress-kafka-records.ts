@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
-import { KafkaCompression } from "../../base/kafka-batch.js";
 import { limits } from "../../base/limits.js";
+import { KafkaCompression } from "../../base/records/kafka-batch.js";
 import { loadUncompress } from "./codecs.js";
 import { uncompressSnappy } from "./snappy.js";
 

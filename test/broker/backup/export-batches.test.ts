@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EntryKind } from "../../../src/base/entry-kind.js";
+import { EntryKind } from "../../../src/base/records/entry-kind.js";
 import { systemClock } from "../../../src/base/system-ports.js";
 import { exportCarried } from "../../../src/broker/backup/export-batches.js";
 import { encodeCarried } from "../../../src/broker/queues/state/carried-entry.js";

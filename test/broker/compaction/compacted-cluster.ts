@@ -1,10 +1,10 @@
 import { gzipSync } from "node:zlib";
-import { EntryKind } from "../../../src/base/entry-kind.js";
 import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
 import { nodeId, offset } from "../../../src/base/ids.js";
 import { MIB } from "../../../src/base/limits.js";
 import { noOpMetrics, silentLogger } from "../../../src/base/ports.js";
-import { Compression, plainHeader } from "../../../src/base/record-batch.js";
+import { EntryKind } from "../../../src/base/records/entry-kind.js";
+import { Compression, plainHeader } from "../../../src/base/records/record-batch.js";
 import { systemRandom } from "../../../src/base/system-ports.js";
 import { Compactor, type CompactorOptions } from "../../../src/broker/compaction/compactor.js";
 import { LocalDataPlane } from "../../../src/broker/data-plane.js";

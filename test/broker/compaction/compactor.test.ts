@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EntryKind } from "../../../src/base/entry-kind.js";
 import { offset } from "../../../src/base/ids.js";
 import { KIB, MIB } from "../../../src/base/limits.js";
+import { EntryKind } from "../../../src/base/records/entry-kind.js";
 import type { CompactorOptions } from "../../../src/broker/compaction/compactor.js";
 import { PassState } from "../../../src/broker/compaction/pass-state.js";
 import { findState } from "../../../src/broker/partition-state.js";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import type { GroupOffsetChange, GroupOffsetsEntry } from "../../../src/base/group-offsets-entry.js";
 import { offset } from "../../../src/base/ids.js";
 import { limits } from "../../../src/base/limits.js";
 import { GroupOffsetTable } from "../../../src/broker/group-offsets/group-offset-table.js";
+import type { GroupOffsetChange, GroupOffsetsEntry } from "../../../src/broker/group-offsets/group-offsets-entry.js";
 
 const END = offset(100);
 

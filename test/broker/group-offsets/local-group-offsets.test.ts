@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
-import { decodeGroupOffsetsEntry } from "../../../src/base/group-offsets-entry.js";
 import { offset } from "../../../src/base/ids.js";
 import { limits } from "../../../src/base/limits.js";
+import { decodeGroupOffsetsEntry } from "../../../src/broker/group-offsets/group-offsets-entry.js";
 import { groupOffsetsModule } from "../../../src/broker/group-offsets/group-offsets-module.js";
 import { encodeSteps } from "../../../src/broker/transactions/steps-codec.js";
 import { EntryKind } from "../../../src/replica/replica-ports.js";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { matcher } from "../../../src/base/algorithms/matcher.js";
 import { type ReplicaSetId, replicaSetId } from "../../../src/base/ids.js";
-import { matcher } from "../../../src/base/matcher.js";
 import { type AssignmentInput, assign, type TargetAssignment } from "../../../src/broker/groups/assignment.js";
 import { assignmentInput } from "../../../src/broker/groups/assignment-input.js";
 import type { Sliced } from "../../../src/broker/groups/sliced.js";

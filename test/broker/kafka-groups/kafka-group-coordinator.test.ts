@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../src/base/coordinator-topic.js";
 import { QuireError } from "../../../src/base/errors.js";
 import { type ReplicaSetId, replicaSetId, term } from "../../../src/base/ids.js";
 import { kafkaGroupLimits } from "../../../src/base/limits.js";
+import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../src/base/topics/coordinator-topic.js";
 import { ClassicMembership } from "../../../src/broker/kafka-groups/classic/classic-membership.js";
 import { kafkaCoordinatorOf } from "../../../src/broker/kafka-groups/kafka-groups-port.js";
 import { OpenTransactions } from "../../../src/broker/transactions/participant/open-transactions.js";

@@ -1,11 +1,11 @@
-import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC } from "../../../src/base/coordinator-topic.js";
 import { QuireError } from "../../../src/base/errors.js";
 import { KAFKA_LEVEL } from "../../../src/base/feature-level.js";
-import { bodyFormatOf, type Frame } from "../../../src/base/frame.js";
 import { logIndex, offset, type ReplicaSetId, term } from "../../../src/base/ids.js";
 import { MIB } from "../../../src/base/limits.js";
 import { noOpMetrics } from "../../../src/base/ports.js";
-import { plainHeader } from "../../../src/base/record-batch.js";
+import { bodyFormatOf, type Frame } from "../../../src/base/records/frame.js";
+import { plainHeader } from "../../../src/base/records/record-batch.js";
+import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC } from "../../../src/base/topics/coordinator-topic.js";
 import { LocalDataPlane } from "../../../src/broker/data-plane.js";
 import type { ProduceRequest, ProduceResult } from "../../../src/broker/data-plane-port.js";
 import { holdInTransaction } from "../../../src/broker/kafka-transactions/hold-in-transaction.js";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EntryKind } from "../../../src/base/entry-kind.js";
 import { QuireError } from "../../../src/base/errors.js";
+import { EntryKind } from "../../../src/base/records/entry-kind.js";
 import { transactionName } from "../../../src/base/transaction-id.js";
 import type { KafkaProducer } from "../../../src/broker/kafka-transactions/id-steps.js";
 import { TransactionalIds } from "../../../src/broker/kafka-transactions/transactional-ids.js";

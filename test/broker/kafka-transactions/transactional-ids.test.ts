@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { ownedId } from "../../../src/base/access/producer-owner.js";
 import { transactionLimits } from "../../../src/base/limits.js";
-import { ownedId } from "../../../src/base/producer-owner.js";
 import type { IdResult, IdStep, KafkaInstance } from "../../../src/broker/kafka-transactions/id-steps.js";
 import { PRODUCER_EPOCH_MAX, TransactionalIds } from "../../../src/broker/kafka-transactions/transactional-ids.js";
 import { encodeSteps } from "../../../src/broker/transactions/steps-codec.js";

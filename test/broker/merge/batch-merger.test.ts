@@ -4,12 +4,12 @@ import { QuireError } from "../../../src/base/errors.js";
 import { MERGED_BATCHES_LEVEL } from "../../../src/base/feature-level.js";
 import { term } from "../../../src/base/ids.js";
 import { limits } from "../../../src/base/limits.js";
-import { partsOf } from "../../../src/base/merged-index.js";
-import { Compression, plainHeader } from "../../../src/base/record-batch.js";
+import { Compression, plainHeader } from "../../../src/base/records/record-batch.js";
 import { fragmentOfFrame } from "../../../src/broker/compaction/fragments.js";
 import { copiedBatch } from "../../../src/broker/copies/read-copy.js";
 import type { DataPlaneOptions } from "../../../src/broker/data-plane.js";
 import type { OfferedBatch, ProduceRequest } from "../../../src/broker/data-plane-port.js";
+import { partsOf } from "../../../src/broker/formats/merged-index.js";
 import { BASE_TIMESTAMP_MS, batchOf } from "../../support/batches.js";
 import { AT, fixture } from "../fixture.js";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "node:zlib";
 import fc from "fast-check";
-import { plainHeader } from "../../../src/base/record-batch.js";
+import { plainHeader } from "../../../src/base/records/record-batch.js";
 import { type EncodedBatch, isMergeable, mergedBytesMax, mergeRecords } from "../../../src/broker/merge/merge-records.js";
 import { RecordsCursor, RecordsEncoder } from "../../../src/wire/records-codec.js";
 import { BASE_TIMESTAMP_MS } from "../../support/batches.js";

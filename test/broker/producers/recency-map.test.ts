@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { offset } from "../../../src/base/ids.js";
-import { plainHeader } from "../../../src/base/record-batch.js";
+import { plainHeader } from "../../../src/base/records/record-batch.js";
 import { ProducerTable } from "../../../src/broker/producers/producer-table.js";
 import { RecencyMap } from "../../../src/broker/producers/recency-map.js";
 

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { ownedId } from "../../../src/base/access/producer-owner.js";
 import { QuireError } from "../../../src/base/errors.js";
 import { type Offset, offset, replicaSetId } from "../../../src/base/ids.js";
 import { limits } from "../../../src/base/limits.js";
-import { ownedId } from "../../../src/base/producer-owner.js";
-import { decodeProducersEntry } from "../../../src/base/producers-entry.js";
-import type { RecordBatchHeader } from "../../../src/base/record-batch.js";
+import type { RecordBatchHeader } from "../../../src/base/records/record-batch.js";
 import type { ModuleServices } from "../../../src/broker/partition-module.js";
 import { PartitionState } from "../../../src/broker/partition-state.js";
 import { ProducerTable } from "../../../src/broker/producers/producer-table.js";
+import { decodeProducersEntry } from "../../../src/broker/producers/producers-entry.js";
 import { type PendingBatch, SequenceCheck } from "../../../src/broker/producers/sequence-check.js";
 import type { Committed, Proposal } from "../../../src/replica/replica-ports.js";
 import { batchOf, headerOf } from "../../support/batches.js";

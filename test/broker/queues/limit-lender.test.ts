@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { defaultQueueSettings } from "../../../src/base/queue-settings.js";
+import { defaultQueueSettings } from "../../../src/base/queues/queue-settings.js";
 import { LimitLender } from "../../../src/broker/queues/limit-lender.js";
 import type { Demand } from "../../../src/broker/queues/queues-port.js";
 import { clusterWithTopic, Inbox } from "../../testing/support.js";

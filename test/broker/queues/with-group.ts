@@ -1,4 +1,4 @@
-import { defaultQueueSettings, type QueueSettings } from "../../../src/base/queue-settings.js";
+import { defaultQueueSettings, type QueueSettings } from "../../../src/base/queues/queue-settings.js";
 import { Queues } from "../../../src/cluster/metadata/queues.js";
 import { AT } from "../fixture.js";
 

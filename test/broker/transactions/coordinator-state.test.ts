@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EntryKind } from "../../../src/base/entry-kind.js";
 import { transactionLimits } from "../../../src/base/limits.js";
+import { EntryKind } from "../../../src/base/records/entry-kind.js";
 import { encodeSteps } from "../../../src/broker/transactions/steps-codec.js";
 import type { NamedInstance } from "../../../src/broker/transactions/transactions-port.js";
 import { TransactionLog } from "./transaction-log.js";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { EntryKind } from "../../../src/base/entry-kind.js";
-import { plainHeader } from "../../../src/base/record-batch.js";
+import { EntryKind } from "../../../src/base/records/entry-kind.js";
+import { plainHeader } from "../../../src/base/records/record-batch.js";
 import { PartitionState } from "../../../src/broker/partition-state.js";
 import { CoordinatorState, type CoordinatorStep, type Decision } from "../../../src/broker/transactions/coordinator/coordinator-state.js";
 import { OpenTransactions } from "../../../src/broker/transactions/participant/open-transactions.js";

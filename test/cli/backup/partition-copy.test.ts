@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
-import { plainHeader } from "../../../src/base/record-batch.js";
+import { plainHeader } from "../../../src/base/records/record-batch.js";
 import { Destination } from "../../../src/cli/backup/destination.js";
 import { type Chains, chunkKey, chunksOf } from "../../../src/cli/backup/manifest.js";
 import { type CopyRun, PartitionCopy } from "../../../src/cli/backup/partition-copy.js";

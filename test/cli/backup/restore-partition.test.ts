@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { plainHeader } from "../../../src/base/record-batch.js";
+import { plainHeader } from "../../../src/base/records/record-batch.js";
 import { ChunkWriter } from "../../../src/cli/backup/chunk-writer.js";
 import { Destination } from "../../../src/cli/backup/destination.js";
 import type { Chunk } from "../../../src/cli/backup/manifest.js";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
-import { type Explanation, explainDurability } from "../../../src/base/explain-durability.js";
-import { type QuorumSettings, quorumProblem } from "../../../src/base/quorum-settings.js";
-import { tolerance } from "../../../src/base/tolerance.js";
+import { type Explanation, explainDurability } from "../../../src/base/topics/explain-durability.js";
+import { type QuorumSettings, quorumProblem } from "../../../src/base/topics/quorum-settings.js";
+import { tolerance } from "../../../src/base/topics/tolerance.js";
 import { currentTolerance } from "../../../src/cli/explain/current-tolerance.js";
 import { currentToleranceText } from "../../../src/cli/explain/explanation-text.js";
 import type { ReplicaCondition } from "../../../src/client/index.js";

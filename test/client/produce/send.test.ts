@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { murmur2 } from "../../../src/base/murmur2.js";
+import { murmur2 } from "../../../src/base/algorithms/murmur2.js";
 import { type QuireError, text } from "../../../src/client/index.js";
 import { connected, gate, until } from "../harness.js";
 

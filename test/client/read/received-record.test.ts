@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KIB } from "../../../src/base/limits.js";
-import { plainHeader } from "../../../src/base/record-batch.js";
+import { plainHeader } from "../../../src/base/records/record-batch.js";
 import { ReceivedBatch, type ReceivedRecord } from "../../../src/client/read/received-record.js";
 import { bytes } from "../../../src/client/serializers.js";
 import { RecordsEncoder } from "../../../src/wire/records-codec.js";

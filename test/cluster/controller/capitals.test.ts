@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { checkRuleNamesAtLevel, isRuleName } from "../../../src/base/access/rule-names.js";
 import { KAFKA_LEVEL, OPERATIONS_LEVEL } from "../../../src/base/feature-level.js";
-import { checkRuleNamesAtLevel, isRuleName } from "../../../src/base/rule-names.js";
 import { founding, node } from "../examples.js";
 import { clusterOfThree } from "../fake-cluster.js";
 

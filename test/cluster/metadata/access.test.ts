@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import type { AccessRule, Quota } from "../../../src/base/access.js";
+import type { AccessRule, Quota } from "../../../src/base/access/access.js";
 import { TRANSACTIONS_LEVEL } from "../../../src/base/feature-level.js";
 import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
 import { accessLimits } from "../../../src/base/limits.js";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { explainDurability } from "../../../src/base/explain-durability.js";
+import { explainDurability } from "../../../src/base/topics/explain-durability.js";
 import { change, healthy, outcomeOf } from "../../../src/console/web/model/survival.js";
 import { withoutBrowser } from "../../support/browser.js";
 import { openConsole } from "./open-console.js";

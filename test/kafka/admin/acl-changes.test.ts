@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { AccessRule } from "../../../src/base/access.js";
+import type { AccessRule } from "../../../src/base/access/access.js";
 import { type Acl, type AclFilter, aclsOf, matches } from "../../../src/kafka/admin/access/acl.js";
 import { creationsOf, deletionsOf } from "../../../src/kafka/admin/access/acl-changes.js";
 

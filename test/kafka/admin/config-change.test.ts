@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { quorumProblem } from "../../../src/base/quorum-settings.js";
+import { quorumProblem } from "../../../src/base/topics/quorum-settings.js";
 import { checkTopicSettings } from "../../../src/cluster/controller/check-topic-settings.js";
 import { auditedConfigs, ConfigOperation, changeOf, replacingEdits } from "../../../src/kafka/admin/configs/config-change.js";
 import { topicEntries } from "../../../src/kafka/admin/configs/config-entries.js";

@@ -1,9 +1,9 @@
 /** What only Kafka itself sends: markers, lists of aborted transactions, holes from compaction, and a last batch that is cut off. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KafkaBatchAt as At, KafkaAttribute } from "../../../src/base/kafka-batch.js";
 import { limits } from "../../../src/base/limits.js";
-import { Compression } from "../../../src/base/record-batch.js";
+import { KafkaBatchAt as At, KafkaAttribute } from "../../../src/base/records/kafka-batch.js";
+import { Compression } from "../../../src/base/records/record-batch.js";
 import { committedBatches } from "../../../src/kafka/client/committed-batches.js";
 import type { KafkaCluster } from "../../../src/kafka/client/kafka-cluster.js";
 import { PartitionReader } from "../../../src/kafka/client/partition-reader.js";

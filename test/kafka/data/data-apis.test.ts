@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import kafkajs from "kafkajs";
-import { KafkaBatchAt as At, KafkaAttribute, readInt64BE } from "../../../src/base/kafka-batch.js";
+import { KafkaBatchAt as At, KafkaAttribute, readInt64BE } from "../../../src/base/records/kafka-batch.js";
 import { DescribeClientQuotasClient } from "../../../src/kafka/client/generated/describe-client-quotas.js";
 import { FetchClient } from "../../../src/kafka/client/generated/fetch.js";
 import { ListOffsetsClient } from "../../../src/kafka/client/generated/list-offsets.js";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EntryKind } from "../../../src/base/entry-kind.js";
 import { offset } from "../../../src/base/ids.js";
 import { KIB } from "../../../src/base/limits.js";
-import { plainHeader } from "../../../src/base/record-batch.js";
+import { EntryKind } from "../../../src/base/records/entry-kind.js";
+import { plainHeader } from "../../../src/base/records/record-batch.js";
 import { systemClock } from "../../../src/base/system-ports.js";
 import { listOffsets } from "../../../src/kafka/data/offset-lookups.js";
 import { ErrorCode } from "../../../src/kafka/protocol/error-codes.js";

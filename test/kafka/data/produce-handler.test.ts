@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KafkaAttribute } from "../../../src/base/kafka-batch.js";
+import { ownedId, transactionalOwner } from "../../../src/base/access/producer-owner.js";
 import { noOpMetrics, silentLogger } from "../../../src/base/ports.js";
-import { ownedId, transactionalOwner } from "../../../src/base/producer-owner.js";
+import { KafkaAttribute } from "../../../src/base/records/kafka-batch.js";
 import type { ProduceRequest as Write } from "../../../src/broker/data-plane-port.js";
 import { ProduceHandler } from "../../../src/kafka/data/produce-handler.js";
 import { ErrorCode } from "../../../src/kafka/protocol/error-codes.js";

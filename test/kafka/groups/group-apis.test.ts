@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { type AccessRule, allows, type Permission } from "../../../src/base/access.js";
+import { type AccessRule, allows, type Permission } from "../../../src/base/access/access.js";
 import { ownCall } from "../../../src/base/call-context.js";
-import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../src/base/coordinator-topic.js";
 import { QuireError } from "../../../src/base/errors.js";
 import { silentLogger } from "../../../src/base/ports.js";
+import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../src/base/topics/coordinator-topic.js";
 import { ConsumerMembership } from "../../../src/broker/kafka-groups/consumer/consumer-membership.js";
 import { DeleteGroupsClient } from "../../../src/kafka/client/generated/delete-groups.js";
 import { DescribeGroupsClient } from "../../../src/kafka/client/generated/describe-groups.js";

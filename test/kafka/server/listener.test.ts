@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
-import type { Quota } from "../../../src/base/access.js";
+import type { Quota } from "../../../src/base/access/access.js";
 import { QuireError } from "../../../src/base/errors.js";
 import { KAFKA_LEVEL } from "../../../src/base/feature-level.js";
 import { KIB, MIB } from "../../../src/base/limits.js";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { COORDINATOR_PARTITIONS, coordinatorOf } from "../../../src/base/coordinator-topic.js";
-import { partitionOfKey } from "../../../src/base/murmur2.js";
+import { partitionOfKey } from "../../../src/base/algorithms/murmur2.js";
+import { COORDINATOR_PARTITIONS, coordinatorOf } from "../../../src/base/topics/coordinator-topic.js";
 import type { NewInstance } from "../../../src/broker/kafka-transactions/id-steps.js";
 import type { KafkaCall, KafkaEdge } from "../../../src/kafka/server/api.js";
 import { initProducerId } from "../../../src/kafka/transactions/init-producer-id.js";

@@ -1,5 +1,5 @@
-import type { GroupOffsetChange, GroupOffsetsEntry } from "../../../src/base/group-offsets-entry.js";
 import type { GroupOffset } from "../../../src/broker/group-offsets/group-offset-table.js";
+import type { GroupOffsetChange, GroupOffsetsEntry } from "../../../src/broker/group-offsets/group-offsets-entry.js";
 import type { Problem } from "./violation.js";
 
 /** The state of a consumer group in a partition. Without an offset, it has committed none. */

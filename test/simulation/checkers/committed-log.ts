@@ -1,5 +1,5 @@
-import { EntryKind } from "../../../src/base/entry-kind.js";
 import { indexPlus, type LogIndex, logIndex, type Offset, offset, type Term, term } from "../../../src/base/ids.js";
+import { EntryKind } from "../../../src/base/records/entry-kind.js";
 import type { LogPosition } from "../../../src/consensus/types.js";
 import { CommittedProducers } from "./committed-producers.js";
 import type { KnownEntries, KnownEntry } from "./known-entries.js";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EntryKind } from "../../../src/base/entry-kind.js";
 import { offset } from "../../../src/base/ids.js";
+import { EntryKind } from "../../../src/base/records/entry-kind.js";
 import { CommittedProducers } from "./committed-producers.js";
 import type { EntryFacts } from "./observations.js";
 import { entry } from "./replica-set-script.js";

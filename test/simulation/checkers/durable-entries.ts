@@ -1,6 +1,6 @@
-import type { Frame } from "../../../src/base/frame.js";
-import { contentAt, frameBytes, isContentIntact, readFrameHeader } from "../../../src/base/frame-codec.js";
 import type { LogIndex } from "../../../src/base/ids.js";
+import type { Frame } from "../../../src/base/records/frame.js";
+import { contentAt, frameBytes, isContentIntact, readFrameHeader } from "../../../src/base/records/frame-codec.js";
 import type { LogPosition } from "../../../src/consensus/types.js";
 import type { Log } from "../../../src/storage/log.js";
 import type { ReplicaRecord } from "../../../src/storage/replica-store.js";

@@ -1,11 +1,11 @@
 import { crc32 } from "node:zlib";
-import { EntryKind } from "../../../src/base/entry-kind.js";
-import { endOffsetOf, type Frame } from "../../../src/base/frame.js";
 import { type Offset, offset } from "../../../src/base/ids.js";
-import { partsOf } from "../../../src/base/merged-index.js";
-import { decodeProducersEntry } from "../../../src/base/producers-entry.js";
-import { decodeTrimEntry } from "../../../src/base/trim-entry.js";
+import { EntryKind } from "../../../src/base/records/entry-kind.js";
+import { endOffsetOf, type Frame } from "../../../src/base/records/frame.js";
 import { decodeStep } from "../../../src/broker/compaction/pass-steps.js";
+import { partsOf } from "../../../src/broker/formats/merged-index.js";
+import { decodeTrimEntry } from "../../../src/broker/formats/trim-entry.js";
+import { decodeProducersEntry } from "../../../src/broker/producers/producers-entry.js";
 import { mixed } from "./known-entries.js";
 import type { EntryFacts } from "./observations.js";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EntryKind } from "../../../src/base/entry-kind.js";
 import { logIndex, offset, replicaId, term } from "../../../src/base/ids.js";
+import { EntryKind } from "../../../src/base/records/entry-kind.js";
 import type { FinalReplica } from "./observations.js";
 import { at, configuration, entry, quorumSet, ReplicaSetScript, settledReplica } from "./replica-set-script.js";
 

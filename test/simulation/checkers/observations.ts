@@ -1,8 +1,8 @@
 /** The input of `ReplicaSetChecker` as plain data, so that a simulation, real replicas or a test can provide it. */
 
-import type { EntryKindCode } from "../../../src/base/entry-kind.js";
 import type { LogIndex, Offset, ReplicaId, Term } from "../../../src/base/ids.js";
-import type { BatchPart } from "../../../src/base/merged-index.js";
+import type { EntryKindCode } from "../../../src/base/records/entry-kind.js";
+import type { BatchPart } from "../../../src/broker/formats/merged-index.js";
 import type { Configuration, HardState, LogPosition, Role, TermRun } from "../../../src/consensus/types.js";
 
 export interface EntryFacts extends LogPosition {

@@ -1,8 +1,8 @@
 /** Each invariant of a replica set, with a short history that violates it and similar ones that do not. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EntryKind } from "../../../src/base/entry-kind.js";
 import { logIndex, offset, replicaId, term } from "../../../src/base/ids.js";
+import { EntryKind } from "../../../src/base/records/entry-kind.js";
 import { acknowledges, at, configuration, entry, quorumSet, ReplicaSetScript } from "./replica-set-script.js";
 
 const one = replicaId(1);

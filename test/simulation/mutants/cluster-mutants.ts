@@ -3,7 +3,7 @@ import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 const mutant = mutantsOf("cluster");
 
 export const clusterMutants: readonly Mutant[] = [
-  mutant("rule 1: W + R = N is accepted", ["base/quorum-settings.js", "if (w + r <= n)", "if (w + r < n)"]),
+  mutant("rule 1: W + R = N is accepted", ["base/topics/quorum-settings.js", "if (w + r <= n)", "if (w + r < n)"]),
   mutant("rule 7: a wiped disk keeps its replica ids", [
     "cluster/metadata/partitions.js",
     "replica.nodeId === nodeId ? { replicaId: ids.newReplicaId(), nodeId } : replica",

@@ -1,6 +1,6 @@
-import { EntryKind } from "../../../src/base/entry-kind.js";
 import { QuireError } from "../../../src/base/errors.js";
 import type { ReplicaId, ReplicaSetId } from "../../../src/base/ids.js";
+import { EntryKind } from "../../../src/base/records/entry-kind.js";
 import { PartitionState } from "../../../src/broker/partition-state.js";
 import { MetadataMachine } from "../../../src/cluster/metadata/metadata-machine.js";
 import type { ReplicaManagerObserver } from "../../../src/node/create-replica-manager.js";

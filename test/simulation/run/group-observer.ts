@@ -1,8 +1,8 @@
-import { EntryKind } from "../../../src/base/entry-kind.js";
-import { decodeGroupOffsetsEntry } from "../../../src/base/group-offsets-entry.js";
 import type { ReplicaSetId } from "../../../src/base/ids.js";
-import { decodeTrimEntry } from "../../../src/base/trim-entry.js";
+import { EntryKind } from "../../../src/base/records/entry-kind.js";
+import { decodeTrimEntry } from "../../../src/broker/formats/trim-entry.js";
 import { GroupOffsetTable } from "../../../src/broker/group-offsets/group-offset-table.js";
+import { decodeGroupOffsetsEntry } from "../../../src/broker/group-offsets/group-offsets-entry.js";
 import type { PartitionState } from "../../../src/broker/partition-state.js";
 import type { GroupChange, GroupInfo } from "../../../src/cluster/group-info.js";
 import { decodeCommand } from "../../../src/cluster/metadata/metadata-command.js";

@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import type { AcksName } from "../../../src/base/record-batch.js";
+import type { AcksName } from "../../../src/base/records/record-batch.js";
 import { QuireError } from "../../../src/client/index.js";
 import type { FinalRead, History, Outcome, Poll, Seek, Send, Trim } from "../checkers/client-history.js";
 import type { World } from "../kernel/world.js";

@@ -1,5 +1,5 @@
 import { KIB, MIB } from "../../../src/base/limits.js";
-import { quorumProblem } from "../../../src/base/quorum-settings.js";
+import { quorumProblem } from "../../../src/base/topics/quorum-settings.js";
 import type { TopicSettings } from "../../../src/client/index.js";
 import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
 import type { CompactionPlan } from "./compaction/compaction-plan.js";

@@ -1,9 +1,9 @@
-import { EntryKind } from "../../../src/base/entry-kind.js";
 import { offset, type ReplicaSetId } from "../../../src/base/ids.js";
-import { isMerged, partsOf } from "../../../src/base/merged-index.js";
-import { decodeProducersEntry } from "../../../src/base/producers-entry.js";
+import { EntryKind } from "../../../src/base/records/entry-kind.js";
+import { isMerged, partsOf } from "../../../src/broker/formats/merged-index.js";
 import type { PartitionState } from "../../../src/broker/partition-state.js";
 import { ProducerTable } from "../../../src/broker/producers/producer-table.js";
+import { decodeProducersEntry } from "../../../src/broker/producers/producers-entry.js";
 import { AppliedProducers } from "../checkers/applied-producers.js";
 import { Violation } from "../checkers/violation.js";
 import type { PartitionNames } from "./partition-names.js";

@@ -1,6 +1,6 @@
-import { EntryKind } from "../../../src/base/entry-kind.js";
 import type { ReplicaSetId } from "../../../src/base/ids.js";
-import { decodeTrimEntry } from "../../../src/base/trim-entry.js";
+import { EntryKind } from "../../../src/base/records/entry-kind.js";
+import { decodeTrimEntry } from "../../../src/broker/formats/trim-entry.js";
 import type { StateMachine } from "../../../src/replica/replica-ports.js";
 import { Violation } from "../checkers/violation.js";
 import type { HistoryRecorder } from "./history-recorder.js";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { partitionOfKey } from "../../../src/base/algorithms/murmur2.js";
 import { KIB, MIB } from "../../../src/base/limits.js";
-import { partitionOfKey } from "../../../src/base/murmur2.js";
 import { type ConnectOptions, type Topic, text } from "../../../src/client/index.js";
 import { numbers, Scenario, SECOND_MS } from "./scenario.js";
 

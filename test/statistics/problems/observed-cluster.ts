@@ -1,5 +1,5 @@
 import { nodeId, term } from "../../../src/base/ids.js";
-import { defaultQueueSettings, type QueueSettings } from "../../../src/base/queue-settings.js";
+import { defaultQueueSettings, type QueueSettings } from "../../../src/base/queues/queue-settings.js";
 import type { QueueGroupInfo } from "../../../src/cluster/queue-info.js";
 import type { BrokerReport, FollowerReport, GroupReport, QueueGroupReport, TopicReport } from "../../../src/statistics/broker-report.js";
 import { Placements } from "../../../src/statistics/placements.js";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC } from "../../../src/base/coordinator-topic.js";
+import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC } from "../../../src/base/topics/coordinator-topic.js";
 import { ObservedCluster, sized } from "./observed-cluster.js";
 
 const GB = 1e9;

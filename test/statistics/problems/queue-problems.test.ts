@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { QueueSettings } from "../../../src/base/queue-settings.js";
+import type { QueueSettings } from "../../../src/base/queues/queue-settings.js";
 import type { QueueGroupReport } from "../../../src/statistics/broker-report.js";
 import { ObservedCluster } from "./observed-cluster.js";
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import type { Frame } from "../../../src/base/frame.js";
-import { frameBytes } from "../../../src/base/frame-codec.js";
 import { type LogIndex, logIndex } from "../../../src/base/ids.js";
 import { KIB } from "../../../src/base/limits.js";
+import type { Frame } from "../../../src/base/records/frame.js";
+import { frameBytes } from "../../../src/base/records/frame-codec.js";
 import { TailCache } from "../../../src/storage/cache/tail-cache.js";
 import type { TailWindow } from "../../../src/storage/cache/tail-window.js";
 import { frames, makerOf } from "../../support/frames.js";

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "node:zlib";
 import fc from "fast-check";
-import type { Frame } from "../../../src/base/frame.js";
 import { replicaId, replicaSetId } from "../../../src/base/ids.js";
+import type { Frame } from "../../../src/base/records/frame.js";
 import { decodeFileHeader, encodeFileHeader, encodeGroup, type JournalPart, readFrames, readGroup } from "../../../src/storage/journal/journal-codec.js";
 import { makerOf } from "../../support/frames.js";
 

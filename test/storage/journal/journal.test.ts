@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { headerBytesOf } from "../../../src/base/frame-codec.js";
 import { logIndex } from "../../../src/base/ids.js";
 import { KIB } from "../../../src/base/limits.js";
+import { headerBytesOf } from "../../../src/base/records/frame-codec.js";
 import { GROUP_HEADER_BYTES, partBytes } from "../../../src/storage/journal/journal-codec.js";
 import { FakeClock } from "../../support/fake-clock.js";
 import { frame } from "../../support/frames.js";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Frame } from "../../../src/base/frame.js";
-import { frameBytes } from "../../../src/base/frame-codec.js";
 import { logIndex, offset, term } from "../../../src/base/ids.js";
+import type { Frame } from "../../../src/base/records/frame.js";
+import { frameBytes } from "../../../src/base/records/frame-codec.js";
 import type { Doubt } from "../../../src/consensus/types.js";
 import { type JournalTail, type Replay, replayOf } from "../../../src/storage/journal/replay.js";
 import { LogState } from "../../../src/storage/segments/log-state.js";

@@ -1,9 +1,9 @@
 /** Logs and journals with frames of version 1, version 2, and version 2 with a record index, damaged at every byte. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Frame } from "../../../src/base/frame.js";
-import { frameBytes } from "../../../src/base/frame-codec.js";
 import { logIndex } from "../../../src/base/ids.js";
+import type { Frame } from "../../../src/base/records/frame.js";
+import { frameBytes } from "../../../src/base/records/frame-codec.js";
 import type { Doubt } from "../../../src/consensus/types.js";
 import { SEGMENT_HEADER_BYTES, segmentName } from "../../../src/storage/segments/segment.js";
 import { FaultyFiles } from "../../support/faulty-files.js";

@@ -1,8 +1,8 @@
 /** A log that was cut off exactly between two entries, after its last checkpoint, looks whole. Only the note of its end shows the cut. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { headerBytesOf } from "../../../src/base/frame-codec.js";
 import { logIndex, offset, term } from "../../../src/base/ids.js";
+import { headerBytesOf } from "../../../src/base/records/frame-codec.js";
 import { LogEnds } from "../../../src/storage/segments/log-ends.js";
 import { SEGMENT_HEADER_BYTES, segmentName } from "../../../src/storage/segments/segment.js";
 import { FakeClock } from "../../support/fake-clock.js";

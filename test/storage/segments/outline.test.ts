@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EntryKind } from "../../../src/base/entry-kind.js";
-import type { Frame } from "../../../src/base/frame.js";
-import { headerBytesOf } from "../../../src/base/frame-codec.js";
 import { logIndex } from "../../../src/base/ids.js";
+import { EntryKind } from "../../../src/base/records/entry-kind.js";
+import type { Frame } from "../../../src/base/records/frame.js";
+import { headerBytesOf } from "../../../src/base/records/frame-codec.js";
 import { type Log, memoryForReads } from "../../../src/storage/log.js";
 import { SEGMENT_HEADER_BYTES } from "../../../src/storage/segments/segment.js";
 import { FaultyFiles } from "../../support/faulty-files.js";

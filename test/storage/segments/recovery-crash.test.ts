@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import type { Frame } from "../../../src/base/frame.js";
 import { logIndex, offset, term } from "../../../src/base/ids.js";
+import type { Frame } from "../../../src/base/records/frame.js";
 import type { Doubt } from "../../../src/consensus/types.js";
 import { NOTE_DELAY_MS } from "../../../src/storage/note-file.js";
 import type { SegmentedLog } from "../../../src/storage/segments/segmented-log.js";

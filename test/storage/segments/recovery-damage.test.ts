@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { frameBytes } from "../../../src/base/frame-codec.js";
 import { logIndex, offset, term } from "../../../src/base/ids.js";
+import { frameBytes } from "../../../src/base/records/frame-codec.js";
 import { CHECKPOINT_NAME, decodeCheckpoint, encodeCheckpoint } from "../../../src/storage/segments/checkpoint.js";
 import { SEGMENT_HEADER_BYTES, segmentName } from "../../../src/storage/segments/segment.js";
 import { FaultyFiles } from "../../support/faulty-files.js";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FRAME_MAGIC } from "../../../src/base/frame-codec.js";
 import { logIndex, offset, term } from "../../../src/base/ids.js";
+import { FRAME_MAGIC } from "../../../src/base/records/frame-codec.js";
 import { FaultyFiles } from "../../support/faulty-files.js";
 import { frames } from "../../support/frames.js";
 import { openTestLog } from "../../support/storage-log.js";

@@ -1,7 +1,7 @@
-import { deadLetterHeaders } from "../../../base/dead-letter-headers.js";
 import { QuireError, toQuireError } from "../../../base/errors.js";
 import { KIB, queueLimits } from "../../../base/limits.js";
 import type { Timer } from "../../../base/ports.js";
+import { deadLetterHeaders } from "../../../base/queues/dead-letter-headers.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { DecodedRecord } from "../record-codec.js";
 import type { GroupState } from "../state/group-state.js";

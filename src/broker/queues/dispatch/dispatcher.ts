@@ -1,6 +1,6 @@
 import { queueLimits } from "../../../base/limits.js";
 import type { Timer } from "../../../base/ports.js";
-import { type PrioritySet, PriorityShare } from "../../../base/priority-share.js";
+import { type PrioritySet, PriorityShare } from "../../../base/queues/priority-share.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { Taker } from "../queues-port.js";
 import type { Finish, GroupState } from "../state/group-state.js";

@@ -1,4 +1,4 @@
-import { RESTORE_ORIGIN_PREFIX } from "../../../base/copied-batch.js";
+import { RESTORE_ORIGIN_PREFIX } from "../../../base/records/copied-batch.js";
 import type { Replica } from "../../../replica/replica-ports.js";
 import { CopyState } from "../../copies/copy-state.js";
 import { isUntouchedCopy } from "../../copies/is-untouched-copy.js";

@@ -1,4 +1,4 @@
-import { Fifo } from "../../../base/fifo.js";
+import { Fifo } from "../../../base/algorithms/fifo.js";
 import { Arrivals } from "./arrivals.js";
 import { EMPTY, type JobSlots, type SlotList } from "./job-slots.js";
 

@@ -1,6 +1,5 @@
 import { RATE_MEMORY_LEVEL } from "../../../base/feature-level.js";
-import { LEASES_PER_TERM, leaseId, termOfLease } from "../../../base/lease-id.js";
-import { isStrict } from "../../../base/queue-settings.js";
+import { isStrict } from "../../../base/queues/queue-settings.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { StepOutcome } from "../leader/step-writer.js";
 import { timeUnknown } from "../queue-services.js";
@@ -9,6 +8,7 @@ import { forEachRun } from "../state/for-each-run.js";
 import type { GroupState } from "../state/group-state.js";
 import type { StepResult } from "../state/group-steps.js";
 import type { Lease } from "../state/lease.js";
+import { LEASES_PER_TERM, leaseId, termOfLease } from "../state/lease-id.js";
 import { OffsetSet } from "../state/offset-set.js";
 import type { GroupStep } from "../state/queue-steps.js";
 import { UNTRIED } from "../state/tried-jobs.js";

@@ -1,4 +1,4 @@
-import { Fifo } from "../../../base/fifo.js";
+import { Fifo } from "../../../base/algorithms/fifo.js";
 import { abortedOffsets, readableOffset } from "../../readable-range.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { JobEvent, JobEventKind, JobWatcher } from "../queues-port.js";

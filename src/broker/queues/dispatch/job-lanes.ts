@@ -1,4 +1,4 @@
-import type { PrioritySet } from "../../../base/priority-share.js";
+import type { PrioritySet } from "../../../base/queues/priority-share.js";
 import { DueHeap } from "./due-heap.js";
 import { FairLane, RecentFlows } from "./fair-lane.js";
 import { EMPTY, JobSlots } from "./job-slots.js";

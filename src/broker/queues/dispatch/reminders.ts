@@ -1,4 +1,4 @@
-import { Fifo } from "../../../base/fifo.js";
+import { Fifo } from "../../../base/algorithms/fifo.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { Taker } from "../queues-port.js";
 import type { GroupState } from "../state/group-state.js";

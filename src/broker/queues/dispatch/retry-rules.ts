@@ -1,7 +1,7 @@
 /** Decides what happens to a job whose attempt has not succeeded. Pure. */
 import { queueLimits } from "../../../base/limits.js";
 import type { Random } from "../../../base/ports.js";
-import type { QueueSettings } from "../../../base/queue-settings.js";
+import type { QueueSettings } from "../../../base/queues/queue-settings.js";
 import type { Settlement } from "../queues-port.js";
 import type { SettleStep } from "../state/queue-steps.js";
 import type { TriedJob } from "../state/tried-jobs.js";

@@ -1,7 +1,7 @@
 import { assert } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
-import { endOffsetOf, type Frame } from "../../../base/frame.js";
-import { jobIndexOf } from "../../../base/merged-index.js";
+import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
+import { jobIndexOf } from "../../formats/merged-index.js";
 import type { RecordCodec, RecordLayout } from "../record-codec.js";
 import { type CarriedRecord, decodeCarriedRecords } from "../state/carried-entry.js";
 import { firstPosition } from "../state/first-position.js";

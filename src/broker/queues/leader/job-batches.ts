@@ -1,6 +1,6 @@
 import { QuireError, toQuireError } from "../../../base/errors.js";
-import { BodyFormat, endOffsetOf, type Frame, hasPlainBody, hasRecords, isCompressed } from "../../../base/frame.js";
 import { indexPlus, type LogIndex, logIndex, offset as toOffset } from "../../../base/ids.js";
+import { BodyFormat, endOffsetOf, type Frame, hasPlainBody, hasRecords, isCompressed } from "../../../base/records/frame.js";
 import { EntryKind, type Replica } from "../../../replica/replica-ports.js";
 import { compactedFrames } from "../../compaction/compacted-frames.js";
 import { compactedOffset } from "../../readable-range.js";

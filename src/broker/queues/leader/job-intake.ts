@@ -1,9 +1,9 @@
-import { crc32 } from "../../../base/crc32.js";
+import { crc32 } from "../../../base/algorithms/crc32.js";
+import { murmur2 } from "../../../base/algorithms/murmur2.js";
 import { QuireError } from "../../../base/errors.js";
-import { type BatchJob, checkJobOptions, type Duplicate, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../../base/job-options.js";
 import { limits, queueLimits } from "../../../base/limits.js";
-import { murmur2 } from "../../../base/murmur2.js";
-import { Compression, type RecordIndex } from "../../../base/record-batch.js";
+import { type BatchJob, checkJobOptions, type Duplicate, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../../base/queues/job-options.js";
+import { Compression, type RecordIndex } from "../../../base/records/record-batch.js";
 import type { OfferedBatch } from "../../data-plane-port.js";
 import { timeUnknown } from "../queue-services.js";
 import { keyHash } from "../record-codec.js";

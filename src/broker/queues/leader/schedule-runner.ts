@@ -1,8 +1,8 @@
 import { QuireError, toQuireError } from "../../../base/errors.js";
-import { NO_JOB_OPTIONS } from "../../../base/job-options.js";
 import type { Timer } from "../../../base/ports.js";
-import { plainHeader } from "../../../base/record-batch.js";
-import { nextOrObstacle } from "../../../base/recurrence.js";
+import { NO_JOB_OPTIONS } from "../../../base/queues/job-options.js";
+import { nextOrObstacle } from "../../../base/queues/recurrence.js";
+import { plainHeader } from "../../../base/records/record-batch.js";
 import type { ScheduleInfo } from "../../../cluster/queue-info.js";
 import { EntryKind } from "../../../replica/replica-ports.js";
 import type { HeldSchedule } from "../queues-port.js";

@@ -1,5 +1,5 @@
 /** Writes and reads the binary formats of queue groups: unsigned LEB128 numbers up to 2^53, little-endian 32-bit hashes, and bytes after their length. */
-import { corruptEntry } from "../../../base/corrupt-entry.js";
+import { corruptEntry } from "../../formats/corrupt-entry.js";
 
 const NUMBER_BYTES_MAX = 8;
 const SCALE_MAX = 128 ** (NUMBER_BYTES_MAX - 1);

@@ -1,11 +1,11 @@
 /** Applies steps to the state of one group. Deterministic. */
 import { unreachable } from "../../../base/assert.js";
-import { termOfLease } from "../../../base/lease-id.js";
 import { backupLimits } from "../../../base/limits.js";
 import { followDead } from "./follow-dead.js";
 import { forEachRun } from "./for-each-run.js";
 import type { Finish, GroupState } from "./group-state.js";
 import { Lease, someJobs } from "./lease.js";
+import { termOfLease } from "./lease-id.js";
 import type { Ending, FinishedJobs, GrantStep, GroupStep, SettleStep } from "./queue-steps.js";
 import { type TriedJob, UNTRIED } from "./tried-jobs.js";
 

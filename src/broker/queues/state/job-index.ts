@@ -2,10 +2,11 @@
  * The record index of a batch: the options of its records for queue groups, as the leader has resolved them. Replicas apply it without reading the body.
  *
  * Format (`bytes.ts`): the version 1, the id of a schedule or 0, the time of its occurrence if there is an id, then the jobs until the end. A job has its
- * position, the priority and flags as one number, and the fields that the flags name. The number 2 is taken by `base/merged-index.ts`.
+ * position, the priority and flags as one number, and the fields that the flags name. The number 2 is taken by `broker/formats/merged-index.ts`.
  */
-import { corruptEntry } from "../../../base/corrupt-entry.js";
+
 import { QuireError } from "../../../base/errors.js";
+import { corruptEntry } from "../../formats/corrupt-entry.js";
 import { ByteReader, ByteWriter } from "./bytes.js";
 
 /** 0 and the empty text mean that a field is not set. */

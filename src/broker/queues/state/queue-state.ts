@@ -1,6 +1,6 @@
-import { EntryKind } from "../../../base/entry-kind.js";
-import type { Frame } from "../../../base/frame.js";
 import { queueLimits } from "../../../base/limits.js";
+import { EntryKind } from "../../../base/records/entry-kind.js";
+import type { Frame } from "../../../base/records/frame.js";
 import { ChunkDirectory } from "../../compaction/chunk-directory.js";
 import type { ModuleState, ModuleStates } from "../../partition-module.js";
 import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.js";

@@ -1,9 +1,9 @@
 import { unreachable } from "../../../base/assert.js";
-import type { Frame } from "../../../base/frame.js";
 import { transactionLimits } from "../../../base/limits.js";
-import { producersToForget } from "../../../base/producers-to-forget.js";
+import type { Frame } from "../../../base/records/frame.js";
 import { type TransactionId, transactionName } from "../../../base/transaction-id.js";
 import type { ModuleState } from "../../partition-module.js";
+import { producersToForget } from "../../producers/producers-to-forget.js";
 import { decodeSteps } from "../steps-codec.js";
 import type { NamedInstance, Registration } from "../transactions-port.js";
 

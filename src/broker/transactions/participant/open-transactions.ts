@@ -1,10 +1,10 @@
 import { unreachable } from "../../../base/assert.js";
-import { EntryKind } from "../../../base/entry-kind.js";
-import { endOffsetOf, type Frame } from "../../../base/frame.js";
-import type { GroupOffsetChange } from "../../../base/group-offsets-entry.js";
 import { type LogIndex, offset as toOffset } from "../../../base/ids.js";
+import { EntryKind } from "../../../base/records/entry-kind.js";
+import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
 import { type TransactionId, transactionName } from "../../../base/transaction-id.js";
 import { GroupOffsetTable } from "../../group-offsets/group-offset-table.js";
+import type { GroupOffsetChange } from "../../group-offsets/group-offsets-entry.js";
 import { StoredGroups } from "../../kafka-groups/stored-groups.js";
 import type { ModuleState, ModuleStates } from "../../partition-module.js";
 import { QueueState } from "../../queues/state/queue-state.js";

@@ -1,6 +1,6 @@
-import { coordinatorOf } from "../../../base/coordinator-topic.js";
 import { QuireError } from "../../../base/errors.js";
 import type { Timer } from "../../../base/ports.js";
+import { coordinatorOf } from "../../../base/topics/coordinator-topic.js";
 import type { TransactionServices } from "../transaction-services.js";
 import type { OpenTransaction } from "./open-transactions.js";
 import type { Participant } from "./participant.js";

@@ -1,8 +1,8 @@
 import { assert, unreachable } from "../../../base/assert.js";
-import { coordinatorOf } from "../../../base/coordinator-topic.js";
-import { EntryKind } from "../../../base/entry-kind.js";
 import { QuireError, type Reason } from "../../../base/errors.js";
 import { type Term, offset as toOffset } from "../../../base/ids.js";
+import { EntryKind } from "../../../base/records/entry-kind.js";
+import { coordinatorOf } from "../../../base/topics/coordinator-topic.js";
 import { type TransactionId, transactionName } from "../../../base/transaction-id.js";
 import type { TopicPartition } from "../../../cluster/view.js";
 import type { Replica } from "../../../replica/replica-ports.js";

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { allows } from "../../../base/access.js";
+import { allows } from "../../../base/access/access.js";
 import { type Caller, QuireError } from "../../../client/index.js";
 import type { ConsoleSecurity } from "../../console-security.js";
 import { HttpError } from "../api-error.js";

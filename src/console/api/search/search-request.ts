@@ -1,4 +1,4 @@
-import { partitionOfKey } from "../../../base/murmur2.js";
+import { partitionOfKey } from "../../../base/algorithms/murmur2.js";
 import { partitionNotFound } from "../../../base/refusals.js";
 import { Fields, refuseField } from "../fields.js";
 import type { RecordQuery } from "../messages.js";

@@ -1,7 +1,7 @@
 /** Times as text, and the formats of numbers from `base`. */
-import { isKnown, type Maybe, UNKNOWN } from "../../../base/format.js";
+import { isKnown, type Maybe, UNKNOWN } from "../../../base/text/format.js";
 
-export * from "../../../base/format.js";
+export * from "../../../base/text/format.js";
 
 export type Zone = "local" | "UTC";
 

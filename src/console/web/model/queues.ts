@@ -1,6 +1,7 @@
 /** Queue groups, jobs and schedules in words, for the page and for the command line. */
-import { formatDuration as formatExactly } from "../../../base/exact-units.js";
-import { QUEUE_BEHIND_MS } from "../../../base/job-states.js";
+
+import { QUEUE_BEHIND_MS } from "../../../base/queues/job-states.js";
+import { formatDuration as formatExactly } from "../../../base/text/exact-units.js";
 import type { JobPlace, QueueSummary, QueueTotals, ScheduleDescription } from "../../../client/index.js";
 import type { ConditionText } from "./conditions.js";
 import { formatCount, formatDuration, type Maybe, plural, UNKNOWN } from "./format.js";

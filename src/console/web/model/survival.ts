@@ -1,6 +1,6 @@
-/** Plays through failures of the brokers that have the replicas of one partition, by the rules in `base/tolerance.ts`. */
-import type { QuorumSettings } from "../../../base/quorum-settings.js";
-import { type Flush, tolerance } from "../../../base/tolerance.js";
+/** Plays through failures of the brokers that have the replicas of one partition, by the rules in `base/topics/tolerance.ts`. */
+import type { QuorumSettings } from "../../../base/topics/quorum-settings.js";
+import { type Flush, tolerance } from "../../../base/topics/tolerance.js";
 
 /** `lost`: the broker is down, and its disk with the replica is gone for good. */
 export type BrokerFate = "up" | "down" | "lost";

@@ -1,6 +1,6 @@
 import { useSignal } from "@preact/signals";
-import type { QuorumSettings } from "../../../base/quorum-settings.js";
-import { type Flush, tolerance } from "../../../base/tolerance.js";
+import type { QuorumSettings } from "../../../base/topics/quorum-settings.js";
+import { type Flush, tolerance } from "../../../base/topics/tolerance.js";
 import type { PartitionStatistics, TopicDescription } from "../../../client/index.js";
 import { plural } from "../model/format.js";
 import { type BrokerFate, change, healthy, outcomeOf, type Survival } from "../model/survival.js";

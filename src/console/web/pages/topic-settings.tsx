@@ -1,6 +1,6 @@
-import { compactionOf, hasRetention } from "../../../base/cleanup.js";
-import { explainCompaction } from "../../../base/explain-compaction.js";
-import { explainDurability } from "../../../base/explain-durability.js";
+import { compactionOf, hasRetention } from "../../../base/topics/cleanup.js";
+import { explainCompaction } from "../../../base/topics/explain-compaction.js";
+import { explainDurability } from "../../../base/topics/explain-durability.js";
 import type { TopicDescription } from "../../../client/index.js";
 import { formatDay } from "../model/format.js";
 import { retention } from "../model/retention.js";

@@ -1,6 +1,6 @@
 /** How the page shows that the user lacks a permission. */
 import type { ComponentChildren } from "preact";
-import type { Permission } from "../../../base/access.js";
+import type { Permission } from "../../../base/access/access.js";
 import { lacks, offersChanges, reasonOf } from "../shell/rights.js";
 import { toast } from "./toast.js";
 

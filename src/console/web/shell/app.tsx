@@ -1,5 +1,5 @@
 import { useEffect } from "preact/hooks";
-import type { Permission } from "../../../base/access.js";
+import type { Permission } from "../../../base/access/access.js";
 import type { ClusterAnswer } from "../../api/messages.js";
 import { plural } from "../model/format.js";
 import { Brokers } from "../pages/brokers.js";

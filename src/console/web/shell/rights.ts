@@ -1,5 +1,5 @@
 /** What the page offers to the user. This only spares the user a refusal: the brokers decide. */
-import { allows, type Operation, type Permission } from "../../../base/access.js";
+import { allows, type Operation, type Permission } from "../../../base/access/access.js";
 import { session } from "./session.js";
 
 export const onTopic = (operation: Operation, name: string): Permission => ({ operation, resource: "topic", name });

@@ -1,9 +1,9 @@
 /** Decides which rules a request adds or removes. No decision allows more than the request asks for. */
-import { type AccessRule, RESOURCES, type Resource } from "../../../base/access.js";
-import { isJwtName, isStoredName } from "../../../base/access-names.js";
+import { type AccessRule, RESOURCES, type Resource } from "../../../base/access/access.js";
+import { isJwtName, isStoredName } from "../../../base/access/access-names.js";
+import { isRuleName } from "../../../base/access/rule-names.js";
 import { QuireError } from "../../../base/errors.js";
 import { limits } from "../../../base/limits.js";
-import { isRuleName } from "../../../base/rule-names.js";
 import { ruleKey } from "../../../cluster/metadata/rule-table.js";
 import { refuse, shown } from "../refusal.js";
 import { type Acl, type AclFilter, aclsOf, CLUSTER_NAME, KafkaOnlyOperation, matches, OPERATIONS, PatternType, PermissionType, RESOURCE_TYPES } from "./acl.js";

@@ -1,5 +1,5 @@
 /** DescribeAcls, CreateAcls and DeleteAcls. */
-import type { AccessRule } from "../../../base/access.js";
+import type { AccessRule } from "../../../base/access/access.js";
 import { QuireError } from "../../../base/errors.js";
 import { accessLimits } from "../../../base/limits.js";
 import { changeAccess, newestAccess } from "../../../routing/access.js";

@@ -1,5 +1,5 @@
 /** Kafka's ACLs, and how Quire's rules look as ACLs. */
-import type { AccessRule, Resource } from "../../../base/access.js";
+import type { AccessRule, Resource } from "../../../base/access/access.js";
 
 export interface Acl {
   readonly resourceType: number;

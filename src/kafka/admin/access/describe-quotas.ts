@@ -1,5 +1,5 @@
 /** DescribeClientQuotas. Kafka's tool for configurations cannot describe a user's SCRAM credentials without it. */
-import type { Quota } from "../../../base/access.js";
+import type { Quota } from "../../../base/access/access.js";
 import { newestAccess } from "../../../routing/access.js";
 import type { DescribeClientQuotasRequest, DescribeClientQuotasResponse } from "../../protocol/generated/describe-client-quotas.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";

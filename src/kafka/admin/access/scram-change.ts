@@ -1,5 +1,5 @@
 /** Decides what Kafka's alterations of SCRAM credentials change in a user. */
-import { isStoredName } from "../../../base/access-names.js";
+import { isStoredName } from "../../../base/access/access-names.js";
 import { accessLimits } from "../../../base/limits.js";
 import type { SetUser, StoredPassword } from "../../../cluster/access-info.js";
 import { type ScramParameters, verifierOf } from "../../../security/logins/scram.js";

@@ -1,5 +1,5 @@
 /** Decides what edits of Kafka's configurations change in a topic. */
-import { suggest } from "../../../base/suggest.js";
+import { suggest } from "../../../base/text/suggest.js";
 import { refuse, shortened, shown } from "../refusal.js";
 import { listOf } from "./config-values.js";
 import { type ConfigChange, TOPIC_CONFIGS, type TopicConfig, type TopicState } from "./topic-configs.js";

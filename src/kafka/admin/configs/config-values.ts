@@ -1,5 +1,5 @@
 /** Parsers for the values of Kafka's configurations. Each refuses with INVALID_CONFIG. */
-import type { NumberBounds } from "../../../base/number-bounds.js";
+import type { NumberBounds } from "../../../base/topics/number-bounds.js";
 import { refuse, shown } from "../refusal.js";
 
 /** Java's `Long.MAX_VALUE`, which means "never" in Kafka's settings. */

@@ -1,7 +1,7 @@
 /** Kafka's topic configurations, and what each means in Quire. docs/kafka.md has the same facts for users. */
-import { type Cleanup, tombstoneRetentionOf } from "../../../base/cleanup.js";
-import { topicBounds } from "../../../base/number-bounds.js";
-import { majority } from "../../../base/quorum-settings.js";
+import { type Cleanup, tombstoneRetentionOf } from "../../../base/topics/cleanup.js";
+import { topicBounds } from "../../../base/topics/number-bounds.js";
+import { majority } from "../../../base/topics/quorum-settings.js";
 import type { TopicChange, TopicSettings, TopicSpec } from "../../../cluster/view.js";
 import { type Given, LONG_MAX, limitOrZero, listOf, nearest, oneOf, refuseValue, wholeNumber } from "./config-values.js";
 

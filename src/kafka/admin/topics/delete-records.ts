@@ -1,6 +1,6 @@
-import { hasRetention } from "../../../base/cleanup.js";
 import { QuireError } from "../../../base/errors.js";
 import { type Offset, offset as toOffset } from "../../../base/ids.js";
+import { hasRetention } from "../../../base/topics/cleanup.js";
 import type { TopicInfo, TopicPartition } from "../../../cluster/view.js";
 import { listOffsets } from "../../../routing/list-offsets.js";
 import { newestTopic } from "../../../routing/newest-topic.js";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { murmur2 } from "../../../../src/base/murmur2.js";
-import { highestOf, PriorityShare } from "../../../../src/base/priority-share.js";
+import { murmur2 } from "../../../../src/base/algorithms/murmur2.js";
+import { highestOf, PriorityShare } from "../../../../src/base/queues/priority-share.js";
 import { JobLanes } from "../../../../src/broker/queues/dispatch/job-lanes.js";
 
 const flow = (name: string): number => murmur2(Buffer.from(name));

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EntryKind } from "../../../../src/base/entry-kind.js";
+import { murmur2 } from "../../../../src/base/algorithms/murmur2.js";
 import { DISTINCT_KEYS_LEVEL } from "../../../../src/base/feature-level.js";
-import { murmur2 } from "../../../../src/base/murmur2.js";
-import { plainHeader } from "../../../../src/base/record-batch.js";
+import { EntryKind } from "../../../../src/base/records/entry-kind.js";
+import { plainHeader } from "../../../../src/base/records/record-batch.js";
 import { systemRandom } from "../../../../src/base/system-ports.js";
 import type { QueueCluster } from "../../../../src/broker/queues/queues-port.js";
 import { encodeJobIndex } from "../../../../src/broker/queues/state/job-index.js";

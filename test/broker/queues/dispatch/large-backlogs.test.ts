@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { EntryKind } from "../../../../src/base/entry-kind.js";
 import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
 import { KIB, MIB } from "../../../../src/base/limits.js";
-import { plainHeader } from "../../../../src/base/record-batch.js";
+import { EntryKind } from "../../../../src/base/records/entry-kind.js";
+import { plainHeader } from "../../../../src/base/records/record-batch.js";
 import { systemRandom } from "../../../../src/base/system-ports.js";
 import type { LeaseDelivery, QueueCluster } from "../../../../src/broker/queues/queues-port.js";
 import { encodeJobIndex, type IndexedJob } from "../../../../src/broker/queues/state/job-index.js";

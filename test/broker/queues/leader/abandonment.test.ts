@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { EntryKind } from "../../../../src/base/entry-kind.js";
 import { ABANDONED_QUEUES_LEVEL } from "../../../../src/base/feature-level.js";
-import { plainHeader } from "../../../../src/base/record-batch.js";
+import { EntryKind } from "../../../../src/base/records/entry-kind.js";
+import { plainHeader } from "../../../../src/base/records/record-batch.js";
 import { recordCodec } from "../../../../src/node/record-codec.js";
 import { FakeClock, settle } from "../../../support/fake-clock.js";
 import { clusterWithTopic, Inbox } from "../../../testing/support.js";

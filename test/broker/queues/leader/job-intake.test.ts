@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.js";
 import { QUEUES_LEVEL } from "../../../../src/base/feature-level.js";
-import { NO_JOB_OPTIONS } from "../../../../src/base/job-options.js";
+import { NO_JOB_OPTIONS } from "../../../../src/base/queues/job-options.js";
 import { batchOf } from "../../../support/batches.js";
 import { AT, fixture } from "../../fixture.js";
 

@@ -1,8 +1,8 @@
-import { EntryKind, type EntryKindCode } from "../../../../src/base/entry-kind.js";
-import type { Frame } from "../../../../src/base/frame.js";
 import { logIndex, offset, term } from "../../../../src/base/ids.js";
-import { plainHeader } from "../../../../src/base/record-batch.js";
-import { encodeTrimEntry } from "../../../../src/base/trim-entry.js";
+import { EntryKind, type EntryKindCode } from "../../../../src/base/records/entry-kind.js";
+import type { Frame } from "../../../../src/base/records/frame.js";
+import { plainHeader } from "../../../../src/base/records/record-batch.js";
+import { encodeTrimEntry } from "../../../../src/broker/formats/trim-entry.js";
 import { PartitionState } from "../../../../src/broker/partition-state.js";
 import { encodeCarried } from "../../../../src/broker/queues/state/carried-entry.js";
 import type { GroupState } from "../../../../src/broker/queues/state/group-state.js";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { leaseId } from "../../../../src/base/lease-id.js";
+import { leaseId } from "../../../../src/broker/queues/state/lease-id.js";
 import type { Mark } from "../../../../src/broker/queues/state/marks.js";
 import type { QueueStep, SettleStep } from "../../../../src/broker/queues/state/queue-steps.js";
 import { Partition } from "./partition.js";

@@ -1,5 +1,5 @@
 import type { TestContext } from "node:test";
-import type { AccessRule } from "../../../../src/base/access.js";
+import type { AccessRule } from "../../../../src/base/access/access.js";
 import { silentLogger } from "../../../../src/base/ports.js";
 import { type ConnectOptions, type Quire, QuireError } from "../../../../src/client/index.js";
 import type { ConsoleSecurity } from "../../../../src/console/console-security.js";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { partitionOfKey } from "../../../../src/base/murmur2.js";
+import { partitionOfKey } from "../../../../src/base/algorithms/murmur2.js";
 import { type Quire, type Topic, text } from "../../../../src/client/index.js";
 import type { FoundRecord, SearchLine } from "../../../../src/console/api/messages.js";
 import { connected, until } from "../../../client/harness.js";

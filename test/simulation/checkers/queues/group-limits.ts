@@ -1,4 +1,4 @@
-import type { QueueSettings } from "../../../../src/base/queue-settings.js";
+import type { QueueSettings } from "../../../../src/base/queues/queue-settings.js";
 import type { Problem } from "../violation.js";
 
 /** The jobs of a partition count for 30 seconds after its last report to the controller. A lease follows a report within 2 seconds, and clocks may be fast. */

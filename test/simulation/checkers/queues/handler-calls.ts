@@ -1,4 +1,4 @@
-import { termOfLease } from "../../../../src/base/lease-id.js";
+import { termOfLease } from "../../../../src/broker/queues/state/lease-id.js";
 import type { SettleStep } from "../../../../src/broker/queues/state/queue-steps.js";
 import type { JobVerdict } from "../../../../src/client/index.js";
 import type { Problem } from "../violation.js";

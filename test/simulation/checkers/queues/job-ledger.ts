@@ -1,6 +1,6 @@
 import { unreachable } from "../../../../src/base/assert.js";
-import { termOfLease } from "../../../../src/base/lease-id.js";
 import { type Finish, noTotals } from "../../../../src/broker/queues/state/group-state.js";
+import { termOfLease } from "../../../../src/broker/queues/state/lease-id.js";
 import type { DeadReason, Ending, GrantStep, GroupStep, SettleStep } from "../../../../src/broker/queues/state/queue-steps.js";
 import type { JobRecord } from "./job-record.js";
 

@@ -1,7 +1,7 @@
 /** The rules for a committed step that is about to change a job. The state machine cannot check them, because they need settings, time or the outside world. */
 
 import { unreachable } from "../../../../src/base/assert.js";
-import type { QueueSettings } from "../../../../src/base/queue-settings.js";
+import type { QueueSettings } from "../../../../src/base/queues/queue-settings.js";
 import type { GrantStep, SettleStep } from "../../../../src/broker/queues/state/queue-steps.js";
 import type { Problem } from "../violation.js";
 import type { LedgerJob, LedgerStep } from "./job-ledger.js";

@@ -1,4 +1,4 @@
-import { defaultQueueSettings, type QueueSettings } from "../../../../src/base/queue-settings.js";
+import { defaultQueueSettings, type QueueSettings } from "../../../../src/base/queues/queue-settings.js";
 import type { GrantStep, SettleStep } from "../../../../src/broker/queues/state/queue-steps.js";
 import { ObservedGroup } from "../../run/queues/observed-group.js";
 import type { Problem } from "../violation.js";

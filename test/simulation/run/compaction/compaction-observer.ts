@@ -1,7 +1,7 @@
 import { crc32 } from "node:zlib";
-import { EntryKind } from "../../../../src/base/entry-kind.js";
-import type { Frame } from "../../../../src/base/frame.js";
 import type { ReplicaSetId } from "../../../../src/base/ids.js";
+import { EntryKind } from "../../../../src/base/records/entry-kind.js";
+import type { Frame } from "../../../../src/base/records/frame.js";
 import { transactionName } from "../../../../src/base/transaction-id.js";
 import type { PartitionState } from "../../../../src/broker/partition-state.js";
 import { CoordinatorState } from "../../../../src/broker/transactions/coordinator/coordinator-state.js";

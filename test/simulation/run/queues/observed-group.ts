@@ -1,4 +1,4 @@
-import { isStrict } from "../../../../src/base/queue-settings.js";
+import { isStrict } from "../../../../src/base/queues/queue-settings.js";
 import type { QueueGroupInfo } from "../../../../src/cluster/queue-info.js";
 import { HandlerCalls } from "../../checkers/queues/handler-calls.js";
 import { JobLedger } from "../../checkers/queues/job-ledger.js";

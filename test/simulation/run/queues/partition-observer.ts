@@ -1,8 +1,8 @@
 import { crc32 } from "node:zlib";
-import { DEAD_LETTER_HEADER } from "../../../../src/base/dead-letter-headers.js";
-import { EntryKind } from "../../../../src/base/entry-kind.js";
-import type { Frame } from "../../../../src/base/frame.js";
-import { jobIndexOf } from "../../../../src/base/merged-index.js";
+import { DEAD_LETTER_HEADER } from "../../../../src/base/queues/dead-letter-headers.js";
+import { EntryKind } from "../../../../src/base/records/entry-kind.js";
+import type { Frame } from "../../../../src/base/records/frame.js";
+import { jobIndexOf } from "../../../../src/broker/formats/merged-index.js";
 import type { PartitionState } from "../../../../src/broker/partition-state.js";
 import { queuesModule } from "../../../../src/broker/queues/queues-module.js";
 import { decodeCarriedRange } from "../../../../src/broker/queues/state/carried-entry.js";

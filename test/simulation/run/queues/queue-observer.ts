@@ -1,5 +1,5 @@
 import type { ReplicaSetId } from "../../../../src/base/ids.js";
-import { jobIndexOf } from "../../../../src/base/merged-index.js";
+import { jobIndexOf } from "../../../../src/broker/formats/merged-index.js";
 import type { PartitionState } from "../../../../src/broker/partition-state.js";
 import { decodeJobIndex } from "../../../../src/broker/queues/state/job-index.js";
 import type { JobVerdict } from "../../../../src/client/index.js";

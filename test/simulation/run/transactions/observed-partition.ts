@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
-import { EntryKind } from "../../../../src/base/entry-kind.js";
-import type { Frame } from "../../../../src/base/frame.js";
+import { EntryKind } from "../../../../src/base/records/entry-kind.js";
+import type { Frame } from "../../../../src/base/records/frame.js";
 import { transactionName } from "../../../../src/base/transaction-id.js";
 import { GroupOffsetTable } from "../../../../src/broker/group-offsets/group-offset-table.js";
 import type { PartitionState } from "../../../../src/broker/partition-state.js";

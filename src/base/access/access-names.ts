@@ -1,0 +1,17 @@
+/** The names of users and roles. Stored names contain no colon, so they differ from all names that come from JWTs. */
+import { accessLimits } from "../limits.js";
+
+/** The beginning of the names of users and roles that come from JWTs. */
+export const JWT_PREFIX = "oidc:";
+
+const STORED_NAME = /^[a-z0-9._@-]+$/;
+/** No control characters and no halves of characters. A final `*` is excluded, because a rule with such a name would look like a pattern, and be none. */
+const PROVIDER_NAME = /^[^\p{Cc}\p{Cs}]+(?<!\*)$/u;
+
+export const isStoredName = (name: string): boolean => name.length <= accessLimits.nameLength && STORED_NAME.test(name);
+
+/** Whether `name` is `JWT_PREFIX` and a valid name of an OpenID Connect provider. */
+export function isJwtName(name: string): boolean {
+  const rest = name.slice(JWT_PREFIX.length);
+  return name.startsWith(JWT_PREFIX) && Buffer.byteLength(rest) <= accessLimits.jwtNameBytes && PROVIDER_NAME.test(rest);
+}

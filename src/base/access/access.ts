@@ -1,0 +1,87 @@
+/** The terms of access control that brokers, the client and the console share. docs/security.md explains them. */
+import type { QuireError } from "../errors.js";
+
+export const OPERATIONS = ["read", "write", "create", "alter", "delete", "describe"] as const;
+export type Operation = (typeof OPERATIONS)[number];
+
+/** `group` covers consumer groups and queue groups. `producer` covers the names of idempotent producers. */
+export const RESOURCES = ["topic", "group", "producer", "cluster"] as const;
+export type Resource = (typeof RESOURCES)[number];
+
+/** The kinds of credentials with which a user can log in. */
+export type CredentialKind = "password" | "token" | "certificate" | "jwt";
+
+/** An operation on one resource. */
+export interface Permission {
+  readonly operation: Operation;
+  readonly resource: Resource;
+  /** Empty for the cluster. With a final `*`, the permission is for all names with this prefix. */
+  readonly name: string;
+  /** Present if the request has an id in place of the name, such as `queue 7`. A refusal then reveals the name only to a user who may describe it. */
+  readonly via?: string | undefined;
+}
+
+/** What one user may do. */
+export interface Permissions {
+  /** The rules that apply to the user. */
+  readonly rules: readonly AccessRule[];
+  allows(permission: Permission): boolean;
+  /** Returns PERMISSION_DENIED for the first permission that the user lacks, and records it in the audit log. */
+  refusal(needed: readonly Permission[]): QuireError | undefined;
+  /** Calls `changed` after each change of the user's rules or roles, until the call ends. */
+  watch(changed: () => void): void;
+}
+
+/** Allows or denies an operation. A request needs a rule that allows it, and no rule that denies it. */
+export interface AccessRule {
+  /** `user:NAME`, `role:NAME`, or `user:*` for all users. */
+  readonly principal: string;
+  readonly deny: boolean;
+  readonly operation: Operation | "all";
+  readonly resource: Resource;
+  /** A final `*` matches any rest, so `*` alone matches all names. Empty for the cluster. */
+  readonly name: string;
+}
+
+/** Limits for a user, a client id or both, on each broker. 0 means no limit. */
+export interface Quota {
+  /** A user name, `*` for each user, or empty to limit a client id regardless of its user. */
+  readonly user: string;
+  /** A client id, `*` for each client id, or empty to limit all clients of the user together. */
+  readonly clientId: string;
+  readonly bytesInPerSecond: number;
+  readonly bytesOutPerSecond: number;
+  readonly recordsInPerSecond: number;
+  readonly recordsOutPerSecond: number;
+  readonly requestsPerSecond: number;
+  readonly connections: number;
+}
+
+/** Tells a client that a quota delays it. */
+export interface Throttle {
+  /** The limit that is reached, by its name in the protocol, for example `bytes_in_per_second`. */
+  readonly quota: string;
+  /** The value of that limit. */
+  readonly limit: number;
+  /** The expected delay in milliseconds. After a refusal, the shortest useful pause before a retry. */
+  readonly delayMs: number;
+}
+
+/** Returns the principals by which rules can name a user. */
+export const principalsOf = (user: string, roles: readonly string[]): string[] => [`user:${user}`, "user:*", ...roles.map((role) => `role:${role}`)];
+
+/** Whether `rules`, which all apply to one user, allow `permission`. Allowing any operation also allows `describe`. A denial implies nothing. */
+export function allows(rules: Iterable<AccessRule>, { operation, resource, name }: Permission): boolean {
+  let isAllowed = false;
+  for (const rule of rules) {
+    if (rule.resource !== resource) continue;
+    // A permission for a prefix is denied by a rule for any of its names.
+    if (!matchesName(rule.name, name) && !(rule.deny && matchesName(name, rule.name))) continue;
+    const isNamed = rule.operation === operation || rule.operation === "all";
+    if (rule.deny && isNamed) return false;
+    if (!rule.deny && (isNamed || operation === "describe")) isAllowed = true;
+  }
+  return isAllowed;
+}
+
+const matchesName = (pattern: string, name: string): boolean => (pattern.endsWith("*") ? name.startsWith(pattern.slice(0, -1)) : pattern === name);

@@ -1,0 +1,28 @@
+/** The names of resources in access rules. A final `*` makes a name a prefix. Another `*` is refused, because it would look like a pattern, and be none. */
+
+import { QuireError } from "../errors.js";
+import { KAFKA_LEVEL } from "../feature-level.js";
+import { limits } from "../limits.js";
+import type { AccessRule, Resource } from "./access.js";
+
+const TOPIC = /^[A-Za-z0-9._-]*$/;
+/** Kafka's group ids and transactional ids are any text. Control characters separate the fields of a rule's key. */
+const TEXT = /^[^*\p{Cc}\p{Cs}]*$/u;
+const BEFORE_KAFKA_LEVEL = /^[a-z0-9._*-]*$/;
+
+export function isRuleName(resource: Resource, name: string): boolean {
+  if (resource === "cluster") return name === "";
+  const stem = name.endsWith("*") ? name.slice(0, -1) : name;
+  return name !== "" && Buffer.byteLength(stem) <= limits.topicNameLength && (resource === "topic" ? TOPIC : TEXT).test(stem);
+}
+
+/** A broker of an earlier release could not remove a rule with a name that it refuses. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
+export function checkRuleNamesAtLevel(rules: readonly AccessRule[], featureLevel: number): void {
+  const rule = featureLevel < KAFKA_LEVEL ? rules.find(({ name }) => !BEFORE_KAFKA_LEVEL.test(name)) : undefined;
+  if (rule === undefined) return;
+  throw new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `a rule for ${JSON.stringify(rule.name)} needs feature level ${KAFKA_LEVEL}, because the name has characters besides a-z 0-9 . _ -, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    { details: { featureLevel: KAFKA_LEVEL } },
+  );
+}

@@ -1,0 +1,77 @@
+/** The options with which a record is delivered to queue groups. Other readers of the topic do not see them. */
+
+import { QuireError } from "../errors.js";
+import { limits, queueLimits } from "../limits.js";
+import { shown } from "../shown.js";
+
+/** 0 and the empty text mean that an option is not set. */
+export interface JobOptions {
+  readonly priority: number;
+  /** Counts from the time at which the leader accepts the record. */
+  readonly delayMs: number;
+  readonly deliverAtMs: number;
+  readonly expiresAtMs: number;
+  readonly jobId: string;
+  readonly deduplicateMs: number;
+  readonly tenant: string;
+}
+
+export const NO_JOB_OPTIONS: JobOptions = { priority: 0, delayMs: 0, deliverAtMs: 0, expiresAtMs: 0, jobId: "", deduplicateMs: 0, tenant: "" };
+
+/** The options of one record in a batch. */
+export interface BatchJob {
+  /** The position of the record in the batch, from 0. */
+  readonly position: number;
+  /** The `murmur2` of the record's key, with 1 in place of 0, or 0 without a key. Required in a compressed batch, whose keys the leader does not read. */
+  readonly keyHash?: number | undefined;
+  readonly options: JobOptions | null;
+}
+
+/** A record of a batch whose job id an earlier record has. */
+export interface Duplicate {
+  readonly position: number;
+  readonly originalOffset: number;
+}
+
+/** The names of the options in error messages, which differ between the client and the protocol. */
+export type JobOptionNames = Readonly<Record<keyof JobOptions, string>>;
+
+export const PROTOCOL_NAMES: JobOptionNames = {
+  priority: "priority",
+  delayMs: "delay_ms",
+  deliverAtMs: "deliver_at_ms",
+  expiresAtMs: "expires_at_ms",
+  jobId: "job_id",
+  deduplicateMs: "deduplicate_ms",
+  tenant: "tenant",
+};
+
+/** @throws QuireError INVALID_FIELD */
+export function checkJobOptions(options: JobOptions, nowMs: number, names: JobOptionNames): void {
+  const { priority, delayMs, deliverAtMs, expiresAtMs, jobId, deduplicateMs, tenant } = options;
+  checkRange(names.priority, priority, queueLimits.priority);
+  checkRange(names.delayMs, delayMs, queueLimits.delayMs);
+  checkRange(names.deliverAtMs, deliverAtMs, limits.timestampMsMax);
+  checkRange(names.expiresAtMs, expiresAtMs, limits.timestampMsMax);
+  checkRange(names.deduplicateMs, deduplicateMs, queueLimits.delayMs);
+  checkText(names.jobId, jobId);
+  checkText(names.tenant, tenant);
+  if (delayMs > 0 && deliverAtMs > 0) refuse(names.delayMs, `and ${names.deliverAtMs} are both set; set one of them`);
+  if (deliverAtMs > nowMs + queueLimits.delayMs) refuse(names.deliverAtMs, `is ${new Date(deliverAtMs).toISOString()}; it must be at most 366 days from now`);
+  if (deduplicateMs > 0 && jobId === "") refuse(names.deduplicateMs, `is set without ${names.jobId}; set both`);
+}
+
+function checkRange(name: string, value: unknown, max: number): void {
+  if (typeof value === "number" && Number.isInteger(value) && value >= 0 && value <= max) return;
+  refuse(name, `is ${shown(value)}; use a whole number from 0 to ${max}`);
+}
+
+function checkText(name: string, value: unknown): void {
+  if (typeof value !== "string") refuse(name, `is a ${typeof value}; use a string`);
+  if (value.length * 3 <= queueLimits.nameBytes || Buffer.byteLength(value) <= queueLimits.nameBytes) return;
+  refuse(name, `has ${Buffer.byteLength(value)} bytes; the limit is ${queueLimits.nameBytes}: use a hash of it`);
+}
+
+function refuse(field: string, problem: string): never {
+  throw new QuireError("INVALID_FIELD", `${field} ${problem}`, { details: { field }, fields: [{ field, description: problem }] });
+}

@@ -1,0 +1,21 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Slots } from "../../../src/base/algorithms/slots.js";
+import { settle } from "../../support/fake-clock.js";
+
+test("tasks without a free slot get the released ones in the order of their requests", async () => {
+  const slots = new Slots(2);
+  assert.deepEqual([slots.acquire(), slots.acquire()], [undefined, undefined]);
+  const served: number[] = [];
+  for (const at of [1, 2]) void slots.acquire()?.then(() => served.push(at));
+  await settle();
+  assert.deepEqual(served, []);
+  slots.release();
+  await settle();
+  assert.deepEqual(served, [1]);
+  slots.release();
+  await settle();
+  assert.deepEqual(served, [1, 2]);
+  slots.release();
+  assert.equal(slots.acquire(), undefined, "a slot that no task waits for is free again");
+});
