@@ -20,7 +20,7 @@ function write(path, text) {
   if (!existsSync(path) || readFileSync(path, "utf8") !== text) writeFileSync(path, text);
 }
 
-/** Writes the types of the public messages, which `src/wire/generated-message.ts` refines. */
+/** Writes the types of the public messages, which `src/wire/messages/generated-message.ts` refines. */
 export function writeMessageTypes() {
   const folder = join("src", "wire", "generated");
   rmSync(join(root, folder), { recursive: true, force: true });

@@ -1,5 +1,5 @@
 import { holdProcess, processName, systemClock, systemRandom } from "../base/system-ports.js";
-import { dial } from "../wire/grpc-channel.js";
+import { dial } from "../wire/channel/grpc-channel.js";
 import type { ClientPorts } from "./client-ports.js";
 import { loadCompressor } from "./compression/batch-compressor.js";
 import { type ConnectOptions, resolveOptions } from "./connect-options.js";

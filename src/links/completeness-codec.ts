@@ -7,9 +7,9 @@ import { conditionNumber, conditionOfNumber, type ReplicaCondition } from "../ba
 import { logIndex, nodeId, type ReplicaSetId, replicaId, replicaSetId, term } from "../base/ids.js";
 import type { CompletenessReport, IncompleteReplica, Leading, OwnReplica } from "../cluster/completeness.js";
 import type { Codec } from "../wire/method.js";
-import { ProtoReader } from "../wire/proto-reader.js";
-import { encode, type Sink } from "../wire/proto-writer.js";
-import { bytesField, isList, varintField } from "../wire/tags.js";
+import { ProtoReader } from "../wire/protobuf/proto-reader.js";
+import { encode, type Sink } from "../wire/protobuf/proto-writer.js";
+import { bytesField, isList, varintField } from "../wire/protobuf/tags.js";
 
 const SET_ID = varintField(1);
 const Report = { own: bytesField(1), lagging: bytesField(2) } as const;

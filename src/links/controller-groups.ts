@@ -5,7 +5,7 @@ import type { GroupChange, GroupInfo, GroupsAdmin } from "../cluster/group-info.
 import { applyGroupChange } from "../cluster/metadata/group-change.js";
 import { encodeCommand } from "../cluster/metadata/metadata-command.js";
 import type { ClusterView } from "../cluster/view.js";
-import type { Init } from "../wire/messages.js";
+import type { Init } from "../wire/messages/messages.js";
 import type { UnaryMethod } from "../wire/method.js";
 import type { PeerClient } from "./peer-client.js";
 import { peerService } from "./peer-service.js";

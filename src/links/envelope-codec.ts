@@ -6,9 +6,9 @@ import type { Frame } from "../base/records/frame.js";
 import { decodeFrames, headerBytesOf, writeFrameHeader } from "../base/records/frame-codec.js";
 import { decodeConfiguration, encodeConfiguration } from "../replica/configuration-codec.js";
 import type { Payload, ReplicaEnvelope, SnapshotMeta } from "../replica/replica-ports.js";
-import { MalformedError, type ProtoReader } from "../wire/proto-reader.js";
-import type { Sink } from "../wire/proto-writer.js";
-import { bytesField, varintField } from "../wire/tags.js";
+import { MalformedError, type ProtoReader } from "../wire/protobuf/proto-reader.js";
+import type { Sink } from "../wire/protobuf/proto-writer.js";
+import { bytesField, varintField } from "../wire/protobuf/tags.js";
 
 type Message = ReplicaEnvelope["message"];
 type Of<Kind extends Message["kind"]> = Extract<Message, { readonly kind: Kind }>;

@@ -5,7 +5,7 @@ import { nodeId } from "../base/ids.js";
 import { limits } from "../base/limits.js";
 import type { FormationState, ProbeAnswer } from "../cluster/formation/formation-types.js";
 import type { BrokerInfo } from "../cluster/view.js";
-import type { Init } from "../wire/messages.js";
+import type { Init } from "../wire/messages/messages.js";
 import type { BrokerMessage, ProbeResponse } from "./peer-service.js";
 
 /** The values of `FormationState` in peer.proto, in order. The first one has the number 1. */

@@ -5,7 +5,7 @@ import { NoAnswerError } from "../base/no-answer-error.js";
 import type { Metrics } from "../base/ports.js";
 import type { BrokerInfo, ClusterView } from "../cluster/view.js";
 import { forwardingHeaders } from "../wire/forwarding.js";
-import type { Init } from "../wire/messages.js";
+import type { Init } from "../wire/messages/messages.js";
 import type { UnaryMethod } from "../wire/method.js";
 import { isGrpcLimit } from "../wire/status.js";
 import type { PeerClient } from "./peer-client.js";

@@ -2,7 +2,7 @@ import type * as grpc from "@grpc/grpc-js";
 import { QuireError } from "../base/errors.js";
 import type { Clock, Timer } from "../base/ports.js";
 import type { ReplicaEnvelope } from "../replica/replica-ports.js";
-import { connectionOf } from "../wire/call-connection.js";
+import { connectionOf } from "../wire/server/call-connection.js";
 import { toServiceError } from "../wire/status.js";
 import { decodePeerMessage, encodePeerMessage, type Hello, type IncomingMessage } from "./peer-message-codec.js";
 import type { StreamKind } from "./peer-service.js";

@@ -4,7 +4,7 @@ import { MIB } from "../base/limits.js";
 import type { Clock, Timer } from "../base/ports.js";
 import { openBidi } from "../wire/call.js";
 import { EXPECTED_NODE, peerChannelOptions } from "../wire/channel-options.js";
-import type { Serialized } from "../wire/message-parts.js";
+import type { Serialized } from "../wire/protobuf/message-parts.js";
 import { fromGrpcError } from "../wire/status.js";
 import type { Channel, Dial } from "../wire/transport.js";
 import { decodePeerMessage, encodePeerMessage, type Hello, PROTOCOL_VERSION } from "./peer-message-codec.js";

@@ -3,7 +3,7 @@ import { toQuireError } from "../base/errors.js";
 import type { Clock, Timer } from "../base/ports.js";
 import { callUnary } from "../wire/call.js";
 import { EXPECTED_NODE, peerChannelOptions } from "../wire/channel-options.js";
-import type { Init } from "../wire/messages.js";
+import type { Init } from "../wire/messages/messages.js";
 import type { UnaryMethod } from "../wire/method.js";
 import { fetchService } from "../wire/services.js";
 import type { Channel, Dial } from "../wire/transport.js";

@@ -10,10 +10,10 @@ import { limits, MIB } from "../base/limits.js";
 import { frameBytes } from "../base/records/frame-codec.js";
 import type { Leadership } from "../cluster/view.js";
 import type { ReplicaEnvelope } from "../replica/replica-ports.js";
-import type { Serialized } from "../wire/message-parts.js";
-import { MalformedError, ProtoReader } from "../wire/proto-reader.js";
-import { encode, encodeInParts, type Sink } from "../wire/proto-writer.js";
-import { bytesField, varintField } from "../wire/tags.js";
+import type { Serialized } from "../wire/protobuf/message-parts.js";
+import { MalformedError, ProtoReader } from "../wire/protobuf/proto-reader.js";
+import { encode, encodeInParts, type Sink } from "../wire/protobuf/proto-writer.js";
+import { bytesField, varintField } from "../wire/protobuf/tags.js";
 import { frameOf, readEnvelope, type SnapshotPart, writeEnvelope } from "./envelope-codec.js";
 
 export const PROTOCOL_VERSION = 1;

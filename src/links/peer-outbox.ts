@@ -1,6 +1,6 @@
 import { limits, MIB } from "../base/limits.js";
 import type { ReplicaEnvelope } from "../replica/replica-ports.js";
-import type { Serialized } from "../wire/message-parts.js";
+import type { Serialized } from "../wire/protobuf/message-parts.js";
 import { encodePeerMessageInParts, type LeadershipsMessage, type OutgoingMessage, type Parcel, parcelsOf } from "./peer-message-codec.js";
 
 /** The maximum total size of the parcels in one message. A larger parcel has a message of its own. */

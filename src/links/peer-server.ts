@@ -1,7 +1,7 @@
 import type { ServiceDefinition, UntypedServiceImplementation } from "@grpc/grpc-js";
 import type { Clock } from "../base/ports.js";
 import { peerServerOptions } from "../wire/channel-options.js";
-import { bindServer, stopServer } from "../wire/grpc-server.js";
+import { bindServer, stopServer } from "../wire/server/grpc-server.js";
 import type { CreateServer, RpcServer } from "../wire/transport.js";
 import { createPeerHandlers, type PeerHandlersOptions } from "./peer-handlers.js";
 import { peerService } from "./peer-service.js";

@@ -4,8 +4,8 @@ import type { CompletenessReport } from "../cluster/completeness.js";
 import type { MoveReport } from "../cluster/moves/move-report.js";
 import type { BrokerReport, PartitionReport, PartitionsQuery } from "../statistics/broker-report.js";
 import type { HistoryQuery, SubjectValues } from "../statistics/history/history.js";
-import { type Serialized, serializerInParts } from "../wire/message-parts.js";
 import { type BidiMethod, service, type UnaryMethod } from "../wire/method.js";
+import { type Serialized, serializerInParts } from "../wire/protobuf/message-parts.js";
 import { completenessReportCodec, completenessRequestCodec } from "./completeness-codec.js";
 
 export interface BrokerMessage {

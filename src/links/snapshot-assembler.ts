@@ -1,6 +1,6 @@
 import { MIB } from "../base/limits.js";
 import type { ReplicaEnvelope } from "../replica/replica-ports.js";
-import { MalformedError } from "../wire/proto-reader.js";
+import { MalformedError } from "../wire/protobuf/proto-reader.js";
 import type { SnapshotPart } from "./envelope-codec.js";
 
 /** The maximum total size of the unfinished snapshots on one stream. A correct broker stays far below it. */

@@ -4,8 +4,8 @@ import { openLevelStore } from "../storage/database/level-store.js";
 import { nodeFiles } from "../storage/disk/node-files.js";
 import type { Files } from "../storage/files.js";
 import type { OpenStore } from "../storage/replica-store.js";
-import { dial } from "../wire/grpc-channel.js";
-import { createServer } from "../wire/grpc-server.js";
+import { dial } from "../wire/channel/grpc-channel.js";
+import { createServer } from "../wire/server/grpc-server.js";
 import type { CreateServer, Dial } from "../wire/transport.js";
 import { freeAddress } from "./addresses.js";
 

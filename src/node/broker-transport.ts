@@ -4,10 +4,10 @@ import { CertificateFiles } from "../tls/certificate-files.js";
 import type { CertificateExpiry } from "../tls/check-material.js";
 import { limitFailureLog } from "../tls/failure-log.js";
 import type { PortTls } from "../tls/tls-gate.js";
-import { BrokerCredentials } from "../wire/broker-credentials.js";
-import { dialWith } from "../wire/grpc-channel.js";
-import { STRANGER_CONNECTIONS_MAX, strangerLimits } from "../wire/stranger-limits.js";
+import { dialWith } from "../wire/channel/grpc-channel.js";
+import { STRANGER_CONNECTIONS_MAX, strangerLimits } from "../wire/server/stranger-limits.js";
 import type { CreateServer, Dial, ServerSecurity } from "../wire/transport.js";
+import { BrokerCredentials } from "./broker-credentials.js";
 import type { BrokerPorts } from "./broker-ports.js";
 
 /** The channels and servers of a broker, with the TLS and the limits that its settings ask for. */

@@ -3,7 +3,7 @@ import type { Metadata, ServerUnaryCall } from "@grpc/grpc-js";
 import type { CallContext } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
 import type { ConnectionSecurity } from "../tls/connection-security.js";
-import { connectionOf } from "../wire/call-connection.js";
+import { connectionOf } from "../wire/server/call-connection.js";
 import type { StreamQuota } from "./security/stream-quota.js";
 
 type ReceivedCall = Pick<ServerUnaryCall<unknown, unknown>, "getPath" | "getPeer" | "metadata" | "sendMetadata">;

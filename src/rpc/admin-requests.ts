@@ -11,7 +11,7 @@ import {
   type TopicMessage,
   type TopicSettingsMessage,
   type UpdateTopicRequest,
-} from "../wire/admin-messages.js";
+} from "../wire/messages/admin-messages.js";
 import { type NumericSetting, settingFields } from "./topic-messages.js";
 import { count, integer, refuseField, required, topicName } from "./validate.js";
 

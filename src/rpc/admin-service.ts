@@ -18,8 +18,8 @@ import type {
   TrimRecordsResponse,
   UpdateTopicRequest,
   UpdateTopicResponse,
-} from "../wire/admin-messages.js";
-import type { Empty, Init } from "../wire/messages.js";
+} from "../wire/messages/admin-messages.js";
+import type { Empty, Init } from "../wire/messages/messages.js";
 import { parseCreateTopic, parseUpdateTopic } from "./admin-requests.js";
 import { partitionStates } from "./describe-cluster.js";
 import type { Edge } from "./edge.js";

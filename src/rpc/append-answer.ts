@@ -1,8 +1,8 @@
 /** Creates the response to an `Append`, with one result for each record or for each partition. */
 import { QuireError } from "../base/errors.js";
 import type { WrittenRecords } from "../routing/append.js";
-import type { AppendedPart, AppendedRecord, AppendResponse } from "../wire/data-messages.js";
-import type { Init } from "../wire/messages.js";
+import type { AppendedPart, AppendedRecord, AppendResponse } from "../wire/messages/data-messages.js";
+import type { Init } from "../wire/messages/messages.js";
 import { toStatus } from "../wire/status.js";
 import { type FittedError, fitErrors, responseBytesMax } from "./response-size.js";
 

@@ -1,6 +1,6 @@
 import type { CallContext } from "../base/call-context.js";
 import type { BrokerInfo } from "../cluster/view.js";
-import type { Init } from "../wire/messages.js";
+import type { Init } from "../wire/messages/messages.js";
 import type { UnaryMethod } from "../wire/method.js";
 
 /** Sends requests of the public API to other brokers, which treat them as forwarded requests. */

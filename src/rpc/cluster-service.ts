@@ -1,7 +1,13 @@
 import { type CallContext, maySee } from "../base/call-context.js";
 import { checkReady } from "../routing/topics.js";
-import type { DescribeClusterResponse, GetMetadataRequest, GetMetadataResponse, WatchMetadataRequest, WatchMetadataResponse } from "../wire/admin-messages.js";
-import type { Empty, Init } from "../wire/messages.js";
+import type {
+  DescribeClusterResponse,
+  GetMetadataRequest,
+  GetMetadataResponse,
+  WatchMetadataRequest,
+  WatchMetadataResponse,
+} from "../wire/messages/admin-messages.js";
+import type { Empty, Init } from "../wire/messages/messages.js";
 import { describeCluster } from "./describe-cluster.js";
 import type { Edge } from "./edge.js";
 import type { MetadataFeed } from "./metadata-feed.js";

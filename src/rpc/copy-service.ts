@@ -6,8 +6,8 @@ import { batchEnd, copyLimits, type QueuePosition } from "../base/records/copied
 import { metadataNotRead } from "../base/refusals.js";
 import type { CopyTarget, CopyWrite } from "../broker/copies/copies-port.js";
 import * as routing from "../routing/copies.js";
-import type { ReadCopyRequest, ReadCopyResponse, WriteCopyRequest, WriteCopyResponse } from "../wire/copy-messages.js";
-import type { Init } from "../wire/messages.js";
+import type { ReadCopyRequest, ReadCopyResponse, WriteCopyRequest, WriteCopyResponse } from "../wire/messages/copy-messages.js";
+import type { Init } from "../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import { parseDeadLetter } from "./parse-dead-letter.js";
 import { count, groupName, integer, integerOr, offsetField, partitionNumber, refuseField, topicName } from "./validate.js";

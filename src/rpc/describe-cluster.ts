@@ -8,8 +8,14 @@ import type { Amount, IncompleteReplica } from "../cluster/completeness.js";
 import type { Completeness } from "../cluster/completeness-survey.js";
 import { machineOf } from "../cluster/failure-domains.js";
 import type { ClusterView, TopicInfo } from "../cluster/view.js";
-import type { BrokerDescription, DescribeClusterResponse, IncompleteReplicaMessage, PartitionMessage, ReplicaStateMessage } from "../wire/admin-messages.js";
-import type { Init } from "../wire/messages.js";
+import type {
+  BrokerDescription,
+  DescribeClusterResponse,
+  IncompleteReplicaMessage,
+  PartitionMessage,
+  ReplicaStateMessage,
+} from "../wire/messages/admin-messages.js";
+import type { Init } from "../wire/messages/messages.js";
 import { partitionMetadata } from "./metadata-messages.js";
 
 /** The maximum number of incomplete replicas that a description lists. The others are only counted. */

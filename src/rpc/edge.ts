@@ -8,7 +8,7 @@ import type { EdgeMetrics } from "../routing/edge-metrics.js";
 import type { Routing } from "../routing/routing.js";
 import type { Audit } from "../security/audit.js";
 import type { Statistics } from "../statistics/statistics.js";
-import type { PartitionLeaderMessage, StatusMessage } from "../wire/messages.js";
+import type { PartitionLeaderMessage, StatusMessage } from "../wire/messages/messages.js";
 import { toStatus } from "../wire/status.js";
 
 export interface EdgeLimits {

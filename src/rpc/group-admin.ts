@@ -12,8 +12,8 @@ import { deleteKafkaGroup, listKafkaGroups, resetKafkaOffsets } from "../routing
 import { summarizeGroups } from "../routing/list-groups.js";
 import { type ResetResult, resetOffsets as resetEach } from "../routing/reset-offsets.js";
 import { checkReady } from "../routing/topics.js";
-import type { DeleteGroupRequest, ListGroupsRequest, ListGroupsResponse, ResetOffsetsRequest, ResetOffsetsResponse } from "../wire/group-messages.js";
-import type { Empty, Init } from "../wire/messages.js";
+import type { DeleteGroupRequest, ListGroupsRequest, ListGroupsResponse, ResetOffsetsRequest, ResetOffsetsResponse } from "../wire/messages/group-messages.js";
+import type { Empty, Init } from "../wire/messages/messages.js";
 import { toStatus } from "../wire/status.js";
 import { type Edge, partRefused } from "./edge.js";
 import { bytesOfName, listedTopics, namedGroup, summaryMessage } from "./group-messages.js";

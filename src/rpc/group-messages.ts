@@ -12,9 +12,9 @@ import {
   type GroupSummary,
   lastPlace,
 } from "../routing/describe-group.js";
-import type { DescribeGroupResponse, GroupPartitionMessage, GroupSummaryMessage } from "../wire/group-messages.js";
-import { AssignmentStrategyCode, GroupStateCode } from "../wire/group-messages.js";
-import type { Init } from "../wire/messages.js";
+import type { DescribeGroupResponse, GroupPartitionMessage, GroupSummaryMessage } from "../wire/messages/group-messages.js";
+import { AssignmentStrategyCode, GroupStateCode } from "../wire/messages/group-messages.js";
+import type { Init } from "../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import { groupOffsetFrom, groupOffsetMessage } from "./offset-messages.js";
 import { decodePageToken, encodePageToken } from "./page-token.js";

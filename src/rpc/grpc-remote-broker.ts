@@ -20,8 +20,8 @@ import type { PeerRequest } from "../routing/queues/peer-requests.js";
 import type { RemoteBroker } from "../routing/remote-broker.js";
 import type { TopicDescription } from "../routing/topics.js";
 import type { TransactionPeerRequest } from "../routing/transactions/peer-requests.js";
-import type { AppendRecord, AppendResponse } from "../wire/data-messages.js";
-import type { Init } from "../wire/messages.js";
+import type { AppendRecord, AppendResponse } from "../wire/messages/data-messages.js";
+import type { Init } from "../wire/messages/messages.js";
 import type { UnaryMethod } from "../wire/method.js";
 import {
   accessPeerService,

@@ -5,8 +5,8 @@ import type { Position } from "../broker/data-plane-port.js";
 import type { Owned } from "../broker/groups/member-session.js";
 import type { AssignmentStrategy, GroupSubscription } from "../cluster/group-info.js";
 import type { GroupEntry } from "../routing/enter-group.js";
-import { AssignmentStrategyCode, type JoinEnter, type OwnedPartitionMessage } from "../wire/group-messages.js";
-import type { PositionMessage } from "../wire/messages.js";
+import { AssignmentStrategyCode, type JoinEnter, type OwnedPartitionMessage } from "../wire/messages/group-messages.js";
+import type { PositionMessage } from "../wire/messages/messages.js";
 import { count, groupName, integer, integerOr, memberIdField, partitionNumber, positionField, refuseField, topicName } from "./validate.js";
 
 const CLIENT_ID_LENGTH_MAX = 249;

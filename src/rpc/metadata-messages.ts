@@ -10,8 +10,8 @@ import type {
   TopicMetadata,
   TopicPartitionsMetadata,
   WatchMetadataResponse,
-} from "../wire/admin-messages.js";
-import type { Init } from "../wire/messages.js";
+} from "../wire/messages/admin-messages.js";
+import type { Init } from "../wire/messages/messages.js";
 import type { EdgeLimits } from "./edge.js";
 import { bytesOfTopic, type TopicPage } from "./metadata-pages.js";
 

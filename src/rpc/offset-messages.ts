@@ -7,9 +7,9 @@ import type { CommittedOffsetQuery, OffsetCommit } from "../broker/group-offsets
 import type { PartitionLeader, TopicPartition } from "../cluster/view.js";
 import type { CommitResult, GroupOffset } from "../routing/group-offsets.js";
 import type { ListedOffset } from "../routing/list-offsets.js";
-import type { OffsetAnswer } from "../wire/data-messages.js";
-import type { CommitAnswer, CommitOffsetsRequest, FetchOffsetsRequest, OffsetFetchAnswer } from "../wire/group-messages.js";
-import { type Init, NamedPosition, type PartitionLeaderMessage, type PositionMessage } from "../wire/messages.js";
+import type { OffsetAnswer } from "../wire/messages/data-messages.js";
+import type { CommitAnswer, CommitOffsetsRequest, FetchOffsetsRequest, OffsetFetchAnswer } from "../wire/messages/group-messages.js";
+import { type Init, NamedPosition, type PartitionLeaderMessage, type PositionMessage } from "../wire/messages/messages.js";
 import { fromStatus } from "../wire/status.js";
 import { type Edge, leaderMessage, refused } from "./edge.js";
 

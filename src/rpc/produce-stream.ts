@@ -5,7 +5,7 @@ import type { ProduceRequest as LocalProduceRequest, ProduceResult as LocalProdu
 import { OutcomeOrder, type PendingBatch } from "../routing/outcome-order.js";
 import { Runs } from "../routing/runs.js";
 import { producerIdRefusal } from "../security/producer-id-refusal.js";
-import type { Init, ProduceBatch, ProduceRequest, ProduceResponse, ProduceResult } from "../wire/messages.js";
+import type { Init, ProduceBatch, ProduceRequest, ProduceResponse, ProduceResult } from "../wire/messages/messages.js";
 import { statusBytes, toStatus } from "../wire/status.js";
 import { answerOf, type Edge, leaderAfter, selfAsLeader } from "./edge.js";
 import { stepRefusal } from "./security/authorize-step.js";

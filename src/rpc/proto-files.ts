@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
-import { ProtoReader } from "../wire/proto-reader.js";
-import { bytesField } from "../wire/tags.js";
+import { ProtoReader } from "../wire/protobuf/proto-reader.js";
+import { bytesField } from "../wire/protobuf/tags.js";
 
 /** The `.proto` files of the public services and their imports, as `google.protobuf.FileDescriptorSet`s, which `buf` creates when the package is built. */
 const DESCRIPTOR_SETS = ["./protocol.binpb", "./health.binpb"] as const;

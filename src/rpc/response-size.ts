@@ -1,7 +1,7 @@
 /** Keeps responses within the size that clients accept. */
 import type { Reason } from "../base/errors.js";
 import { limits, MIB } from "../base/limits.js";
-import type { Init, StatusMessage } from "../wire/messages.js";
+import type { Init, StatusMessage } from "../wire/messages/messages.js";
 import { briefStatus, fromStatus, statusBytes } from "../wire/status.js";
 
 /** The maximum size of a response: the 4 MiB that gRPC clients accept by default, minus a reserve. */

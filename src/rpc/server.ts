@@ -3,9 +3,8 @@ import { type Metrics, noOpMetrics } from "../base/ports.js";
 import { EdgeMetrics } from "../routing/edge-metrics.js";
 import type { Routing } from "../routing/routing.js";
 import { publicServerOptions } from "../wire/channel-options.js";
-import { bindServer, stopServer } from "../wire/grpc-server.js";
+import { bindServer, stopServer } from "../wire/server/grpc-server.js";
 import type { CreateServer, RpcServer } from "../wire/transport.js";
-import { withUndecodedRequests } from "../wire/undecoded-request.js";
 import { CallPipeline, type CallStep } from "./call-pipeline.js";
 import { countRefusedCalls } from "./count-refused-calls.js";
 import { decodeRequest } from "./decode-request.js";
@@ -16,6 +15,7 @@ import { limitCalls } from "./limit-calls.js";
 import { addBackupService, addOperationsService, addPeerServices, addPublicServices, addSecurityService } from "./public-services.js";
 import { addReflection } from "./reflection.js";
 import { SubscribeMemory } from "./subscribe-stream.js";
+import { withUndecodedRequests } from "./undecoded-request.js";
 
 export interface PublicServerOptions extends Pick<Edge, "completeness" | "statistics" | "diskLimits" | "logger" | "audit" | "limits"> {
   readonly routing: Routing;

@@ -7,7 +7,7 @@ import type { GroupProgress, StalledAt } from "../statistics/group-progress.js";
 import { type Problem, severities } from "../statistics/problems/problem.js";
 import type { QueueProgress } from "../statistics/queue-progress.js";
 import type { BrokerState, TopicState } from "../statistics/snapshot.js";
-import type { Init } from "../wire/messages.js";
+import type { Init } from "../wire/messages/messages.js";
 import {
   type BrokerStatisticsMessage,
   type GroupStatisticsMessage,
@@ -17,7 +17,7 @@ import {
   type QueueStatisticsMessage,
   type StalledPartitionMessage,
   type TopicStatisticsMessage,
-} from "../wire/statistics-messages.js";
+} from "../wire/messages/statistics-messages.js";
 import type { Edge } from "./edge.js";
 
 const TOPIC_NAMES_MAX = 100;

@@ -9,7 +9,7 @@ import { brokerSubject, clusterSubject, groupSubject, queueSubject, type Subject
 import type { QueueProgress } from "../statistics/queue-progress.js";
 import type { TopicState } from "../statistics/snapshot.js";
 import type { GroupOrder, QueueOrder, TopicOrder } from "../statistics/sorted-states.js";
-import type { Empty, Init } from "../wire/messages.js";
+import type { Empty, Init } from "../wire/messages/messages.js";
 import type {
   GetClusterStatisticsResponse,
   GetHistoryRequest,
@@ -23,7 +23,7 @@ import type {
   ListQueueStatisticsResponse,
   ListTopicStatisticsRequest,
   ListTopicStatisticsResponse,
-} from "../wire/statistics-messages.js";
+} from "../wire/messages/statistics-messages.js";
 import type { Edge } from "./edge.js";
 import { ListPage } from "./list-page.js";
 import { brokerMessage, groupMessage, listedTopics, partitionMessage, problemMessage, queueMessage, topicMessage } from "./statistics-messages.js";

@@ -6,7 +6,7 @@ import { KIB, limits, MIB } from "../base/limits.js";
 import { endOffsetOf } from "../base/records/frame.js";
 import type { FetchResult, Position, ReadTarget } from "../broker/data-plane-port.js";
 import { fetchedBatch } from "../routing/fetch.js";
-import type { Init, RecordBatch, SubscribeAdd, SubscribeRequest, SubscribeResponse } from "../wire/messages.js";
+import type { Init, RecordBatch, SubscribeAdd, SubscribeRequest, SubscribeResponse } from "../wire/messages/messages.js";
 import { toStatus } from "../wire/status.js";
 import { type Edge, leaderAfter, leaderOf, partRefused, selfAsLeader } from "./edge.js";
 import { stepRefusal } from "./security/authorize-step.js";

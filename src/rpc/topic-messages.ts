@@ -13,8 +13,8 @@ import {
   type TopicMessage,
   type TopicSettingsMessage,
   type UpdateTopicRequest,
-} from "../wire/admin-messages.js";
-import type { Init } from "../wire/messages.js";
+} from "../wire/messages/admin-messages.js";
+import type { Init } from "../wire/messages/messages.js";
 
 export type NumericSetting = Exclude<keyof TopicSettings, "flush" | "cleanup">;
 

@@ -5,7 +5,7 @@ import { limits } from "../base/limits.js";
 import { checkGroupName, checkProducerName, checkTopicName } from "../base/names.js";
 import { Acks, type AcksName } from "../base/records/record-batch.js";
 import type { Position } from "../broker/data-plane-port.js";
-import { NamedPosition, type PositionMessage } from "../wire/messages.js";
+import { NamedPosition, type PositionMessage } from "../wire/messages/messages.js";
 
 export function refuseField(field: string, problem: string, remedy: string, reason: Reason = "INVALID_FIELD"): never {
   throw new QuireError(reason, `${field} ${problem}; ${remedy}`, { details: { field }, fields: [{ field, description: `${problem}; ${remedy}` }] });

@@ -1,7 +1,7 @@
 /** Calls gRPC methods with typed messages. A channel is not bound to one service. */
 import * as grpc from "@grpc/grpc-js";
 import { onAbort } from "../base/on-abort.js";
-import type { Init } from "./messages.js";
+import type { Init } from "./messages/messages.js";
 import type { BidiMethod, ServerStreamMethod, UnaryMethod } from "./method.js";
 import { fromGrpcError } from "./status.js";
 import type { RpcClient } from "./transport.js";

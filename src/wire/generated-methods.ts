@@ -2,8 +2,8 @@
 
 import protobuf from "protobufjs/light.js";
 import { assert } from "../base/assert.js";
-import { checkMessage, type ListLimits, REQUEST_LISTS, UNLIMITED_LISTS } from "./check-message.js";
 import { type MethodDescriptor, services, types } from "./descriptors.js";
+import { checkMessage, type ListLimits, REQUEST_LISTS, UNLIMITED_LISTS } from "./protobuf/check-message.js";
 
 /** The definition of a gRPC method. Its messages are plain objects. */
 export interface GeneratedMethod {

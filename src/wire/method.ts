@@ -2,8 +2,8 @@
 import type * as grpc from "@grpc/grpc-js";
 import { QuireError } from "../base/errors.js";
 import { generatedMethods } from "./generated-methods.js";
-import type { Init } from "./messages.js";
-import { MalformedError } from "./proto-reader.js";
+import type { Init } from "./messages/messages.js";
+import { MalformedError } from "./protobuf/proto-reader.js";
 
 interface Method<Request, Response> {
   readonly path: string;

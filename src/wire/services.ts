@@ -1,22 +1,22 @@
 /** The definitions of the public services. The methods that carry batches have hand-written codecs, which are faster than the generated ones. */
 
-import type * as admin from "./admin-messages.js";
-import { decodeAppendRequest, decodeTransactRequest } from "./append-codec.js";
-import type * as backup from "./backup-messages.js";
-import type * as copy from "./copy-messages.js";
-import type * as data from "./data-messages.js";
-import { fetchRequestCodec, fetchResponseCodec } from "./fetch-codec.js";
-import type * as group from "./group-messages.js";
-import type * as messages from "./messages.js";
+import { decodeAppendRequest, decodeTransactRequest } from "./codecs/append-codec.js";
+import { fetchRequestCodec, fetchResponseCodec } from "./codecs/fetch-codec.js";
+import { produceRequestCodec, produceResponseCodec } from "./codecs/produce-codec.js";
+import { subscribeRequestCodec, subscribeResponseCodec } from "./codecs/subscribe-codec.js";
+import { workRequestCodec, workResponseCodec } from "./codecs/work-codec.js";
+import type * as admin from "./messages/admin-messages.js";
+import type * as backup from "./messages/backup-messages.js";
+import type * as copy from "./messages/copy-messages.js";
+import type * as data from "./messages/data-messages.js";
+import type * as group from "./messages/group-messages.js";
+import type * as messages from "./messages/messages.js";
+import type * as operations from "./messages/operations-messages.js";
+import type * as queue from "./messages/queue-messages.js";
+import type * as security from "./messages/security-messages.js";
+import type * as statistics from "./messages/statistics-messages.js";
+import type * as transaction from "./messages/transaction-messages.js";
 import { type BidiMethod, type ServerStreamMethod, serializedOnce, service, type UnaryMethod } from "./method.js";
-import type * as operations from "./operations-messages.js";
-import { produceRequestCodec, produceResponseCodec } from "./produce-codec.js";
-import type * as queue from "./queue-messages.js";
-import type * as security from "./security-messages.js";
-import type * as statistics from "./statistics-messages.js";
-import { subscribeRequestCodec, subscribeResponseCodec } from "./subscribe-codec.js";
-import type * as transaction from "./transaction-messages.js";
-import { workRequestCodec, workResponseCodec } from "./work-codec.js";
 
 // The services are type aliases, because grpc-js requires an index signature, which an interface does not have.
 

@@ -5,11 +5,11 @@
 import * as grpc from "@grpc/grpc-js";
 import { GrpcStatus, isReason, QuireError, type Reason, toQuireError } from "../base/errors.js";
 import { limits } from "../base/limits.js";
-import { readStatus, writeStatusFields } from "./batch-codec.js";
-import type { AnyMessage, Init, StatusMessage } from "./messages.js";
-import { ProtoReader } from "./proto-reader.js";
-import { encode, type Sink } from "./proto-writer.js";
-import { bytesField, varintField } from "./tags.js";
+import { readStatus, writeStatusFields } from "./codecs/batch-codec.js";
+import type { AnyMessage, Init, StatusMessage } from "./messages/messages.js";
+import { ProtoReader } from "./protobuf/proto-reader.js";
+import { encode, type Sink } from "./protobuf/proto-writer.js";
+import { bytesField, varintField } from "./protobuf/tags.js";
 
 const TYPE_URL = "type.googleapis.com/google.rpc.";
 const DOMAIN = "quire";

@@ -6,8 +6,8 @@ import type { ChannelOptions, Client, Server } from "@grpc/grpc-js";
 import type { QuireError } from "../base/errors.js";
 import type { Clock } from "../base/ports.js";
 import type { PortTls } from "../tls/tls-gate.js";
-import type { ClientTls } from "./client-tls.js";
-import type { StrangerLimits } from "./stranger-limits.js";
+import type { ClientTls } from "./channel/client-tls.js";
+import type { StrangerLimits } from "./server/stranger-limits.js";
 
 export type RpcClient = Pick<Client, "makeUnaryRequest" | "makeServerStreamRequest" | "makeBidiStreamRequest">;
 

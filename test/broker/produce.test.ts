@@ -4,7 +4,7 @@ import { QuireError } from "../../src/base/errors.js";
 import { nodeId, replicaId, type Term, term } from "../../src/base/ids.js";
 import { type AcksName, plainHeader } from "../../src/base/records/record-batch.js";
 import type { DataPlane, OfferedBatch, ProduceResult } from "../../src/broker/data-plane-port.js";
-import { RecordsEncoder } from "../../src/wire/records-codec.js";
+import { RecordsEncoder } from "../../src/wire/codecs/records-codec.js";
 import { batchOf } from "../support/batches.js";
 import { settle } from "../support/fake-clock.js";
 import { refusal } from "../support/refusals.js";

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import protobuf from "protobufjs";
 import { MIB } from "../../src/base/limits.js";
 import { MalformedRequest } from "../../src/wire/method.js";
-import { MalformedError } from "../../src/wire/proto-reader.js";
+import { MalformedError } from "../../src/wire/protobuf/proto-reader.js";
 import * as services from "../../src/wire/services.js";
 import { protoRoot, publicProtoFiles } from "../support/load-proto.js";
 import { growthDuring } from "./memory.js";

@@ -1,7 +1,7 @@
 /** The parsers of Kafka's record batches, and the conversion of Quire's records to them. */
 import { offerKafkaBatch } from "../../src/kafka/records/offer-kafka-batch.js";
 import { RecordsToKafka } from "../../src/kafka/records/records-to-kafka.js";
-import { kafkaToRecords, plainKafkaToRecords } from "../../src/wire/kafka-to-records.js";
+import { kafkaToRecords, plainKafkaToRecords } from "../../src/wire/kafka-batches/kafka-to-records.js";
 import { kafkaRecords } from "../kafka/records/record-arbitraries.js";
 import { kafkaBatch, type Packing, resealed } from "../support/kafka-records.js";
 import { samples, type Target } from "./target.js";

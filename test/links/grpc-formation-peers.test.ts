@@ -10,9 +10,9 @@ import { GrpcFormationPeers } from "../../src/links/grpc-formation-peers.js";
 import { PeerClient } from "../../src/links/peer-client.js";
 import { createPeerHandlers, type PeerHandlersOptions } from "../../src/links/peer-handlers.js";
 import { peerService } from "../../src/links/peer-service.js";
+import { dial } from "../../src/wire/channel/grpc-channel.js";
 import { peerServerOptions } from "../../src/wire/channel-options.js";
-import { dial } from "../../src/wire/grpc-channel.js";
-import { GrpcServer } from "../../src/wire/grpc-server.js";
+import { GrpcServer } from "../../src/wire/server/grpc-server.js";
 import { listen } from "./peer-harness.js";
 
 const broker = (id: number): BrokerInfo => ({ nodeId: nodeId(id), incarnation: `i${id}`, address: `a${id}:1`, peerAddress: `p${id}:1`, rack: "" });

@@ -11,12 +11,12 @@ import { createPeerHandlers, type PeerAdmin } from "../../src/links/peer-handler
 import { encodePeerMessage, PROTOCOL_VERSION } from "../../src/links/peer-message-codec.js";
 import { PeerNetwork } from "../../src/links/peer-network.js";
 import { peerService } from "../../src/links/peer-service.js";
+import { BrokerCredentials } from "../../src/node/broker-credentials.js";
 import type { PortTls } from "../../src/tls/tls-gate.js";
-import { BrokerCredentials } from "../../src/wire/broker-credentials.js";
 import { openBidi } from "../../src/wire/call.js";
+import { dial, dialWith } from "../../src/wire/channel/grpc-channel.js";
 import { peerChannelOptions, peerServerOptions } from "../../src/wire/channel-options.js";
-import { dial, dialWith } from "../../src/wire/grpc-channel.js";
-import { bindServer, GrpcServer } from "../../src/wire/grpc-server.js";
+import { bindServer, GrpcServer } from "../../src/wire/server/grpc-server.js";
 import type { CertificateFiles } from "../support/certificates.js";
 import { until } from "../support/until.js";
 import { foreign, materialOf, ours } from "../tls/tls-fixture.js";

@@ -12,9 +12,9 @@ import { type Admission, PeerNetwork } from "../../src/links/peer-network.js";
 import { peerService } from "../../src/links/peer-service.js";
 import { type PeerTiming, peerTimingOf } from "../../src/links/peer-timing.js";
 import type { ReplicaEnvelope } from "../../src/replica/replica-ports.js";
+import { dial } from "../../src/wire/channel/grpc-channel.js";
 import { peerServerOptions } from "../../src/wire/channel-options.js";
-import { dial } from "../../src/wire/grpc-channel.js";
-import { GrpcServer } from "../../src/wire/grpc-server.js";
+import { GrpcServer } from "../../src/wire/server/grpc-server.js";
 import { recordingLogger } from "../support/recording-logger.js";
 import { until } from "../support/until.js";
 

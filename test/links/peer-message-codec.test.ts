@@ -11,7 +11,7 @@ import type { SnapshotPart } from "../../src/links/envelope-codec.js";
 import { decodePeerMessage, encodePeerMessage, parcelsOf } from "../../src/links/peer-message-codec.js";
 import { SnapshotAssembler } from "../../src/links/snapshot-assembler.js";
 import type { ReplicaEnvelope } from "../../src/replica/replica-ports.js";
-import { MalformedError } from "../../src/wire/proto-reader.js";
+import { MalformedError } from "../../src/wire/protobuf/proto-reader.js";
 import { loadProto } from "../support/load-proto.js";
 import { record } from "../wire/message-arbitraries.js";
 import { appendEnvelope, envelope, snapshotEnvelope } from "./peer-arbitraries.js";

@@ -5,7 +5,7 @@ import { runInNewContext } from "node:vm";
 import { limits, MIB } from "../../src/base/limits.js";
 import { decodePeerMessage } from "../../src/links/peer-message-codec.js";
 import { PeerOutbox } from "../../src/links/peer-outbox.js";
-import { joined } from "../../src/wire/message-parts.js";
+import { joined } from "../../src/wire/protobuf/message-parts.js";
 import { appendEnvelope, heartbeatEnvelope, snapshotEnvelope } from "./peer-arbitraries.js";
 
 function outbox(bytesMax = 8 * MIB) {

@@ -7,7 +7,7 @@ import { encodePeerMessage, type Hello, PROTOCOL_VERSION } from "../../src/links
 import { peerService } from "../../src/links/peer-service.js";
 import { openBidi } from "../../src/wire/call.js";
 import { peerServerOptions } from "../../src/wire/channel-options.js";
-import { GrpcServer } from "../../src/wire/grpc-server.js";
+import { GrpcServer } from "../../src/wire/server/grpc-server.js";
 import { fromGrpcError } from "../../src/wire/status.js";
 import { CLUSTER, connect, killAll, listen, quickTiming, startBroker, until } from "./peer-harness.js";
 

@@ -3,7 +3,7 @@ import { hostOf } from "../../src/testing/broker-configs.js";
 import { SimNetwork } from "../../src/testing/network/sim-network.js";
 import { startTestCluster } from "../../src/testing/start-test-cluster.js";
 import { callUnary } from "../../src/wire/call.js";
-import type { Init } from "../../src/wire/messages.js";
+import type { Init } from "../../src/wire/messages/messages.js";
 import type { UnaryMethod } from "../../src/wire/method.js";
 import { clusterService, operationsService } from "../../src/wire/services.js";
 

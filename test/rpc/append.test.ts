@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { partitionOfKey } from "../../src/base/algorithms/murmur2.js";
 import { nodeId, term } from "../../src/base/ids.js";
-import { RecordsCursor } from "../../src/wire/records-codec.js";
+import { RecordsCursor } from "../../src/wire/codecs/records-codec.js";
 import { fromStatus } from "../../src/wire/status.js";
 import { withLongerLimits } from "../support/longer-limits.js";
 import { refusal } from "../support/refusals.js";

@@ -3,8 +3,8 @@ import { test } from "node:test";
 import type { CallContext } from "../../src/base/call-context.js";
 import { writeCopy } from "../../src/rpc/copy-service.js";
 import type { Edge } from "../../src/rpc/edge.js";
-import type { WriteCopyRequest } from "../../src/wire/copy-messages.js";
-import type { Init } from "../../src/wire/messages.js";
+import type { WriteCopyRequest } from "../../src/wire/messages/copy-messages.js";
+import type { Init } from "../../src/wire/messages/messages.js";
 import { copyService } from "../../src/wire/services.js";
 
 const { requestSerialize, requestDeserialize } = copyService.WriteCopy;

@@ -7,7 +7,7 @@ import { PeerServer } from "../../src/links/peer-server.js";
 import { ActiveCall } from "../../src/rpc/active-call.js";
 import { acceptForwarded } from "../../src/rpc/forwarded-requests.js";
 import { forwardingHeaders } from "../../src/wire/forwarding.js";
-import { createServer } from "../../src/wire/grpc-server.js";
+import { createServer } from "../../src/wire/server/grpc-server.js";
 import { refusal } from "../support/refusals.js";
 import { Stubs, until } from "../support/stubs.js";
 import { startEdge, startPair } from "./edge-fixture.js";

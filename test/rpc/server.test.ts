@@ -6,7 +6,7 @@ import { loadSync } from "@grpc/proto-loader";
 import { protoPath as healthProtoPath } from "grpc-health-check";
 import { noOpMetrics, silentLogger } from "../../src/base/ports.js";
 import { PublicServer } from "../../src/rpc/server.js";
-import { createServer } from "../../src/wire/grpc-server.js";
+import { createServer } from "../../src/wire/server/grpc-server.js";
 import { refusal } from "../support/refusals.js";
 import { type Message, Stream, until } from "../support/stubs.js";
 import { defaultLimits, startEdge, startPair } from "./edge-fixture.js";

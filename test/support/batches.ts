@@ -1,6 +1,6 @@
 import { plainHeader, type RecordBatchHeader } from "../../src/base/records/record-batch.js";
 import type { OfferedBatch } from "../../src/broker/data-plane-port.js";
-import { RecordsEncoder } from "../../src/wire/records-codec.js";
+import { RecordsEncoder } from "../../src/wire/codecs/records-codec.js";
 
 export const BASE_TIMESTAMP_MS = 1_700_000_000_000;
 

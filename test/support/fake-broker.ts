@@ -3,10 +3,10 @@
  */
 import * as grpc from "@grpc/grpc-js";
 import { QuireError } from "../../src/base/errors.js";
-import type { MetadataMessage, TopicMessage, WatchMetadataResponse } from "../../src/wire/admin-messages.js";
-import type { OffsetAnswer } from "../../src/wire/data-messages.js";
-import type { ListGroupsRequest, ResetOffsetsRequest } from "../../src/wire/group-messages.js";
-import type { Init, ProduceBatch, ProduceResponse, ProduceResult, RecordBatch, StatusMessage } from "../../src/wire/messages.js";
+import type { MetadataMessage, TopicMessage, WatchMetadataResponse } from "../../src/wire/messages/admin-messages.js";
+import type { OffsetAnswer } from "../../src/wire/messages/data-messages.js";
+import type { ListGroupsRequest, ResetOffsetsRequest } from "../../src/wire/messages/group-messages.js";
+import type { Init, ProduceBatch, ProduceResponse, ProduceResult, RecordBatch, StatusMessage } from "../../src/wire/messages/messages.js";
 import type { Handlers } from "../../src/wire/method.js";
 import { adminService, clusterService, fetchService, groupService, produceService, statisticsService } from "../../src/wire/services.js";
 import { fromStatus, toServiceError, toStatus } from "../../src/wire/status.js";

@@ -1,8 +1,8 @@
 /** The shared state of fake brokers: topics with their records and leaders, and the faults that a test wants. */
 import { QuireError } from "../../src/base/errors.js";
-import type { BrokerMetadata, MetadataMessage, TopicMetadata } from "../../src/wire/admin-messages.js";
-import { NamedPosition, type PartitionLeaderMessage, type PositionMessage, type ProduceBatch, type RecordBatch } from "../../src/wire/messages.js";
-import { RecordsCursor } from "../../src/wire/records-codec.js";
+import { RecordsCursor } from "../../src/wire/codecs/records-codec.js";
+import type { BrokerMetadata, MetadataMessage, TopicMetadata } from "../../src/wire/messages/admin-messages.js";
+import { NamedPosition, type PartitionLeaderMessage, type PositionMessage, type ProduceBatch, type RecordBatch } from "../../src/wire/messages/messages.js";
 import { FakeGroups } from "./fake-groups.js";
 import { FakeStatistics } from "./fake-statistics.js";
 import type { TcpProxy } from "./tcp-proxy.js";

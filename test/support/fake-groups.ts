@@ -20,8 +20,8 @@ import {
   type ResetAnswer,
   type ResetOffsetsRequest,
   type ResetOffsetsResponse,
-} from "../../src/wire/group-messages.js";
-import type { Init } from "../../src/wire/messages.js";
+} from "../../src/wire/messages/group-messages.js";
+import type { Init } from "../../src/wire/messages/messages.js";
 import type { Handlers } from "../../src/wire/method.js";
 import type { groupService } from "../../src/wire/services.js";
 import { toServiceError, toStatus } from "../../src/wire/status.js";

@@ -1,6 +1,4 @@
-import type { Init } from "../../src/wire/messages.js";
-import type { Handlers } from "../../src/wire/method.js";
-import type { statisticsService } from "../../src/wire/services.js";
+import type { Init } from "../../src/wire/messages/messages.js";
 import type {
   GetClusterStatisticsResponse,
   GroupStatisticsMessage,
@@ -8,7 +6,9 @@ import type {
   ListTopicStatisticsRequest,
   QueueStatisticsMessage,
   TopicStatisticsMessage,
-} from "../../src/wire/statistics-messages.js";
+} from "../../src/wire/messages/statistics-messages.js";
+import type { Handlers } from "../../src/wire/method.js";
+import type { statisticsService } from "../../src/wire/services.js";
 import { answerUnary } from "./answer-unary.js";
 
 /** The statistics that all fake brokers report. Lists are returned in the given order. */

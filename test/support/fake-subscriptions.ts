@@ -1,5 +1,5 @@
 import { QuireError } from "../../src/base/errors.js";
-import type { PartitionLeaderMessage, RecordBatch, SubscribeRequest } from "../../src/wire/messages.js";
+import type { PartitionLeaderMessage, RecordBatch, SubscribeRequest } from "../../src/wire/messages/messages.js";
 import type { Handlers } from "../../src/wire/method.js";
 import type { fetchService } from "../../src/wire/services.js";
 import { toStatus } from "../../src/wire/status.js";

@@ -5,8 +5,8 @@ import { type CopiedBatch, copyLimits } from "../../src/base/records/copied-batc
 import { encodeJobIndex } from "../../src/broker/queues/state/job-index.js";
 import type { Copier } from "../../src/client/copy/copier.js";
 import type { Quire } from "../../src/client/index.js";
-import type { WriteCopyRequest } from "../../src/wire/copy-messages.js";
-import type { Init } from "../../src/wire/messages.js";
+import type { WriteCopyRequest } from "../../src/wire/messages/copy-messages.js";
+import type { Init } from "../../src/wire/messages/messages.js";
 import { copyService } from "../../src/wire/services.js";
 import { batchAt, callBroker, offsetsOf, recordsOf } from "./copy-workload.js";
 import { numbers, sorted, untilQueue } from "./queue-workload.js";

@@ -5,8 +5,8 @@ import type { CopiedBatch } from "../../src/base/records/copied-batch.js";
 import type { Quire } from "../../src/client/index.js";
 import { recordCodec } from "../../src/node/record-codec.js";
 import { callUnary } from "../../src/wire/call.js";
-import { dial } from "../../src/wire/grpc-channel.js";
-import type { Init } from "../../src/wire/messages.js";
+import { dial } from "../../src/wire/channel/grpc-channel.js";
+import type { Init } from "../../src/wire/messages/messages.js";
 import type { UnaryMethod } from "../../src/wire/method.js";
 
 /** Returns an uncompressed batch whose values are their offsets, as JSON. */

@@ -6,7 +6,7 @@ import { after, before, type TestContext, test } from "node:test";
 import type { MirrorReport } from "../../src/cli/mirror/mirror-report.js";
 import type { Quire } from "../../src/client/index.js";
 import { callUnary } from "../../src/wire/call.js";
-import { dial } from "../../src/wire/grpc-channel.js";
+import { dial } from "../../src/wire/channel/grpc-channel.js";
 import { copyService, produceService, queueService, transactionService } from "../../src/wire/services.js";
 import { type QuireResult, runQuire } from "../support/run-quire.js";
 import { callBroker, offsetsOf, recordsOf } from "./copy-workload.js";

@@ -6,7 +6,7 @@ import type { MethodDefinition } from "@grpc/proto-loader";
 import { QuireError } from "../../src/base/errors.js";
 import { callUnary, openBidi } from "../../src/wire/call.js";
 import { type Handlers, MalformedRequest } from "../../src/wire/method.js";
-import { refuseMalformed } from "../../src/wire/refuse-malformed.js";
+import { refuseMalformed } from "../../src/wire/server/refuse-malformed.js";
 import {
   adminService,
   clusterService,

@@ -1,6 +1,6 @@
 import type { AccessRule, CredentialKind, Quota } from "../../base/access/access.js";
 import { QuireError, type Reason } from "../../base/errors.js";
-import type { Init } from "../../wire/messages.js";
+import type { Init } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import { securityService } from "../../wire/services.js";
 import type { ClientOptions } from "../connect-options.js";

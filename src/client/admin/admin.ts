@@ -5,7 +5,7 @@ import { compactionNotEnabled } from "../../base/refusals.js";
 import { shown } from "../../base/shown.js";
 import { CLEANUPS, usesCompaction } from "../../base/topics/cleanup.js";
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
-import type { TopicMessage } from "../../wire/admin-messages.js";
+import type { TopicMessage } from "../../wire/messages/admin-messages.js";
 import { adminService, clusterService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";

@@ -1,7 +1,7 @@
 import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
 import { conditionOfNumber, type ReplicaCondition } from "../../base/cluster/replica-condition.js";
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
-import type { BrokerDescription as BrokerMessage, DescribeClusterResponse, ReplicaStateMessage } from "../../wire/admin-messages.js";
+import type { BrokerDescription as BrokerMessage, DescribeClusterResponse, ReplicaStateMessage } from "../../wire/messages/admin-messages.js";
 
 export interface ReplicaDescription {
   /** The node id of the replica's broker. */

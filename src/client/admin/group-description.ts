@@ -6,7 +6,7 @@ import {
   GroupStateCode,
   type GroupSummaryMessage,
   type OffsetFetchAnswer,
-} from "../../wire/group-messages.js";
+} from "../../wire/messages/group-messages.js";
 import { fromStatus } from "../../wire/status.js";
 import type { Strategy } from "../consume/consume-options.js";
 

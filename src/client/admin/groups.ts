@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { checkGroupName } from "../../base/names.js";
-import type { DescribeGroupResponse, GroupMemberMessage, GroupPartitionMessage, ResetAnswer } from "../../wire/group-messages.js";
+import type { DescribeGroupResponse, GroupMemberMessage, GroupPartitionMessage, ResetAnswer } from "../../wire/messages/group-messages.js";
 import { groupService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
 import type { CallLimits } from "../connection/calls.js";

@@ -6,7 +6,7 @@ import {
   MOVE_PHASES,
   type PartitionTargetMessage,
   type PlanMovesResponse,
-} from "../../wire/operations-messages.js";
+} from "../../wire/messages/operations-messages.js";
 
 /** The brokers on which a partition is to be. */
 export interface PartitionTarget {

@@ -11,7 +11,7 @@ import {
   type StalledPartitionMessage,
   type TopicStatisticsMessage,
   type TrafficMessage,
-} from "../../wire/statistics-messages.js";
+} from "../../wire/messages/statistics-messages.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { JobState, QueueDescription } from "../queue/queue-description.js";
 

@@ -1,7 +1,7 @@
 import { checkGroupName, checkTopicName } from "../../base/names.js";
-import type { Init } from "../../wire/messages.js";
+import type { Init } from "../../wire/messages/messages.js";
+import { type GetHistoryRequest, GroupOrderCode, QueueOrderCode, TopicOrderCode } from "../../wire/messages/statistics-messages.js";
 import { statisticsService } from "../../wire/services.js";
-import { type GetHistoryRequest, GroupOrderCode, QueueOrderCode, TopicOrderCode } from "../../wire/statistics-messages.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, checkNumber, refuse } from "../option-checks.js";

@@ -1,5 +1,5 @@
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
-import { cleanupFrom, cleanupNumber, FlushMode, type TopicMessage } from "../../wire/admin-messages.js";
+import { cleanupFrom, cleanupNumber, FlushMode, type TopicMessage } from "../../wire/messages/admin-messages.js";
 import type { CallLimits } from "../connection/calls.js";
 import { type ReplicaDescription, replicaDescription } from "./cluster-description.js";
 

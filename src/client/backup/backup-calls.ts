@@ -1,8 +1,8 @@
 import { QuireError } from "../../base/errors.js";
 import { backupLimits, limits } from "../../base/limits.js";
 import type { QueueSettings } from "../../base/queues/queue-settings.js";
-import type { BackupPartition, CapturedPartition, CaptureJobsResponse, CapturePartitionsResponse } from "../../wire/backup-messages.js";
-import type { ScheduleMessage } from "../../wire/queue-messages.js";
+import type { BackupPartition, CapturedPartition, CaptureJobsResponse, CapturePartitionsResponse } from "../../wire/messages/backup-messages.js";
+import type { ScheduleMessage } from "../../wire/messages/queue-messages.js";
 import { adminService, backupService, groupService, queueService } from "../../wire/services.js";
 import { fromStatus, isGrpcLimit } from "../../wire/status.js";
 import { Groups } from "../admin/groups.js";

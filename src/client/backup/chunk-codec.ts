@@ -1,5 +1,5 @@
 /** The content of a chunk: a serialized `ExportBatchesResponse` (backup.proto) with batches alone. */
-import type { ExportedBatch } from "../../wire/backup-messages.js";
+import type { ExportedBatch } from "../../wire/messages/backup-messages.js";
 import { backupService } from "../../wire/services.js";
 
 /** @internal */

@@ -1,6 +1,6 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { callUnary } from "../../wire/call.js";
-import type { Init } from "../../wire/messages.js";
+import type { Init } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import { abortable, pause } from "../abortable.js";
 import type { ClientPorts } from "../client-ports.js";

@@ -4,8 +4,8 @@ import { KafkaCompression, kafkaCompressionOf, kafkaCompressionSet } from "../..
 import { Compression } from "../../base/records/record-batch.js";
 import { hasNativeZstd } from "../../wire/compression/codecs.js";
 import { uncompressBatch } from "../../wire/compression/uncompress-batch.js";
-import { kafkaToRecords, plainKafkaToRecords } from "../../wire/kafka-to-records.js";
-import type { RecordBatch } from "../../wire/messages.js";
+import { kafkaToRecords, plainKafkaToRecords } from "../../wire/kafka-batches/kafka-to-records.js";
+import type { RecordBatch } from "../../wire/messages/messages.js";
 
 /**
  * The uncompressed body of a batch, or the error if the body cannot be read. The error is thrown when the batch is iterated, so that a program that reads whole

@@ -1,6 +1,6 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { callUnary } from "../../wire/call.js";
-import type { Init } from "../../wire/messages.js";
+import type { Init } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import { isGrpcLimit } from "../../wire/status.js";
 import { abortable, pause, withAnySignal } from "../abortable.js";

@@ -1,6 +1,6 @@
 import type { Clock } from "../../base/ports.js";
-import type { BrokerMetadata, ClientLimits, MetadataDelta, MetadataMessage, PartitionMetadata, TopicMetadata } from "../../wire/admin-messages.js";
-import type { PartitionLeaderMessage } from "../../wire/messages.js";
+import type { BrokerMetadata, ClientLimits, MetadataDelta, MetadataMessage, PartitionMetadata, TopicMetadata } from "../../wire/messages/admin-messages.js";
+import type { PartitionLeaderMessage } from "../../wire/messages/messages.js";
 
 /** The leader and the term of a partition. `nodeId` is 0 if the partition has no leader or its leader is unknown. */
 export interface PartitionRoute {

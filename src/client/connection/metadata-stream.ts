@@ -1,8 +1,8 @@
 import type * as grpc from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.js";
 import type { Clock, Timer } from "../../base/ports.js";
-import type { WatchMetadataRequest, WatchMetadataResponse } from "../../wire/admin-messages.js";
 import { callUnary, openServerStream } from "../../wire/call.js";
+import type { WatchMetadataRequest, WatchMetadataResponse } from "../../wire/messages/admin-messages.js";
 import { clusterService } from "../../wire/services.js";
 import { healthService } from "../../wire/standard-services.js";
 import { fromGrpcError } from "../../wire/status.js";

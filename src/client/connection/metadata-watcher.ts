@@ -1,6 +1,6 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import type { Timer } from "../../base/ports.js";
-import type { WatchMetadataRequest, WatchMetadataResponse } from "../../wire/admin-messages.js";
+import type { WatchMetadataRequest, WatchMetadataResponse } from "../../wire/messages/admin-messages.js";
 import { pause } from "../abortable.js";
 import { isRefusal } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";

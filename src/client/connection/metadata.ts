@@ -1,7 +1,7 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { topicNotFound } from "../../base/refusals.js";
-import type { TopicMetadata } from "../../wire/admin-messages.js";
-import type { Init, PartitionLeaderMessage } from "../../wire/messages.js";
+import type { TopicMetadata } from "../../wire/messages/admin-messages.js";
+import type { Init, PartitionLeaderMessage } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import { clusterService } from "../../wire/services.js";
 import { abortable, pause } from "../abortable.js";

@@ -1,7 +1,7 @@
 import type { Metadata } from "@grpc/grpc-js";
 import type { Throttle } from "../../base/access/access.js";
 import type { Logger } from "../../base/ports.js";
-import { throttleInHeaders } from "../../wire/throttle.js";
+import { throttleInHeaders } from "../../wire/codecs/throttle.js";
 import type { Dial } from "../../wire/transport.js";
 
 /** A notice that a quota has delayed or refused a request of this client, or holds back records for it. */

@@ -1,7 +1,7 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
-import type { OffsetFetchAnswer } from "../../wire/group-messages.js";
-import type { PositionMessage } from "../../wire/messages.js";
+import type { OffsetFetchAnswer } from "../../wire/messages/group-messages.js";
+import type { PositionMessage } from "../../wire/messages/messages.js";
 import { groupService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
 import { pause } from "../abortable.js";

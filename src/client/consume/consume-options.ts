@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { KIB, limits, MIB } from "../../base/limits.js";
 import { checkGroupName, checkTopicName } from "../../base/names.js";
-import { AssignmentStrategyCode } from "../../wire/group-messages.js";
+import { AssignmentStrategyCode } from "../../wire/messages/group-messages.js";
 import { checkNames, checkNumber, type NumberOption, refuse } from "../option-checks.js";
 import { type Isolation, isUncommitted } from "../read/read-options.js";
 import type { Serializer } from "../serializers.js";

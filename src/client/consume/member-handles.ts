@@ -1,4 +1,4 @@
-import type { OwnedPartitionMessage } from "../../wire/group-messages.js";
+import type { OwnedPartitionMessage } from "../../wire/messages/group-messages.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";
 import type { Connections } from "../connection/connections.js";

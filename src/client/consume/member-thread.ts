@@ -2,7 +2,7 @@
 import { parentPort } from "node:worker_threads";
 import { assert } from "../../base/assert.js";
 import { systemClock, systemRandom } from "../../base/system-ports.js";
-import { dial } from "../../wire/grpc-channel.js";
+import { dial } from "../../wire/channel/grpc-channel.js";
 import { LocalMemberHost } from "./local-member-host.js";
 import type { MemberHostMessage } from "./member-messages.js";
 

@@ -2,7 +2,7 @@ import { assert } from "../../base/assert.js";
 import { type QuireError, toQuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { callUnary } from "../../wire/call.js";
-import type { CommitAnswer, CommitOffsetsResponse } from "../../wire/group-messages.js";
+import type { CommitAnswer, CommitOffsetsResponse } from "../../wire/messages/group-messages.js";
 import { groupService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
 import { abortable } from "../abortable.js";

@@ -1,5 +1,5 @@
 import type { QuireError, Reason } from "../../base/errors.js";
-import type { PositionMessage } from "../../wire/messages.js";
+import type { PositionMessage } from "../../wire/messages/messages.js";
 import type { FetchedBatch } from "../read/partition-subscription.js";
 import { ReadSession, type ReadSessionParts } from "../read/read-session.js";
 import { PartitionBuffer, PartitionBuffers } from "./partition-buffers.js";

@@ -4,7 +4,7 @@ import { assert } from "../../base/assert.js";
 import type { QuireError } from "../../base/errors.js";
 import type { BatchJob, Duplicate, JobOptions } from "../../base/queues/job-options.js";
 import { plainHeader, type RecordBatchHeader, withBody } from "../../base/records/record-batch.js";
-import type { HeaderContent, RecordsEncoder } from "../../wire/records-codec.js";
+import type { HeaderContent, RecordsEncoder } from "../../wire/codecs/records-codec.js";
 import { type BatchCompressor, COMPRESS_BYTES_MIN } from "../compression/batch-compressor.js";
 import type { EncoderPool } from "./encoder-pool.js";
 import type { QueuedBatch } from "./partition-queue.js";

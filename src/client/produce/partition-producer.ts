@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { Acks } from "../../base/records/record-batch.js";
-import type { ProduceResult } from "../../wire/messages.js";
+import type { ProduceResult } from "../../wire/messages/messages.js";
 import { fromStatus } from "../../wire/status.js";
 import { isRefusal } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";

@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { shortened, shown } from "../../base/shown.js";
-import type { HeaderContent } from "../../wire/records-codec.js";
+import type { HeaderContent } from "../../wire/codecs/records-codec.js";
 import { checkNames, refuse } from "../option-checks.js";
 import { schemaOf, type TopicSchema } from "../schema/topic-schema.js";
 import type { Serializer } from "../serializers.js";

@@ -1,6 +1,6 @@
 import { assert } from "../../base/assert.js";
-import type { LeaseMessage } from "../../wire/queue-messages.js";
-import { RecordsCursor } from "../../wire/records-codec.js";
+import { RecordsCursor } from "../../wire/codecs/records-codec.js";
+import type { LeaseMessage } from "../../wire/messages/queue-messages.js";
 import { BodyCopier } from "../read/received-record.js";
 import type { Serializer } from "../serializers.js";
 import type { Freshness } from "./block-watch.js";

@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
-import type { RecordsCursor } from "../../wire/records-codec.js";
+import type { RecordsCursor } from "../../wire/codecs/records-codec.js";
 import { checkNumber, refuse } from "../option-checks.js";
 import { type BodyCopier, ReceivedRecord } from "../read/received-record.js";
 import type { Serializer } from "../serializers.js";

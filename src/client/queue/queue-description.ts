@@ -1,5 +1,5 @@
-import type { JobEventMessage, ListedJobMessage, QueueMessage } from "../../wire/queue-messages.js";
-import { JOB_EVENT_KINDS } from "../../wire/queue-messages.js";
+import type { JobEventMessage, ListedJobMessage, QueueMessage } from "../../wire/messages/queue-messages.js";
+import { JOB_EVENT_KINDS } from "../../wire/messages/queue-messages.js";
 import type { QueueLimits, QueueOptions, QueueRetries } from "./work-options.js";
 
 /** A queue group with its settings. */

@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
 import type { QueueSettings } from "../../base/queues/queue-settings.js";
-import { JOB_STATE_NAMES, type QueueMessage } from "../../wire/queue-messages.js";
+import { JOB_STATE_NAMES, type QueueMessage } from "../../wire/messages/queue-messages.js";
 import { queueService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";

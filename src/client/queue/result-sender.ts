@@ -1,7 +1,7 @@
 import { InFlightMap } from "../../base/algorithms/in-flight-map.js";
 import { DELAYED_RELEASE_LEVEL } from "../../base/feature-level.js";
 import { queueLimits } from "../../base/limits.js";
-import { OUTCOMES, type SettlementResult } from "../../wire/queue-messages.js";
+import { OUTCOMES, type SettlementResult } from "../../wire/messages/queue-messages.js";
 import { fromStatus } from "../../wire/status.js";
 import type { HeldLease } from "./held-lease.js";
 import type { Job, JobResult } from "./job.js";

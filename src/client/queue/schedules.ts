@@ -1,6 +1,6 @@
 import { queueLimits } from "../../base/limits.js";
 import { checkScheduleName } from "../../base/names.js";
-import type { ScheduleMessage } from "../../wire/queue-messages.js";
+import type { ScheduleMessage } from "../../wire/messages/queue-messages.js";
 import { queueService } from "../../wire/services.js";
 import { abortable } from "../abortable.js";
 import type { CallLimits } from "../connection/calls.js";

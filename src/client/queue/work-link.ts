@@ -1,8 +1,8 @@
 import type * as grpc from "@grpc/grpc-js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { openBidi } from "../../wire/call.js";
-import type { Init } from "../../wire/messages.js";
-import type { SettlementMessage, WorkOpen, WorkRequest, WorkResponse } from "../../wire/queue-messages.js";
+import type { Init } from "../../wire/messages/messages.js";
+import type { SettlementMessage, WorkOpen, WorkRequest, WorkResponse } from "../../wire/messages/queue-messages.js";
 import { queueService } from "../../wire/services.js";
 import { fromGrpcError } from "../../wire/status.js";
 import type { ClientPorts } from "../client-ports.js";

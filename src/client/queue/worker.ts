@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Timer } from "../../base/ports.js";
-import type { WorkResponse } from "../../wire/queue-messages.js";
+import type { WorkResponse } from "../../wire/messages/queue-messages.js";
 import { isRefusal } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";

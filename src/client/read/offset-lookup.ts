@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import type { PositionMessage } from "../../wire/messages.js";
+import type { PositionMessage } from "../../wire/messages/messages.js";
 import { fetchService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
 import { pause } from "../abortable.js";

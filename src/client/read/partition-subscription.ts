@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import type { PartitionLeaderMessage, PositionMessage, RecordBatch, SubscribeBatches, SubscribeEnd, SubscribeStarted } from "../../wire/messages.js";
+import type { PartitionLeaderMessage, PositionMessage, RecordBatch, SubscribeBatches, SubscribeEnd, SubscribeStarted } from "../../wire/messages/messages.js";
 import { fromStatus } from "../../wire/status.js";
 import type { ClientPorts } from "../client-ports.js";
 import { ConditionTimer } from "../condition-timer.js";

@@ -1,7 +1,7 @@
 import { Fifo } from "../../base/algorithms/fifo.js";
 import type { QuireError } from "../../base/errors.js";
 import type { Timer } from "../../base/ports.js";
-import type { PositionMessage } from "../../wire/messages.js";
+import type { PositionMessage } from "../../wire/messages/messages.js";
 import { isRefusal } from "../access/refusal.js";
 import type { ClientPorts } from "../client-ports.js";
 import type { ClientOptions } from "../connect-options.js";

@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { KIB } from "../../base/limits.js";
-import type { RecordBatch } from "../../wire/messages.js";
-import { RecordsCursor } from "../../wire/records-codec.js";
+import { RecordsCursor } from "../../wire/codecs/records-codec.js";
+import type { RecordBatch } from "../../wire/messages/messages.js";
 import type { BatchBody } from "../compression/body-decompressor.js";
 import type { Serializer } from "../serializers.js";
 

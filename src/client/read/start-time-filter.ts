@@ -1,5 +1,5 @@
-import type { RecordBatch } from "../../wire/messages.js";
-import { RecordsCursor } from "../../wire/records-codec.js";
+import { RecordsCursor } from "../../wire/codecs/records-codec.js";
+import type { RecordBatch } from "../../wire/messages/messages.js";
 import type { BatchBody } from "../compression/body-decompressor.js";
 import type { FetchedBatch } from "./partition-subscription.js";
 

@@ -1,7 +1,15 @@
 import type * as grpc from "@grpc/grpc-js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { openBidi } from "../../wire/call.js";
-import type { Init, SubscribeAdd, SubscribeBatches, SubscribeEnd, SubscribeRequest, SubscribeResponse, SubscribeStarted } from "../../wire/messages.js";
+import type {
+  Init,
+  SubscribeAdd,
+  SubscribeBatches,
+  SubscribeEnd,
+  SubscribeRequest,
+  SubscribeResponse,
+  SubscribeStarted,
+} from "../../wire/messages/messages.js";
 import { fetchService } from "../../wire/services.js";
 import { fromGrpcError } from "../../wire/status.js";
 import type { ClientPorts } from "../client-ports.js";

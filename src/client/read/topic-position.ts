@@ -1,5 +1,5 @@
 import { shown } from "../../base/shown.js";
-import { NamedPosition, type PositionMessage } from "../../wire/messages.js";
+import { NamedPosition, type PositionMessage } from "../../wire/messages/messages.js";
 import { refuse } from "../option-checks.js";
 
 /**

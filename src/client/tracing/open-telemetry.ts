@@ -12,7 +12,7 @@ import type {
 } from "@opentelemetry/api";
 import { QuireError } from "../../base/errors.js";
 import type { Logger } from "../../base/ports.js";
-import type { HeaderContent } from "../../wire/records-codec.js";
+import type { HeaderContent } from "../../wire/codecs/records-codec.js";
 import { ROOT_CONTEXT } from "./root-context.js";
 
 /** What an application has registered with OpenTelemetry. */

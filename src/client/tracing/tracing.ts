@@ -2,7 +2,7 @@
 import type { Attributes, Context, Link, SpanKind } from "@opentelemetry/api";
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
-import type { HeaderContent } from "../../wire/records-codec.js";
+import type { HeaderContent } from "../../wire/codecs/records-codec.js";
 import type { Dial } from "../../wire/transport.js";
 import type { ClientOptions } from "../connect-options.js";
 import { type Handler, isThenable } from "../consume/handler.js";

@@ -1,10 +1,10 @@
 /** Adds the offsets and jobs of requests to the present transaction of a producer, and their partitions to `participants`. */
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { queueLimits, transactionLimits } from "../../base/limits.js";
-import type { Init } from "../../wire/messages.js";
+import type { Init } from "../../wire/messages/messages.js";
+import type { ProgressMessage } from "../../wire/messages/transaction-messages.js";
 import { transactionService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
-import type { ProgressMessage } from "../../wire/transaction-messages.js";
 import type { Calls } from "../connection/calls.js";
 import type { CommitRequest, JobProgress, OffsetProgress } from "./commit-request.js";
 import type { RegisteredProducer } from "./registered-producers.js";

@@ -1,6 +1,6 @@
 import { assert } from "../../base/assert.js";
 import type { JobOptions } from "../../base/queues/job-options.js";
-import type { Content, HeaderContent } from "../../wire/records-codec.js";
+import type { Content, HeaderContent } from "../../wire/codecs/records-codec.js";
 import type { OutgoingRecord } from "../produce/outgoing-batch.js";
 import { recordSize } from "../produce/record-size.js";
 import type { WriteRequest } from "../produce/topic-writer.js";

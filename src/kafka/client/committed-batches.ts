@@ -1,7 +1,7 @@
 /** Finds the batches in a Fetch response that a consumer with `read_committed` passes to its program. */
 import { QuireError } from "../../base/errors.js";
 import { KafkaBatchAt as At, KAFKA_MAGIC, KafkaAttribute, kafkaAttributesOf, readInt64BE } from "../../base/records/kafka-batch.js";
-import { KafkaCursor } from "../../wire/kafka-cursor.js";
+import { KafkaCursor } from "../../wire/kafka-batches/kafka-cursor.js";
 import { crc32c } from "../records/crc32c.js";
 import type { AbortedTransaction } from "./generated/fetch.js";
 

@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
-import { type ClientTls, loadClientTls } from "../../wire/client-tls.js";
+import { type ClientTls, loadClientTls } from "../../wire/channel/client-tls.js";
 import type { ClientCodec } from "../protocol/api-codec.js";
 import { type ApiVersion, ApiVersionsClient } from "./generated/api-versions.js";
 import { KafkaConnection, type KafkaConnectionOptions } from "./kafka-connection.js";

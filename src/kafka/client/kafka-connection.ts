@@ -5,7 +5,7 @@ import { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Clock, Timer } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
-import { explainTlsError } from "../../wire/tls-failure.js";
+import { explainTlsError } from "../../wire/channel/tls-failure.js";
 import type { ClientCodec } from "../protocol/api-codec.js";
 import { encodeRequest, LENGTH_BYTES, readResponseBody } from "../protocol/headers.js";
 import { MalformedMessageError } from "../protocol/malformed-message-error.js";

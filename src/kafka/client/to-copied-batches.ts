@@ -10,9 +10,9 @@ import { KafkaBatchAt as At, KafkaCompression, kafkaCompressionOf, readInt64BE }
 import { Compression } from "../../base/records/record-batch.js";
 import { loadCodec } from "../../wire/compression/codecs.js";
 import { uncompressKafkaRecords } from "../../wire/compression/uncompress-kafka-records.js";
-import { GrowingBytes, signedSize } from "../../wire/growing-bytes.js";
-import { KafkaCursor } from "../../wire/kafka-cursor.js";
-import { plainKafkaToRecords } from "../../wire/kafka-to-records.js";
+import { GrowingBytes, signedSize } from "../../wire/kafka-batches/growing-bytes.js";
+import { KafkaCursor } from "../../wire/kafka-batches/kafka-cursor.js";
+import { plainKafkaToRecords } from "../../wire/kafka-batches/kafka-to-records.js";
 import { NO_BYTES } from "../protocol/empty-values.js";
 
 /** Half of what a batch may have, because the conversion can make records larger. */

@@ -2,9 +2,9 @@ import { MIB } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
 import { BodyFormat, type Frame } from "../../base/records/frame.js";
 import { Compression } from "../../base/records/record-batch.js";
+import { RecordsCursor } from "../../wire/codecs/records-codec.js";
 import { uncompressBatch } from "../../wire/compression/uncompress-batch.js";
-import { kafkaToRecords } from "../../wire/kafka-to-records.js";
-import { RecordsCursor } from "../../wire/records-codec.js";
+import { kafkaToRecords } from "../../wire/kafka-batches/kafka-to-records.js";
 
 export interface TimedOffset {
   readonly offset: number;

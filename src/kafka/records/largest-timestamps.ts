@@ -3,7 +3,7 @@ import { limits } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
 import { KafkaBatchAt as At, kafkaCompressionOf } from "../../base/records/kafka-batch.js";
 import { uncompressKafkaRecords } from "../../wire/compression/uncompress-kafka-records.js";
-import { KafkaCursor } from "../../wire/kafka-cursor.js";
+import { KafkaCursor } from "../../wire/kafka-batches/kafka-cursor.js";
 import { SLICE_BYTES } from "./kafka-batches.js";
 import type { OfferedKafkaBatch } from "./offer-kafka-batch.js";
 

@@ -12,7 +12,7 @@ import {
 } from "../../base/records/kafka-batch.js";
 import { Compression } from "../../base/records/record-batch.js";
 import type { KafkaRecords, OfferedBatch } from "../../broker/data-plane-port.js";
-import { KafkaCursor } from "../../wire/kafka-cursor.js";
+import { KafkaCursor } from "../../wire/kafka-batches/kafka-cursor.js";
 import { crc32c } from "./crc32c.js";
 
 export interface OfferedKafkaBatch extends OfferedBatch {

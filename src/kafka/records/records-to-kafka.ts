@@ -1,10 +1,10 @@
 import { QuireError } from "../../base/errors.js";
 import { KafkaBatchAt } from "../../base/records/kafka-batch.js";
 import type { RecordBatchHeader } from "../../base/records/record-batch.js";
-import { GrowingBytes, signedSize } from "../../wire/growing-bytes.js";
-import { KAFKA_HEADERS_MAX } from "../../wire/kafka-cursor.js";
-import { ProtoReader } from "../../wire/proto-reader.js";
-import { HeaderField, RecordField, RecordsCursor } from "../../wire/records-codec.js";
+import { HeaderField, RecordField, RecordsCursor } from "../../wire/codecs/records-codec.js";
+import { GrowingBytes, signedSize } from "../../wire/kafka-batches/growing-bytes.js";
+import { KAFKA_HEADERS_MAX } from "../../wire/kafka-batches/kafka-cursor.js";
+import { ProtoReader } from "../../wire/protobuf/proto-reader.js";
 
 const NULL = -1;
 

@@ -1,5 +1,5 @@
 import { KIB, limits, MIB } from "../../base/limits.js";
-import { STRANGER_CONNECTIONS_MAX } from "../../wire/stranger-limits.js";
+import { STRANGER_CONNECTIONS_MAX } from "../../wire/server/stranger-limits.js";
 
 export interface ListenerLimits {
   readonly connections: number;

@@ -4,7 +4,7 @@ import { type CallContext, maySee } from "../../base/call-context.js";
 import { brokerStateNumber, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
 import { limits } from "../../base/limits.js";
 import { askController } from "../../routing/operations/ask-controller.js";
-import type { Empty, Init } from "../../wire/messages.js";
+import type { Empty, Init } from "../../wire/messages/messages.js";
 import {
   type CancelMovesRequest,
   type CancelMovesResponse,
@@ -16,7 +16,7 @@ import {
   type SetBrokerStateRequest,
   type StartMovesRequest,
   type ThrottleMovesRequest,
-} from "../../wire/operations-messages.js";
+} from "../../wire/messages/operations-messages.js";
 import type { Edge } from "../edge.js";
 import { decodePageToken, encodePageToken } from "../page-token.js";
 import { count, integerOr, nodeIdField, refuseField } from "../validate.js";

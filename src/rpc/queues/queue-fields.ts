@@ -6,7 +6,7 @@ import type { Settlement } from "../../broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import { catchUpWithTopic } from "../../routing/newest-topic.js";
 import { findQueue } from "../../routing/queues/queue-groups.js";
-import { type JobResult, OUTCOMES } from "../../wire/queue-messages.js";
+import { type JobResult, OUTCOMES } from "../../wire/messages/queue-messages.js";
 import type { Edge } from "../edge.js";
 import { groupName, integer, integerOr, refuseField, topicName } from "../validate.js";
 

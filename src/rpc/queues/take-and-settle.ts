@@ -7,9 +7,9 @@ import type { LeaseDelivery, PartitionRequest, Verdict } from "../../broker/queu
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import { askPartitions } from "../../routing/queues/peer-requests.js";
 import { take as takeLeases } from "../../routing/queues/take.js";
-import type { Init } from "../../wire/messages.js";
-import type { JobMessage, JobResult, SettleRequest, SettleResponse, TakeRequest, TakeResponse } from "../../wire/queue-messages.js";
-import { RecordsCursor } from "../../wire/records-codec.js";
+import { RecordsCursor } from "../../wire/codecs/records-codec.js";
+import type { Init } from "../../wire/messages/messages.js";
+import type { JobMessage, JobResult, SettleRequest, SettleResponse, TakeRequest, TakeResponse } from "../../wire/messages/queue-messages.js";
 import { toStatus } from "../../wire/status.js";
 import { type Edge, partRefused } from "../edge.js";
 import { count, integer, integerOr } from "../validate.js";

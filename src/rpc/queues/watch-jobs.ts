@@ -1,7 +1,7 @@
 import { MIB } from "../../base/limits.js";
 import type { JobWatcher } from "../../broker/queues/queues-port.js";
-import type { Init } from "../../wire/messages.js";
-import { JOB_EVENT_KINDS, type WatchJobsRequest, type WatchJobsResponse } from "../../wire/queue-messages.js";
+import type { Init } from "../../wire/messages/messages.js";
+import { JOB_EVENT_KINDS, type WatchJobsRequest, type WatchJobsResponse } from "../../wire/messages/queue-messages.js";
 import type { Edge } from "../edge.js";
 import type { ServerStream } from "../server-stream.js";
 import { queueIdField } from "./queue-fields.js";

@@ -4,7 +4,7 @@ import { isJwtName, isStoredName, JWT_PREFIX } from "../../base/access/access-na
 import { isRuleName } from "../../base/access/rule-names.js";
 import { accessLimits } from "../../base/limits.js";
 import { isTokenId } from "../../security/logins/api-token.js";
-import type { ChangeRulesRequest, SetQuotaRequest } from "../../wire/security-messages.js";
+import type { ChangeRulesRequest, SetQuotaRequest } from "../../wire/messages/security-messages.js";
 import { count, integer, refuseField, required } from "../validate.js";
 
 const STORED_NAMES = `1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @`;

@@ -4,7 +4,7 @@ import { accessLimits } from "../../base/limits.js";
 import { describeUser } from "../../cluster/access-info.js";
 import { ruleKey } from "../../cluster/metadata/rule-table.js";
 import { newestAccess } from "../../routing/access.js";
-import type * as messages from "../../wire/security-messages.js";
+import type * as messages from "../../wire/messages/security-messages.js";
 import type { Edge } from "../edge.js";
 import { ListPage } from "../list-page.js";
 import { refuseField } from "../validate.js";

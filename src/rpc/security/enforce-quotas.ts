@@ -2,7 +2,7 @@ import type { Throttle } from "../../base/access/access.js";
 import type { CountedConnection } from "../../security/quotas/connection-counts.js";
 import type { Meter, Usage } from "../../security/quotas/meter.js";
 import type { Quotas } from "../../security/quotas/quotas.js";
-import { acceptsNotices, throttleHeaders } from "../../wire/throttle.js";
+import { acceptsNotices, throttleHeaders } from "../../wire/codecs/throttle.js";
 import type { ActiveCall } from "../active-call.js";
 import type { CallStep } from "../call-pipeline.js";
 import { clientIdOf } from "./client-id.js";

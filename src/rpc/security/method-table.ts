@@ -6,11 +6,11 @@
 import type { Permission } from "../../base/access/access.js";
 import { type ControllerRequest, isRead } from "../../routing/operations/controller-request.js";
 import { isTokenId } from "../../security/logins/api-token.js";
-import type { JoinEnter } from "../../wire/group-messages.js";
-import type { ProduceBatch } from "../../wire/messages.js";
-import type { WorkOpen } from "../../wire/queue-messages.js";
+import type { JoinEnter } from "../../wire/messages/group-messages.js";
+import type { ProduceBatch } from "../../wire/messages/messages.js";
+import type { WorkOpen } from "../../wire/messages/queue-messages.js";
+import type { GetHistoryRequest } from "../../wire/messages/statistics-messages.js";
 import type * as services from "../../wire/services.js";
-import type { GetHistoryRequest } from "../../wire/statistics-messages.js";
 import { parseJobToken } from "../queues/job-token.js";
 import type { CallRow, ServiceRows, StreamRow } from "./method-row.js";
 import {

@@ -3,13 +3,13 @@
 import { limits } from "../../base/limits.js";
 import type { CopiedBatch } from "../../base/records/copied-batch.js";
 import type { Usage } from "../../security/quotas/meter.js";
-import type { ExportBatchesResponse } from "../../wire/backup-messages.js";
-import type { ReadCopyResponse, WriteCopyRequest } from "../../wire/copy-messages.js";
-import type { AppendRecord, AppendRequest } from "../../wire/data-messages.js";
-import type { FetchResponse, Init, ProduceRequest, RecordBatch, SubscribeRequest, SubscribeResponse } from "../../wire/messages.js";
-import type { TakeResponse } from "../../wire/queue-messages.js";
+import type { ExportBatchesResponse } from "../../wire/messages/backup-messages.js";
+import type { ReadCopyResponse, WriteCopyRequest } from "../../wire/messages/copy-messages.js";
+import type { AppendRecord, AppendRequest } from "../../wire/messages/data-messages.js";
+import type { FetchResponse, Init, ProduceRequest, RecordBatch, SubscribeRequest, SubscribeResponse } from "../../wire/messages/messages.js";
+import type { TakeResponse } from "../../wire/messages/queue-messages.js";
+import type { TransactRequest } from "../../wire/messages/transaction-messages.js";
 import { backupService, copyService, fetchService, produceService, queueService, securityService, transactionService } from "../../wire/services.js";
-import type { TransactRequest } from "../../wire/transaction-messages.js";
 
 export interface Amount {
   readonly records: number;

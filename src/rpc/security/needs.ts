@@ -6,7 +6,7 @@ import { queueLimits } from "../../base/limits.js";
 import { defaultQueueSettings, type QueueSettings } from "../../base/queues/queue-settings.js";
 import type { ConfigureQueue } from "../../cluster/queue-info.js";
 import type { Routing } from "../../routing/routing.js";
-import type { ProgressMessage } from "../../wire/transaction-messages.js";
+import type { ProgressMessage } from "../../wire/messages/transaction-messages.js";
 import { parseJobToken } from "../queues/job-token.js";
 
 /** Resolves the ids in requests to names. */

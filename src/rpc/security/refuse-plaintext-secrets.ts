@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import type { SetUserRequest } from "../../wire/security-messages.js";
+import type { SetUserRequest } from "../../wire/messages/security-messages.js";
 import { securityService } from "../../wire/services.js";
 import type { ActiveCall } from "../active-call.js";
 import type { CallStep } from "../call-pipeline.js";

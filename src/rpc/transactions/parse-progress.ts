@@ -1,6 +1,6 @@
 import { queueLimits, transactionLimits } from "../../base/limits.js";
 import type { Progress } from "../../routing/transactions/add-progress.js";
-import type { ProgressMessage } from "../../wire/transaction-messages.js";
+import type { ProgressMessage } from "../../wire/messages/transaction-messages.js";
 import { parseJobToken } from "../queues/job-token.js";
 import { count, groupName, integer, memberIdField, offsetField, partitionNumber, refuseField, topicName } from "../validate.js";
 

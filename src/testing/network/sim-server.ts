@@ -22,7 +22,7 @@ const RECEIVE_BYTES_MAX = 4 * 1024 * 1024;
 
 const bytesMax = (given: unknown, otherwise: number): number => (typeof given === "number" && given >= 0 ? given : otherwise);
 
-/** A gRPC server like those of `src/wire/grpc-server.ts`: it rejects malformed requests before they reach a handler. */
+/** A gRPC server like those of `src/wire/server/grpc-server.ts`: it rejects malformed requests before they reach a handler. */
 export class SimServer implements EndpointOwner, RpcServer {
   readonly process: SimProcess;
   readonly #network: ServerNetwork;

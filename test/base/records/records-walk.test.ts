@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { walkRecords } from "../../../src/base/records/records-walk.js";
-import { RecordsCursor, RecordsEncoder } from "../../../src/wire/records-codec.js";
+import { RecordsCursor, RecordsEncoder } from "../../../src/wire/codecs/records-codec.js";
 
 const encode = (values: readonly Uint8Array[]): Buffer => {
   const encoder = new RecordsEncoder();

@@ -6,7 +6,7 @@ import { exportCarried } from "../../../src/broker/backup/export-batches.js";
 import { encodeCarried } from "../../../src/broker/queues/state/carried-entry.js";
 import { recordCodec } from "../../../src/node/record-codec.js";
 import type { Replica } from "../../../src/replica/replica-ports.js";
-import { RecordsEncoder } from "../../../src/wire/records-codec.js";
+import { RecordsEncoder } from "../../../src/wire/codecs/records-codec.js";
 import { Partition } from "../queues/state/partition.js";
 
 test("the batch of a carried record states the record's own timestamp as its largest", async () => {

@@ -13,7 +13,7 @@ import type { TopicSettings } from "../../../src/cluster/view.js";
 import { recordCodec } from "../../../src/node/record-codec.js";
 import type { LocalReplica } from "../../../src/replica/replica.js";
 import type { Proposal } from "../../../src/replica/replica-ports.js";
-import { RecordsCursor, RecordsEncoder } from "../../../src/wire/records-codec.js";
+import { RecordsCursor, RecordsEncoder } from "../../../src/wire/codecs/records-codec.js";
 import { proposeTo, ReplicaCluster } from "../../replica/replica-cluster.js";
 import { settle } from "../../support/fake-clock.js";
 import { FakeGroupsView } from "../../support/fake-groups-view.js";

@@ -4,7 +4,7 @@ import { crc32 } from "node:zlib";
 import fc from "fast-check";
 import { plainHeader } from "../../../src/base/records/record-batch.js";
 import { type EncodedBatch, isMergeable, mergedBytesMax, mergeRecords } from "../../../src/broker/merge/merge-records.js";
-import { RecordsCursor, RecordsEncoder } from "../../../src/wire/records-codec.js";
+import { RecordsCursor, RecordsEncoder } from "../../../src/wire/codecs/records-codec.js";
 import { BASE_TIMESTAMP_MS } from "../../support/batches.js";
 
 // Sizes around 127 bytes, at which the length of a record takes another byte.

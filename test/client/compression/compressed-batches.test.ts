@@ -5,7 +5,7 @@ import zlib, { crc32, gzipSync } from "node:zlib";
 import { MIB } from "../../../src/base/limits.js";
 import { Compression } from "../../../src/base/records/record-batch.js";
 import { bytes, type CompressionName, connect, QuireError, text } from "../../../src/client/index.js";
-import type { RecordBatch } from "../../../src/wire/messages.js";
+import type { RecordBatch } from "../../../src/wire/messages/messages.js";
 import { batchOf } from "../../support/batches.js";
 import { connected } from "../harness.js";
 

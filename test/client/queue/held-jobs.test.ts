@@ -4,7 +4,7 @@ import { HeldJobs, type HeldJobsParts } from "../../../src/client/queue/held-job
 import type { HeldLease, LeaseSource } from "../../../src/client/queue/held-lease.js";
 import { Verdicts } from "../../../src/client/queue/verdicts.js";
 import { bytes } from "../../../src/client/serializers.js";
-import { RecordsEncoder } from "../../../src/wire/records-codec.js";
+import { RecordsEncoder } from "../../../src/wire/codecs/records-codec.js";
 
 const JOBS = { partition: 0, leaseId: 7, offsets: [3] };
 const PLAIN = { alone: false, expiresMs: [], sentMs: 0 };

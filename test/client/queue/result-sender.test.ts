@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RELEASE, ResultSender, type ResultSenderParts } from "../../../src/client/queue/result-sender.js";
-import { OUTCOMES } from "../../../src/wire/queue-messages.js";
+import { OUTCOMES } from "../../../src/wire/messages/queue-messages.js";
 
 test("a cluster that would ignore the delay of a returned job gets a retry instead", () => {
   const sentAt = (level: number): unknown[] => {

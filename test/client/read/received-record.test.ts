@@ -4,7 +4,7 @@ import { KIB } from "../../../src/base/limits.js";
 import { plainHeader } from "../../../src/base/records/record-batch.js";
 import { ReceivedBatch, type ReceivedRecord } from "../../../src/client/read/received-record.js";
 import { bytes } from "../../../src/client/serializers.js";
-import { RecordsEncoder } from "../../../src/wire/records-codec.js";
+import { RecordsEncoder } from "../../../src/wire/codecs/records-codec.js";
 
 /** Returns a batch with a record for each length. The key is the number of the record, and every byte of the value, too. */
 function received(valueBytes: readonly number[]): { readonly body: Buffer; readonly records: ReceivedRecord<Uint8Array>[] } {

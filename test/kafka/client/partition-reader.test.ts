@@ -9,7 +9,7 @@ import type { KafkaCluster } from "../../../src/kafka/client/kafka-cluster.js";
 import { PartitionReader } from "../../../src/kafka/client/partition-reader.js";
 import { toCopiedBatches } from "../../../src/kafka/client/to-copied-batches.js";
 import { uncompressBatch } from "../../../src/wire/compression/uncompress-batch.js";
-import { plainKafkaToRecords } from "../../../src/wire/kafka-to-records.js";
+import { plainKafkaToRecords } from "../../../src/wire/kafka-batches/kafka-to-records.js";
 import { ALL_PACKINGS, type BatchOptions, type KafkaRecord, kafkaBatch, kafkaRecord, resealed } from "../../support/kafka-records.js";
 
 function batchAt(offset: number, records: readonly KafkaRecord[], options?: BatchOptions): Buffer {

@@ -10,7 +10,7 @@ import { ErrorCode } from "../../../src/kafka/protocol/error-codes.js";
 import { offerKafkaBatch } from "../../../src/kafka/records/offer-kafka-batch.js";
 import type { KafkaCall } from "../../../src/kafka/server/api.js";
 import type { Routing } from "../../../src/routing/routing.js";
-import { RecordsEncoder } from "../../../src/wire/records-codec.js";
+import { RecordsEncoder } from "../../../src/wire/codecs/records-codec.js";
 import { CompactedCluster, AT as PRICES } from "../../broker/compaction/compacted-cluster.js";
 import { AT, fixture } from "../../broker/fixture.js";
 import { kafkaBatch, kafkaRecord } from "../../support/kafka-records.js";

@@ -6,7 +6,7 @@ import type { ActiveCall } from "../../../src/rpc/active-call.js";
 import { type AuthenticateOptions, authenticate } from "../../../src/rpc/security/authenticate.js";
 import { refusePlaintextSecrets } from "../../../src/rpc/security/refuse-plaintext-secrets.js";
 import type { ConnectionSecurity } from "../../../src/tls/connection-security.js";
-import { setConnection } from "../../../src/wire/call-connection.js";
+import { setConnection } from "../../../src/wire/server/call-connection.js";
 import { LoginFixture } from "../../security/logins/login-fixture.js";
 import { MockProvider, signingKey } from "../../security/logins/mock-provider.js";
 import { refusal } from "../../support/refusals.js";

@@ -6,7 +6,7 @@ import type { MethodDefinition } from "@grpc/proto-loader";
 import { QuireError } from "../../../src/base/errors.js";
 import { methodTable } from "../../../src/rpc/security/method-table.js";
 import { type Lookup, onQueue, toProgress } from "../../../src/rpc/security/needs.js";
-import type { ProgressMessage } from "../../../src/wire/transaction-messages.js";
+import type { ProgressMessage } from "../../../src/wire/messages/transaction-messages.js";
 import { loadProto, protoRoot } from "../../support/load-proto.js";
 
 const files = readdirSync(join(protoRoot, "quire"), { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".proto"));

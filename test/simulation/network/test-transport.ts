@@ -1,6 +1,6 @@
 import { createServer as createSocketServer } from "node:net";
-import { dial } from "../../../src/wire/grpc-channel.js";
-import { createServer } from "../../../src/wire/grpc-server.js";
+import { dial } from "../../../src/wire/channel/grpc-channel.js";
+import { createServer } from "../../../src/wire/server/grpc-server.js";
 import type { CreateServer, Dial } from "../../../src/wire/transport.js";
 import { TcpProxy } from "../../support/tcp-proxy.js";
 import type { World } from "../kernel/world.js";

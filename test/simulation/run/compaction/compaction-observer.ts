@@ -8,7 +8,7 @@ import { CoordinatorState } from "../../../../src/broker/transactions/coordinato
 import type { ParticipantStep } from "../../../../src/broker/transactions/participant/participant-steps.js";
 import { decodeSteps } from "../../../../src/broker/transactions/steps-codec.js";
 import type { Proposal } from "../../../../src/replica/replica-ports.js";
-import { RecordsCursor } from "../../../../src/wire/records-codec.js";
+import { RecordsCursor } from "../../../../src/wire/codecs/records-codec.js";
 import { checkCompaction } from "../../checkers/compaction/check-compaction.js";
 import { entryOf, type KeyedHistory, type KeyedRead, type KeyedRecord, type KeyedView } from "../../checkers/compaction/keyed-history.js";
 import { RecordLedger } from "../../checkers/transactions/record-ledger.js";

@@ -9,7 +9,7 @@ import { decodeCarriedRange } from "../../../../src/broker/queues/state/carried-
 import { decodeJobIndex } from "../../../../src/broker/queues/state/job-index.js";
 import { QueueState } from "../../../../src/broker/queues/state/queue-state.js";
 import { decodeSteps, type QueueStep } from "../../../../src/broker/queues/state/queue-steps.js";
-import { RecordsCursor } from "../../../../src/wire/records-codec.js";
+import { RecordsCursor } from "../../../../src/wire/codecs/records-codec.js";
 import { AppendedJobs } from "../../checkers/queues/appended-jobs.js";
 import type { JobRecord } from "../../checkers/queues/job-record.js";
 import type { RuleContext } from "../../checkers/queues/job-rules.js";

@@ -10,7 +10,7 @@ import { CoordinatorState, type CoordinatorStep } from "../../../../src/broker/t
 import { OpenTransactions } from "../../../../src/broker/transactions/participant/open-transactions.js";
 import type { ParticipantStep } from "../../../../src/broker/transactions/participant/participant-steps.js";
 import { decodeSteps } from "../../../../src/broker/transactions/steps-codec.js";
-import { RecordsCursor } from "../../../../src/wire/records-codec.js";
+import { RecordsCursor } from "../../../../src/wire/codecs/records-codec.js";
 import { RecordLedger } from "../../checkers/transactions/record-ledger.js";
 import { SameTransactionState } from "../../checkers/transactions/same-transaction-state.js";
 import type { Problem } from "../../checkers/violation.js";

@@ -1,0 +1,106 @@
+import type { Socket } from "node:net";
+import { connect, createSecureContext, type SecureContext, type TLSSocket } from "node:tls";
+import { CallCredentials, ChannelCredentials, type ChannelOptions, type experimental } from "@grpc/grpc-js";
+import type { Clock } from "../base/ports.js";
+import { securityOf } from "../tls/connection-security.js";
+import { explainHandshake } from "../tls/explain-failure.js";
+import type { ReportFailure } from "../tls/failure-log.js";
+import { contextOptions, type MaterialSource, type TlsMaterial } from "../tls/tls-material.js";
+import { EXPECTED_NODE } from "../wire/channel-options.js";
+
+export interface BrokerCredentialsOptions {
+  readonly source: MaterialSource;
+  readonly clock: Clock;
+  readonly onFailure: ReportFailure;
+}
+
+/** grpc-js has no limit for a handshake, and a channel would wait for it forever. */
+const HANDSHAKE_MS_MAX = 10_000;
+const CLOSED_AFTER_HANDSHAKE = "the other broker closed the connection after the handshake; its log says whether it has refused this broker's certificate";
+
+/**
+ * Mutual TLS for channels to other brokers. Each new connection uses the present material, also on a channel that is older than a renewal.
+ *
+ * The node id in the certificate identifies the other side, not its host name: brokers move to addresses that their certificates cannot know.
+ */
+export class BrokerCredentials extends ChannelCredentials {
+  readonly #options: BrokerCredentialsOptions;
+  #context: { readonly material: TlsMaterial; readonly secureContext: SecureContext } | undefined;
+
+  constructor(options: BrokerCredentialsOptions) {
+    super();
+    this.#options = options;
+  }
+
+  _isSecure(): boolean {
+    return true;
+  }
+
+  _equals(other: ChannelCredentials): boolean {
+    return other === this;
+  }
+
+  _createSecureConnector(target: experimental.GrpcUri, options: ChannelOptions): experimental.SecureConnector {
+    let isWanted = true;
+    const report = (why: string): void => {
+      if (isWanted) this.#options.onFailure(target.path, why);
+    };
+    const inHandshake = new Set<Socket>();
+    return {
+      connect: async (socket) => {
+        inHandshake.add(socket);
+        try {
+          const secured = await this.#handshake(socket, options[EXPECTED_NODE]);
+          // With TLS 1.3, a server judges the client's certificate after the client has finished its handshake.
+          secured.once("close", () => secured.bytesRead === 0 && report(CLOSED_AFTER_HANDSHAKE));
+          return { socket: secured, secure: true };
+        } catch (thrown) {
+          report((thrown as Error).message);
+          throw thrown;
+        } finally {
+          inHandshake.delete(socket);
+        }
+      },
+      waitForReady: async () => {},
+      getCallCredentials: () => CallCredentials.createEmpty(),
+      destroy() {
+        isWanted = false;
+        for (const socket of inHandshake) socket.destroy();
+      },
+    };
+  }
+
+  /** Rejects with an explanation. grpc-js then closes `socket`. */
+  #handshake(socket: Socket, expected: number | undefined): Promise<TLSSocket> {
+    return new Promise((resolve, reject) => {
+      const fail = (why: string): void => {
+        timer.cancel();
+        reject(new Error(why));
+      };
+      const timer = this.#options.clock.after(HANDSHAKE_MS_MAX, () => fail(`the handshake did not end within ${HANDSHAKE_MS_MAX} ms`));
+      // Nothing is sent before `problemOf` has judged the certificate. Node's own check would compare host names.
+      const verification = { rejectUnauthorized: false, checkServerIdentity: () => undefined };
+      const secured = connect({ socket, secureContext: this.#secureContext(), ALPNProtocols: ["h2"], ...verification }, () => {
+        const problem = problemOf(secured, expected);
+        if (problem !== undefined) return fail(problem);
+        timer.cancel();
+        resolve(secured);
+      });
+      secured.on("error", (error) => fail(explainHandshake(error))).once("close", () => fail("the connection was closed during the handshake"));
+    });
+  }
+
+  #secureContext(): SecureContext {
+    const { material } = this.#options.source;
+    if (this.#context?.material !== material) this.#context = { material, secureContext: createSecureContext(contextOptions(material, material.ca)) };
+    return this.#context.secureContext;
+  }
+}
+
+function problemOf(socket: TLSSocket, expected: number | undefined): string | undefined {
+  const { nodeId, certificateProblem = "the other side presented no certificate" } = securityOf(socket, "brokers");
+  if (nodeId === undefined) return certificateProblem;
+  return expected === undefined || nodeId === expected
+    ? undefined
+    : `the certificate is that of broker ${nodeId}, not of broker ${expected}; check the address`;
+}

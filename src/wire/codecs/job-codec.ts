@@ -1,0 +1,79 @@
+/** The codecs of `BatchJob` and `Duplicate`, which travel with batches and their results. */
+import type { BatchJob, Duplicate, JobOptions } from "../../base/queues/job-options.js";
+import type { Init } from "../messages/messages.js";
+import type { ProtoReader } from "../protobuf/proto-reader.js";
+import type { Sink } from "../protobuf/proto-writer.js";
+import { bytesField, fixed32Field, varintField } from "../protobuf/tags.js";
+
+const Job = { position: varintField(1), keyHash: fixed32Field(2), options: bytesField(3) } as const;
+const Options = {
+  priority: varintField(1),
+  delayMs: varintField(2),
+  deliverAtMs: varintField(3),
+  expiresAtMs: varintField(4),
+  jobId: bytesField(5),
+  deduplicateMs: varintField(6),
+  tenant: bytesField(7),
+} as const;
+const DuplicateField = { position: varintField(1), originalOffset: varintField(2) } as const;
+
+export function writeBatchJob(sink: Sink, tag: number, { position, keyHash, options }: Init<BatchJob>): void {
+  sink.begin(tag);
+  sink.integer(Job.position, position);
+  if (keyHash !== undefined) sink.alwaysFixed32(Job.keyHash, keyHash);
+  if (options != null) {
+    sink.begin(Job.options);
+    sink.integer(Options.priority, options.priority);
+    sink.integer(Options.delayMs, options.delayMs);
+    sink.integer(Options.deliverAtMs, options.deliverAtMs);
+    sink.integer(Options.expiresAtMs, options.expiresAtMs);
+    sink.string(Options.jobId, options.jobId);
+    sink.integer(Options.deduplicateMs, options.deduplicateMs);
+    sink.string(Options.tenant, options.tenant);
+    sink.end();
+  }
+  sink.end();
+}
+
+export function readBatchJob(reader: ProtoReader): BatchJob {
+  const job: { position: number; keyHash?: number; options: JobOptions | null } = { position: 0, options: null };
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    if (tag === Job.position) job.position = reader.int32();
+    else if (tag === Job.keyHash) job.keyHash = reader.fixed32();
+    else if (tag === Job.options) job.options = readJobOptions(reader.message());
+    else reader.skip(tag);
+  }
+  return job;
+}
+
+export function readJobOptions(reader: ProtoReader): JobOptions {
+  const options = { priority: 0, delayMs: 0, deliverAtMs: 0, expiresAtMs: 0, jobId: "", deduplicateMs: 0, tenant: "" };
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    if (tag === Options.priority) options.priority = reader.int32();
+    else if (tag === Options.delayMs) options.delayMs = reader.integer();
+    else if (tag === Options.deliverAtMs) options.deliverAtMs = reader.integer();
+    else if (tag === Options.expiresAtMs) options.expiresAtMs = reader.integer();
+    else if (tag === Options.jobId) options.jobId = reader.string();
+    else if (tag === Options.deduplicateMs) options.deduplicateMs = reader.integer();
+    else if (tag === Options.tenant) options.tenant = reader.string();
+    else reader.skip(tag);
+  }
+  return options;
+}
+
+export function writeDuplicate(sink: Sink, tag: number, { position, originalOffset }: Init<Duplicate>): void {
+  sink.begin(tag);
+  sink.integer(DuplicateField.position, position);
+  sink.integer(DuplicateField.originalOffset, originalOffset);
+  sink.end();
+}
+
+export function readDuplicate(reader: ProtoReader): Duplicate {
+  const duplicate = { position: 0, originalOffset: 0 };
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    if (tag === DuplicateField.position) duplicate.position = reader.int32();
+    else if (tag === DuplicateField.originalOffset) duplicate.originalOffset = reader.integer();
+    else reader.skip(tag);
+  }
+  return duplicate;
+}

@@ -1,0 +1,138 @@
+import type * as http2 from "node:http2";
+import type { Writable } from "node:stream";
+import { type ChannelOptions, Server, type ServerCredentials, type ServiceDefinition, type UntypedServiceImplementation } from "@grpc/grpc-js";
+import { QuireError } from "../../base/errors.js";
+import { limits } from "../../base/limits.js";
+import type { Clock } from "../../base/ports.js";
+import { serverCredentials } from "../credentials.js";
+import type { CreateServer, RpcServer, ServerSecurity } from "../transport.js";
+import { dropDistantDeadline } from "./drop-distant-deadline.js";
+import { OpenSessions } from "./open-sessions.js";
+import { refuseMalformed } from "./refuse-malformed.js";
+import { ServerGuard } from "./server-guard.js";
+import { writeTogether } from "./write-together.js";
+
+/** The private method of grpc-js that this module replaces. `test/wire/server/grpc-server.test.ts` fails if a release of grpc-js no longer has it. */
+interface Internals {
+  createHttp2Server(credentials: ServerCredentials): http2.Http2Server;
+}
+
+export interface GrpcServerOptions extends ChannelOptions {
+  /** The time in milliseconds after which a silent connection is closed. Does not apply after the client has sent its HTTP/2 settings. */
+  readonly silenceMsMax?: number;
+}
+
+const SILENCE_MS_MAX = 5_000;
+/** The stream ids of a connection end at 2^31 - 1. The rest is for the calls that a client begins before it learns that the connection closes. */
+const STREAM_ID_MAX = 2 ** 31 - 2 ** 24;
+
+/**
+ * A gRPC server on a real network, with seven additions to the server of grpc-js:
+ * - A larger HTTP/2 receive window. grpc-js 1.14 fixes a server's window at 64 KiB, so a stream of large messages would spend most of its time waiting for
+ *   window updates (grpc-node PR 3058).
+ * - Many messages of a stream in one turn of the event loop (`writeTogether`).
+ * - For a request that cannot be decoded, an answer that contains the reason.
+ * - Limits on the number of connections and on the silence of new ones. Without them, idle connections could use up the file descriptors that the logs need.
+ * - TLS and the limits before a login, from `ServerGuard`. grpc-js itself can neither accept TLS and plaintext on one port nor pace handshakes.
+ * - A graceful close of a connection before its stream ids run out, after a billion calls. A client of grpc-js would keep it, and fail every further call.
+ * - Deadlines of any distance (`dropDistantDeadline`).
+ */
+export class GrpcServer extends Server implements RpcServer {
+  readonly #sessions = new OpenSessions();
+  readonly #guard: ServerGuard;
+  #connections = 0;
+
+  constructor({ silenceMsMax = SILENCE_MS_MAX, ...options }: GrpcServerOptions, security: ServerSecurity = {}) {
+    const guard = new ServerGuard(security);
+    super({ ...options, ...guard.options, interceptors: [...guard.interceptors, refuseMalformed] });
+    this.#guard = guard;
+    const internals = this as unknown as Internals;
+    const create = internals.createHttp2Server.bind(this);
+    internals.createHttp2Server = (credentials) => {
+      const server = create(credentials);
+      server.maxConnections = limits.connectionsPerServer;
+      guard.guard(server);
+      server.prependListener("stream", (_stream, headers) => dropDistantDeadline(headers));
+      server.on("session", (session: http2.ServerHttp2Session) => {
+        this.#sessions.add(session);
+        this.#connections += 1;
+        session.once("close", () => {
+          this.#connections -= 1;
+        });
+        session.settings({ initialWindowSize: limits.flowControlWindowBytes });
+        session.setLocalWindowSize(limits.flowControlWindowBytes);
+        session.setTimeout(silenceMsMax, () => session.destroy());
+        session.once("remoteSettings", () => session.setTimeout(0));
+        session.on("stream", ({ id = 0 }) => {
+          if (id > STREAM_ID_MAX) session.close();
+        });
+      });
+      return server;
+    };
+  }
+
+  whenDisconnected(address: string, closed: () => void): void {
+    this.#sessions.whenClosed(address, closed);
+  }
+
+  loggedIn(address: string): void {
+    this.#guard.loggedIn(address);
+  }
+
+  get connections(): number {
+    return this.#connections;
+  }
+
+  override addService(service: ServiceDefinition, handlers: UntypedServiceImplementation): void {
+    const adapted = { ...handlers };
+    for (const [name, { responseStream }] of Object.entries(service)) {
+      const handler = handlers[name] as ((call: Writable) => void) | undefined;
+      if (!responseStream || handler === undefined) continue;
+      adapted[name] = (call: Writable) => {
+        writeTogether(call);
+        handler.call(handlers, call);
+      };
+    }
+    super.addService(service, adapted);
+    this.#guard.addService(service);
+  }
+
+  override tryShutdown(done: (error?: Error) => void): void {
+    this.#guard.close();
+    super.tryShutdown(done);
+  }
+
+  override forceShutdown(): void {
+    this.#guard.close();
+    super.forceShutdown();
+  }
+}
+
+export const createServer: CreateServer = (options, security) => new GrpcServer(options, security);
+
+/**
+ * Binds a server to `listen`, a `host:port`, and returns the port.
+ *
+ * @param setting the name of the setting that contains the address, for the error message
+ * @throws QuireError INVALID_SETTING if the server cannot listen at the address
+ */
+export function bindServer(server: RpcServer, listen: string, setting: string): Promise<number> {
+  return new Promise((resolve, reject) => {
+    server.bindAsync(listen, serverCredentials(), (cause, port) => {
+      if (cause === null) return resolve(port);
+      const message = `cannot listen at ${listen}: ${cause.message}; choose another address (${setting})`;
+      reject(new QuireError("INVALID_SETTING", message, { details: { listen }, cause }));
+    });
+  });
+}
+
+/** Refuses new calls, waits until the calls in progress have ended, and cancels those that are left after `graceMs`. */
+export function stopServer(server: RpcServer, clock: Clock, graceMs: number): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = clock.after(graceMs, () => server.forceShutdown());
+    server.tryShutdown(() => {
+      timer.cancel();
+      resolve();
+    });
+  });
+}

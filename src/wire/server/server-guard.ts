@@ -1,0 +1,112 @@
+import type { Http2Server, Http2Session, IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
+import type { Socket } from "node:net";
+import { type ChannelOptions, ServerInterceptingCall, type ServerInterceptor, type ServiceDefinition } from "@grpc/grpc-js";
+import { QuireError } from "../../base/errors.js";
+import { type ConnectionSecurity, PLAINTEXT, securityOf } from "../../tls/connection-security.js";
+import { TlsGate } from "../../tls/tls-gate.js";
+import type { ServerSecurity } from "../transport.js";
+import { setConnection } from "./call-connection.js";
+import { closeWhenIdle } from "./close-when-idle.js";
+import { plaintextRefuser, refuseStream } from "./refuse-stream.js";
+import { StrangerConnections } from "./stranger-connections.js";
+import { type Finish, UnfinishedRequests } from "./unfinished-requests.js";
+
+const REMEDY_OF_CLIENTS = "connect with TLS, and with the authority of the cluster";
+const REMEDY_OF_BROKERS = "give the connecting broker certificates, and set its tls.mode to prefer or require";
+/** HTTP/2 counts this size for each header, besides its name and its value. */
+const HEADER_OVERHEAD_BYTES = 32;
+
+/** Adds TLS, and the limits for clients that have not logged in, to the HTTP/2 servers of one gRPC server. Without either, it adds nothing. */
+export class ServerGuard {
+  readonly #security: ServerSecurity;
+  readonly #gate: TlsGate | undefined;
+  readonly #unfinished: UnfinishedRequests | undefined;
+  readonly #strangers: StrangerConnections | undefined;
+  readonly #sessions = new WeakMap<Http2Session, ConnectionSecurity>();
+  readonly #finishes = new Map<string, Finish>();
+  /** The connection of the newest stream. grpc-js runs the interceptors within the event of that stream. */
+  #arriving = PLAINTEXT;
+
+  constructor(security: ServerSecurity) {
+    const { tls, strangers } = security;
+    this.#security = security;
+    this.#gate = tls && new TlsGate({ ...tls, refusePlaintext: plaintextRefuser(tls.audience === "brokers" ? REMEDY_OF_BROKERS : REMEDY_OF_CLIENTS) });
+    this.#unfinished = strangers && new UnfinishedRequests(strangers.clock, strangers.limits);
+    this.#strangers = strangers?.limits.connections === undefined ? undefined : new StrangerConnections(strangers.limits.connections);
+  }
+
+  /** They must be the first interceptors of the server. */
+  get interceptors(): ServerInterceptor[] {
+    return [...(this.#unfinished === undefined ? [] : [this.#unfinished.limitDecompression]), ...(this.#gate === undefined ? [] : [this.#tellConnection])];
+  }
+
+  /** The limits that grpc-js enforces. */
+  get options(): ChannelOptions {
+    const limits = this.#security.strangers?.limits;
+    return limits === undefined ? {} : { "grpc.max_concurrent_streams": limits.streamsPerConnection };
+  }
+
+  addService(service: ServiceDefinition): void {
+    for (const { path, requestStream, responseStream } of Object.values(service)) {
+      // gRPC's own services, for health checks and reflection, need no login.
+      if (path.startsWith("/grpc.")) this.#finishes.set(path, responseStream && !requestStream ? "never" : "close");
+      else this.#finishes.set(path, requestStream ? "handler" : "request");
+    }
+  }
+
+  /** Call it after grpc-js has added its listeners to `server`. */
+  guard(server: Http2Server): void {
+    const { tls, strangers } = this.#security;
+    if (tls === undefined && strangers === undefined) return;
+    // Node creates the session within the event of its connection, and then hides the socket behind a proxy.
+    let socket: Socket;
+    server.prependListener("connection", (arrived: Socket) => {
+      socket = arrived;
+    });
+    server.on("session", (session) => {
+      if (tls !== undefined) this.#sessions.set(session, securityOf(socket, tls.audience));
+      this.#strangers?.add(socket);
+      if (strangers !== undefined) closeWhenIdle(session, socket, { clock: strangers.clock, periodMs: strangers.limits.idleMs });
+    });
+    this.#gate?.guard(server);
+    const listeners = server.listeners("stream");
+    server.removeAllListeners("stream").on("stream", (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, flags: number, rawHeaders: string[] = []) => {
+      if (!this.#admits(stream, headers[":path"] ?? "", rawHeaders)) return;
+      this.#arriving = (stream.session && this.#sessions.get(stream.session)) ?? PLAINTEXT;
+      for (const listener of listeners) listener.call(server, stream, headers, flags);
+    });
+  }
+
+  loggedIn(address: string): void {
+    this.#strangers?.loggedIn(address);
+  }
+
+  close(): void {
+    this.#gate?.close();
+  }
+
+  #admits(stream: ServerHttp2Stream, path: string, rawHeaders: readonly string[]): boolean {
+    const limit = this.#security.strangers?.limits.headerBytes;
+    if (limit === undefined) return true;
+    stream.on("error", ignore);
+    const bytes = rawHeaders.reduce((sum, text) => sum + text.length + HEADER_OVERHEAD_BYTES / 2, 0);
+    if (bytes > limit) refuseStream(stream, new QuireError("INVALID_FIELD", `the headers of the call have ${bytes} bytes; the limit is ${limit}`));
+    else this.#unfinished?.add(stream, this.#finishes.get(path) ?? "close", bytes);
+    return !stream.headersSent;
+  }
+
+  readonly #tellConnection: ServerInterceptor = (_method, call) => {
+    const connection = this.#arriving;
+    return new ServerInterceptingCall(call, {
+      start: (next) =>
+        next({
+          onReceiveMetadata(headers, pass) {
+            setConnection(headers, connection);
+            pass(headers);
+          },
+        }),
+    });
+  };
+}
+
+const ignore = (): void => {};

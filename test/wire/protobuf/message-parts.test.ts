@@ -1,0 +1,113 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { type TestContext, test } from "node:test";
+import { Metadata, type ServerDuplexStream } from "@grpc/grpc-js";
+import fc from "fast-check";
+import { KIB, MIB } from "../../../src/base/limits.js";
+import { dial } from "../../../src/wire/channel/grpc-channel.js";
+import { peerChannelOptions, peerServerOptions } from "../../../src/wire/channel-options.js";
+import { joined, MessageParts, serializerInParts } from "../../../src/wire/protobuf/message-parts.js";
+import { encode, encodeInParts, type Sink } from "../../../src/wire/protobuf/proto-writer.js";
+import { bytesField, varintField } from "../../../src/wire/protobuf/tags.js";
+import { GrpcServer } from "../../../src/wire/server/grpc-server.js";
+import { listen, until } from "../../links/peer-harness.js";
+
+function layout(sink: Sink, fields: readonly Buffer[]): void {
+  for (const [at, field] of fields.entries()) {
+    sink.begin(bytesField(1));
+    sink.bytes(bytesField(2), field);
+    sink.integer(varintField(3), at % 2);
+    sink.end();
+  }
+}
+
+const fieldsOf = (lengths: readonly number[]) => lengths.map((length, at) => Buffer.alloc(length, `field ${at} of ${length} bytes`));
+
+test("the parts of a message are its prefix and the bytes of the whole message, and contain the large fields themselves", () => {
+  fc.assert(
+    fc.property(fc.array(fc.constantFrom(0, 1, 200, 32 * KIB - 1, 32 * KIB, 300 * KIB), { maxLength: 6 }), (lengths) => {
+      const fields = fieldsOf(lengths);
+      const whole = encode(layout, fields);
+      const message = encodeInParts(layout, fields);
+      assert.ok(joined(message).equals(whole));
+      assert.equal(message.length, whole.length);
+      const parts = message instanceof MessageParts ? message.parts : [];
+      for (const field of fields) assert.equal(parts.includes(field), field.length >= 32 * KIB);
+      if (parts.length > 0) assert.equal(Buffer.concat(parts).readUIntBE(0, 5), whole.length);
+    }),
+    { seed: 1, numRuns: 100 },
+  );
+});
+
+test("a field that would keep much larger memory alive is copied", () => {
+  assert.ok(Buffer.isBuffer(encodeInParts(layout, [Buffer.alloc(MIB).subarray(0, 32 * KIB)])));
+});
+
+/** Opens a stream whose messages both sides can send only in parts. */
+async function openStream(t: TestContext, serve: (call: ServerDuplexStream<Buffer, Buffer[]>) => void) {
+  const { inParts } = serializerInParts((fields: Buffer[]) => encodeInParts(layout, fields));
+  const serialize = Object.assign(() => assert.fail("the message is joined"), { inParts });
+  const same = (bytes: Buffer) => bytes;
+  const codecs = { requestSerialize: serialize, requestDeserialize: same, responseSerialize: serialize, responseDeserialize: same };
+  const server = new GrpcServer(peerServerOptions);
+  server.addService({ Send: { path: "/test.Parts/Send", requestStream: true, responseStream: true, ...codecs } }, { Send: serve });
+  const channel = dial(`127.0.0.1:${await listen(server, 0)}`, peerChannelOptions);
+  t.after(() => {
+    channel.close();
+    server.forceShutdown();
+  });
+  const call = channel.makeBidiStreamRequest<Buffer[], Buffer>("/test.Parts/Send", serialize, same, new Metadata());
+  call.on("error", () => {});
+  return { call, server };
+}
+
+test("messages in parts and whole ones arrive in order in both directions, also beyond the window of the connection", async (t) => {
+  const messages = [[40 * KIB], [3], [MIB, 5, 2 * MIB], [], [3 * MIB], [7, 64 * KIB, 64 * KIB], [1]].map(fieldsOf);
+  const requests: Buffer[] = [];
+  const { call } = await openStream(t, (served) => {
+    served.on("data", (bytes: Buffer) => requests.push(bytes));
+    // Large messages in both directions at once would block the connection: see "One direction" in the README of src/wire.
+    served.on("end", () => {
+      for (const message of messages) served.write(message);
+      served.end();
+    });
+  });
+  const responses: Buffer[] = [];
+  call.on("data", (bytes: Buffer) => responses.push(bytes));
+  for (const message of messages) call.write(message);
+  call.end();
+  await once(call, "end");
+  for (const received of [requests, responses]) {
+    assert.deepEqual(
+      received.map((bytes, at) => bytes.equals(encode(layout, messages[at] ?? []))),
+      messages.map(() => true),
+    );
+  }
+});
+
+// With both senders at once, the connection can block so that neither side notices the end.
+for (const sender of ["client", "server"] as const) {
+  test(`a connection that closes while parts of the ${sender} wait ends the call on both sides`, async (t) => {
+    const message = fieldsOf([MIB, MIB]);
+    let state = "new";
+    const { call, server } = await openStream(t, (served) => {
+      state = "open";
+      served.on("cancelled", () => (state = "ended"));
+      if (sender === "server") for (let count = 0; count < 40; count++) served.write(message);
+    });
+    const failed = once(call, "error");
+    if (sender === "client") for (let count = 0; count < 40; count++) call.write(message);
+    await until(() => state === "open", "the server has the call");
+    server.forceShutdown();
+    await failed;
+    await until(() => state === "ended", "the server's call has ended");
+  });
+}
+
+test("a server sends parts after a bundle has loaded its own copy of these modules", async (t) => {
+  await import("../../../src/client/client-bundle.js");
+  const message = fieldsOf([40 * KIB]);
+  const { call } = await openStream(t, (served) => served.write(message));
+  const [bytes] = await once(call, "data");
+  assert.ok(encode(layout, message).equals(bytes));
+});

@@ -1,0 +1,79 @@
+import assert from "node:assert/strict";
+import http2 from "node:http2";
+import net from "node:net";
+import { test } from "node:test";
+import { Client, credentials, type ServerWritableStream } from "@grpc/grpc-js";
+import { limits } from "../../../src/base/limits.js";
+import { peerServerOptions } from "../../../src/wire/channel-options.js";
+import { GrpcServer } from "../../../src/wire/server/grpc-server.js";
+import { listen, until } from "../../links/peer-harness.js";
+
+test("the server grants its wide receive window to streams and to the connection", async () => {
+  const server = new GrpcServer(peerServerOptions);
+  const port = await listen(server, 0);
+  const session = http2.connect(`http://127.0.0.1:${port}`);
+  try {
+    session.on("error", () => {});
+    await until(() => session.remoteSettings.initialWindowSize === limits.flowControlWindowBytes, "each stream has the wide window");
+    await until(() => session.state.remoteWindowSize === limits.flowControlWindowBytes, "the connection has the wide window");
+  } finally {
+    session.close();
+    server.forceShutdown();
+  }
+});
+
+test("a silent connection is closed, unless it has sent its HTTP/2 settings", async () => {
+  const silenceMsMax = 100;
+  const server = new GrpcServer({ ...peerServerOptions, silenceMsMax });
+  const port = await listen(server, 0);
+  const session = http2.connect(`http://127.0.0.1:${port}`);
+  session.on("error", () => {});
+  const silent = [Buffer.alloc(0), Buffer.from("PRI * HTTP/2.0")].map((bytes) => {
+    const socket = net.connect(port, "127.0.0.1").on("error", () => {});
+    socket.resume();
+    socket.write(bytes);
+    return socket;
+  });
+  try {
+    await until(() => session.remoteSettings.initialWindowSize === limits.flowControlWindowBytes, "the session is open");
+    await until(() => silent.every((socket) => socket.closed), "the silent connections are closed");
+    // This connection opens after the session and is closed after the same silence, so the session's limit has passed too.
+    const later = net.connect(port, "127.0.0.1").on("error", () => {});
+    later.resume();
+    await until(() => later.closed, "a later silent connection is closed");
+    assert.equal(session.closed || session.destroyed, false);
+  } finally {
+    session.close();
+    server.forceShutdown();
+  }
+});
+
+test("a stream sends its messages in order, and needs no turn of the event loop for each", async () => {
+  const same = (bytes: Buffer) => bytes;
+  const codecs = { requestSerialize: same, requestDeserialize: same, responseSerialize: same, responseDeserialize: same };
+  const method = { path: "/test.Numbers/Count", requestStream: false, responseStream: true, ...codecs };
+  const numbers = Array.from({ length: 200 }, (_, number) => String(number));
+  const turnsWithWrites = new Set<number>();
+  let turn = 0;
+  const count = () => {
+    turn += 1;
+    counting = setImmediate(count);
+  };
+  let counting = setImmediate(count);
+  const server = new GrpcServer(peerServerOptions);
+  const Count = (call: ServerWritableStream<Buffer, Buffer>) => {
+    for (const number of numbers) call.write(Buffer.from(number), () => turnsWithWrites.add(turn));
+    call.end();
+  };
+  server.addService({ Count: method }, { Count });
+  const client = new Client(`127.0.0.1:${await listen(server, 0)}`, credentials.createInsecure(), { "grpc.enable_http_proxy": 0 });
+  try {
+    const received = await client.makeServerStreamRequest(method.path, same, same, Buffer.alloc(0)).toArray();
+    assert.deepEqual(received.map(String), numbers);
+    assert.ok(turnsWithWrites.size <= 2, `the writes ended in ${turnsWithWrites.size} turns`);
+  } finally {
+    clearImmediate(counting);
+    client.close();
+    server.forceShutdown();
+  }
+});
