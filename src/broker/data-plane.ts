@@ -6,7 +6,6 @@ import type { Replica } from "../replica/replica-ports.js";
 import type { SegmentInfo } from "../storage/log.js";
 import { LocalBackup } from "./backup/local-backup.js";
 import { ChunkCache } from "./compaction/chunk-cache.js";
-import { type ConfirmOptions, withConfirmedRange } from "./confirm-read.js";
 import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "./copies/copies-port.js";
 import { type ReadCopyOptions, readCopy } from "./copies/read-copy.js";
 import { type WriteCopyOptions, writeCopy } from "./copies/write-copy.js";
@@ -23,34 +22,36 @@ import type {
   ReadTarget,
   TimeFrom,
 } from "./data-plane-port.js";
-import { Deadlines } from "./deadlines.js";
-import { type FetchOptions, fetch } from "./fetch.js";
+import { RecordTimes } from "./formats/record-times.js";
 import type { CommittedOffset, CommittedOffsetQuery, OffsetCommit } from "./group-offsets/group-offsets-port.js";
 import { LocalGroupOffsets } from "./group-offsets/local-group-offsets.js";
-import { InflightBytes } from "./inflight-bytes.js";
-import { KafkaConversions } from "./kafka-conversions.js";
+import { installedModules } from "./installed-modules.js";
 import { defaultKafkaGroupSettings, type KafkaGroupSettings } from "./kafka-groups/kafka-groups-port.js";
 import { LocalKafkaGroups } from "./kafka-groups/local-kafka-groups.js";
-import { produceInTransaction } from "./kafka-transactions/produce-in-transaction.js";
-import { confirmedRange, type ListedOffset, type ListOptions, listOffset } from "./list-offsets.js";
-import { LocalReader } from "./local-reader.js";
 import { BatchMergers } from "./merge/batch-merger.js";
-import { ModuleLeaderships } from "./module-leaderships.js";
-import { LocalMultiFetcher } from "./multi-fetcher.js";
-import type { ModuleServices } from "./partition-module.js";
-import { TrafficCounters } from "./partition-traffic.js";
-import { PartitionWatch } from "./partition-watch.js";
-import { checkRoom, type ProduceOptions, produce } from "./produce.js";
+import { type ConfirmOptions, withConfirmedRange } from "./partition/confirm-read.js";
+import { Deadlines } from "./partition/deadlines.js";
+import { ModuleLeaderships } from "./partition/module-leaderships.js";
+import type { ModuleServices } from "./partition/partition-module.js";
+import { TrafficCounters } from "./partition/partition-traffic.js";
+import { PartitionWatch } from "./partition/partition-watch.js";
+import { ServedPartitions } from "./partition/served-partitions.js";
 import { RefusedBatches } from "./producers/refused-batches.js";
 import { LocalQueues } from "./queues/local-queues.js";
 import type { QueueOptions } from "./queues/queue-services.js";
-import { ReadMetrics } from "./read-metrics.js";
-import { ReadPace } from "./read-pace.js";
-import { RecordTimes } from "./record-times.js";
-import { ServedPartitions } from "./served-partitions.js";
+import { type FetchOptions, fetch } from "./read/fetch.js";
+import { KafkaConversions } from "./read/kafka-conversions.js";
+import { confirmedRange, type ListedOffset, type ListOptions, listOffset } from "./read/list-offsets.js";
+import { LocalReader } from "./read/local-reader.js";
+import { LocalMultiFetcher } from "./read/multi-fetcher.js";
+import { ReadMetrics } from "./read/read-metrics.js";
+import { ReadPace } from "./read/read-pace.js";
+import { proposeTrim, trim, untilMarked } from "./retention/trim.js";
 import { LocalTransactions } from "./transactions/local-transactions.js";
 import type { TransactionOptions } from "./transactions/transaction-services.js";
-import { proposeTrim, trim, untilMarked } from "./trim.js";
+import { InflightBytes } from "./write/inflight-bytes.js";
+import { checkRoom, type ProduceOptions, produce } from "./write/produce.js";
+import { produceInTransaction } from "./write/produce-in-transaction.js";
 
 export interface DataPlaneOptions extends ModuleServices, QueueOptions, TransactionOptions {
   readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
@@ -94,7 +95,7 @@ export class LocalDataPlane implements DataPlane {
 
   constructor(options: DataPlaneOptions) {
     const { view, replicaOf, clock, hasRoom, hasRoomAt, recordBytesMax, batchBytesMax, inflightBytesMax, fetchWaitersMax, groups, metrics } = options;
-    this.leaderships = new ModuleLeaderships(options);
+    this.leaderships = new ModuleLeaderships(options, installedModules);
     this.#partitions = new ServedPartitions(view, replicaOf);
     this.#watch = new PartitionWatch(view, replicaOf);
     this.#deadlines = new Deadlines(clock);

@@ -1,8 +1,8 @@
 import { compactionModules } from "./compaction/compaction-module.js";
-import { copiesModule } from "./copies/copies-module.js";
+import { copiesModule } from "./copies/state/copies-module.js";
 import { groupOffsetsModule } from "./group-offsets/group-offsets-module.js";
 import { kafkaGroupsModule } from "./kafka-groups/kafka-groups-module.js";
-import type { PartitionModule } from "./partition-module.js";
+import type { PartitionModule } from "./partition/partition-module.js";
 import { producersModule } from "./producers/producers-module.js";
 import { queuesModule } from "./queues/queues-module.js";
 import { transactionModules } from "./transactions/transaction-modules.js";

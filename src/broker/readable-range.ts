@@ -2,8 +2,8 @@ import type { Offset } from "../base/ids.js";
 import type { Replica } from "../replica/replica-ports.js";
 import { ChunkDirectory } from "./compaction/chunk-directory.js";
 import type { OffsetRange } from "./data-plane-port.js";
-import { findState } from "./partition-state.js";
-import { OffsetSet } from "./queues/state/offset-set.js";
+import { OffsetSet } from "./formats/offset-set.js";
+import { findState } from "./partition/partition-state.js";
 import { AbortedOffsets } from "./transactions/participant/aborted-offsets.js";
 import { OpenTransactions } from "./transactions/participant/open-transactions.js";
 

@@ -1,11 +1,13 @@
 /** Reads the membership, the cluster metadata and all replicas in the data folder of a stopped broker. */
+
 import { METADATA_REPLICA_SET, type ReplicaSetId } from "../base/ids.js";
 import { transactionName } from "../base/transaction-id.js";
 import { GroupOffsetTable } from "../broker/group-offsets/group-offset-table.js";
+import { installedModules } from "../broker/installed-modules.js";
 import type { Offsets } from "../broker/kafka-groups/stored-group.js";
 import { StoredGroups } from "../broker/kafka-groups/stored-groups.js";
 import { TransactionalIds } from "../broker/kafka-transactions/transactional-ids.js";
-import { PartitionState } from "../broker/partition-state.js";
+import { PartitionState } from "../broker/partition/partition-state.js";
 import { ProducerTable } from "../broker/producers/producer-table.js";
 import { CoordinatorState } from "../broker/transactions/coordinator/coordinator-state.js";
 import { OpenTransactions } from "../broker/transactions/participant/open-transactions.js";
@@ -59,7 +61,7 @@ export async function readContents(disk: Disk, isDeep: boolean): Promise<FolderC
   const metadata = new MetadataMachine(membership.founding);
   const copies: Copy[] = [];
   for (const record of await disk.folder.store.replicas()) {
-    const partition = record.replicaSetId === METADATA_REPLICA_SET ? undefined : new PartitionState();
+    const partition = record.replicaSetId === METADATA_REPLICA_SET ? undefined : new PartitionState(installedModules);
     const copy = await readReplicaCopy(disk, record, partition ?? metadata, isDeep);
     copies.push(partition === undefined || copy.log === undefined ? copy : { ...copy, facts: factsOf(partition) });
   }

@@ -2,8 +2,9 @@ import { countdown, ownCall } from "../base/call-context.js";
 import { METADATA_REPLICA_SET, type NodeId } from "../base/ids.js";
 import { Compactor } from "../broker/compaction/compactor.js";
 import type { LocalDataPlane } from "../broker/data-plane.js";
-import { ModuleTicks } from "../broker/module-ticks.js";
-import { RetentionJob } from "../broker/retention-job.js";
+import { installedModules } from "../broker/installed-modules.js";
+import { ModuleTicks } from "../broker/partition/module-ticks.js";
+import { RetentionJob } from "../broker/retention/retention-job.js";
 import { BrokerChanges } from "../cluster/broker-changes.js";
 import { FounderCalls } from "../cluster/formation/founder-calls.js";
 import { Registration } from "../cluster/formation/registration.js";
@@ -153,7 +154,7 @@ function createExpiryJobs(context: BrokerContext, parts: BackgroundJobsParts): r
       logger,
       periodMs: config.retention.checkMs,
     }),
-    new ModuleTicks({ replicas: all, leaderships: dataPlane.leaderships, clock, settings: config }),
+    new ModuleTicks({ replicas: all, leaderships: dataPlane.leaderships, clock, settings: config }, installedModules),
     new GroupExpiry({
       groups: view,
       admin: controlPlane.controller,

@@ -1,7 +1,7 @@
 import { murmur2 } from "../base/algorithms/murmur2.js";
 import { QuireError } from "../base/errors.js";
 import { limits, MIB } from "../base/limits.js";
-import { keyHash, type RecordCodec, type RecordLayout } from "../broker/queues/record-codec.js";
+import { keyHash, type RecordCodec, type RecordLayout } from "../broker/formats/record-codec.js";
 import { RecordsCursor, RecordsEncoder } from "../wire/codecs/records-codec.js";
 import { loadCodec } from "../wire/compression/codecs.js";
 import { uncompressBatch } from "../wire/compression/uncompress-batch.js";

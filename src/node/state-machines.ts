@@ -1,5 +1,6 @@
 import type { ReplicaSetId } from "../base/ids.js";
-import { PartitionState } from "../broker/partition-state.js";
+import { installedModules } from "../broker/installed-modules.js";
+import { PartitionState } from "../broker/partition/partition-state.js";
 import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
 import type { ReplicaManagerOptions } from "../replica/replica-manager.js";
 import { type ReplicaSetKind, replicaSetKind } from "../replica/replica-set-kind.js";
@@ -12,7 +13,7 @@ export function stateMachines(metadata: MetadataMachine): MachineFor {
     // The cluster metadata always has the same state machine object, because many parts of the broker read from this object. When the replica opens, it
     // restores the state of the object.
     metadata: () => ({ machine: metadata, cutPolicy: "state" }),
-    partition: () => ({ machine: new PartitionState(), cutPolicy: "records" }),
+    partition: () => ({ machine: new PartitionState(installedModules), cutPolicy: "records" }),
   };
   return (id: ReplicaSetId) => kinds[replicaSetKind(id)]();
 }

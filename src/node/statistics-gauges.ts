@@ -1,5 +1,5 @@
 import type { Clock, Metrics } from "../base/ports.js";
-import { PartitionTraffic, type TrafficCounters } from "../broker/partition-traffic.js";
+import { PartitionTraffic, type TrafficCounters } from "../broker/partition/partition-traffic.js";
 import type { ClusterView } from "../cluster/view.js";
 import type { BrokerReport } from "../statistics/broker-report.js";
 import type { MadeReport } from "../statistics/broker-reporter.js";

@@ -1,9 +1,9 @@
 import type { Clock, ClusterTime, Random } from "../base/ports.js";
 import type { DataPlane } from "../broker/data-plane-port.js";
 import type { GroupCoordinator } from "../broker/groups/group-coordinator.js";
-import { InflightBytes } from "../broker/inflight-bytes.js";
 import type { LocalQueues } from "../broker/queues/local-queues.js";
 import type { LocalTransactions } from "../broker/transactions/local-transactions.js";
+import { InflightBytes } from "../broker/write/inflight-bytes.js";
 import type { AccessAdmin } from "../cluster/access-info.js";
 import type { GroupsAdmin, GroupsView } from "../cluster/group-info.js";
 import type { QueuesAdmin } from "../cluster/queue-info.js";

@@ -4,7 +4,7 @@ import type { GroupOffset } from "../broker/group-offsets/group-offset-table.js"
 import { GroupOffsetWriter } from "../broker/group-offsets/group-offset-writer.js";
 import { isDeletedGroup } from "../broker/group-offsets/group-owners.js";
 import { runSliced, type Sliced } from "../broker/groups/sliced.js";
-import type { ModuleLeaderships } from "../broker/module-leaderships.js";
+import type { ModuleLeaderships } from "../broker/partition/module-leaderships.js";
 import { abortedOffsets, compactedOffset, countAbsent, earliestOffset, readableOffset } from "../broker/readable-range.js";
 import type { GroupsView } from "../cluster/group-info.js";
 import type { ClusterView } from "../cluster/view.js";

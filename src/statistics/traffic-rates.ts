@@ -1,6 +1,6 @@
 import type { ReplicaSetId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
-import type { PartitionTraffic, TrafficCounters } from "../broker/partition-traffic.js";
+import type { PartitionTraffic, TrafficCounters } from "../broker/partition/partition-traffic.js";
 import type { ClusterView } from "../cluster/view.js";
 import { NO_TRAFFIC, type Traffic } from "./traffic.js";
 

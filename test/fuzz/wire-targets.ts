@@ -4,7 +4,7 @@ import { QuireError } from "../../src/base/errors.js";
 import { logIndex, nodeId, replicaId, replicaSetId, term } from "../../src/base/ids.js";
 import { Compression } from "../../src/base/records/record-batch.js";
 import { walkRecords } from "../../src/base/records/records-walk.js";
-import { checkBatch } from "../../src/broker/check-batch.js";
+import { checkBatch } from "../../src/broker/write/check-batch.js";
 import { completenessReportCodec, completenessRequestCodec } from "../../src/links/completeness-codec.js";
 import { decodePeerMessage, encodePeerMessage, parcelsOf } from "../../src/links/peer-message-codec.js";
 import { SnapshotAssembler } from "../../src/links/snapshot-assembler.js";

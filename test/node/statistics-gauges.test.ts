@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { systemClock } from "../../src/base/system-ports.js";
-import { TrafficCounters } from "../../src/broker/partition-traffic.js";
+import { TrafficCounters } from "../../src/broker/partition/partition-traffic.js";
 import { addStatisticsGauges } from "../../src/node/statistics-gauges.js";
 import { BrokerMetrics } from "../../src/observe/broker-metrics.js";
 import type { GroupReport } from "../../src/statistics/broker-report.js";

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Slots } from "../../src/base/algorithms/slots.js";
 import { logIndex, offset, term } from "../../src/base/ids.js";
-import { PartitionState } from "../../src/broker/partition-state.js";
+import { installedModules } from "../../src/broker/installed-modules.js";
+import { PartitionState } from "../../src/broker/partition/partition-state.js";
 import { AppliedState } from "../../src/replica/applied-state.js";
 import { MemoryLog } from "../../src/storage/memory-log.js";
 import { FakeClock, settle } from "../support/fake-clock.js";
@@ -18,7 +19,7 @@ test("a snapshot that ends before the applied records is refused, and the record
   log.append(frames(1, 5));
   await settle();
   const configuration = { voters: [], learners: [], w: 1, r: 1 };
-  const machine = new PartitionState();
+  const machine = new PartitionState(installedModules);
   const restoredFrom = { index: logIndex(0), nextOffset: offset(0), configuration };
   const state = new AppliedState(
     { replicaSetId: SET, log, store: new MemoryStore(), machine, cutPolicy: "records", restoredFrom, snapshotsKept: [], budget: { applyReads: new Slots(1) } },

@@ -3,7 +3,8 @@ import { type NodeId, nodeId, replicaId, replicaSetId } from "../../src/base/ids
 import { KIB, timing } from "../../src/base/limits.js";
 import { silentLogger } from "../../src/base/ports.js";
 import { EntryKind } from "../../src/base/records/entry-kind.js";
-import { PartitionState } from "../../src/broker/partition-state.js";
+import { installedModules } from "../../src/broker/installed-modules.js";
+import { PartitionState } from "../../src/broker/partition/partition-state.js";
 import type { Configuration } from "../../src/consensus/types.js";
 import type { LocalReplica } from "../../src/replica/replica.js";
 import { LocalReplicaManager, type ReplicaManagerOptions } from "../../src/replica/replica-manager.js";
@@ -74,7 +75,7 @@ export class ReplicaCluster {
       featureLevel: () => this.featureLevelOf(self),
       time: wallTime(this.clock),
       core: { ...timing, inflightMessagesMax: 16, inflightBytesMax: 64 * KIB },
-      machineFor: () => ({ machine: new PartitionState(), cutPolicy: "records" }),
+      machineFor: () => ({ machine: new PartitionState(installedModules), cutPolicy: "records" }),
       leadershipChanged: () => undefined,
     });
     this.managers.set(self, manager);

@@ -3,7 +3,8 @@ import { test } from "node:test";
 import { logIndex, nodeId, replicaId, replicaSetId, term } from "../../src/base/ids.js";
 import { KIB, timing } from "../../src/base/limits.js";
 import { noOpMetrics, silentLogger } from "../../src/base/ports.js";
-import { PartitionState } from "../../src/broker/partition-state.js";
+import { installedModules } from "../../src/broker/installed-modules.js";
+import { PartitionState } from "../../src/broker/partition/partition-state.js";
 import { entryOf } from "../../src/replica/frames.js";
 import { LocalReplicaManager } from "../../src/replica/replica-manager.js";
 import { EntryKind, type ReplicaSpec } from "../../src/replica/replica-ports.js";
@@ -66,7 +67,7 @@ class Fixture {
     featureLevel: () => 1,
     time: wallTime(this.clock),
     core: { ...timing, inflightMessagesMax: 16, inflightBytesMax: 64 * KIB },
-    machineFor: () => ({ machine: new PartitionState(), cutPolicy: "records" }),
+    machineFor: () => ({ machine: new PartitionState(installedModules), cutPolicy: "records" }),
     leadershipChanged: () => undefined,
   });
 

@@ -3,7 +3,8 @@ import { test } from "node:test";
 import { nodeId, replicaId, replicaSetId } from "../../src/base/ids.js";
 import { KIB, timing } from "../../src/base/limits.js";
 import { noOpMetrics, silentLogger } from "../../src/base/ports.js";
-import { PartitionState } from "../../src/broker/partition-state.js";
+import { installedModules } from "../../src/broker/installed-modules.js";
+import { PartitionState } from "../../src/broker/partition/partition-state.js";
 import { LocalReplicaManager } from "../../src/replica/replica-manager.js";
 import type { Log } from "../../src/storage/log.js";
 import { MemoryLog } from "../../src/storage/memory-log.js";
@@ -47,7 +48,7 @@ test("a leader serves only after it has applied an entry of its own term, becaus
     featureLevel: () => 1,
     time: wallTime(clock),
     core: { ...timing, inflightMessagesMax: 16, inflightBytesMax: 64 * KIB },
-    machineFor: () => ({ machine: new PartitionState(), cutPolicy: "records" }),
+    machineFor: () => ({ machine: new PartitionState(installedModules), cutPolicy: "records" }),
     leadershipChanged: (replica) => reported.push(replica.serving),
   });
   const initial = { voters: [{ replicaId: replicaId(1), nodeId: self }], learners: [], w: 1, r: 1 };

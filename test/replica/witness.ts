@@ -1,9 +1,11 @@
 /** Records every acknowledgement, refusal, applied entry and read of a run, and checks that they do not contradict each other. */
+
 import assert from "node:assert/strict";
 import { crc32 } from "node:zlib";
 import type { LogIndex, Offset } from "../../src/base/ids.js";
 import { EntryKind } from "../../src/base/records/entry-kind.js";
-import { PartitionState } from "../../src/broker/partition-state.js";
+import { installedModules } from "../../src/broker/installed-modules.js";
+import { PartitionState } from "../../src/broker/partition/partition-state.js";
 import type { LocalReplica } from "../../src/replica/replica.js";
 import type { Committed, Frame } from "../../src/replica/replica-ports.js";
 
@@ -27,7 +29,7 @@ export class Witness {
 
   /** A partition's state machine whose applied entries are checked. */
   machine(): PartitionState {
-    const machine = new PartitionState();
+    const machine = new PartitionState(installedModules);
     const apply = machine.apply.bind(machine);
     machine.apply = (frame) => {
       this.#applies(frame);

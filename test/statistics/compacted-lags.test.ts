@@ -4,7 +4,7 @@ import { ownCall } from "../../src/base/call-context.js";
 import { offset } from "../../src/base/ids.js";
 import { EntryKind } from "../../src/base/records/entry-kind.js";
 import { BatchTimes } from "../../src/broker/group-offsets/batch-times.js";
-import { PartitionState } from "../../src/broker/partition-state.js";
+import { PartitionState } from "../../src/broker/partition/partition-state.js";
 import { encodeSteps } from "../../src/broker/transactions/steps-codec.js";
 import { ask } from "../../src/routing/kafka-groups/group-requests.js";
 import type { Routing } from "../../src/routing/routing.js";

@@ -4,7 +4,8 @@ import { endOffsetOf, type Frame } from "../../src/base/records/frame.js";
 import type { RecordBatchHeader } from "../../src/base/records/record-batch.js";
 import { decodeTrimEntry } from "../../src/broker/formats/trim-entry.js";
 import { GroupOffsetTable } from "../../src/broker/group-offsets/group-offset-table.js";
-import { PartitionState } from "../../src/broker/partition-state.js";
+import { installedModules } from "../../src/broker/installed-modules.js";
+import { PartitionState } from "../../src/broker/partition/partition-state.js";
 import { ProducerTable } from "../../src/broker/producers/producer-table.js";
 import type { Configuration, Role } from "../../src/consensus/types.js";
 import { type Committed, EntryKind, type LeaderHint, type Placed, type Proposal, type Replica } from "../../src/replica/replica-ports.js";
@@ -41,7 +42,7 @@ export class FakeReplica implements Replica {
   #waiting: { placed: Placed; done: (outcome: Committed | Error) => void }[] = [];
   #onDisk: (() => void)[] = [];
 
-  constructor(id: ReplicaSetId, machine = new PartitionState()) {
+  constructor(id: ReplicaSetId, machine = new PartitionState(installedModules)) {
     this.replicaSetId = id;
     this.machine = machine;
   }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { type CopiedBatch, copyLimits } from "../../src/base/records/copied-batch.js";
-import { encodeJobIndex } from "../../src/broker/queues/state/job-index.js";
+import { encodeJobIndex } from "../../src/broker/formats/job-index.js";
 import type { Copier } from "../../src/client/copy/copier.js";
 import type { Quire } from "../../src/client/index.js";
 import type { WriteCopyRequest } from "../../src/wire/messages/copy-messages.js";

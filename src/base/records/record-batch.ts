@@ -30,7 +30,7 @@ export interface RecordBatchHeader {
 }
 
 /**
- * An uncompressed index of the records in a batch. It has either their options for queue groups (`broker/queues/state/job-index.ts`) or the parts of a merged
+ * An uncompressed index of the records in a batch. It has either their options for queue groups (`broker/formats/job-index.ts`) or the parts of a merged
  * batch (`merged-index.ts`).
  */
 export interface RecordIndex {

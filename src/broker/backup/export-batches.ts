@@ -10,14 +10,14 @@ import type { TopicPartition } from "../../cluster/view.js";
 import { EntryKind, type Replica } from "../../replica/replica-ports.js";
 import { PassState } from "../compaction/pass-state.js";
 import { AS_COPY, copiedBatch, type RestOptions, restOf } from "../copies/read-copy.js";
-import { Cursor, type CursorOptions } from "../cursor.js";
-import { findState } from "../partition-state.js";
-import type { RecordCodec } from "../queues/record-codec.js";
+import { encodeJobIndex } from "../formats/job-index.js";
+import type { RecordCodec } from "../formats/record-codec.js";
+import { largestTimestampMs } from "../formats/record-times.js";
+import { findState } from "../partition/partition-state.js";
 import { type CarriedRecord, decodeCarriedRecords } from "../queues/state/carried-entry.js";
-import { encodeJobIndex } from "../queues/state/job-index.js";
 import { QueueState } from "../queues/state/queue-state.js";
+import { Cursor, type CursorOptions } from "../read/cursor.js";
 import { abortedOffsets, compactedOffset, earliestOffset } from "../readable-range.js";
-import { largestTimestampMs } from "../record-times.js";
 
 export interface ExportRange {
   readonly offset: number;

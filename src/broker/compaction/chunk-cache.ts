@@ -1,7 +1,7 @@
 import type { Frame } from "../../base/records/frame.js";
 import { frameBytes } from "../../base/records/frame-codec.js";
-import type { RecordCodec } from "../queues/record-codec.js";
-import { firstPosition } from "../queues/state/first-position.js";
+import { firstPosition } from "../formats/first-position.js";
+import type { RecordCodec } from "../formats/record-codec.js";
 import type { Chunk } from "./chunk-directory.js";
 import { endOfFragment, type Fragment, frameOfFragment } from "./fragments.js";
 import { type ChunkLog, readChunk } from "./read-chunk.js";

@@ -1,6 +1,6 @@
-import type { ModuleState } from "../partition-module.js";
-import { ByteReader, ByteWriter } from "../queues/state/bytes.js";
-import { firstPosition } from "../queues/state/first-position.js";
+import { ByteReader, ByteWriter } from "../formats/bytes.js";
+import { firstPosition } from "../formats/first-position.js";
+import type { ModuleState } from "../partition/partition-module.js";
 
 /** What the directory knows about the records of a chunk. */
 export interface ChunkSummary {

@@ -2,7 +2,7 @@ import { QuireError } from "../../base/errors.js";
 import { KIB, limits, MIB } from "../../base/limits.js";
 import type { Moment } from "../../base/ports.js";
 import { Compression } from "../../base/records/record-batch.js";
-import type { RecordCodec } from "../queues/record-codec.js";
+import type { RecordCodec } from "../formats/record-codec.js";
 import type { ChunkSummary } from "./chunk-directory.js";
 import { endOfFragment, type Fragment, FragmentTableWriter } from "./fragments.js";
 import type { ChunkStep } from "./pass-steps.js";

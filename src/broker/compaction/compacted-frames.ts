@@ -1,6 +1,6 @@
 import type { Frame } from "../../base/records/frame.js";
 import type { Replica } from "../../replica/replica-ports.js";
-import { findState } from "../partition-state.js";
+import { findState } from "../partition/partition-state.js";
 import type { ChunkCache } from "./chunk-cache.js";
 import { ChunkDirectory } from "./chunk-directory.js";
 import { endOfFragment, frameOfFragment } from "./fragments.js";

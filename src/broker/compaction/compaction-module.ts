@@ -1,5 +1,5 @@
 import { EntryKind } from "../../base/records/entry-kind.js";
-import type { PartitionModule } from "../partition-module.js";
+import type { PartitionModule } from "../partition/partition-module.js";
 import { ChunkDirectory } from "./chunk-directory.js";
 import { PassState } from "./pass-state.js";
 

@@ -5,10 +5,10 @@ import type { Clock, ClusterTime, Logger, Metrics, Random } from "../../base/por
 import { compactionOf, hasRetention } from "../../base/topics/cleanup.js";
 import type { ClusterView, TopicPartition, TopicSettings } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
-import { PartitionState } from "../partition-state.js";
+import type { RecordCodec } from "../formats/record-codec.js";
+import { PartitionState } from "../partition/partition-state.js";
 import type { LocalQueues } from "../queues/local-queues.js";
-import type { RecordCodec } from "../queues/record-codec.js";
-import type { ReadPace } from "../read-pace.js";
+import type { ReadPace } from "../read/read-pace.js";
 import { Pass, type PassResult } from "./pass.js";
 import { PassLog } from "./pass-log.js";
 import { type PassPlan, planPass } from "./pass-plan.js";

@@ -12,9 +12,9 @@ import { EntryKind } from "../../base/records/entry-kind.js";
 import { BodyFormat, type Frame } from "../../base/records/frame.js";
 import { KafkaCompression, kafkaCompressionOf } from "../../base/records/kafka-batch.js";
 import { Compression, type CompressionCode } from "../../base/records/record-batch.js";
+import { ByteReader, ByteWriter } from "../formats/bytes.js";
 import { corruptEntry } from "../formats/corrupt-entry.js";
 import { jobIndexOf } from "../formats/merged-index.js";
-import { ByteReader, ByteWriter } from "../queues/state/bytes.js";
 
 export interface Fragment {
   readonly baseOffset: number;

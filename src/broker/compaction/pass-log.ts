@@ -6,8 +6,8 @@ import { endOffsetOf, type Frame, hasRecords } from "../../base/records/frame.js
 import { frameBytes } from "../../base/records/frame-codec.js";
 import { EntryKind, type Placed, type Proposal, type Replica } from "../../replica/replica-ports.js";
 import { memoryForReads } from "../../storage/log.js";
-import type { RecordCodec } from "../queues/record-codec.js";
-import type { ReadPace } from "../read-pace.js";
+import type { RecordCodec } from "../formats/record-codec.js";
+import type { ReadPace } from "../read/read-pace.js";
 import { abortedOffsets } from "../readable-range.js";
 import type { Chunk } from "./chunk-directory.js";
 import { type Fragment, fragmentOfFrame } from "./fragments.js";

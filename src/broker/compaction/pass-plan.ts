@@ -4,7 +4,7 @@ import { KIB, MIB } from "../../base/limits.js";
 import type { Moment } from "../../base/ports.js";
 import type { CompactionSettings } from "../../base/topics/cleanup.js";
 import type { Replica } from "../../replica/replica-ports.js";
-import type { PartitionState } from "../partition-state.js";
+import type { PartitionState } from "../partition/partition-state.js";
 import { QueueState } from "../queues/state/queue-state.js";
 import { OpenTransactions } from "../transactions/participant/open-transactions.js";
 import { ChunkDirectory } from "./chunk-directory.js";

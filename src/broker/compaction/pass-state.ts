@@ -1,7 +1,7 @@
 import { EntryKind } from "../../base/records/entry-kind.js";
 import type { Frame } from "../../base/records/frame.js";
 import { frameBytes } from "../../base/records/frame-codec.js";
-import type { ModuleState, ModuleStates } from "../partition-module.js";
+import type { ModuleState, ModuleStates } from "../partition/partition-module.js";
 import { QueueState } from "../queues/state/queue-state.js";
 import { AbortedOffsets } from "../transactions/participant/aborted-offsets.js";
 import { OpenTransactions } from "../transactions/participant/open-transactions.js";

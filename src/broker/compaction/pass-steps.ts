@@ -3,9 +3,10 @@
  *
  * Format (`queues/state/bytes.ts`): the version 1, the pass, the sequence, 0 for a chunk or 1 for the end, and then the fields in the order of `encodeStep`.
  */
+
+import { ByteReader, ByteWriter } from "../formats/bytes.js";
 import { corruptEntry } from "../formats/corrupt-entry.js";
-import { ByteReader, ByteWriter } from "../queues/state/bytes.js";
-import { checkVersion } from "../queues/state/job-index.js";
+import { checkVersion } from "../formats/job-index.js";
 import { type ChunkSummary, readSummary, writeSummary } from "./chunk-directory.js";
 
 /** Replaces the records of a range of offsets with the remaining ones. */

@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.js";
 import type { Moment, Random } from "../../base/ports.js";
-import type { PartitionState } from "../partition-state.js";
-import type { RecordCodec } from "../queues/record-codec.js";
+import type { RecordCodec } from "../formats/record-codec.js";
+import type { PartitionState } from "../partition/partition-state.js";
 import { QueueState } from "../queues/state/queue-state.js";
 import { OpenTransactions } from "../transactions/participant/open-transactions.js";
 import { type Chunk, ChunkDirectory } from "./chunk-directory.js";

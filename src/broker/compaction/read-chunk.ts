@@ -2,7 +2,7 @@ import { logIndex } from "../../base/ids.js";
 import { Compression } from "../../base/records/record-batch.js";
 import { EntryKind, type Replica } from "../../replica/replica-ports.js";
 import { corruptEntry } from "../formats/corrupt-entry.js";
-import type { RecordCodec } from "../queues/record-codec.js";
+import type { RecordCodec } from "../formats/record-codec.js";
 import type { Chunk, ChunkDirectory } from "./chunk-directory.js";
 import { decodeFragments, type Fragment } from "./fragments.js";
 import { type ChunkStep, decodeStep } from "./pass-steps.js";

@@ -1,7 +1,7 @@
 import { logIndex, offset, term } from "../../base/ids.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { SegmentInfo } from "../../storage/log.js";
-import { findState } from "../partition-state.js";
+import { findState } from "../partition/partition-state.js";
 import { ChunkDirectory } from "./chunk-directory.js";
 import { PassState } from "./pass-state.js";
 

@@ -1,8 +1,8 @@
 import { QuireError } from "../../base/errors.js";
 import { MIB } from "../../base/limits.js";
 import { Compression } from "../../base/records/record-batch.js";
-import type { RecordCodec, RecordCursor } from "../queues/record-codec.js";
-import { decodeJobIndex } from "../queues/state/job-index.js";
+import { decodeJobIndex } from "../formats/job-index.js";
+import type { RecordCodec, RecordCursor } from "../formats/record-codec.js";
 import type { Fragment } from "./fragments.js";
 import { HASH_WORDS, type KeyHash } from "./key-hash.js";
 

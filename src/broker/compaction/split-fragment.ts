@@ -1,7 +1,7 @@
 import { KIB } from "../../base/limits.js";
 import { Compression } from "../../base/records/record-batch.js";
-import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../queues/state/job-index.js";
-import { timestampAfter } from "../record-times.js";
+import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../formats/job-index.js";
+import { timestampAfter } from "../formats/record-times.js";
 import type { Fragment } from "./fragments.js";
 import type { ScannedRecords } from "./scanned-records.js";
 

@@ -2,7 +2,7 @@ import { QuireError } from "../../base/errors.js";
 import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
-import type { ServedPartitions } from "../served-partitions.js";
+import type { ServedPartitions } from "../partition/served-partitions.js";
 import type { CopyTarget } from "./copies-port.js";
 
 /** Returns the replica for a request of a copy. @throws QuireError FEATURE_LEVEL_UNSUPPORTED, TOPIC_NOT_FOUND for another id, and as `serving` */

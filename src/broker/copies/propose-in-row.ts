@@ -2,7 +2,7 @@ import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
 import type { Committed, Proposal, Replica } from "../../replica/replica-ports.js";
-import type { TrafficCounters } from "../partition-traffic.js";
+import type { TrafficCounters } from "../partition/partition-traffic.js";
 
 /** The number of entries that followers get in one message. Heartbeats and other requests run between two slices. */
 const SLICE_ENTRIES = 128;

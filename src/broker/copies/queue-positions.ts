@@ -5,7 +5,7 @@ import type { QueuePosition } from "../../base/records/copied-batch.js";
 import { EntryKind } from "../../base/records/entry-kind.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import type { Proposal, Replica } from "../../replica/replica-ports.js";
-import { findState } from "../partition-state.js";
+import { findState } from "../partition/partition-state.js";
 import { QueueState } from "../queues/state/queue-state.js";
 import { DEAD_REASONS, encodeSteps, type QueueStep } from "../queues/state/queue-steps.js";
 import { readableOffset } from "../readable-range.js";

@@ -9,17 +9,17 @@ import { Compression } from "../../base/records/record-batch.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { FetchResult } from "../data-plane-port.js";
-import { type FetchOptions, fetch } from "../fetch.js";
+import { decodeJobIndex, encodeJobIndex } from "../formats/job-index.js";
 import { jobIndexOf } from "../formats/merged-index.js";
-import { findState } from "../partition-state.js";
+import type { RecordCodec } from "../formats/record-codec.js";
+import { findState } from "../partition/partition-state.js";
 import type { LocalQueues } from "../queues/local-queues.js";
-import type { RecordCodec } from "../queues/record-codec.js";
-import { decodeJobIndex, encodeJobIndex } from "../queues/state/job-index.js";
+import { type FetchOptions, fetch } from "../read/fetch.js";
 import { compactedOffset, earliestOffset, readableOffset } from "../readable-range.js";
 import { copiedPartition } from "./copied-partition.js";
 import type { CopyRead, CopyReadResult } from "./copies-port.js";
-import { CopyState } from "./copy-state.js";
 import { queuePositionsOf } from "./queue-positions.js";
+import { CopyState } from "./state/copy-state.js";
 
 export interface ReadCopyOptions {
   readonly view: ClusterView;

@@ -4,18 +4,18 @@ import { EntryKind } from "../../base/records/entry-kind.js";
 import { FRAME_HEADER_BYTES_MAX } from "../../base/records/frame-codec.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { Proposal, Replica } from "../../replica/replica-ports.js";
-import { confirm } from "../confirm-read.js";
-import { findState } from "../partition-state.js";
-import { checkRoom, type ProduceOptions } from "../produce.js";
+import { confirm } from "../partition/confirm-read.js";
+import { findState } from "../partition/partition-state.js";
 import type { LocalQueues } from "../queues/local-queues.js";
 import { earliestOffset, readableOffset } from "../readable-range.js";
-import { trim } from "../trim.js";
+import { trim } from "../retention/trim.js";
+import { checkRoom, type ProduceOptions } from "../write/produce.js";
 import { copiedPartition } from "./copied-partition.js";
 import type { CopyWrite, CopyWriteResult } from "./copies-port.js";
 import { copyEntries } from "./copy-entries.js";
-import { CopyState, encodeOrigins, MILESTONE_MARK } from "./copy-state.js";
 import { proposeInRow } from "./propose-in-row.js";
 import { queuePositionEntries } from "./queue-positions.js";
+import { CopyState, encodeOrigins, MILESTONE_MARK } from "./state/copy-state.js";
 
 export interface WriteCopyOptions extends ProduceOptions {
   readonly view: ClusterView;

@@ -4,7 +4,7 @@ import type { Replica } from "../../replica/replica-ports.js";
 import { type Chunk, ChunkDirectory } from "../compaction/chunk-directory.js";
 import { type Fragment, fragmentOfFrame } from "../compaction/fragments.js";
 import { findFragment } from "../compaction/read-chunk.js";
-import type { ModuleStates } from "../partition-module.js";
+import type { ModuleStates } from "../partition/partition-module.js";
 import { AbortedOffsets } from "../transactions/participant/aborted-offsets.js";
 
 /** The maximum number of remembered times. Remembering them saves reads while the committed offsets of consumer groups do not change. */

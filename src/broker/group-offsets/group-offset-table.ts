@@ -1,7 +1,7 @@
 import { assert, assertSafeInteger } from "../../base/assert.js";
 import { type Offset, offset } from "../../base/ids.js";
 import type { Frame } from "../../replica/replica-ports.js";
-import type { ModuleState } from "../partition-module.js";
+import type { ModuleState } from "../partition/partition-module.js";
 import { decodeGroupOffsetsEntry, type GroupOffsetChange, type GroupOffsetsEntry } from "./group-offsets-entry.js";
 
 /** The state of one consumer group in a partition. */

@@ -3,7 +3,7 @@ import { QuireError } from "../../base/errors.js";
 import type { Term } from "../../base/ids.js";
 import { KIB, limits } from "../../base/limits.js";
 import { type Committed, EntryKind } from "../../replica/replica-ports.js";
-import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition-module.js";
+import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition/partition-module.js";
 import { BatchTimes } from "./batch-times.js";
 import { type GroupOffsetDecision, GroupOffsetTable } from "./group-offset-table.js";
 import { encodeGroupOffsetsEntry, type GroupOffsetChange, groupOffsetChangeBytes } from "./group-offsets-entry.js";

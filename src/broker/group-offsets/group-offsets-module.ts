@@ -1,5 +1,5 @@
 import { EntryKind } from "../../replica/replica-ports.js";
-import { housekeepingMs, type PartitionModule } from "../partition-module.js";
+import { housekeepingMs, type PartitionModule } from "../partition/partition-module.js";
 import { GroupOffsetTable } from "./group-offset-table.js";
 import { GroupOffsetWriter } from "./group-offset-writer.js";
 

@@ -2,7 +2,7 @@ import { QuireError } from "../../base/errors.js";
 import type { ReplicaSetId } from "../../base/ids.js";
 import type { GroupInfo, GroupsView } from "../../cluster/group-info.js";
 import type { TopicPartition } from "../../cluster/view.js";
-import type { Deadlines, Expiring } from "../deadlines.js";
+import type { Deadlines, Expiring } from "../partition/deadlines.js";
 
 /** The part of a request that is compared with the owner of a partition. */
 export interface OwnerRequest extends TopicPartition {

@@ -1,5 +1,5 @@
 import { EntryKind } from "../../base/records/entry-kind.js";
-import type { PartitionModule } from "../partition-module.js";
+import type { PartitionModule } from "../partition/partition-module.js";
 import { StoredGroups } from "./stored-groups.js";
 
 /** `LocalKafkaGroups` manages the partitions that this broker leads. */

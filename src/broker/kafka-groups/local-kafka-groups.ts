@@ -4,7 +4,7 @@ import type { Timer } from "../../base/ports.js";
 import { KAFKA_GROUPS_TOPIC } from "../../base/topics/coordinator-topic.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
-import { PartitionState } from "../partition-state.js";
+import { PartitionState } from "../partition/partition-state.js";
 import { KafkaGroupCoordinator, type KafkaGroupServices } from "./kafka-group-coordinator.js";
 import { kafkaCoordinatorOf } from "./kafka-groups-port.js";
 

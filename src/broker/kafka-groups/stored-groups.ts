@@ -3,8 +3,8 @@ import { kafkaGroupLimits } from "../../base/limits.js";
 import type { Frame } from "../../base/records/frame.js";
 import { type TransactionId, transactionName } from "../../base/transaction-id.js";
 import { corruptEntry, readEntrySteps } from "../formats/corrupt-entry.js";
-import type { ModuleState } from "../partition-module.js";
-import { checkVersion } from "../queues/state/job-index.js";
+import { checkVersion } from "../formats/job-index.js";
+import type { ModuleState } from "../partition/partition-module.js";
 import type { GroupStep, GroupStepResult } from "./group-steps.js";
 import {
   fromRow,

@@ -1,5 +1,5 @@
 import { EntryKind } from "../../base/records/entry-kind.js";
-import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition-module.js";
+import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition/partition-module.js";
 import { encodeSteps } from "../transactions/steps-codec.js";
 import type { IdStep } from "./id-steps.js";
 import { TransactionalIds } from "./transactional-ids.js";

@@ -5,7 +5,7 @@ import { EntryKind } from "../../base/records/entry-kind.js";
 import { type TransactionId, transactionName } from "../../base/transaction-id.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
-import { confirm } from "../confirm-read.js";
+import { confirm } from "../partition/confirm-read.js";
 import { CombiningWriter } from "../transactions/combining-writer.js";
 import type { CommitPause } from "../transactions/coordinator/commit-pause.js";
 import { isForeign } from "../transactions/coordinator/coordinator-state.js";

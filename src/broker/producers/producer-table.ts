@@ -4,7 +4,7 @@ import { limits } from "../../base/limits.js";
 import { BodyFormat } from "../../base/records/frame.js";
 import { EntryKind, type Frame } from "../../replica/replica-ports.js";
 import { type BatchPart, partsOf } from "../formats/merged-index.js";
-import type { ModuleState } from "../partition-module.js";
+import type { ModuleState } from "../partition/partition-module.js";
 import { kafkaSequenceAfter } from "./kafka-sequences.js";
 import { decodeProducersEntry, type ProducersEntry } from "./producers-entry.js";
 import { RecencyMap } from "./recency-map.js";

@@ -1,6 +1,6 @@
 import { EntryKind } from "../../replica/replica-ports.js";
 import { isMerged } from "../formats/merged-index.js";
-import { housekeepingMs, type PartitionModule } from "../partition-module.js";
+import { housekeepingMs, type PartitionModule } from "../partition/partition-module.js";
 import { ProducerTable } from "./producer-table.js";
 import { SequenceCheck } from "./sequence-check.js";
 

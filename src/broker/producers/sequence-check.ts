@@ -4,7 +4,7 @@ import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import type { RecordBatchHeader } from "../../base/records/record-batch.js";
 import { type Committed, EntryKind } from "../../replica/replica-ports.js";
-import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition-module.js";
+import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition/partition-module.js";
 import { AbortedOffsets } from "../transactions/participant/aborted-offsets.js";
 import { isAtOrBefore, kafkaSequenceAfter } from "./kafka-sequences.js";
 import { type ProducerState, ProducerTable, sequenceAfter, type WrittenBatch } from "./producer-table.js";

@@ -4,11 +4,11 @@ import type { QueuesView } from "../../cluster/queue-info.js";
 import type { ClusterView, TopicPartition } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { ChunkCache } from "../compaction/chunk-cache.js";
-import type { Deadlines } from "../deadlines.js";
-import type { TrafficCounters } from "../partition-traffic.js";
+import type { RecordCodec } from "../formats/record-codec.js";
+import type { Deadlines } from "../partition/deadlines.js";
+import type { TrafficCounters } from "../partition/partition-traffic.js";
 import type { BatchCache } from "./leader/batch-cache.js";
 import type { QueueCluster } from "./queues-port.js";
-import type { RecordCodec } from "./record-codec.js";
 import type { SharedTurns } from "./shared-turns.js";
 
 export interface QueueOptions {

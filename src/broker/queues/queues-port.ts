@@ -2,7 +2,7 @@
 import type { QuireError } from "../../base/errors.js";
 import type { PrioritySet } from "../../base/queues/priority-share.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
-import type { DecodedRecord } from "./record-codec.js";
+import type { DecodedRecord } from "../formats/record-codec.js";
 import type { Totals } from "./state/group-state.js";
 import type { DeadReason } from "./state/queue-steps.js";
 

@@ -8,7 +8,7 @@ import type { TopicPartition } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { KafkaCoordinator } from "../kafka-transactions/kafka-coordinator.js";
 import { TransactionalIds } from "../kafka-transactions/transactional-ids.js";
-import { findState } from "../partition-state.js";
+import { findState } from "../partition/partition-state.js";
 import { Coordinator } from "./coordinator/coordinator.js";
 import { CoordinatorState } from "./coordinator/coordinator-state.js";
 import { MarkerSender } from "./coordinator/marker-sender.js";

@@ -1,7 +1,7 @@
 import { EntryKind } from "../../base/records/entry-kind.js";
 import { IdExpiry } from "../kafka-transactions/id-expiry.js";
 import { TransactionalIds } from "../kafka-transactions/transactional-ids.js";
-import { housekeepingMs, type PartitionModule } from "../partition-module.js";
+import { housekeepingMs, type PartitionModule } from "../partition/partition-module.js";
 import { CoordinatorState } from "./coordinator/coordinator-state.js";
 import { AbortedOffsets } from "./participant/aborted-offsets.js";
 import { OpenTransactions } from "./participant/open-transactions.js";

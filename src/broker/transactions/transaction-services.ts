@@ -2,8 +2,8 @@ import type { ReplicaSetId } from "../../base/ids.js";
 import type { Clock, ClusterTime, Metrics } from "../../base/ports.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
-import type { Deadlines } from "../deadlines.js";
-import type { ServedPartitions } from "../served-partitions.js";
+import type { Deadlines } from "../partition/deadlines.js";
+import type { ServedPartitions } from "../partition/served-partitions.js";
 import type { AskLeaders } from "./transactions-port.js";
 
 export interface TransactionOptions {

@@ -1,9 +1,9 @@
 import { countdown, ownCall } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import { plainHeader } from "../../base/records/record-batch.js";
+import type { RecordCodec } from "../../broker/formats/record-codec.js";
 import { LOAN_MS } from "../../broker/queues/limit-borrower.js";
 import type { QueueCluster } from "../../broker/queues/queues-port.js";
-import type { RecordCodec } from "../../broker/queues/record-codec.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import { append, type PlainRecord } from "../append.js";
 import type { Routing } from "../routing.js";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ChunkDirectory } from "../../../src/broker/compaction/chunk-directory.js";
-import { findState } from "../../../src/broker/partition-state.js";
+import { findState } from "../../../src/broker/partition/partition-state.js";
 import { CompactedCluster } from "./compacted-cluster.js";
 
 const HOUR_MS = 3_600_000;

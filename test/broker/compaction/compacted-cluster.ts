@@ -8,7 +8,7 @@ import { Compression, plainHeader } from "../../../src/base/records/record-batch
 import { systemRandom } from "../../../src/base/system-ports.js";
 import { Compactor, type CompactorOptions } from "../../../src/broker/compaction/compactor.js";
 import { LocalDataPlane } from "../../../src/broker/data-plane.js";
-import { RetentionJob } from "../../../src/broker/retention-job.js";
+import { RetentionJob } from "../../../src/broker/retention/retention-job.js";
 import type { TopicSettings } from "../../../src/cluster/view.js";
 import { recordCodec } from "../../../src/node/record-codec.js";
 import type { LocalReplica } from "../../../src/replica/replica.js";

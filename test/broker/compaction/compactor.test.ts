@@ -5,7 +5,7 @@ import { KIB, MIB } from "../../../src/base/limits.js";
 import { EntryKind } from "../../../src/base/records/entry-kind.js";
 import type { CompactorOptions } from "../../../src/broker/compaction/compactor.js";
 import { PassState } from "../../../src/broker/compaction/pass-state.js";
-import { findState } from "../../../src/broker/partition-state.js";
+import { findState } from "../../../src/broker/partition/partition-state.js";
 import { encodeSteps, type QueueStep } from "../../../src/broker/queues/state/queue-steps.js";
 import { countAbsent } from "../../../src/broker/readable-range.js";
 import { encodeSteps as encodeMarkers } from "../../../src/broker/transactions/steps-codec.js";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "../../../src/base/algorithms/crc32.js";
-import { encodeJobIndex } from "../../../src/broker/queues/state/job-index.js";
+import { encodeJobIndex } from "../../../src/broker/formats/job-index.js";
 import { clusterWithTopic } from "../../testing/support.js";
 import { PLAIN } from "../queues/state/partition.js";
 import { CompactedCluster, keyedBatch } from "./compacted-cluster.js";

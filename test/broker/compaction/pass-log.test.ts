@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Turn } from "../../../src/broker/read-pace.js";
+import type { Turn } from "../../../src/broker/read/read-pace.js";
 import { CompactedCluster, REST_MS } from "./compacted-cluster.js";
 
 test("a pass waits while the pace withholds its turn, and reports the bytes of each turn", async () => {

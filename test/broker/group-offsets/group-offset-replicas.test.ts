@@ -5,7 +5,7 @@ import { MIB } from "../../../src/base/limits.js";
 import { noOpMetrics } from "../../../src/base/ports.js";
 import { LocalDataPlane } from "../../../src/broker/data-plane.js";
 import { GroupOffsetTable } from "../../../src/broker/group-offsets/group-offset-table.js";
-import { PartitionState } from "../../../src/broker/partition-state.js";
+import { PartitionState } from "../../../src/broker/partition/partition-state.js";
 import type { LocalReplica } from "../../../src/replica/replica.js";
 import { SegmentedLogs } from "../../../src/storage/segmented-logs.js";
 import { batchOf, proposeTo, ReplicaCluster, SET } from "../../replica/replica-cluster.js";

@@ -6,8 +6,9 @@ import { QuireError } from "../../../src/base/errors.js";
 import { type Offset, offset, replicaSetId } from "../../../src/base/ids.js";
 import { limits } from "../../../src/base/limits.js";
 import type { RecordBatchHeader } from "../../../src/base/records/record-batch.js";
-import type { ModuleServices } from "../../../src/broker/partition-module.js";
-import { PartitionState } from "../../../src/broker/partition-state.js";
+import { installedModules } from "../../../src/broker/installed-modules.js";
+import type { ModuleServices } from "../../../src/broker/partition/partition-module.js";
+import { PartitionState } from "../../../src/broker/partition/partition-state.js";
 import { ProducerTable } from "../../../src/broker/producers/producer-table.js";
 import { decodeProducersEntry } from "../../../src/broker/producers/producers-entry.js";
 import { type PendingBatch, SequenceCheck } from "../../../src/broker/producers/sequence-check.js";
@@ -32,7 +33,7 @@ const EXPIRE_MS = 8_000;
 
 /** One partition with its leader. `elect` begins another term with the applied state. */
 class Partition {
-  state = new PartitionState();
+  state = new PartitionState(installedModules);
   leading: SequenceCheck;
   wallMs = 1_000_000;
   epochs = new Map<number, number>();
@@ -276,7 +277,7 @@ class Model {
   }
 
   #snapshot(): void {
-    const copy = new PartitionState();
+    const copy = new PartitionState(installedModules);
     copy.restore(this.partition.state.snapshot());
     assert.deepEqual([...copy.stateOf(ProducerTable).entries()], [...this.partition.table.entries()]);
     this.partition.state = copy;

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { EntryKind } from "../../../src/base/records/entry-kind.js";
 import { plainHeader } from "../../../src/base/records/record-batch.js";
-import { PartitionState } from "../../../src/broker/partition-state.js";
+import { installedModules } from "../../../src/broker/installed-modules.js";
+import { PartitionState } from "../../../src/broker/partition/partition-state.js";
 import { CoordinatorState, type CoordinatorStep, type Decision } from "../../../src/broker/transactions/coordinator/coordinator-state.js";
 import { OpenTransactions } from "../../../src/broker/transactions/participant/open-transactions.js";
 import type { ParticipantResult, ParticipantStep } from "../../../src/broker/transactions/participant/participant-steps.js";
@@ -44,7 +45,7 @@ export class TransactionLog extends Partition {
 
   #reload(): void {
     const snapshot = Buffer.from(this.machine.snapshot());
-    const fresh = new PartitionState();
+    const fresh = new PartitionState(installedModules);
     fresh.restore(snapshot);
     assert.deepEqual(fresh.snapshot(), snapshot);
     this.machine.restore(snapshot);

@@ -8,7 +8,7 @@ import { BodyFormat, type Frame } from "../../../src/base/records/frame.js";
 import { KafkaAttribute } from "../../../src/base/records/kafka-batch.js";
 import { Compression, plainHeader } from "../../../src/base/records/record-batch.js";
 import { systemClock } from "../../../src/base/system-ports.js";
-import { checkBatch } from "../../../src/broker/check-batch.js";
+import { checkBatch } from "../../../src/broker/write/check-batch.js";
 import { findTimestamp } from "../../../src/kafka/records/find-timestamp.js";
 import { KafkaBatches } from "../../../src/kafka/records/kafka-batches.js";
 import { offerKafkaBatch } from "../../../src/kafka/records/offer-kafka-batch.js";

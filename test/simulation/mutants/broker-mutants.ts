@@ -3,21 +3,21 @@ import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 const mutant = mutantsOf("broker");
 
 export const brokerMutants: readonly Mutant[] = [
-  mutant("a batch is acknowledged when only the leader has it on disk", ["broker/produce.js", 'if (acks === "leader")', "if (true)"]),
+  mutant("a batch is acknowledged when only the leader has it on disk", ["broker/write/produce.js", 'if (acks === "leader")', "if (true)"]),
   mutant(
     "readers get uncommitted records",
     ["replica/replica.js", "return this.#runner.state.nextOffset;", "return this.log.endOffset;"],
-    ["broker/cursor.js", "const through = this.#lastReadableIndex(replica);", "const through = replica.log.lastIndex;"],
+    ["broker/read/cursor.js", "const through = this.#lastReadableIndex(replica);", "const through = replica.log.lastIndex;"],
   ),
   leftTo(
     "test/rpc/produce-stream.test.ts",
     mutant("the broker accepts batches of a run after a refused one", ["routing/runs.js", "if (run.isBroken)", "if (false)"]),
   ),
   leftTo(
-    "test/broker/produce.test.ts",
-    mutant("a run continues in another term", ["broker/produce.js", "request.ifTerm !== undefined && request.ifTerm !== replica.term", "false"]),
+    "test/broker/write/produce.test.ts",
+    mutant("a run continues in another term", ["broker/write/produce.js", "request.ifTerm !== undefined && request.ifTerm !== replica.term", "false"]),
   ),
-  mutant("a trim exceeds the high watermark", ["broker/trim.js", "proposeTrim(options, at, end)", "proposeTrim(options, at, replica.log.endOffset)"]),
+  mutant("a trim exceeds the high watermark", ["broker/retention/trim.js", "proposeTrim(options, at, end)", "proposeTrim(options, at, replica.log.endOffset)"]),
   mutant("a retried batch is written again", ["broker/producers/sequence-check.js", "if (batch.baseSequence < next)", "if (false)"]),
   mutant(
     "a new leader forgets the sequences of producers",
@@ -34,7 +34,11 @@ export const brokerMutants: readonly Mutant[] = [
     ["broker/producers/sequence-check.js", "if (batch.baseSequence > next)", "if (last !== undefined && batch.baseSequence > next)"],
   ),
   mutant("a batch after a gap in the sequence is accepted", ["broker/producers/sequence-check.js", "if (batch.baseSequence > next)", "if (false)"]),
-  mutant("a leader checks sequences before it has applied the entries of former leaders", ["broker/produce.js", "request.batch.producerId === 0", "true"]),
+  mutant("a leader checks sequences before it has applied the entries of former leaders", [
+    "broker/write/produce.js",
+    "request.batch.producerId === 0",
+    "true",
+  ]),
   mutant("a retry gets the offset of the newest batch", [
     "broker/producers/sequence-check.js",
     'return { kind: "written", original: written };',

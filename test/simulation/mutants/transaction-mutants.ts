@@ -66,7 +66,7 @@ export const transactionMutants: readonly Mutant[] = [
   ]),
   leftTo(
     "test/simulation/scenarios/transaction-trim.test.ts",
-    mutant("rule 8: a trim discards the jobs of an open transaction", ["broker/trim.js", "beforeTrim(replica, end)", "beforeTrim(replica, before)"]),
+    mutant("rule 8: a trim discards the jobs of an open transaction", ["broker/retention/trim.js", "beforeTrim(replica, end)", "beforeTrim(replica, before)"]),
   ),
   mutant("rule 8: an abort leaves its records in the queue groups", [QUEUE_STATE, "group.omit(from, to);", ";"]),
   leftTo(

@@ -1,7 +1,7 @@
 import { QuireError } from "../../../src/base/errors.js";
 import type { ReplicaId, ReplicaSetId } from "../../../src/base/ids.js";
 import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import { PartitionState } from "../../../src/broker/partition-state.js";
+import { PartitionState } from "../../../src/broker/partition/partition-state.js";
 import { MetadataMachine } from "../../../src/cluster/metadata/metadata-machine.js";
 import type { ReplicaManagerObserver } from "../../../src/node/create-replica-manager.js";
 import type { LocalReplica } from "../../../src/replica/replica.js";

@@ -3,7 +3,7 @@ import { EntryKind } from "../../../src/base/records/entry-kind.js";
 import { decodeTrimEntry } from "../../../src/broker/formats/trim-entry.js";
 import { GroupOffsetTable } from "../../../src/broker/group-offsets/group-offset-table.js";
 import { decodeGroupOffsetsEntry } from "../../../src/broker/group-offsets/group-offsets-entry.js";
-import type { PartitionState } from "../../../src/broker/partition-state.js";
+import type { PartitionState } from "../../../src/broker/partition/partition-state.js";
 import type { GroupChange, GroupInfo } from "../../../src/cluster/group-info.js";
 import { decodeCommand } from "../../../src/cluster/metadata/metadata-command.js";
 import type { MetadataMachine } from "../../../src/cluster/metadata/metadata-machine.js";

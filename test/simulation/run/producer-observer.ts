@@ -1,7 +1,7 @@
 import { offset, type ReplicaSetId } from "../../../src/base/ids.js";
 import { EntryKind } from "../../../src/base/records/entry-kind.js";
 import { isMerged, partsOf } from "../../../src/broker/formats/merged-index.js";
-import type { PartitionState } from "../../../src/broker/partition-state.js";
+import type { PartitionState } from "../../../src/broker/partition/partition-state.js";
 import { ProducerTable } from "../../../src/broker/producers/producer-table.js";
 import { decodeProducersEntry } from "../../../src/broker/producers/producers-entry.js";
 import { AppliedProducers } from "../checkers/applied-producers.js";

@@ -2,10 +2,10 @@ import { QuireError, toQuireError } from "../../../base/errors.js";
 import { KIB, queueLimits } from "../../../base/limits.js";
 import type { Timer } from "../../../base/ports.js";
 import { deadLetterHeaders } from "../../../base/queues/dead-letter-headers.js";
+import { OffsetSet } from "../../formats/offset-set.js";
+import type { DecodedRecord } from "../../formats/record-codec.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { DecodedRecord } from "../record-codec.js";
 import type { GroupState } from "../state/group-state.js";
-import { OffsetSet } from "../state/offset-set.js";
 import type { DispatcherGroup } from "./dispatcher-group.js";
 import type { Excerpts } from "./excerpts.js";
 

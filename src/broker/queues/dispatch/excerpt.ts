@@ -1,6 +1,6 @@
+import { firstPosition } from "../../formats/first-position.js";
+import type { IndexedJob } from "../../formats/job-index.js";
 import type { JobBatch, JobRecords } from "../leader/job-batch.js";
-import { firstPosition } from "../state/first-position.js";
-import type { IndexedJob } from "../state/job-index.js";
 
 const RECORD_BYTES = 24;
 const OPTIONS_BYTES = 200;

@@ -1,8 +1,8 @@
 import { RESTORE_ORIGIN_PREFIX } from "../../../base/records/copied-batch.js";
 import type { Replica } from "../../../replica/replica-ports.js";
-import { CopyState } from "../../copies/copy-state.js";
-import { isUntouchedCopy } from "../../copies/is-untouched-copy.js";
-import { findState } from "../../partition-state.js";
+import { CopyState } from "../../copies/state/copy-state.js";
+import { isUntouchedCopy } from "../../copies/state/is-untouched-copy.js";
+import { findState } from "../../partition/partition-state.js";
 
 /**
  * Whether the jobs of a group expire although no worker asks for them. In a copy, their dead letters could collide with those that are copied from its source.

@@ -1,5 +1,6 @@
 import { RATE_MEMORY_LEVEL } from "../../../base/feature-level.js";
 import { isStrict } from "../../../base/queues/queue-settings.js";
+import { OffsetSet } from "../../formats/offset-set.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { StepOutcome } from "../leader/step-writer.js";
 import { timeUnknown } from "../queue-services.js";
@@ -9,7 +10,6 @@ import type { GroupState } from "../state/group-state.js";
 import type { StepResult } from "../state/group-steps.js";
 import type { Lease } from "../state/lease.js";
 import { LEASES_PER_TERM, leaseId, termOfLease } from "../state/lease-id.js";
-import { OffsetSet } from "../state/offset-set.js";
 import type { GroupStep } from "../state/queue-steps.js";
 import { UNTRIED } from "../state/tried-jobs.js";
 import type { DispatcherGroup } from "./dispatcher-group.js";

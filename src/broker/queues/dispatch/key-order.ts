@@ -1,4 +1,4 @@
-import { OffsetSet } from "../state/offset-set.js";
+import { OffsetSet } from "../../formats/offset-set.js";
 import { EMPTY, filled, type JobSlots, type SlotList } from "./job-slots.js";
 
 /** In place of a fingerprint: the job's key may be any key with its hash. */

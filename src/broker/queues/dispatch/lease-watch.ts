@@ -1,4 +1,4 @@
-import type { Expiring, Slot } from "../../deadlines.js";
+import type { Expiring, Slot } from "../../partition/deadlines.js";
 import type { QueueServices } from "../queue-services.js";
 
 /** A new leader adds this to every lease. It exceeds the time for which a former leader may still have confirmed leases without knowing that it was replaced. */

@@ -1,9 +1,9 @@
 import { queueLimits } from "../../../base/limits.js";
+import { OffsetSet } from "../../formats/offset-set.js";
 import { readableOffset } from "../../readable-range.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { GroupState } from "../state/group-state.js";
 import { type MarkPage, readPage } from "../state/marks.js";
-import { OffsetSet } from "../state/offset-set.js";
 import type { GroupStep } from "../state/queue-steps.js";
 import type { DispatcherGroup } from "./dispatcher-group.js";
 

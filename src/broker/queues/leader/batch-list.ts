@@ -1,4 +1,4 @@
-import { firstPosition } from "../state/first-position.js";
+import { firstPosition } from "../../formats/first-position.js";
 import type { BatchCache, Cached } from "./batch-cache.js";
 
 /** The entries of a cache that belong to one partition. They are sorted by offset, and do not overlap. */

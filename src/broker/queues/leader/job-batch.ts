@@ -1,11 +1,11 @@
 import { assert } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
 import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
+import { firstPosition } from "../../formats/first-position.js";
+import { decodeJobIndex, type IndexedJob } from "../../formats/job-index.js";
 import { jobIndexOf } from "../../formats/merged-index.js";
-import type { RecordCodec, RecordLayout } from "../record-codec.js";
+import type { RecordCodec, RecordLayout } from "../../formats/record-codec.js";
 import { type CarriedRecord, decodeCarriedRecords } from "../state/carried-entry.js";
-import { firstPosition } from "../state/first-position.js";
-import { decodeJobIndex, type IndexedJob } from "../state/job-index.js";
 import type { CarriedPiece } from "../state/queue-state.js";
 import type { Cached } from "./batch-cache.js";
 

@@ -5,10 +5,10 @@ import { limits, queueLimits } from "../../../base/limits.js";
 import { type BatchJob, checkJobOptions, type Duplicate, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../../base/queues/job-options.js";
 import { Compression, type RecordIndex } from "../../../base/records/record-batch.js";
 import type { OfferedBatch } from "../../data-plane-port.js";
+import { encodeJobIndex, type IndexedJob, type Occurrence } from "../../formats/job-index.js";
+import { keyHash } from "../../formats/record-codec.js";
 import { timeUnknown } from "../queue-services.js";
-import { keyHash } from "../record-codec.js";
 import type { KnownJobId } from "../state/job-ids.js";
-import { encodeJobIndex, type IndexedJob, type Occurrence } from "../state/job-index.js";
 import type { LedQueuePartition } from "./led-partition.js";
 
 const CLOCK_TOLERANCE_MS = 3_600_000;

@@ -3,7 +3,7 @@ import { QuireError } from "../../../base/errors.js";
 import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
 import type { TopicPartition } from "../../../cluster/view.js";
 import type { Replica } from "../../../replica/replica-ports.js";
-import { PartitionState } from "../../partition-state.js";
+import { PartitionState } from "../../partition/partition-state.js";
 import { readableOffset } from "../../readable-range.js";
 import { Dispatcher, type DispatcherOwner } from "../dispatch/dispatcher.js";
 import type { QueueServices } from "../queue-services.js";

@@ -4,8 +4,8 @@
  * Format (`bytes.ts`): the version 1, the range, the number of records, their offsets as differences, a record index whose positions count these records, and
  * for each record its base timestamp, the time of its acceptance and its bytes. An unreadable record has no bytes.
  */
-import { ByteReader, ByteWriter } from "./bytes.js";
-import { checkVersion, decodeJobIndex, encodeJobIndex, type IndexedJob } from "./job-index.js";
+import { ByteReader, ByteWriter } from "../../formats/bytes.js";
+import { checkVersion, decodeJobIndex, encodeJobIndex, type IndexedJob } from "../../formats/job-index.js";
 
 export interface CarriedRecord {
   readonly offset: number;

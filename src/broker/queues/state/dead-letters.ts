@@ -1,5 +1,5 @@
-import type { ByteReader, ByteWriter } from "./bytes.js";
-import { OffsetSet } from "./offset-set.js";
+import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
+import { OffsetSet } from "../../formats/offset-set.js";
 import type { DeadLetter } from "./queue-steps.js";
 
 /** The number of dead letters whose reason and error are kept, in addition to those that hold a key. */

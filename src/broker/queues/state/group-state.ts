@@ -1,8 +1,8 @@
 import { queueLimits } from "../../../base/limits.js";
-import type { ByteReader, ByteWriter } from "./bytes.js";
+import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
+import { OffsetSet } from "../../formats/offset-set.js";
 import { DeadLetters } from "./dead-letters.js";
 import { Lease, type SavedLease } from "./lease.js";
-import { OffsetSet } from "./offset-set.js";
 import { TriedJobs } from "./tried-jobs.js";
 
 /** The ways in which a job is finished. */

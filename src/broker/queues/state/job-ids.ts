@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
-import { type ByteReader, type ByteWriter, ownCopy } from "./bytes.js";
-import { firstPosition } from "./first-position.js";
+import { type ByteReader, type ByteWriter, ownCopy } from "../../formats/bytes.js";
+import { firstPosition } from "../../formats/first-position.js";
 
 /** A row has two hashes of 4 bytes, the offset in 6 bytes, and the end of the deduplication in 6 bytes. */
 const ROW_BYTES = 20;

@@ -1,4 +1,4 @@
-import { fromDifferences, toDifferences } from "./bytes.js";
+import { fromDifferences, toDifferences } from "../../formats/bytes.js";
 
 export interface LeaseTerms {
   readonly id: number;

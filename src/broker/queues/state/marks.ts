@@ -1,6 +1,6 @@
-import { ByteReader, ByteWriter, ownCopy } from "./bytes.js";
-import { firstPosition } from "./first-position.js";
-import { OffsetSet } from "./offset-set.js";
+import { ByteReader, ByteWriter, ownCopy } from "../../formats/bytes.js";
+import { firstPosition } from "../../formats/first-position.js";
+import { OffsetSet } from "../../formats/offset-set.js";
 
 /** What a leader must know about a record with a delay, a priority or an expiry, without reading the log. 0 means that a field is not set. */
 export interface Mark {

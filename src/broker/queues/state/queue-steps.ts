@@ -2,9 +2,10 @@
  * The steps that change the state of queue groups. An entry of kind `queueSteps` is a version byte and a list of steps as JSON, with `offsets` as differences.
  * A step is checked when it is applied, because other steps may have been applied since the leader chose it. It then skips the offsets that it does not fit.
  */
+
+import { fromDifferences, toDifferences } from "../../formats/bytes.js";
 import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.js";
-import { fromDifferences, toDifferences } from "./bytes.js";
-import { checkVersion } from "./job-index.js";
+import { checkVersion } from "../../formats/job-index.js";
 
 export const DEAD_REASONS = ["failed", "rejected", "lost", "expired", "unreadable"] as const;
 export type DeadReason = (typeof DEAD_REASONS)[number];

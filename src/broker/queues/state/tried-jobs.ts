@@ -1,4 +1,4 @@
-import type { ByteReader, ByteWriter } from "./bytes.js";
+import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
 import { JOB_BYTES } from "./dead-letters.js";
 import type { DeadReason } from "./queue-steps.js";
 

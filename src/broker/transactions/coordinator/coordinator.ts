@@ -9,7 +9,7 @@ import type { TopicPartition } from "../../../cluster/view.js";
 import type { Replica } from "../../../replica/replica-ports.js";
 import { KafkaCoordinator } from "../../kafka-transactions/kafka-coordinator.js";
 import { TransactionalIds } from "../../kafka-transactions/transactional-ids.js";
-import { PartitionState } from "../../partition-state.js";
+import { PartitionState } from "../../partition/partition-state.js";
 import { CombiningWriter } from "../combining-writer.js";
 import type { TransactionServices } from "../transaction-services.js";
 import type { NamedInstance, Registration, TransactionAnswer, TransactionRequest } from "../transactions-port.js";

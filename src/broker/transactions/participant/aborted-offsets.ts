@@ -1,6 +1,6 @@
-import type { ModuleState } from "../../partition-module.js";
-import { ByteReader, ByteWriter } from "../../queues/state/bytes.js";
-import { OffsetSet } from "../../queues/state/offset-set.js";
+import { ByteReader, ByteWriter } from "../../formats/bytes.js";
+import { OffsetSet } from "../../formats/offset-set.js";
+import type { ModuleState } from "../../partition/partition-module.js";
 import { type Gap, WideGaps } from "./wide-gaps.js";
 
 /** From this size on, a gap would take more than two blocks of an `OffsetSet`. */

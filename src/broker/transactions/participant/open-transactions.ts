@@ -6,7 +6,7 @@ import { type TransactionId, transactionName } from "../../../base/transaction-i
 import { GroupOffsetTable } from "../../group-offsets/group-offset-table.js";
 import type { GroupOffsetChange } from "../../group-offsets/group-offsets-entry.js";
 import { StoredGroups } from "../../kafka-groups/stored-groups.js";
-import type { ModuleState, ModuleStates } from "../../partition-module.js";
+import type { ModuleState, ModuleStates } from "../../partition/partition-module.js";
 import { QueueState } from "../../queues/state/queue-state.js";
 import { decodeSteps } from "../steps-codec.js";
 import type { JobsProgress } from "../transactions-port.js";

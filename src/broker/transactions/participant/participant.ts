@@ -10,7 +10,7 @@ import { staleGeneration } from "../../group-offsets/group-owners.js";
 import type { LocalGroupOffsets } from "../../group-offsets/local-group-offsets.js";
 import { Admissions, type Admit } from "../../kafka-transactions/admissions.js";
 import type { KafkaProducer } from "../../kafka-transactions/id-steps.js";
-import { PartitionState } from "../../partition-state.js";
+import { PartitionState } from "../../partition/partition-state.js";
 import type { LocalQueues } from "../../queues/local-queues.js";
 import { CombiningWriter } from "../combining-writer.js";
 import type { TransactionServices } from "../transaction-services.js";

@@ -2,8 +2,8 @@ import { QuireError } from "../../../base/errors.js";
 import { transactionName } from "../../../base/transaction-id.js";
 import type { TopicPartition } from "../../../cluster/view.js";
 import type { Replica } from "../../../replica/replica-ports.js";
-import type { Deadlines } from "../../deadlines.js";
-import { findState } from "../../partition-state.js";
+import type { Deadlines } from "../../partition/deadlines.js";
+import { findState } from "../../partition/partition-state.js";
 import { OpenTransactions } from "./open-transactions.js";
 
 export interface OffsetWait extends TopicPartition {

@@ -1,5 +1,5 @@
-import type { ByteReader, ByteWriter } from "../../queues/state/bytes.js";
-import { firstPosition } from "../../queues/state/first-position.js";
+import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
+import { firstPosition } from "../../formats/first-position.js";
 
 /** Includes `from` and excludes `to`. */
 export interface Gap {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { encodeJobIndex } from "../../../../src/broker/formats/job-index.js";
 import { AppendedBatch, CarriedBatch, laidOut } from "../../../../src/broker/queues/leader/job-batch.js";
 import { encodeCarried } from "../../../../src/broker/queues/state/carried-entry.js";
-import { encodeJobIndex } from "../../../../src/broker/queues/state/job-index.js";
 import { recordCodec } from "../../../../src/node/record-codec.js";
 import { frame } from "../../../support/frames.js";
 

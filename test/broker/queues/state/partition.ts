@@ -2,12 +2,13 @@ import { logIndex, offset, term } from "../../../../src/base/ids.js";
 import { EntryKind, type EntryKindCode } from "../../../../src/base/records/entry-kind.js";
 import type { Frame } from "../../../../src/base/records/frame.js";
 import { plainHeader } from "../../../../src/base/records/record-batch.js";
+import { encodeJobIndex, type IndexedJob } from "../../../../src/broker/formats/job-index.js";
 import { encodeTrimEntry } from "../../../../src/broker/formats/trim-entry.js";
-import { PartitionState } from "../../../../src/broker/partition-state.js";
+import { installedModules } from "../../../../src/broker/installed-modules.js";
+import { PartitionState } from "../../../../src/broker/partition/partition-state.js";
 import { encodeCarried } from "../../../../src/broker/queues/state/carried-entry.js";
 import type { GroupState } from "../../../../src/broker/queues/state/group-state.js";
 import type { StepResult } from "../../../../src/broker/queues/state/group-steps.js";
-import { encodeJobIndex, type IndexedJob } from "../../../../src/broker/queues/state/job-index.js";
 import { QueueState } from "../../../../src/broker/queues/state/queue-state.js";
 import { encodeSteps, type QueueStep } from "../../../../src/broker/queues/state/queue-steps.js";
 
@@ -15,7 +16,7 @@ export const PLAIN: IndexedJob = { position: 0, priority: 0, dueMs: 0, expiresMs
 
 /** The state machine of a partition, to which a test applies entries. */
 export class Partition {
-  readonly machine = new PartitionState();
+  readonly machine = new PartitionState(installedModules);
   term = 1;
   #index = 0;
 

@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import { firstPosition } from "../../../../src/broker/queues/state/first-position.js";
+import { firstPosition } from "../../../../src/broker/formats/first-position.js";
 import type { QueueState } from "../../../../src/broker/queues/state/queue-state.js";
 import { type TriedJob, UNTRIED } from "../../../../src/broker/queues/state/tried-jobs.js";
 import type { Problem } from "../violation.js";

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PartitionState } from "../../../../src/broker/partition-state.js";
+import { installedModules } from "../../../../src/broker/installed-modules.js";
+import { PartitionState } from "../../../../src/broker/partition/partition-state.js";
 import { AbortedOffsets } from "../../../../src/broker/transactions/participant/aborted-offsets.js";
 import { checkTransactions } from "./check-transactions.js";
 import { RecordLedger } from "./record-ledger.js";
@@ -93,10 +94,10 @@ test("a trim must not delete a record of an open transaction", () => {
 });
 
 test("replicas must have the same state after the same entry", () => {
-  const [same, other] = [new SameTransactionState(), new PartitionState()];
+  const [same, other] = [new SameTransactionState(), new PartitionState(installedModules)];
   other.stateOf(AbortedOffsets).offsets.add(0, 1);
 
-  assert.equal(same.applied(1, new PartitionState()), undefined);
-  assert.equal(same.applied(1, new PartitionState()), undefined);
+  assert.equal(same.applied(1, new PartitionState(installedModules)), undefined);
+  assert.equal(same.applied(1, new PartitionState(installedModules)), undefined);
   assert.match(same.applied(1, other)?.invariant ?? "", /same state/);
 });

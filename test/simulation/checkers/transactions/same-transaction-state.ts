@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import type { PartitionState } from "../../../../src/broker/partition-state.js";
+import type { PartitionState } from "../../../../src/broker/partition/partition-state.js";
 import { QueueState } from "../../../../src/broker/queues/state/queue-state.js";
 import { OpenTransactions } from "../../../../src/broker/transactions/participant/open-transactions.js";
 import type { Problem } from "../violation.js";

@@ -3,7 +3,7 @@ import type { ReplicaSetId } from "../../../../src/base/ids.js";
 import { EntryKind } from "../../../../src/base/records/entry-kind.js";
 import type { Frame } from "../../../../src/base/records/frame.js";
 import { transactionName } from "../../../../src/base/transaction-id.js";
-import type { PartitionState } from "../../../../src/broker/partition-state.js";
+import type { PartitionState } from "../../../../src/broker/partition/partition-state.js";
 import { CoordinatorState } from "../../../../src/broker/transactions/coordinator/coordinator-state.js";
 import type { ParticipantStep } from "../../../../src/broker/transactions/participant/participant-steps.js";
 import { decodeSteps } from "../../../../src/broker/transactions/steps-codec.js";

@@ -1,7 +1,7 @@
 import type { ReplicaSetId } from "../../../../src/base/ids.js";
+import { decodeJobIndex } from "../../../../src/broker/formats/job-index.js";
 import { jobIndexOf } from "../../../../src/broker/formats/merged-index.js";
-import type { PartitionState } from "../../../../src/broker/partition-state.js";
-import { decodeJobIndex } from "../../../../src/broker/queues/state/job-index.js";
+import type { PartitionState } from "../../../../src/broker/partition/partition-state.js";
 import type { JobVerdict } from "../../../../src/client/index.js";
 import { AGREEMENT_MS } from "../../../../src/cluster/cluster-time.js";
 import type { MetadataMachine } from "../../../../src/cluster/metadata/metadata-machine.js";

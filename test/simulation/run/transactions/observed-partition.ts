@@ -3,7 +3,7 @@ import { EntryKind } from "../../../../src/base/records/entry-kind.js";
 import type { Frame } from "../../../../src/base/records/frame.js";
 import { transactionName } from "../../../../src/base/transaction-id.js";
 import { GroupOffsetTable } from "../../../../src/broker/group-offsets/group-offset-table.js";
-import type { PartitionState } from "../../../../src/broker/partition-state.js";
+import type { PartitionState } from "../../../../src/broker/partition/partition-state.js";
 import { QueueState } from "../../../../src/broker/queues/state/queue-state.js";
 import { decodeSteps as decodeQueueSteps } from "../../../../src/broker/queues/state/queue-steps.js";
 import { CoordinatorState, type CoordinatorStep } from "../../../../src/broker/transactions/coordinator/coordinator-state.js";

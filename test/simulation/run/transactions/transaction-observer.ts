@@ -1,6 +1,6 @@
 import type { ReplicaSetId } from "../../../../src/base/ids.js";
 import { EntryKind } from "../../../../src/base/records/entry-kind.js";
-import type { PartitionState } from "../../../../src/broker/partition-state.js";
+import type { PartitionState } from "../../../../src/broker/partition/partition-state.js";
 import type { Proposal } from "../../../../src/replica/replica-ports.js";
 import type { SimProcess } from "../../../../src/testing/kernel/sim-process.js";
 import { checkTransactions } from "../../checkers/transactions/check-transactions.js";

@@ -1,0 +1,125 @@
+/** Writes and reads the binary formats of queue groups: unsigned LEB128 numbers up to 2^53, little-endian 32-bit hashes, and bytes after their length. */
+import { corruptEntry } from "./corrupt-entry.js";
+
+const NUMBER_BYTES_MAX = 8;
+const SCALE_MAX = 128 ** (NUMBER_BYTES_MAX - 1);
+
+export class ByteWriter {
+  #buffer = Buffer.allocUnsafe(256);
+  #length = 0;
+
+  number(value: number): void {
+    this.#reserve(NUMBER_BYTES_MAX);
+    let rest = value;
+    for (; rest >= 128; rest = Math.floor(rest / 128)) this.#buffer[this.#length++] = (rest % 128) + 128;
+    this.#buffer[this.#length++] = rest;
+  }
+
+  /** Writes a number of at most ±2^52 in zigzag encoding. */
+  signed(value: number): void {
+    this.number(value < 0 ? -2 * value - 1 : 2 * value);
+  }
+
+  hash(value: number): void {
+    this.#reserve(4);
+    this.#length = this.#buffer.writeInt32LE(value, this.#length);
+  }
+
+  bytes(value: Uint8Array): void {
+    this.number(value.length);
+    this.#reserve(value.length);
+    this.#buffer.set(value, this.#length);
+    this.#length += value.length;
+  }
+
+  text(value: string): void {
+    this.bytes(Buffer.from(value));
+  }
+
+  get length(): number {
+    return this.#length;
+  }
+
+  get written(): Buffer {
+    return this.#buffer.subarray(0, this.#length);
+  }
+
+  #reserve(bytes: number): void {
+    if (this.#length + bytes <= this.#buffer.length) return;
+    const larger = Buffer.allocUnsafe(Math.max(2 * this.#buffer.length, this.#length + bytes));
+    larger.set(this.written);
+    this.#buffer = larger;
+  }
+}
+
+/** Its methods throw a `QuireError` LOG_CORRUPT if the bytes are invalid. */
+export class ByteReader {
+  readonly #buffer: Buffer;
+  #position = 0;
+
+  constructor(buffer: Buffer) {
+    this.#buffer = buffer;
+  }
+
+  get position(): number {
+    return this.#position;
+  }
+
+  get hasMore(): boolean {
+    return this.#position < this.#buffer.length;
+  }
+
+  number(): number {
+    let value = 0;
+    for (let scale = 1; ; scale *= 128) {
+      const byte = this.#buffer[this.#position++];
+      if (byte === undefined || scale > SCALE_MAX) throw corruptEntry("a number is incomplete or too long");
+      if (byte < 128) return value + byte * scale;
+      value += (byte - 128) * scale;
+    }
+  }
+
+  signed(): number {
+    const value = this.number();
+    return (value & 1) === 0 ? value / 2 : -(value + 1) / 2;
+  }
+
+  hash(): number {
+    this.#position += 4;
+    if (this.#position > this.#buffer.length) throw corruptEntry("a hash is incomplete");
+    return this.#buffer.readInt32LE(this.#position - 4);
+  }
+
+  /** Returns a slice of the buffer. */
+  bytes(): Buffer {
+    const length = this.number();
+    this.#position += length;
+    if (this.#position > this.#buffer.length) throw corruptEntry("bytes are incomplete");
+    return this.#buffer.subarray(this.#position - length, this.#position);
+  }
+
+  text(): string {
+    return this.bytes().toString();
+  }
+}
+
+/** Joins buffers in memory of their own. A small buffer from Node's pool would keep the whole pool alive. */
+export function ownCopy(...parts: readonly Buffer[]): Buffer {
+  const copy = Buffer.allocUnsafeSlow(parts.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const part of parts) at += part.copy(copy, at);
+  return copy;
+}
+
+/** Returns each number minus the one before it. Sorted offsets then take one or two characters each in JSON. */
+export function toDifferences(values: readonly number[]): number[] {
+  const differences = values.slice();
+  for (let at = 1; at < values.length; at++) differences[at] = (values[at] as number) - (values[at - 1] as number);
+  return differences;
+}
+
+export function fromDifferences(differences: readonly number[]): number[] {
+  const values = differences.slice();
+  for (let at = 1; at < values.length; at++) values[at] = (values[at] as number) + (values[at - 1] as number);
+  return values;
+}

@@ -1,0 +1,103 @@
+/**
+ * The record index of a batch: the options of its records for queue groups, as the leader has resolved them. Replicas apply it without reading the body.
+ *
+ * Format (`bytes.ts`): the version 1, the id of a schedule or 0, the time of its occurrence if there is an id, then the jobs until the end. A job has its
+ * position, the priority and flags as one number, and the fields that the flags name. The number 2 is taken by `broker/formats/merged-index.ts`.
+ */
+
+import { QuireError } from "../../base/errors.js";
+import { ByteReader, ByteWriter } from "./bytes.js";
+import { corruptEntry } from "./corrupt-entry.js";
+
+/** 0 and the empty text mean that a field is not set. */
+export interface IndexedJob {
+  readonly position: number;
+  readonly priority: number;
+  readonly dueMs: number;
+  readonly expiresMs: number;
+  /** The hash of the record's key. */
+  readonly key: number;
+  /** The hash of the tenant. */
+  readonly tenant: number;
+  readonly jobId: string;
+  /** The time until which the job id makes later records duplicates. */
+  readonly uniqueUntilMs: number;
+  /** Whether queue groups skip the record, because an earlier one has its job id. */
+  readonly isDuplicate: boolean;
+}
+
+/** One of the times at which a schedule appends a record. */
+export interface Occurrence {
+  readonly scheduleId: number;
+  /** The schedule continues after this time: that of the occurrence, or a later one if the leader skips missed occurrences. */
+  readonly timeMs: number;
+}
+
+export interface JobIndex {
+  readonly occurrence: Occurrence | undefined;
+  /** Sorted by position. */
+  readonly jobs: readonly IndexedJob[];
+}
+
+const VERSION = 1;
+const PRIORITY = 15;
+const Flag = { due: 16, key: 32, jobId: 64, expires: 128, tenant: 256, duplicate: 512 } as const;
+
+export function encodeJobIndex({ occurrence, jobs }: JobIndex): Buffer {
+  const writer = new ByteWriter();
+  writer.number(VERSION);
+  writer.number(occurrence?.scheduleId ?? 0);
+  if (occurrence !== undefined) writer.number(occurrence.timeMs);
+  for (const job of jobs) writeJob(writer, job);
+  return writer.written;
+}
+
+function writeJob(writer: ByteWriter, { position, priority, dueMs, expiresMs, key, tenant, jobId, uniqueUntilMs, isDuplicate }: IndexedJob): void {
+  const times = (dueMs === 0 ? 0 : Flag.due) | (expiresMs === 0 ? 0 : Flag.expires);
+  const names = (key === 0 ? 0 : Flag.key) | (tenant === 0 ? 0 : Flag.tenant) | (jobId === "" ? 0 : Flag.jobId);
+  writer.number(position);
+  writer.number(priority | times | names | (isDuplicate ? Flag.duplicate : 0));
+  if (dueMs !== 0) writer.number(dueMs);
+  if (expiresMs !== 0) writer.number(expiresMs);
+  if (key !== 0) writer.hash(key);
+  if (tenant !== 0) writer.hash(tenant);
+  if (jobId === "") return;
+  writer.text(jobId);
+  writer.number(uniqueUntilMs);
+}
+
+/** @throws QuireError UNSUPPORTED for the index of a newer release; LOG_CORRUPT */
+export function decodeJobIndex(bytes: Buffer): JobIndex {
+  const reader = new ByteReader(bytes);
+  checkVersion("a record index", reader.number(), VERSION);
+  const scheduleId = reader.number();
+  const occurrence = scheduleId === 0 ? undefined : { scheduleId, timeMs: reader.number() };
+  const jobs: IndexedJob[] = [];
+  while (reader.hasMore) {
+    const job = readJob(reader);
+    if (job.position <= (jobs.at(-1)?.position ?? -1)) throw corruptEntry("the positions in a record index do not rise");
+    jobs.push(job);
+  }
+  return { occurrence, jobs };
+}
+
+function readJob(reader: ByteReader): IndexedJob {
+  const position = reader.number();
+  const flags = reader.number();
+  return {
+    position,
+    priority: flags & PRIORITY,
+    dueMs: flags & Flag.due ? reader.number() : 0,
+    expiresMs: flags & Flag.expires ? reader.number() : 0,
+    key: flags & Flag.key ? reader.hash() : 0,
+    tenant: flags & Flag.tenant ? reader.hash() : 0,
+    jobId: flags & Flag.jobId ? reader.text() : "",
+    uniqueUntilMs: flags & Flag.jobId ? reader.number() : 0,
+    isDuplicate: (flags & Flag.duplicate) !== 0,
+  };
+}
+
+/** @throws QuireError UNSUPPORTED */
+export function checkVersion(what: string, version: number, known: number): void {
+  if (version !== known) throw new QuireError("UNSUPPORTED", `${what} has version ${version}, and this broker knows ${known}; run the version that wrote it`);
+}

@@ -1,0 +1,365 @@
+import { InvariantError } from "../../base/assert.js";
+import { QuireError, toQuireError } from "../../base/errors.js";
+import { MERGED_BATCHES_LEVEL } from "../../base/feature-level.js";
+import { type NodeId, offset, type Term } from "../../base/ids.js";
+import type { Clock } from "../../base/ports.js";
+import type { Duplicate } from "../../base/queues/job-options.js";
+import { BodyFormat } from "../../base/records/frame.js";
+import type { RecordBatchHeader } from "../../base/records/record-batch.js";
+import { metadataNotRead } from "../../base/refusals.js";
+import { compactionOf } from "../../base/topics/cleanup.js";
+import type { ClusterView, TopicPartition } from "../../cluster/view.js";
+import { type Committed, EntryKind, type Placed, type Replica } from "../../replica/replica-ports.js";
+import { checkKeys } from "../compaction/check-keys.js";
+import type { ProduceRequest, ProduceResult } from "../data-plane-port.js";
+import type { RecordCodec } from "../formats/record-codec.js";
+import { largestTimestampMs } from "../formats/record-times.js";
+import type { BatchMerger, BatchMergers } from "../merge/batch-merger.js";
+import { type ConfirmOptions, confirm } from "../partition/confirm-read.js";
+import type { Expiring, Slot } from "../partition/deadlines.js";
+import type { ModuleLeaderships } from "../partition/module-leaderships.js";
+import type { TrafficCounters } from "../partition/partition-traffic.js";
+import type { RefusedBatches } from "../producers/refused-batches.js";
+import { type Admission, type PendingBatch, SequenceCheck } from "../producers/sequence-check.js";
+import type { IndexedBatch, JobIntake } from "../queues/leader/job-intake.js";
+import type { LocalQueues } from "../queues/local-queues.js";
+import { checkTransactional } from "../transactions/check-transactional.js";
+import type { LocalTransactions } from "../transactions/local-transactions.js";
+import type { AdmittedTransaction } from "../transactions/transactions-port.js";
+import { checkBatch, omitsLargestTimestamp } from "./check-batch.js";
+import type { InflightBytes } from "./inflight-bytes.js";
+
+export interface ProduceOptions extends ConfirmOptions {
+  readonly view: Pick<ClusterView, "featureLevel" | "ready" | "self">;
+  readonly mergers: BatchMergers;
+  readonly inflight: InflightBytes;
+  readonly clock: Clock;
+  readonly traffic: TrafficCounters;
+  readonly leaderships: ModuleLeaderships;
+  readonly queues: Pick<LocalQueues, "hasGroups" | "intake" | "batchProposed">;
+  readonly transactions: Pick<LocalTransactions, "participant">;
+  readonly refusedBatches: RefusedBatches;
+  readonly records: Pick<RecordCodec, "cursor">;
+  /** Called for each committed batch, with the time from its admission to its commit. */
+  readonly onCommitted: (bytes: number, tookMs: number) => void;
+  readonly recordBytesMax: number;
+  readonly batchBytesMax: number;
+  /** Returns whether this broker's disk has room for this many more bytes, and reserves them if so. */
+  readonly hasRoom: (bytes: number) => boolean;
+  /** Whether the disk of another broker has room, according to its latest announcement. True while that broker is not connected. */
+  readonly hasRoomAt: (broker: NodeId) => boolean;
+  /** Whether another broker is connected to this one. */
+  readonly isAlive: (broker: NodeId) => boolean;
+}
+
+type Done = (outcome: ProduceResult | Error) => void;
+
+interface Admitted {
+  readonly replica: Replica;
+  readonly batch: RecordBatchHeader;
+  /** The check of the producer's sequences; undefined for a batch without a producer id. */
+  readonly sequences: SequenceCheck | undefined;
+  readonly admission: Admission | Refused;
+  /** Undefined unless the batch has options for queue groups. */
+  readonly intake: JobIntake | undefined;
+  /** Undefined unless the batch is new and has options for queue groups. */
+  readonly indexed: IndexedBatch | undefined;
+  readonly merger: BatchMerger;
+  /** Whether the batch may wait for others, to share an entry with them. */
+  readonly mayWait: boolean;
+}
+
+/** A permanent refusal: this leader would also refuse a retry of the batch. */
+interface Refused {
+  readonly kind: "refused";
+  readonly why: QuireError;
+}
+
+/**
+ * Checks the leadership, the batch, its sequence, disk space and memory, and then proposes the batch. If an idempotent producer repeats a recent batch, the
+ * batch is not appended again, and the answer is the outcome of the original.
+ *
+ * @param transaction the transaction of a Kafka batch. The frame gets its epoch in place of the producer's.
+ */
+export function produce(options: ProduceOptions, request: ProduceRequest, answer: Done, transaction?: AdmittedTransaction): Term | undefined {
+  let admitted: Admitted;
+  try {
+    admitted = admit(options, request, transaction);
+  } catch (thrown) {
+    if (thrown instanceof InvariantError) throw thrown;
+    answer(noteRefusal(options, request, thrown));
+    return undefined;
+  }
+  const { replica, admission, intake } = admitted;
+  const done = request.isTransactional === true ? withParticipant(answer, replica) : answer;
+  if (admission.kind === "written") {
+    const { term, configuration } = replica;
+    // The original is committed, so at least W replicas have it on disk.
+    const { baseOffset } = admission.original;
+    const duplicates = request.jobs && intake?.duplicatesOf(request.jobs, baseOffset);
+    done(request.acks === "none" ? unconfirmed(term) : withDuplicates({ baseOffset, term, replicasOnDisk: configuration.w }, duplicates));
+    return term;
+  }
+  if (transaction === undefined) takeMemory(options, request);
+  else options.inflight.takeAgain(request.batch.body.length);
+  if (admission.kind === "refused") {
+    refuse(options, request, { replica, why: admission.why }, done);
+    return undefined;
+  }
+  const pending = new PendingProduce(options, request, done);
+  if (admission.kind === "next") pending.propose(admitted);
+  else pending.follow(admitted, admission.original);
+  return pending.placedIn;
+}
+
+/**
+ * Refuses a batch after R replicas have confirmed that this broker still leads. A leader that was paused and replaced does not know the producer's latest
+ * batches, and would refuse the next one because of a gap. The producer would then begin a new epoch, in which the partition does not recognise retries of
+ * earlier batches and could write them twice.
+ */
+function refuse(options: ProduceOptions, request: ProduceRequest, { replica, why }: { replica: Replica; why: QuireError }, done: Done): void {
+  const confirmMsMax = Math.min(options.confirmMsMax, request.timeoutMs);
+  const answer = (error: QuireError): void => {
+    options.inflight.give(request.batch.body.length);
+    done(error);
+  };
+  confirm({ ...options, confirmMsMax }, request, replica).then(
+    () => answer(why),
+    (thrown: unknown) => answer(toQuireError(thrown)),
+  );
+}
+
+/** @throws QuireError THROTTLED */
+function takeMemory(options: ProduceOptions, request: ProduceRequest): void {
+  try {
+    options.inflight.take(request.batch.body.length);
+  } catch (thrown) {
+    noteRefusal(options, request, thrown);
+    throw thrown;
+  }
+}
+
+export function noteRefusal({ refusedBatches }: ProduceOptions, request: ProduceRequest, thrown: unknown): QuireError {
+  const error = toQuireError(thrown);
+  refusedBatches.add(request, error);
+  return error;
+}
+
+const withParticipant =
+  (done: Done, { replicaSetId }: Replica): Done =>
+  (outcome) =>
+    done(
+      outcome instanceof Error
+        ? outcome
+        : { baseOffset: outcome.baseOffset, term: outcome.term, replicasOnDisk: outcome.replicasOnDisk, participant: replicaSetId },
+    );
+
+/** The answer for acks=none. */
+const unconfirmed = (term: Term): ProduceResult => ({ baseOffset: offset(-1), term, replicasOnDisk: 0 });
+
+const withDuplicates = (result: ProduceResult, duplicates: readonly Duplicate[] | undefined): ProduceResult =>
+  duplicates === undefined || duplicates.length === 0 ? result : { ...result, duplicates };
+
+function admit(options: ProduceOptions, request: ProduceRequest, transaction: AdmittedTransaction | undefined): Admitted {
+  const { partitions } = options;
+  if (request.isTransactional === true) checkTransactional(request);
+  // Sequences and job ids can be checked only after all entries of earlier leaders are applied.
+  const { topic, replica } = request.batch.producerId === 0 && request.jobs === undefined ? partitions.leading(request) : partitions.serving(request);
+  if (request.ifTerm !== undefined && request.ifTerm !== replica.term) {
+    throw new QuireError(
+      "STALE_TERM",
+      `${request.topic}/${request.partition} has had an election since the previous batch: its term is ${replica.term}, not ${request.ifTerm}`,
+      {
+        details: { topic: request.topic, partition: request.partition, term: replica.term },
+      },
+    );
+  }
+  const batchBytesMax = Math.min(options.batchBytesMax, topic.settings.batchBytesMax);
+  const bytes = request.batch.body.length;
+  // Until the view is ready, it has the topic's settings of an old snapshot, which must refuse no batch for good.
+  if (bytes > batchBytesMax && bytes <= options.batchBytesMax && !options.view.ready) throw metadataNotRead(options.view.self);
+  const batch = checkBatch(request.batch, { recordBytesMax: options.recordBytesMax, batchBytesMax });
+  if (omitsLargestTimestamp(request.batch))
+    Object.assign(batch, { maxTimestampMs: largestTimestampMs(batch.baseTimestampMs, options.records.cursor(request.batch.body)) });
+  const merger = options.mergers.of(replica);
+  const mayWait = merger.makeWay(request, batch, options.view.featureLevel >= MERGED_BATCHES_LEVEL ? batchBytesMax : 0);
+  if (mayWait instanceof Error) throw partitions.explain(request, mayWait);
+  if (request.isTransactional === true) options.transactions.participant(request, replica);
+  const firstEpoch = transaction?.firstEpoch ?? batch.producerEpoch;
+  if (transaction !== undefined) Object.assign(batch, { producerEpoch: transaction.epoch });
+  const sequences = batch.producerId === 0 ? undefined : options.leaderships.of(replica, SequenceCheck);
+  const admission = sequences === undefined ? ({ kind: "next" } as const) : admissionOf(options, request, { sequences, batch, firstEpoch });
+  const intake = request.jobs && options.queues.intake(replica);
+  if (admission.kind !== "next") return { replica, batch, sequences, admission, intake, indexed: undefined, merger, mayWait };
+  if (compactionOf(topic.settings) !== undefined) checkCompacted(options, request);
+  checkPriority(options, request);
+  const indexed = request.jobs && intake?.index(request.batch, request.jobs);
+  checkRoom(options, request, bytes, replica);
+  return { replica, batch, sequences, admission, intake, indexed, merger, mayWait };
+}
+
+/** Like `checkKeys`, but refuses with NOT_READY until the view is ready, because the topic may no longer be compacted. */
+function checkCompacted({ view, records }: ProduceOptions, request: ProduceRequest): void {
+  try {
+    checkKeys(request, records);
+  } catch (thrown) {
+    throw thrown instanceof QuireError && thrown.reason === "INVALID_FIELD" && !view.ready ? metadataNotRead(view.self) : thrown;
+  }
+}
+
+/**
+ * Under overload, refuses the lowest priorities first: priority 0 when half of the memory for batches is used, and each higher one a twentieth later. Only in
+ * topics with queue groups, so that other producers are slowed down as before, without errors.
+ */
+function checkPriority({ inflight, queues }: ProduceOptions, { topic, jobs = [] }: ProduceRequest): void {
+  if (inflight.bytes * 2 < inflight.max || !queues.hasGroups(topic)) return;
+  const priority = jobs.reduce((highest, { options }) => Math.max(highest, options?.priority ?? 0), 0);
+  const limit = Math.floor(inflight.max * (0.5 + priority / 20));
+  if (inflight.bytes < limit) return;
+  throw new QuireError(
+    "THROTTLED",
+    `${inflight.bytes} bytes wait to be written on this broker; the limit for priority ${priority} is ${limit} (a part of produce.inflightBytesMax); try again in a moment`,
+    { details: { bytes: inflight.bytes, limit, priority }, retryAfterMs: 100 - 10 * priority },
+  );
+}
+
+/** @throws QuireError NOT_READY */
+function admissionOf(
+  { refusedBatches }: ProduceOptions,
+  request: ProduceRequest,
+  { sequences, batch, firstEpoch }: { sequences: SequenceCheck; batch: RecordBatchHeader; firstEpoch: number },
+): Admission | Refused {
+  try {
+    return request.batch.kafka === undefined ? sequences.admit(batch) : sequences.admitKafka(batch, firstEpoch, () => refusedBatches.before(request));
+  } catch (thrown) {
+    if (thrown instanceof QuireError && thrown.retry === "never") return { kind: "refused", why: thrown };
+    throw thrown;
+  }
+}
+
+/**
+ * Refuses a batch unless W replicas, including this one, have free disk space. A batch that cannot be committed would also block the entries after it, such as
+ * a `trim` entry that frees space. A broker that is down counts as having space, unless the disk of another replica is full.
+ */
+export function checkRoom(
+  { hasRoom, hasRoomAt, isAlive, partitions }: ProduceOptions,
+  { topic, partition }: TopicPartition,
+  bytes: number,
+  { configuration }: Replica,
+): void {
+  const refuseFull = (brokers: readonly NodeId[]): void => {
+    const disks = brokers.length === 1 ? `the disk of broker ${brokers[0]} is` : `the disks of brokers ${brokers.join(", ")} are`;
+    throw new QuireError(
+      "DISK_FULL",
+      `${disks} nearly full, and ${topic}/${partition} accepts no records; reads continue. Free space, shorten the retention time or add disk space`,
+      {
+        details: { topic, partition, brokers: brokers.join(",") },
+        retryAfterMs: 1_000,
+      },
+    );
+  };
+  const { incoming } = configuration;
+  for (const { voters, w } of incoming === undefined ? [configuration] : [configuration, incoming]) {
+    const full = voters.filter(({ nodeId }) => nodeId !== partitions.self && !hasRoomAt(nodeId));
+    if (full.length === 0) continue;
+    const available = voters.filter(({ nodeId }) => nodeId === partitions.self || (isAlive(nodeId) && hasRoomAt(nodeId)));
+    if (available.length < w) refuseFull(full.map(({ nodeId }) => nodeId));
+  }
+  if (!hasRoom(bytes)) refuseFull([partitions.self]);
+}
+
+/**
+ * An admitted batch, with the callback for its outcome. The callback is called once: when the batch meets the condition of `acks`, when it has failed, or at
+ * the deadline.
+ */
+class PendingProduce implements Expiring {
+  readonly #options: ProduceOptions;
+  readonly #request: ProduceRequest;
+  readonly #slot: Slot;
+  #done: Done | undefined;
+  /** The term in which the leader has accepted the batch; undefined until then. */
+  placedIn: Term | undefined;
+
+  constructor(options: ProduceOptions, request: ProduceRequest, done: Done) {
+    this.#options = options;
+    this.#request = request;
+    this.#done = done;
+    this.#slot = options.deadlines.add(this, request.timeoutMs);
+  }
+
+  propose({ replica, batch, sequences, indexed, merger, mayWait }: Admitted): void {
+    const { isTransactional, acks } = this.#request;
+    const { body, kafka } = this.#request.batch;
+    const bodyFormat = kafka && BodyFormat.kafkaBatch;
+    const proposal = { kind: EntryKind.records, batch, recordIndex: indexed?.recordIndex, isTransactional, bodyFormat, body };
+    const begun = sequences?.begin(batch);
+    const { clock, onCommitted, traffic } = this.#options;
+    const admittedMs = clock.monotonicMs();
+    const settle = (outcome: Committed | Error): void => {
+      if (begun !== undefined) sequences?.settle(begun, outcome);
+      if (outcome instanceof Error) noteRefusal(this.#options, this.#request, outcome);
+      else {
+        this.#options.refusedBatches.committed(this.#request);
+        const bytes = this.#request.batch.body.length;
+        onCommitted(bytes, clock.monotonicMs() - admittedMs);
+        traffic.written(replica.replicaSetId, batch.recordCount, bytes);
+      }
+      indexed?.settled();
+      this.#settle(outcome instanceof Error ? outcome : withDuplicates(outcome, indexed?.duplicates));
+    };
+    const waits = (isWaiting: boolean): void => {
+      if (isWaiting) this.placedIn = merger.term;
+      if (begun !== undefined) begun.mayBeFollowed = isWaiting;
+    };
+    const placed = ({ term, baseOffset }: Placed): void => {
+      this.placedIn = term;
+      indexed?.placed(baseOffset);
+      if (begun !== undefined) begun.mayBeFollowed = true;
+      if (acks === "none") this.#answer(unconfirmed(term));
+    };
+    const onDisk = ({ baseOffset, term }: Placed): void => {
+      if (acks === "leader") this.#answer(withDuplicates({ baseOffset, term, replicasOnDisk: 1 }, indexed?.duplicates));
+    };
+    // A batch with acks=none must not wait for a disk.
+    merger.add({ proposal, waits, placed, onDisk, settle }, mayWait && acks !== "none");
+    this.#options.queues.batchProposed(replica);
+  }
+
+  /** Answers a retry of a batch that is not committed yet: immediately for acks=none, otherwise with the outcome of the original. */
+  follow({ replica, intake }: Admitted, original: PendingBatch): void {
+    const { term } = replica;
+    const { jobs } = this.#request;
+    this.placedIn = term;
+    if (this.#request.acks === "none") this.#answer(unconfirmed(term));
+    original.followers.push((outcome) => {
+      this.#settle(outcome instanceof Error ? outcome : withDuplicates(outcome, jobs && intake?.duplicatesOf(jobs, outcome.baseOffset)));
+    });
+  }
+
+  expire(): void {
+    const { topic, partition, timeoutMs, batch } = this.#request;
+    const remedy = batch.producerId === 0 ? "so send it again only if duplicates do no harm" : "so send the same batch again; it is written only once";
+    this.#answer(
+      new QuireError(
+        "WRITE_OUTCOME_UNKNOWN",
+        `the batch for ${topic}/${partition} was not confirmed within ${timeoutMs} ms; the batch may or may not have been written, ${remedy}`,
+        {
+          details: { topic, partition, timeoutMs },
+        },
+      ),
+    );
+  }
+
+  #settle(outcome: ProduceResult | Error): void {
+    this.#options.inflight.give(this.#request.batch.body.length);
+    this.#answer(outcome instanceof Error ? this.#options.partitions.explain(this.#request, outcome) : outcome);
+  }
+
+  #answer(outcome: ProduceResult | Error): void {
+    const done = this.#done;
+    if (done === undefined) return;
+    this.#done = undefined;
+    this.#slot.delete(this);
+    done(outcome);
+  }
+}
