@@ -2,7 +2,7 @@
 import { constants } from "node:os";
 import type { Timer } from "../base/ports.js";
 import { systemClock } from "../base/system-ports.js";
-import { checkNames, checkNumber } from "./option-checks.js";
+import { checkNames, checkNumber } from "./options/option-checks.js";
 
 export interface CloseOnSignalOptions {
   /**

@@ -1,11 +1,11 @@
 import { holdProcess, processName, systemClock, systemRandom } from "../base/system-ports.js";
 import { dial } from "../wire/channel/grpc-channel.js";
-import type { ClientPorts } from "./client-ports.js";
 import { loadCompressor } from "./compression/batch-compressor.js";
-import { type ConnectOptions, resolveOptions } from "./connect-options.js";
 import { startMemberThread } from "./consume/start-member-thread.js";
+import { type ConnectOptions, resolveOptions } from "./options/connect-options.js";
 import { Isolation } from "./queue/isolation.js";
 import { Quire } from "./quire.js";
+import type { ClientPorts } from "./shared/client-ports.js";
 
 /** Connects through the real network. `load-and-connect.ts` has the public function. */
 export const connect = (options: ConnectOptions): Promise<Quire> => connectWith(options, systemClientPorts);

@@ -4,9 +4,6 @@ export type { BrokerStateName } from "../base/cluster/broker-state.js";
 export type { ReplicaCondition } from "../base/cluster/replica-condition.js";
 export { QuireError, type Reason } from "../base/errors.js";
 export type { AcksName, CompressionName } from "../base/records/record-batch.js";
-export type { CreateTokenOptions, CreateUserOptions, RuleOptions, Security, UpdateUserOptions } from "./access/security.js";
-export type { Caller, CreatedToken, TokenDescription, UserDescription } from "./access/security-description.js";
-export type { Secret, SecurityOptions, TlsOptions } from "./access/security-options.js";
 export type { ClusterDescription, IncompleteReplica, ReplicaDescription } from "./admin/cluster-description.js";
 export type {
   GroupDescription,
@@ -19,6 +16,8 @@ export type {
 export type { GroupOptions, Groups, ResetGroupOptions, ResetPartition } from "./admin/groups.js";
 export type { BrokerLoad, BrokerProgress, MoveDescription, MoveList, MovePlan, MoveTotals, PartitionTarget, PlannedMove } from "./admin/move-description.js";
 export type { MoveSelection, Operations, PlanOptions, RemovalOptions, SuccessorOption, WaitOptions } from "./admin/operations.js";
+export type { CreateTokenOptions, CreateUserOptions, RuleOptions, Security, UpdateUserOptions } from "./admin/security.js";
+export type { Caller, CreatedToken, TokenDescription, UserDescription } from "./admin/security-description.js";
 export type { Statistics } from "./admin/statistics.js";
 export type {
   BrokerStatistics,
@@ -47,7 +46,6 @@ export type {
 } from "./admin/topic-description.js";
 export type { OpenTransaction, TransactionList, Transactions } from "./admin/transactions.js";
 export type { CloseOnSignalOptions } from "./close-on-signal.js";
-export type { ConnectOptions } from "./connect-options.js";
 export type { CallLimits } from "./connection/calls.js";
 export type { ThrottleEvent } from "./connection/throttle-dial.js";
 export type {
@@ -60,8 +58,10 @@ export type {
   Strategy,
 } from "./consume/consume-options.js";
 export type { AssignedPartition, Consumer, PausedPartition } from "./consume/consumer.js";
-export { type Handler, type HandlerContext, HandlerFailure, type TransactionalContext, type TransactionalHandler } from "./consume/handler.js";
+export { type Handler, type HandlerContext, HandlerFailure, type TransactionalContext, type TransactionalHandler } from "./handlers/handler.js";
 export { connect } from "./load-and-connect.js";
+export type { ConnectOptions } from "./options/connect-options.js";
+export type { Secret, SecurityOptions, TlsOptions } from "./options/security-options.js";
 export type { SendAllOptions, SendAllResult } from "./produce/send-all.js";
 export type { SendJobOptions } from "./produce/send-job-options.js";
 export type { Headers, Key, SendOptions, SendResult, TombstoneOptions } from "./produce/send-options.js";
@@ -89,7 +89,7 @@ export { checkCompatibility, type RegisteredSchema, type SchemaChangeOptions, ty
 export type { RequestContext, RequestHandler, RequestOptions, RespondOptions } from "./request/request-options.js";
 export type { OnInvalid, SchemaTopicOptions } from "./schema/schema-options.js";
 export type { StandardSchema } from "./schema/standard-schema.js";
-export { bytes, json, type Serializer, text } from "./serializers.js";
+export { bytes, json, type Serializer, text } from "./shared/serializers.js";
 export type { Table, TableWriteOptions } from "./table/table.js";
 export type { TableOptions } from "./table/table-options.js";
 export type { TableChange } from "./table/table-rows.js";

@@ -1,4 +1,4 @@
-import type { ConnectOptions } from "./connect-options.js";
+import type { ConnectOptions } from "./options/connect-options.js";
 import type { Quire } from "./quire.js";
 
 /**

@@ -1,12 +1,11 @@
-import { abortable } from "./abortable.js";
 import type { Admin } from "./admin/admin.js";
 import type { CreateTopicOptions, DescribeTopicOptions, PartitionDescription, TopicDescription, UpdateTopicOptions } from "./admin/topic-description.js";
 import type { CallLimits } from "./connection/calls.js";
 import { type ConsumeEachOptions, type ConsumeOptions, resolveConsumeEachOptions, resolveTopicOptions } from "./consume/consume-options.js";
 import type { Consumer } from "./consume/consumer.js";
 import type { Consumers } from "./consume/consumers.js";
-import type { Handler, TransactionalHandler } from "./consume/handler.js";
 import { recordLoop } from "./consume/record-loop.js";
+import type { Handler, TransactionalHandler } from "./handlers/handler.js";
 import { type SendAllOptions, type SendAllResult, sendAll } from "./produce/send-all.js";
 import {
   checkSendOptions,
@@ -38,7 +37,8 @@ import type { RequestHandler, RequestOptions, RespondOptions } from "./request/r
 import type { Requester } from "./request/requester.js";
 import { isOverdue, refuseRequest, respond, workOptionsOf } from "./request/responder.js";
 import type { Responders } from "./request/responders.js";
-import type { Serializer } from "./serializers.js";
+import { abortable } from "./shared/abortable.js";
+import type { Serializer } from "./shared/serializers.js";
 import { Table } from "./table/table.js";
 import type { TableOptions } from "./table/table-options.js";
 import type { AddHeaders, Tracing } from "./tracing/tracing.js";

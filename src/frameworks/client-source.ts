@@ -1,6 +1,6 @@
 import type { Logger } from "../base/ports.js";
 import { type ConnectOptions, connect, type Quire } from "../client/index.js";
-import { checkNames, refuse } from "../client/option-checks.js";
+import { checkNames, refuse } from "../client/options/option-checks.js";
 
 /** A client that the application has connected itself, such as one of a test cluster. */
 export interface ExistingClient {

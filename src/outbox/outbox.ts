@@ -1,5 +1,5 @@
 import { QuireError } from "../base/errors.js";
-import { checkNames, checkNumber, refuse } from "../client/option-checks.js";
+import { checkNames, checkNumber, refuse } from "../client/options/option-checks.js";
 import type { Key } from "../client/produce/send-options.js";
 import type { Quire } from "../client/quire.js";
 import type { Topic } from "../client/topic.js";

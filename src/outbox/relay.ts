@@ -1,9 +1,9 @@
 import { QuireError } from "../base/errors.js";
 import { onAbort } from "../base/on-abort.js";
 import { systemClock, systemRandom } from "../base/system-ports.js";
-import { abortable, pause } from "../client/abortable.js";
 import { retryDelayMs } from "../client/connection/retry.js";
 import type { Quire } from "../client/quire.js";
+import { abortable, pause } from "../client/shared/abortable.js";
 import { Deliverer } from "./deliverer.js";
 import { RelayConnection } from "./relay-connection.js";
 import type { ResolvedRelayOptions } from "./relay-options.js";

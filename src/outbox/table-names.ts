@@ -1,4 +1,4 @@
-import { refuse } from "../client/option-checks.js";
+import { refuse } from "../client/options/option-checks.js";
 
 /** The names of an outbox's objects. All but `channel` and `topicPrefix` are quoted for SQL. */
 export interface TableNames {

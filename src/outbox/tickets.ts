@@ -1,6 +1,6 @@
 import { QuireError } from "../base/errors.js";
 import type { Quire } from "../client/quire.js";
-import { text } from "../client/serializers.js";
+import { text } from "../client/shared/serializers.js";
 import type { Topic } from "../client/topic.js";
 import type { Transaction } from "../client/transaction/transaction.js";
 

@@ -1,4 +1,4 @@
-import { refuse } from "../client/option-checks.js";
+import { refuse } from "../client/options/option-checks.js";
 import type { TestTimeline } from "./test-timeline.js";
 
 /** The dates at which one call stops. Each takes about a millisecond. */

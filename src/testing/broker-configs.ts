@@ -1,4 +1,4 @@
-import { refuse } from "../client/option-checks.js";
+import { refuse } from "../client/options/option-checks.js";
 import { resolve } from "../config/resolve.js";
 import { type Config, flagOf, type SettingName, settingNames } from "../config/settings.js";
 

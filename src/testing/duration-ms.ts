@@ -1,5 +1,5 @@
 import { shown } from "../base/shown.js";
-import { refuse } from "../client/option-checks.js";
+import { refuse } from "../client/options/option-checks.js";
 
 const DAY_MS = 86_400_000;
 const YEAR_MS = 365 * DAY_MS;

@@ -1,8 +1,8 @@
 import { QuireError } from "../base/errors.js";
 import { shown } from "../base/shown.js";
 import { connectWith } from "../client/connect.js";
-import type { ConnectOptions } from "../client/connect-options.js";
-import { refuse } from "../client/option-checks.js";
+import type { ConnectOptions } from "../client/options/connect-options.js";
+import { refuse } from "../client/options/option-checks.js";
 import type { Quire } from "../client/quire.js";
 import type { Config } from "../config/settings.js";
 import { advanceCalendar } from "./advance-calendar.js";

@@ -1,6 +1,6 @@
 import { types } from "node:util";
 import { systemClock, systemRandom } from "../base/system-ports.js";
-import { checkNames, checkNumber, refuse } from "../client/option-checks.js";
+import { checkNames, checkNumber, refuse } from "../client/options/option-checks.js";
 import { brokerConfigs } from "./broker-configs.js";
 import { MemoryCluster } from "./memory-cluster.js";
 import type { TestCluster, TestClusterOptions } from "./test-cluster.js";

@@ -1,4 +1,4 @@
-import type { ConnectOptions } from "../client/connect-options.js";
+import type { ConnectOptions } from "../client/options/connect-options.js";
 import type { Quire } from "../client/quire.js";
 
 export interface TestClusterOptions {

@@ -2,8 +2,8 @@
 
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
-import { resolveOptions } from "../../client/connect-options.js";
 import type { CreateTopicOptions } from "../../client/index.js";
+import { resolveOptions } from "../../client/options/connect-options.js";
 import type { ClusterFlags, ClusterOptions } from "../access/choose-cluster.js";
 import { durationOf, sizeOf } from "../options/unit-options.js";
 import type { ProducingArgs, TestbedArgs, TimingArgs, TopicArgs } from "./bench-options.js";

@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import type { Clock, Logger, Timer } from "../../base/ports.js";
+import type { Login } from "../options/security-options.js";
 import { PassingError } from "./refusal.js";
-import type { Login } from "./security-options.js";
 
 /** One value of the header `authorization`, and what the brokers have made of it. */
 export interface Credential {

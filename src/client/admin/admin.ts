@@ -9,7 +9,7 @@ import type { TopicMessage } from "../../wire/messages/admin-messages.js";
 import { adminService, clusterService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
-import { checkNames, refuse } from "../option-checks.js";
+import { checkNames, refuse } from "../options/option-checks.js";
 import { type ClusterDescription, clusterDescription } from "./cluster-description.js";
 import {
   type CreateTopicOptions,

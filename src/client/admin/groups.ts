@@ -5,7 +5,7 @@ import { groupService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
-import { checkNames, refuse } from "../option-checks.js";
+import { checkNames, refuse } from "../options/option-checks.js";
 import { type TopicPosition, toPositionMessage } from "../read/topic-position.js";
 import {
   type GroupDescription,

@@ -9,10 +9,10 @@ import type { Init } from "../../wire/messages/messages.js";
 import type { PartitionTargetMessage, PlanMovesRequest } from "../../wire/messages/operations-messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import { operationsService } from "../../wire/services.js";
-import { pause } from "../abortable.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
-import { checkNames, refuse } from "../option-checks.js";
+import { checkNames, refuse } from "../options/option-checks.js";
+import { pause } from "../shared/abortable.js";
 import {
   type BrokerProgress,
   brokerProgress,

@@ -4,7 +4,7 @@ import { type GetHistoryRequest, GroupOrderCode, QueueOrderCode, TopicOrderCode 
 import { statisticsService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
-import { checkNames, checkNumber, refuse } from "../option-checks.js";
+import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import {
   type ClusterStatistics,
   clusterStatistics,

@@ -3,10 +3,10 @@ import { callUnary } from "../../wire/call.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import { isGrpcLimit } from "../../wire/status.js";
-import { abortable, pause, withAnySignal } from "../abortable.js";
 import { isUnreachable } from "../access/refusal.js";
-import type { ClientPorts } from "../client-ports.js";
-import type { ClientOptions } from "../connect-options.js";
+import type { ClientOptions } from "../options/connect-options.js";
+import { abortable, pause, withAnySignal } from "../shared/abortable.js";
+import type { ClientPorts } from "../shared/client-ports.js";
 import { type Connections, closedError, type Purpose } from "./connections.js";
 import { mayRetryRead, retryDelayMs } from "./retry.js";
 

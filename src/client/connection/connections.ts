@@ -9,8 +9,8 @@ import type { Channel, RpcClient } from "../../wire/transport.js";
 import { Credentials } from "../access/credentials.js";
 import { identifiedChannel } from "../access/identified-channel.js";
 import { PassingError } from "../access/refusal.js";
-import type { ClientPorts } from "../client-ports.js";
-import type { ClientOptions } from "../connect-options.js";
+import type { ClientOptions } from "../options/connect-options.js";
+import type { ClientPorts } from "../shared/client-ports.js";
 import { PingTimeout } from "./ping-timeout.js";
 
 export type Purpose = "control" | "write" | "read";

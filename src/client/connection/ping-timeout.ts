@@ -1,4 +1,4 @@
-import type { ClientOptions } from "../connect-options.js";
+import type { ClientOptions } from "../options/connect-options.js";
 
 const GROWTH = 4;
 const FACTOR_MAX = 16;

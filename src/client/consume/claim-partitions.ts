@@ -4,13 +4,13 @@ import type { OffsetFetchAnswer } from "../../wire/messages/group-messages.js";
 import type { PositionMessage } from "../../wire/messages/messages.js";
 import { groupService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
-import { pause } from "../abortable.js";
 import { isRefusal } from "../access/refusal.js";
-import type { ClientPorts } from "../client-ports.js";
-import type { ClientOptions } from "../connect-options.js";
 import type { Metadata } from "../connection/metadata.js";
 import { retryDelayMs } from "../connection/retry.js";
+import type { ClientOptions } from "../options/connect-options.js";
 import { atOffset, earliest } from "../read/topic-position.js";
+import { pause } from "../shared/abortable.js";
+import type { ClientPorts } from "../shared/client-ports.js";
 import type { OwnedPartition } from "./partition-commits.js";
 
 /** The number of consecutive failures per logged warning. The other failures are logged at debug level. */

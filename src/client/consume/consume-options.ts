@@ -2,9 +2,9 @@ import { QuireError } from "../../base/errors.js";
 import { KIB, limits, MIB } from "../../base/limits.js";
 import { checkGroupName, checkTopicName } from "../../base/names.js";
 import { AssignmentStrategyCode } from "../../wire/messages/group-messages.js";
-import { checkNames, checkNumber, type NumberOption, refuse } from "../option-checks.js";
+import { checkNames, checkNumber, type NumberOption, refuse } from "../options/option-checks.js";
 import { type Isolation, isUncommitted } from "../read/read-options.js";
-import type { Serializer } from "../serializers.js";
+import type { Serializer } from "../shared/serializers.js";
 
 /**
  * The strategy by which a consumer group assigns partitions to its members.

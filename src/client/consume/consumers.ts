@@ -1,15 +1,15 @@
 import { QuireError } from "../../base/errors.js";
 import { closedError } from "../connection/connections.js";
+import { sendDeadLetter } from "../handlers/dead-letters.js";
+import type { Handler, TransactionalContext } from "../handlers/handler.js";
 import { checkedHandler } from "../schema/checked-reading.js";
 import { schemaOf } from "../schema/topic-schema.js";
-import type { Serializer } from "../serializers.js";
+import type { Serializer } from "../shared/serializers.js";
 import type { Topic } from "../topic.js";
 import { checkTransactionsEnabled } from "../transaction/check-transactions-enabled.js";
 import type { TransactionRunner } from "../transaction/transaction-runner.js";
 import type { ResolvedConsumeOptions } from "./consume-options.js";
 import { Consumer, type ConsumerParts } from "./consumer.js";
-import { sendDeadLetter } from "./dead-letters.js";
-import type { Handler, TransactionalContext } from "./handler.js";
 
 export interface ConsumersParts extends Omit<ConsumerParts, "sendDeadLetter" | "onEnd"> {
   readonly closing: AbortSignal;

@@ -6,10 +6,10 @@ import type { JoinRequest, JoinResponse, OwnedPartitionMessage } from "../../wir
 import type { Init } from "../../wire/messages/messages.js";
 import { groupService } from "../../wire/services.js";
 import { fromGrpcError } from "../../wire/status.js";
-import { abortable, pause } from "../abortable.js";
 import { isUnreachable } from "../access/refusal.js";
 import type { Connections } from "../connection/connections.js";
 import { retryDelayMs } from "../connection/retry.js";
+import { abortable, pause } from "../shared/abortable.js";
 import { HangDetector } from "./handler-activity.js";
 import { type MemberEvent, type MemberOptions, type MemberPlan, toErrorMessage } from "./member-messages.js";
 

@@ -1,13 +1,13 @@
 import type { Logger } from "../../base/ports.js";
-import { pause } from "../abortable.js";
-import type { ClientPorts } from "../client-ports.js";
 import { retryDelayMs } from "../connection/retry.js";
+import { type Handler, type HandlerContext, HandlerFailure, isThenable, messageOf } from "../handlers/handler.js";
 import type { ReceivedRecord } from "../read/received-record.js";
 import type { TopicSchema } from "../schema/topic-schema.js";
+import { pause } from "../shared/abortable.js";
 import { calendarOf } from "../shared/calendar-of.js";
+import type { ClientPorts } from "../shared/client-ports.js";
 import type { Transaction } from "../transaction/transaction.js";
 import type { ResolvedConsumeOptions } from "./consume-options.js";
-import { type Handler, type HandlerContext, HandlerFailure, isThenable, messageOf } from "./handler.js";
 import type { HandlerActivity } from "./handler-activity.js";
 
 /** The state of a partition while the handler processes one of its records. */

@@ -1,6 +1,6 @@
 import { assert, unreachable } from "../../base/assert.js";
-import type { ClientPorts } from "../client-ports.js";
 import { Connections } from "../connection/connections.js";
+import type { ClientPorts } from "../shared/client-ports.js";
 import { GroupMember } from "./group-member.js";
 import { LeaseRenewer } from "./lease-renewer.js";
 import type { HostEvent, MemberHost, MemberHostMessage, MemberOptions, MemberSecurity, StartMemberHost } from "./member-messages.js";

@@ -1,8 +1,8 @@
 import type { OwnedPartitionMessage } from "../../wire/messages/group-messages.js";
-import type { ClientPorts } from "../client-ports.js";
-import type { ClientOptions } from "../connect-options.js";
 import type { Connections } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
+import type { ClientOptions } from "../options/connect-options.js";
+import type { ClientPorts } from "../shared/client-ports.js";
 import type { HandlerActivity } from "./handler-activity.js";
 import { startLocalMemberHost } from "./local-member-host.js";
 import type { HostEvent, MemberEvent, MemberHost, MemberPlan, RenewalPlan, StartMemberHost } from "./member-messages.js";

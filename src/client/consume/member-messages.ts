@@ -6,7 +6,7 @@
 import { isReason, QuireError } from "../../base/errors.js";
 import type { ClientTls } from "../../wire/channel/client-tls.js";
 import type { JoinEnter, OwnedPartitionMessage } from "../../wire/messages/group-messages.js";
-import type { ClientOptions } from "../connect-options.js";
+import type { ClientOptions } from "../options/connect-options.js";
 
 export type MemberOptions = Pick<ClientOptions, "keepaliveTimeMs" | "keepaliveTimeoutMs" | "retryDelayMsMin" | "retryDelayMsMax" | "silenceMs">;
 

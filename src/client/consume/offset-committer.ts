@@ -5,13 +5,13 @@ import { callUnary } from "../../wire/call.js";
 import type { CommitAnswer, CommitOffsetsResponse } from "../../wire/messages/group-messages.js";
 import { groupService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
-import { abortable } from "../abortable.js";
 import { isRefusal } from "../access/refusal.js";
-import type { ClientPorts } from "../client-ports.js";
-import type { ClientOptions } from "../connect-options.js";
 import { type Connections, closedError } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
 import { retryDelayMs } from "../connection/retry.js";
+import type { ClientOptions } from "../options/connect-options.js";
+import { abortable } from "../shared/abortable.js";
+import type { ClientPorts } from "../shared/client-ports.js";
 import { type OwnedPartition, PartitionCommits } from "./partition-commits.js";
 
 export interface OffsetCommitterParts {

@@ -1,7 +1,7 @@
 import { Slots } from "../../base/algorithms/slots.js";
 import type { QuireError } from "../../base/errors.js";
 import type { ReadSessionParts } from "../read/read-session.js";
-import type { Serializer } from "../serializers.js";
+import type { Serializer } from "../shared/serializers.js";
 import type { StartOffset } from "./claim-partitions.js";
 import type { ResolvedConsumeOptions } from "./consume-options.js";
 import type { HandlerRunner } from "./handler-runner.js";

@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
+import type { TransactionalContext } from "../handlers/handler.js";
 import type { ReceivedRecord } from "../read/received-record.js";
 import { notTransactional, Transaction } from "../transaction/transaction.js";
-import type { TransactionalContext } from "./handler.js";
 import type { PartitionCommits } from "./partition-commits.js";
 
 /** The second argument of one handler call. */

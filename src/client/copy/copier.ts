@@ -1,9 +1,9 @@
 import { type CopiedBatch, copyLimits, type QueuePosition } from "../../base/records/copied-batch.js";
 import { copyService } from "../../wire/services.js";
-import type { ClientPorts } from "../client-ports.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
-import { Transfers } from "../transfers.js";
+import { Transfers } from "../connection/transfers.js";
+import type { ClientPorts } from "../shared/client-ports.js";
 import { CopyWriter } from "./copy-writer.js";
 import { type GroupPosition, type PositionOutcome, readGroupPositions, writeGroupPositions } from "./group-positions.js";
 

@@ -5,10 +5,10 @@ import { batchEnd, type CopiedBatch, copyLimits, type QueuePosition } from "../.
 import type { WriteCopyRequest } from "../../wire/messages/copy-messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import { copyService } from "../../wire/services.js";
-import { pause } from "../abortable.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
-import { Transfers } from "../transfers.js";
+import { Transfers } from "../connection/transfers.js";
+import { pause } from "../shared/abortable.js";
 import type { CopiedPartition, CopiedRange } from "./copier.js";
 
 const WRITE_MS = 30_000;

@@ -1,7 +1,7 @@
 import type { QuireError } from "../../base/errors.js";
-import { ConditionTimer } from "../condition-timer.js";
 import type { Metadata } from "../connection/metadata.js";
 import type { KnownLeader } from "../connection/metadata-cache.js";
+import { ConditionTimer } from "../shared/condition-timer.js";
 
 /** The time that batches in flight wait for answers from a leader that has been replaced. After this time, their outcome counts as unknown. */
 const REPLACED_LEADER_MS = 200;

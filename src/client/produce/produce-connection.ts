@@ -11,10 +11,10 @@ import { noticeHeaders } from "../../wire/codecs/throttle.js";
 import type { Init, ProduceRequest, ProduceResponse, ProduceResult } from "../../wire/messages/messages.js";
 import { produceService } from "../../wire/services.js";
 import { fromGrpcError, toStatus } from "../../wire/status.js";
-import type { ClientPorts } from "../client-ports.js";
-import type { ClientOptions } from "../connect-options.js";
 import type { Connections } from "../connection/connections.js";
 import { retryDelayMs } from "../connection/retry.js";
+import type { ClientOptions } from "../options/connect-options.js";
+import type { ClientPorts } from "../shared/client-ports.js";
 import { jobSize } from "./record-size.js";
 
 /** `isWritable` is false while at least this many bytes wait for the socket. */

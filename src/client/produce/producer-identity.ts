@@ -1,7 +1,7 @@
 import { type QuireError, toQuireError } from "../../base/errors.js";
 import { produceService } from "../../wire/services.js";
-import type { ClientOptions } from "../connect-options.js";
 import type { Calls } from "../connection/calls.js";
+import type { ClientOptions } from "../options/connect-options.js";
 import type { ProducerEpochs } from "./sequence-counter.js";
 
 export interface ProducerIdentityEvents {

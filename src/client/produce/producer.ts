@@ -1,11 +1,11 @@
 import type { QuireError } from "../../base/errors.js";
 import type { Timer } from "../../base/ports.js";
 import { isRefusal } from "../access/refusal.js";
-import type { ClientPorts } from "../client-ports.js";
 import type { BatchCompressor } from "../compression/batch-compressor.js";
-import type { ClientOptions } from "../connect-options.js";
 import { type Connections, closedError } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
+import type { ClientOptions } from "../options/connect-options.js";
+import type { ClientPorts } from "../shared/client-ports.js";
 import { EncoderPool } from "./encoder-pool.js";
 import { type Attempt, PartitionProducer, type PartitionProducerParts } from "./partition-producer.js";
 import { ProduceConnection } from "./produce-connection.js";

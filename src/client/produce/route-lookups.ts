@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
-import type { ClientOptions } from "../connect-options.js";
 import type { Metadata } from "../connection/metadata.js";
+import type { ClientOptions } from "../options/connect-options.js";
 import type { SendBuffer, WaitingSend } from "./send-buffer.js";
 
 /**

@@ -1,8 +1,8 @@
 import { QuireError } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
-import { abortable } from "../abortable.js";
-import { checkNames, refuse } from "../option-checks.js";
-import type { Serializer } from "../serializers.js";
+import { checkNames, refuse } from "../options/option-checks.js";
+import { abortable } from "../shared/abortable.js";
+import type { Serializer } from "../shared/serializers.js";
 import type { AddHeaders } from "../tracing/tracing.js";
 import type { Completion } from "./outgoing-batch.js";
 import { JOB_NAMES, type SendJobOptions } from "./send-job-options.js";

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from "../../base/ports.js";
-import type { ClientOptions } from "../connect-options.js";
+import type { ClientOptions } from "../options/connect-options.js";
 import { PinnedLoad } from "./pinned-load.js";
 import { WindowController } from "./window-controller.js";
 

@@ -1,7 +1,7 @@
 import { Fifo } from "../../base/algorithms/fifo.js";
 import { QuireError } from "../../base/errors.js";
 import type { Clock, Timer } from "../../base/ports.js";
-import type { ClientOptions } from "../connect-options.js";
+import type { ClientOptions } from "../options/connect-options.js";
 import type { WaitingSend } from "./send-buffer.js";
 
 interface Entry {

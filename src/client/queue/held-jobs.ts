@@ -1,7 +1,7 @@
 import { InFlightMap } from "../../base/algorithms/in-flight-map.js";
 import { QuireError } from "../../base/errors.js";
 import type { LeasedJobsMessage, LeaseMessage } from "../../wire/messages/queue-messages.js";
-import type { Serializer } from "../serializers.js";
+import type { Serializer } from "../shared/serializers.js";
 import { HeldLease, type LeaseOwner, type LeaseSource } from "./held-lease.js";
 import type { Job } from "./job.js";
 import type { JobRunner } from "./job-runner.js";

@@ -2,7 +2,7 @@ import { assert } from "../../base/assert.js";
 import { RecordsCursor } from "../../wire/codecs/records-codec.js";
 import type { LeaseMessage } from "../../wire/messages/queue-messages.js";
 import { BodyCopier } from "../read/received-record.js";
-import type { Serializer } from "../serializers.js";
+import type { Serializer } from "../shared/serializers.js";
 import type { Freshness } from "./block-watch.js";
 import { attemptAt, Job } from "./job.js";
 import type { Verdicts } from "./verdicts.js";

@@ -7,10 +7,10 @@ import type { WatchJobsResponse } from "../../wire/messages/queue-messages.js";
 import { queueService } from "../../wire/services.js";
 import { fromGrpcError } from "../../wire/status.js";
 import { isRefusal } from "../access/refusal.js";
-import type { ClientPorts } from "../client-ports.js";
-import type { ClientOptions } from "../connect-options.js";
 import type { Connections } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
+import type { ClientOptions } from "../options/connect-options.js";
+import type { ClientPorts } from "../shared/client-ports.js";
 import { type JobEvent, jobEvent } from "./queue-description.js";
 
 /** @internal */

@@ -1,7 +1,7 @@
 import { Fifo } from "../../base/algorithms/fifo.js";
 import { QuireError } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
-import { isThenable } from "../consume/handler.js";
+import { isThenable } from "../handlers/handler.js";
 import { calendarOf } from "../shared/calendar-of.js";
 import { errorText } from "./error-text.js";
 import type { HeldLease } from "./held-lease.js";

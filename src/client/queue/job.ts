@@ -1,9 +1,9 @@
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
 import type { RecordsCursor } from "../../wire/codecs/records-codec.js";
-import { checkNumber, refuse } from "../option-checks.js";
+import { checkNumber, refuse } from "../options/option-checks.js";
 import { type BodyCopier, ReceivedRecord } from "../read/received-record.js";
-import type { Serializer } from "../serializers.js";
+import type { Serializer } from "../shared/serializers.js";
 import { notTransactional, Transaction } from "../transaction/transaction.js";
 import type { JobVerdict, Verdicts } from "./verdicts.js";
 

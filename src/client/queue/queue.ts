@@ -5,7 +5,7 @@ import { JOB_STATE_NAMES, type QueueMessage } from "../../wire/messages/queue-me
 import { queueService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
-import { checkNames, checkNumber, refuse } from "../option-checks.js";
+import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import { JobEvents, type JobEventsParts } from "./job-events.js";
 import {
   type JobDescription,

@@ -2,7 +2,7 @@ import { QuireError } from "../../base/errors.js";
 import { limits, queueLimits } from "../../base/limits.js";
 import { checkGroupName } from "../../base/names.js";
 import { QUEUE_NUMBERS, type QueueSettings } from "../../base/queues/queue-settings.js";
-import { checkNames, checkNumber, refuse } from "../option-checks.js";
+import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import type { Job } from "./job.js";
 
 /** The settings of a queue group. They are stored in the cluster, and apply to all of its workers. Settings that are left out keep their values. */

@@ -1,12 +1,12 @@
 import { QuireError } from "../../base/errors.js";
 import type { Timer } from "../../base/ports.js";
 import { queueService } from "../../wire/services.js";
-import { abortable } from "../abortable.js";
 import { closedError } from "../connection/connections.js";
 import type { MemberHandles } from "../consume/member-handles.js";
 import { checkedJobs } from "../schema/checked-reading.js";
 import { schemaOf } from "../schema/topic-schema.js";
-import type { Serializer } from "../serializers.js";
+import { abortable } from "../shared/abortable.js";
+import type { Serializer } from "../shared/serializers.js";
 import type { Tracing } from "../tracing/tracing.js";
 import { checkTransactionsEnabled } from "../transaction/check-transactions-enabled.js";
 import type { TransactionRunner } from "../transaction/transaction-runner.js";

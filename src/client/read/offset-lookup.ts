@@ -2,12 +2,12 @@ import { QuireError } from "../../base/errors.js";
 import type { PositionMessage } from "../../wire/messages/messages.js";
 import { fetchService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
-import { pause } from "../abortable.js";
-import type { ClientPorts } from "../client-ports.js";
-import type { ClientOptions } from "../connect-options.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
 import { mayRetryRead, retryDelayMs } from "../connection/retry.js";
+import type { ClientOptions } from "../options/connect-options.js";
+import { pause } from "../shared/abortable.js";
+import type { ClientPorts } from "../shared/client-ports.js";
 import { type ReadOptions, startTimeOf } from "./read-options.js";
 import { atOffset, earliest, latest } from "./topic-position.js";
 

@@ -1,11 +1,11 @@
 import { QuireError } from "../../base/errors.js";
 import type { PartitionLeaderMessage, PositionMessage, RecordBatch, SubscribeBatches, SubscribeEnd, SubscribeStarted } from "../../wire/messages/messages.js";
 import { fromStatus } from "../../wire/status.js";
-import type { ClientPorts } from "../client-ports.js";
-import { ConditionTimer } from "../condition-timer.js";
-import type { ClientOptions } from "../connect-options.js";
 import { type Metadata, topicReplaced } from "../connection/metadata.js";
 import { mayRetryRead, retryDelayMs } from "../connection/retry.js";
+import type { ClientOptions } from "../options/connect-options.js";
+import type { ClientPorts } from "../shared/client-ports.js";
+import { ConditionTimer } from "../shared/condition-timer.js";
 import type { ReadOptions } from "./read-options.js";
 import type { SubscribeConnection } from "./subscribe-connection.js";
 import { atOffset, earliest, latest } from "./topic-position.js";

@@ -1,7 +1,7 @@
 import { partitionNotFound } from "../../base/refusals.js";
 import { shown } from "../../base/shown.js";
 import type { CallLimits } from "../connection/calls.js";
-import { checkNames, refuse } from "../option-checks.js";
+import { checkNames, refuse } from "../options/option-checks.js";
 
 /** Offsets by partition number. */
 export type Offsets = Readonly<Record<number, number>>;

@@ -3,7 +3,7 @@ import { KIB } from "../../base/limits.js";
 import { RecordsCursor } from "../../wire/codecs/records-codec.js";
 import type { RecordBatch } from "../../wire/messages/messages.js";
 import type { BatchBody } from "../compression/body-decompressor.js";
-import type { Serializer } from "../serializers.js";
+import type { Serializer } from "../shared/serializers.js";
 
 export interface RecordHeader {
   readonly key: string;

@@ -12,11 +12,11 @@ import type {
 } from "../../wire/messages/messages.js";
 import { fetchService } from "../../wire/services.js";
 import { fromGrpcError } from "../../wire/status.js";
-import type { ClientPorts } from "../client-ports.js";
 import { KAFKA_COMPRESSIONS } from "../compression/body-decompressor.js";
-import type { ClientOptions } from "../connect-options.js";
 import type { Connections } from "../connection/connections.js";
 import { retryDelayMs } from "../connection/retry.js";
+import type { ClientOptions } from "../options/connect-options.js";
+import type { ClientPorts } from "../shared/client-ports.js";
 
 /** The broker gets new credit in portions of at least this fraction of `readAheadBytes`. New credit after every batch would cost too many messages. */
 const GRANT_PART = 1 / 4;

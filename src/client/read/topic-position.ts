@@ -1,6 +1,6 @@
 import { shown } from "../../base/shown.js";
 import { NamedPosition, type PositionMessage } from "../../wire/messages/messages.js";
-import { refuse } from "../option-checks.js";
+import { refuse } from "../options/option-checks.js";
 
 /**
  * A position in each partition of a topic: the first record that is kept, the end, or the first batch with a record at or after the given time. If there is no

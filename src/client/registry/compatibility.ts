@@ -1,8 +1,8 @@
 import { QuireError } from "../../base/errors.js";
 import { KIB } from "../../base/limits.js";
 import { abridged } from "../../base/shown.js";
-import { jsonText } from "../json-text.js";
-import { checkNames, refuse } from "../option-checks.js";
+import { checkNames, refuse } from "../options/option-checks.js";
+import { jsonText } from "../shared/json-text.js";
 import {
   COMPATIBILITIES,
   type Compatibility,

@@ -1,5 +1,5 @@
-import type { ClientPorts } from "../client-ports.js";
 import type { CallLimits } from "../connection/calls.js";
+import type { ClientPorts } from "../shared/client-ports.js";
 import type { Topic } from "../topic.js";
 import type { Compatibility, CompatibilityReport, SchemaSource, SchemaVersion, SubjectDescription } from "./schema-description.js";
 import type { SchemaStore } from "./schema-store.js";

@@ -1,9 +1,9 @@
 import { type QuireError, toQuireError } from "../../base/errors.js";
 import type { Timer } from "../../base/ports.js";
-import type { ClientPorts } from "../client-ports.js";
 import { closedError } from "../connection/connections.js";
 import type { Reader } from "../read/reader.js";
 import type { ReceivedRecord } from "../read/received-record.js";
+import type { ClientPorts } from "../shared/client-ports.js";
 import type { Topic } from "../topic.js";
 import { ensureReplyTopic, type ReplyContent, type ReplyTopic } from "./reply-topic.js";
 import { requestIdOf } from "./request-headers.js";

@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
-import type { Serializer } from "../serializers.js";
+import type { Serializer } from "../shared/serializers.js";
 import type { Topic } from "../topic.js";
 
 /** The value of a reply, as its serializer has written it. */

@@ -1,7 +1,7 @@
 import type { Headers, Key } from "../produce/send-options.js";
 import type { WorkOptions } from "../queue/work-options.js";
 import type { RecordHeader } from "../read/received-record.js";
-import type { Serializer } from "../serializers.js";
+import type { Serializer } from "../shared/serializers.js";
 
 export interface RequestOptions<Reply = unknown> {
   /** The time in milliseconds after which the request rejects with DEADLINE, and the responder's signal is aborted. 1 to 86,400,000; default 30,000. */

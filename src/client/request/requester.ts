@@ -1,14 +1,14 @@
 import { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Logger } from "../../base/ports.js";
-import type { ClientPorts } from "../client-ports.js";
 import { closedError } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
-import { checkNames, checkNumber, refuse } from "../option-checks.js";
+import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import { headerList, type SendResult } from "../produce/send-options.js";
 import { type ReceivedRecord, unreadableValue } from "../read/received-record.js";
-import { json, type Serializer } from "../serializers.js";
 import { calendarOf } from "../shared/calendar-of.js";
+import type { ClientPorts } from "../shared/client-ports.js";
+import { json, type Serializer } from "../shared/serializers.js";
 import type { Topic } from "../topic.js";
 import { Canceller } from "./canceller.js";
 import { Inbox } from "./inbox.js";

@@ -1,10 +1,10 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import type { Clock, Logger } from "../../base/ports.js";
-import { checkNames, refuse } from "../option-checks.js";
+import { checkNames, refuse } from "../options/option-checks.js";
 import type { Job } from "../queue/job.js";
 import type { WorkOptions } from "../queue/work-options.js";
-import { json, type Serializer } from "../serializers.js";
 import { calendarOf } from "../shared/calendar-of.js";
+import { json, type Serializer } from "../shared/serializers.js";
 import type { ReplyContent, ReplyTopic } from "./reply-topic.js";
 import { errorHeaders, type ReplyAddress, replyAddressOf, replyHeaders, type TextHeader } from "./request-headers.js";
 import type { RequestContext, RequestHandler, RespondOptions } from "./request-options.js";

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from "../../base/ports.js";
-import { checkNumber } from "../option-checks.js";
+import { checkNumber } from "../options/option-checks.js";
 import type { Job } from "../queue/job.js";
 import { CLOSE_MS, type Worker } from "../queue/worker.js";
 import { calendarOf } from "../shared/calendar-of.js";

@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import { messageOf } from "../consume/handler.js";
+import { messageOf } from "../handlers/handler.js";
 import type { RecordPlace } from "../read/received-record.js";
 import type { ValidationIssue } from "./standard-schema.js";
 

@@ -1,6 +1,6 @@
 import { checkTopicName } from "../../base/names.js";
-import { checkNames, checkNumber, type NumberOption, refuse } from "../option-checks.js";
-import type { Serializer } from "../serializers.js";
+import { checkNames, checkNumber, type NumberOption, refuse } from "../options/option-checks.js";
+import type { Serializer } from "../shared/serializers.js";
 import type { StandardSchema } from "./standard-schema.js";
 
 /**

@@ -1,9 +1,9 @@
 import type { QuireError } from "../../base/errors.js";
 import type { Logger } from "../../base/ports.js";
-import { sendDeadLetter } from "../consume/dead-letters.js";
-import { isThenable } from "../consume/handler.js";
+import { sendDeadLetter } from "../handlers/dead-letters.js";
+import { isThenable } from "../handlers/handler.js";
 import type { ReceivedRecord } from "../read/received-record.js";
-import { json, type Serializer } from "../serializers.js";
+import { json, type Serializer } from "../shared/serializers.js";
 import type { Topic } from "../topic.js";
 import type { Transaction } from "../transaction/transaction.js";
 import { invalidRecord, invalidValue, type Problem, tooNew } from "./schema-errors.js";

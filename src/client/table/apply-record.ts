@@ -2,7 +2,7 @@ import { isUtf8 } from "node:buffer";
 import { QuireError } from "../../base/errors.js";
 import { copyOf, type ReceivedRecord, unreadableValue } from "../read/received-record.js";
 import { schemaOf, type TopicSchema } from "../schema/topic-schema.js";
-import { json, type Serializer, text } from "../serializers.js";
+import { json, type Serializer, text } from "../shared/serializers.js";
 import type { PartitionProgress } from "./partition-progress.js";
 import type { Row, TableRows } from "./table-rows.js";
 

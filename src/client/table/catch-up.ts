@@ -1,13 +1,13 @@
 import { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
 import { tombstoneRetentionOf } from "../../base/topics/cleanup.js";
-import { abortable, pause } from "../abortable.js";
 import type { Admin } from "../admin/admin.js";
 import type { CallLimits } from "../connection/calls.js";
 import { mayRetryRead, retryDelayMs } from "../connection/retry.js";
 import type { OffsetLookup } from "../read/offset-lookup.js";
 import type { ReaderParts } from "../read/reader.js";
 import { latest } from "../read/topic-position.js";
+import { abortable, pause } from "../shared/abortable.js";
 import type { Moment, PartitionProgress } from "./partition-progress.js";
 import type { TableFeed } from "./table-feed.js";
 import type { TableRows } from "./table-rows.js";

@@ -1,6 +1,6 @@
 import type { QuireError } from "../../base/errors.js";
 import { MIB } from "../../base/limits.js";
-import { checkNames, checkNumber, type NumberOption, refuse } from "../option-checks.js";
+import { checkNames, checkNumber, type NumberOption, refuse } from "../options/option-checks.js";
 import type { ReceivedRecord } from "../read/received-record.js";
 
 export interface TableOptions {

@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { CallLimits } from "../connection/calls.js";
-import { checkNames } from "../option-checks.js";
+import { checkNames } from "../options/option-checks.js";
 import type { Headers, SendOptions, SendResult, TombstoneOptions } from "../produce/send-options.js";
 import { CatchUp, type CatchUpParts } from "./catch-up.js";
 import { TableFeed } from "./table-feed.js";

@@ -1,13 +1,13 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { limits, transactionLimits } from "../../base/limits.js";
 import { transactionService } from "../../wire/services.js";
-import { pause } from "../abortable.js";
 import { isRefusal } from "../access/refusal.js";
-import type { ClientPorts } from "../client-ports.js";
-import type { ClientOptions } from "../connect-options.js";
 import type { Metadata } from "../connection/metadata.js";
 import { retryDelayMs } from "../connection/retry.js";
+import type { ClientOptions } from "../options/connect-options.js";
 import type { ProducerEpochs } from "../produce/sequence-counter.js";
+import { pause } from "../shared/abortable.js";
+import type { ClientPorts } from "../shared/client-ports.js";
 import type { EndStreams } from "./end-streams.js";
 
 /** A producer id for transactions, with which one transaction runs at a time. */

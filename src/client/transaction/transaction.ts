@@ -1,8 +1,8 @@
 import { QuireError } from "../../base/errors.js";
 import { limits, MIB } from "../../base/limits.js";
 import { shown } from "../../base/shown.js";
-import { isThenable } from "../consume/handler.js";
-import { checkNames, refuse } from "../option-checks.js";
+import { isThenable } from "../handlers/handler.js";
+import { checkNames, refuse } from "../options/option-checks.js";
 import { recordSize } from "../produce/record-size.js";
 import { JOB_NAMES } from "../produce/send-job-options.js";
 import { type Key, type SendOptions, withTombstoneKey } from "../produce/send-options.js";

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { MessageHandler } from "@nestjs/microservices";
-import { refuse } from "../../client/option-checks.js";
+import { refuse } from "../../client/options/option-checks.js";
 import { collect, type Outcome } from "./outcome.js";
 import type { QuireContext } from "./quire-context.js";
 

@@ -1,7 +1,7 @@
 import { EventEmitter } from "node:events";
 import { type CustomTransportStrategy, Server } from "@nestjs/microservices";
 import type { Job, Quire, RequestContext, RespondOptions, Topic, Worker, WorkOptions } from "../../client/index.js";
-import { refuse } from "../../client/option-checks.js";
+import { refuse } from "../../client/options/option-checks.js";
 import { type ClientSource, type OpenedClient, openClient } from "../client-source.js";
 import { nestLogger } from "./nest-logger.js";
 import { lastValueOf, OUTCOME, type Outcome } from "./outcome.js";

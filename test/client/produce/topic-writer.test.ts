@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { systemClientPorts } from "../../../src/client/connect.js";
-import { resolveOptions } from "../../../src/client/connect-options.js";
 import type { Metadata } from "../../../src/client/connection/metadata.js";
+import { resolveOptions } from "../../../src/client/options/connect-options.js";
 import type { AppendOptions } from "../../../src/client/produce/partition-producer.js";
 import type { Producer } from "../../../src/client/produce/producer.js";
 import { TopicWriter, type WriteRequest } from "../../../src/client/produce/topic-writer.js";

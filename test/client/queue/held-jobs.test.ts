@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { HeldJobs, type HeldJobsParts } from "../../../src/client/queue/held-jobs.js";
 import type { HeldLease, LeaseSource } from "../../../src/client/queue/held-lease.js";
 import { Verdicts } from "../../../src/client/queue/verdicts.js";
-import { bytes } from "../../../src/client/serializers.js";
+import { bytes } from "../../../src/client/shared/serializers.js";
 import { RecordsEncoder } from "../../../src/wire/codecs/records-codec.js";
 
 const JOBS = { partition: 0, leaseId: 7, offsets: [3] };

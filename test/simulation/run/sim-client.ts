@@ -1,9 +1,9 @@
-import type { ClientPorts } from "../../../src/client/client-ports.js";
 import { connectWith } from "../../../src/client/connect.js";
-import type { ConnectOptions } from "../../../src/client/connect-options.js";
 import type { MemberHostPorts } from "../../../src/client/consume/local-member-host.js";
 import type { StartMemberHost } from "../../../src/client/consume/member-messages.js";
+import type { ConnectOptions } from "../../../src/client/options/connect-options.js";
 import type { Quire } from "../../../src/client/quire.js";
+import type { ClientPorts } from "../../../src/client/shared/client-ports.js";
 import { Machine } from "../../../src/testing/kernel/machine.js";
 import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
 import type { SimNetwork } from "../../../src/testing/network/sim-network.js";

@@ -1,8 +1,8 @@
 /** Checks the options that users pass. An error about a number states its limits. An error about an unknown option says what to use instead. */
 
-import { QuireError } from "../base/errors.js";
-import { shortened, shown } from "../base/shown.js";
-import { suggest } from "../base/text/suggest.js";
+import { QuireError } from "../../base/errors.js";
+import { shortened, shown } from "../../base/shown.js";
+import { suggest } from "../../base/text/suggest.js";
 import { optionRemedy } from "./option-remedy.js";
 
 /** The default (`value`) and the limits of a numeric option. */

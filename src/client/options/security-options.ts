@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { QuireError } from "../../base/errors.js";
 import { type ClientTls, loadClientTls } from "../../wire/channel/client-tls.js";
-import { checkNames, refuse } from "../option-checks.js";
+import { checkNames, refuse } from "./option-checks.js";
 
 /** Certificates and keys are in PEM format. Files are read again for each new connection, so they can be renewed while the client runs. */
 export interface TlsOptions {

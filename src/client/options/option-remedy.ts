@@ -1,5 +1,5 @@
 /** Remedies for options that belong to another method, or to BullMQ. Spelling does not lead from these names to the right ones. */
-import { NUMBER_SETTINGS } from "../base/topics/number-settings.js";
+import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
 
 const SCHEMA = "it is an option of the topic: pass it to quire.topic(name, { schema, onInvalid })";
 const RETRIES = "retries are a setting of the queue group: pass retries: { attempts, delayMsMin } to work";

@@ -1,5 +1,5 @@
-import { onAbort } from "../base/on-abort.js";
-import type { Clock } from "../base/ports.js";
+import { onAbort } from "../../base/on-abort.js";
+import type { Clock } from "../../base/ports.js";
 
 /** About 25 days. Node runs a timer with a longer delay after 1 ms. */
 const DELAY_MS_MAX = 2 ** 31 - 1;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { type ConnectOptions, resolveOptions } from "../../src/client/connect-options.js";
-import type { QuireError } from "../../src/client/index.js";
+import type { QuireError } from "../../../src/client/index.js";
+import { type ConnectOptions, resolveOptions } from "../../../src/client/options/connect-options.js";
 
 const brokers = ["localhost:9701"];
 

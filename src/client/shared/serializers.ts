@@ -1,5 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import { QuireError } from "../base/errors.js";
+import { QuireError } from "../../base/errors.js";
 import { jsonText } from "./json-text.js";
 
 /** Converts the values of a topic to bytes and back. */

@@ -1,4 +1,4 @@
-import { QuireError } from "../base/errors.js";
+import { QuireError } from "../../base/errors.js";
 
 /** What `JSON.stringify` reports in V8, and the problem with its remedy. The depth that it manages depends on the stack, so Quire has no number of its own. */
 const PROBLEMS: readonly (readonly [message: RegExp, problem: string])[] = [

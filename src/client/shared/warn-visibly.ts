@@ -1,5 +1,5 @@
-import type { QuireError } from "../base/errors.js";
-import { type Logger, silentLogger } from "../base/ports.js";
+import type { QuireError } from "../../base/errors.js";
+import { type Logger, silentLogger } from "../../base/ports.js";
 
 /** Reports that a group makes no progress until a person acts. No promise rejects in this case, so a client without a logger uses a warning of the process. */
 export function warnVisibly(logger: Logger, { group, error }: { readonly group: string; readonly error: QuireError }, message: string): void {

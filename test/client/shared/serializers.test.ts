@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { z } from "zod";
-import { bytes, json, text } from "../../src/client/index.js";
-import { clusterWithTopic } from "../testing/support.js";
+import { bytes, json, text } from "../../../src/client/index.js";
+import { clusterWithTopic } from "../../testing/support.js";
 
 function through(value: unknown): unknown {
   const written = json().serialize(value);

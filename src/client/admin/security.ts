@@ -3,11 +3,11 @@ import { QuireError, type Reason } from "../../base/errors.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import { securityService } from "../../wire/services.js";
-import type { ClientOptions } from "../connect-options.js";
 import type { CallLimits, Calls } from "../connection/calls.js";
-import { checkNames, checkNumber, refuse } from "../option-checks.js";
+import type { ClientOptions } from "../options/connect-options.js";
+import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
+import { plaintextError } from "../options/security-options.js";
 import { type Caller, type CreatedToken, tokenDescription, type UserDescription, userDescription } from "./security-description.js";
-import { plaintextError } from "./security-options.js";
 
 export interface CreateUserOptions extends CallLimits {
   /** Default: none. The user can then log in with a token or a certificate. */

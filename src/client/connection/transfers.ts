@@ -1,9 +1,9 @@
-import { QuireError, type Reason } from "../base/errors.js";
-import type { Clock } from "../base/ports.js";
-import { copyService } from "../wire/services.js";
-import { pause } from "./abortable.js";
-import type { CallLimits } from "./connection/calls.js";
-import type { Metadata } from "./connection/metadata.js";
+import { QuireError, type Reason } from "../../base/errors.js";
+import type { Clock } from "../../base/ports.js";
+import { copyService } from "../../wire/services.js";
+import { pause } from "../shared/abortable.js";
+import type { CallLimits } from "./calls.js";
+import type { Metadata } from "./metadata.js";
 
 interface Transfer {
   readonly topic: string;

@@ -1,11 +1,11 @@
-import { assert } from "../base/assert.js";
-import { KIB, limits, MIB } from "../base/limits.js";
-import { checkProducerName } from "../base/names.js";
-import { type Logger, silentLogger } from "../base/ports.js";
-import { Acks, type AcksName, Compression, type CompressionName } from "../base/records/record-batch.js";
-import { type ResolvedSecurity, resolveSecurity, SECURITY_NAMES, type SecurityOptions } from "./access/security-options.js";
-import type { ThrottleEvent } from "./connection/throttle-dial.js";
+import { assert } from "../../base/assert.js";
+import { KIB, limits, MIB } from "../../base/limits.js";
+import { checkProducerName } from "../../base/names.js";
+import { type Logger, silentLogger } from "../../base/ports.js";
+import { Acks, type AcksName, Compression, type CompressionName } from "../../base/records/record-batch.js";
+import type { ThrottleEvent } from "../connection/throttle-dial.js";
 import { checkNames, checkNumber, type NumberOption, refuse } from "./option-checks.js";
+import { type ResolvedSecurity, resolveSecurity, SECURITY_NAMES, type SecurityOptions } from "./security-options.js";
 
 /**
  * The numeric options with their defaults and limits. Each comment repeats these numbers, because editors show users only the comment. A test compares the
