@@ -1,5 +1,5 @@
 import { fileURLToPath } from "node:url";
-import { WorkerProcess } from "../../src/cli/local/worker-process.js";
+import { WorkerProcess } from "../../src/bench/workers/worker-process.js";
 import { showProgressBar } from "../../src/cli/output/progress-bar.js";
 import { addTally, emptyTally } from "../../test/simulation/run/tally.js";
 import type { Failure, Mode, Total } from "./seed-report.js";

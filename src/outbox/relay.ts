@@ -1,7 +1,7 @@
 import { QuireError } from "../base/errors.js";
 import { onAbort } from "../base/on-abort.js";
+import { retryDelayMs } from "../base/retry.js";
 import { systemClock, systemRandom } from "../base/system-ports.js";
-import { retryDelayMs } from "../client/connection/retry.js";
 import type { Quire } from "../client/quire.js";
 import { abortable, pause } from "../client/shared/abortable.js";
 import { Deliverer } from "./deliverer.js";

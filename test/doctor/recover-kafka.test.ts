@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { test } from "node:test";
 import kafkajs from "kafkajs";
 import { lossText } from "../../src/cli/doctor/loss-text.js";
-import { freePorts } from "../../src/cli/local/free-ports.js";
 import type { Quire } from "../../src/client/index.js";
 import type { LossReport } from "../../src/doctor/recovery/loss-report.js";
 import { planRecovery } from "../../src/doctor/recovery/plan-recovery.js";
 import { makeSurvey, recover } from "../../src/doctor/recovery/recover.js";
 import { decodeSurvey } from "../../src/doctor/recovery/survey.js";
+import { freePorts } from "../../src/local-cluster/free-ports.js";
 import { configOf, copyOfFolder, segmentOf, withBroker } from "./stopped-broker.js";
 
 const address = `127.0.0.1:${(await freePorts(1))[0]}`;

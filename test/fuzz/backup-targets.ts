@@ -1,5 +1,5 @@
 /** The parsers for the files of a backup. A chunk is decoded only if it matches the checksum in its manifest. */
-import { decodeDocument, encodeDocument } from "../../src/cli/backup/document.js";
+import { decodeDocument, encodeDocument } from "../../src/backup/document.js";
 import type { Target } from "./target.js";
 
 export const backupTargets: readonly Target[] = [

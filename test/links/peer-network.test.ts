@@ -3,7 +3,7 @@ import { afterEach, test } from "node:test";
 import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
 import { nodeId, replicaSetId, term } from "../../src/base/ids.js";
 import { MIB } from "../../src/base/limits.js";
-import { freePorts } from "../../src/cli/local/free-ports.js";
+import { freePorts } from "../../src/local-cluster/free-ports.js";
 import { appendEnvelope, heartbeatEnvelope, snapshotEnvelope } from "./peer-arbitraries.js";
 import { connect, killAll, quickTiming, startBroker, startProxy, until } from "./peer-harness.js";
 

@@ -3,9 +3,9 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { type TestContext, test } from "node:test";
-import { freePorts } from "../../src/cli/local/free-ports.js";
 import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
 import { resolve } from "../../src/config/resolve.js";
+import { freePorts } from "../../src/local-cluster/free-ports.js";
 import { type RunningBroker, startBroker } from "../../src/node/broker.js";
 import { WAIT_MS_MAX } from "../support/until.js";
 

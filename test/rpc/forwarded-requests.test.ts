@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { systemClock } from "../../src/base/system-ports.js";
-import { freePorts } from "../../src/cli/local/free-ports.js";
 import type { PeerHandlersOptions } from "../../src/links/peer-handlers.js";
 import { PeerServer } from "../../src/links/peer-server.js";
+import { freePorts } from "../../src/local-cluster/free-ports.js";
 import { ActiveCall } from "../../src/rpc/active-call.js";
 import { acceptForwarded } from "../../src/rpc/forwarded-requests.js";
 import { forwardingHeaders } from "../../src/wire/forwarding.js";

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { S3mini } from "s3mini";
-import { freePorts } from "../../src/cli/local/free-ports.js";
+import { freePorts } from "../../src/local-cluster/free-ports.js";
 import { until } from "./until.js";
 
 /** The reason to skip a test, or false. */

@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { holderFiles } from "../../src/cli/certs/certificate-folder.js";
-import { LocalCluster } from "../../src/cli/local/local-cluster.js";
 import { untilComplete } from "../../src/cli/status/until-complete.js";
 import { connect, type Quire } from "../../src/client/index.js";
+import { LocalCluster } from "../../src/local-cluster/local-cluster.js";
 
 const QUIRE = fileURLToPath(new URL("../../src/cli/quire.js", import.meta.url));
 const NODE_IDS = [1, 2, 3];

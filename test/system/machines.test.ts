@@ -3,9 +3,9 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { BrokerProcess } from "../../src/cli/local/broker-process.js";
-import { freePorts } from "../../src/cli/local/free-ports.js";
 import { bytes, connect, type Quire } from "../../src/client/index.js";
+import { BrokerProcess } from "../../src/local-cluster/broker-process.js";
+import { freePorts } from "../../src/local-cluster/free-ports.js";
 import { until } from "../support/until.js";
 import { CheckedLoad } from "./checked-load.js";
 

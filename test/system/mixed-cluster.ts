@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { BrokerProcess } from "../../src/cli/local/broker-process.js";
 import type { Quire } from "../../src/client/index.js";
+import { BrokerProcess } from "../../src/local-cluster/broker-process.js";
 
 export const NODE_IDS = [1, 2, 3] as const;
 

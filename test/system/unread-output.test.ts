@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { freePorts } from "../../src/cli/local/free-ports.js";
 import { connect } from "../../src/client/index.js";
+import { freePorts } from "../../src/local-cluster/free-ports.js";
 import { freePortBase } from "../support/dev-ports.js";
 import { until } from "./test-cluster.js";
 

@@ -55,3 +55,9 @@ export const copyLimits = {
 } as const;
 
 export const batchEnd = ({ baseOffset, recordCount }: CopiedBatch): number => baseOffset + recordCount;
+
+/** The offsets from `from` up to, but not including, `to`. */
+export interface Range {
+  readonly from: number;
+  readonly to: number;
+}

@@ -1,10 +1,11 @@
 /** The plan of a restore, for programs and for people. */
+
+import { kafkaGroupsOf } from "../../backup/kafka-offsets.js";
+import { sumOf } from "../../backup/manifest.js";
+import { consumerGroupsOf, type RestorePlan } from "../../backup/restore-plan.js";
+import type { RestorePoint } from "../../backup/restore-point.js";
 import { formatBytes } from "../../base/text/format.js";
 import { paragraph, plural, table } from "../output/print.js";
-import { kafkaGroupsOf } from "./kafka-offsets.js";
-import { sumOf } from "./manifest.js";
-import { consumerGroupsOf, type RestorePlan } from "./restore-plan.js";
-import type { RestorePoint } from "./restore-point.js";
 import { timeText } from "./summary.js";
 
 export const planFacts = ({ point, topics, access }: RestorePlan) => ({

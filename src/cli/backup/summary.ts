@@ -1,4 +1,4 @@
-import { chunksOf, type Manifest, sumOf } from "./manifest.js";
+import { chunksOf, type Manifest, sumOf } from "../../backup/manifest.js";
 
 /** The facts about a backup that `create` and `list` print. */
 export function summaryOf({ id, timeMs, clusterId, topics, writtenBytes }: Manifest) {

@@ -1,43 +1,45 @@
 import { QuireError } from "../../base/errors.js";
+import type { BenchHost } from "../../bench/bench-host.js";
+import type { Conditions } from "../../bench/conditions.js";
+import type { Measured } from "../../bench/result.js";
+import { type Target, Testbed, type TestbedOptions } from "../../bench/testbed.js";
+import { showDuring } from "../../bench/watch-load.js";
 import { loadCompressor } from "../../client/compression/batch-compressor.js";
 import type { CompressionName } from "../../client/index.js";
+import { type ClusterFlags, clusterOptions } from "../access/choose-cluster.js";
+import { withRemedy } from "../access/connect-remedy.js";
 import { UNPARSED } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { interruption } from "../command-line/signals.js";
-import { tlsOptions } from "../options/connection.js";
+import { connectionOf, tlsOptions } from "../options/connection.js";
 import { plural, printMessage } from "../output/print.js";
-import type { Conditions } from "./conditions.js";
-import { type BenchResult, printResult } from "./result.js";
-import { Testbed } from "./testbed.js";
-import { showDuring } from "./watch-load.js";
-import type { Target, TestbedOptions } from "./workload.js";
+import { showProgressBar } from "../output/progress-bar.js";
+import { untilClusterComplete } from "../status/until-complete.js";
+import { printResult } from "./print-result.js";
 
-/** The part of a result that the benchmark itself measures. `runBench` adds the rest. */
-export type Measured = Pick<BenchResult, "phases" | "totals"> & Partial<Pick<BenchResult, "figures">>;
-
-interface Bench<Jobs> {
+interface Bench<Plan> {
   readonly mode: string;
-  readonly testbed: TestbedOptions;
+  readonly testbed: TestbedOptions & ClusterFlags;
   readonly args: Readonly<Record<string, unknown>> & { readonly compression?: CompressionName };
   /**
-   * Checks the options, and returns the jobs of the workers. Also called before the testbed is opened, so that invalid options are found early.
+   * Checks the options, and returns the plan of the benchmark. Also called before the testbed is opened, so that invalid options are found early.
    *
    * @throws QuireError INVALID_FIELD, or the client's INVALID_SETTING
    */
-  readonly jobs: (target: Target) => Jobs;
-  readonly run: (testbed: Testbed, jobs: Jobs) => Promise<Measured>;
+  readonly plan: (target: Target) => Plan;
+  readonly measure: (testbed: Testbed, plan: Plan) => Promise<Measured>;
 }
 
 const NO_TARGET: Target = { connection: { brokers: [] }, topic: "" };
 
 /** Runs a benchmark in a testbed, removes the testbed, and prints the result. */
-export async function runBench<Jobs>({ mode, testbed: testbedOptions, args, jobs, run }: Bench<Jobs>): Promise<void> {
-  jobs(NO_TARGET);
+export async function runBench<Plan>({ mode, testbed: testbedOptions, args, plan, measure }: Bench<Plan>): Promise<void> {
+  plan(NO_TARGET);
   const { compression = "none" } = args;
   await loadCompressor(compression);
   const signal = interruption();
   try {
-    const { measured, conditions, deaths } = await inTestbed(testbedOptions, signal, (testbed) => run(testbed, jobs(testbed.target)));
+    const { measured, conditions, deaths } = await inTestbed(testbedOptions, signal, (testbed) => measure(testbed, plan(testbed.target)));
     // The testbed is already removed. If printing fails because the output was closed, no processes or files are left behind.
     printResult({ mode, conditions, options: optionsOf(args), figures: {}, ...measured }, { json: args["json"] === true });
     for (const death of deaths) printMessage(`${death} during the benchmark. The figures are those of the remaining brokers.`);
@@ -53,11 +55,23 @@ interface Outcome {
   readonly deaths: readonly string[];
 }
 
-async function inTestbed(options: TestbedOptions, signal: AbortSignal, run: (testbed: Testbed) => Promise<Measured>): Promise<Outcome> {
+async function inTestbed(options: TestbedOptions & ClusterFlags, signal: AbortSignal, run: (testbed: Testbed) => Promise<Measured>): Promise<Outcome> {
   const what = options.cluster > 0 ? `starting ${plural(options.cluster, "broker")}` : "connecting";
-  await using testbed = await showDuring(what, Testbed.open(options, signal));
+  const host = terminalHost(options);
+  await using testbed = await showDuring(host, what, Testbed.open(options, host, signal));
   return { measured: await run(testbed), conditions: testbed.conditions, deaths: testbed.deaths };
 }
+
+const terminalHost = (flags: ClusterFlags): BenchHost => ({
+  showProgress: showProgressBar,
+  warn: printMessage,
+  untilComplete: untilClusterComplete,
+  async runningCluster() {
+    // `--profile` names the folder for CPU profiles here.
+    const { cluster, profile } = await connectionOf({ ...flags, profile: undefined });
+    return { connection: clusterOptions(cluster), withRemedy: (thrown) => withRemedy(thrown, cluster, profile) };
+  },
+});
 
 /** Returns the options to print with the result: all except output options, folders and those of the connection. */
 const optionsOf = (args: Readonly<Record<string, unknown>>): Record<string, unknown> => {

@@ -2,13 +2,15 @@
 
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
+import type { Timing } from "../../bench/steady-load.js";
+import type { Target, TestbedOptions } from "../../bench/testbed.js";
+import { STAMP_BYTES } from "../../bench/workers/record-values.js";
+import type { ClientSettings, ConsumeJob, ProduceJob } from "../../bench/workers/worker-messages.js";
 import type { CreateTopicOptions } from "../../client/index.js";
 import { resolveOptions } from "../../client/options/connect-options.js";
-import type { ClusterFlags, ClusterOptions } from "../access/choose-cluster.js";
+import type { ClusterFlags } from "../access/choose-cluster.js";
 import { durationOf, sizeOf } from "../options/unit-options.js";
 import type { ProducingArgs, TestbedArgs, TimingArgs, TopicArgs } from "./bench-options.js";
-import { STAMP_BYTES } from "./workers/record-values.js";
-import type { ClientSettings, ConsumeJob, ProduceJob } from "./workers/worker-messages.js";
 
 /** The default number of brokers for a benchmark that needs its own cluster. */
 const OWN_BROKERS = 3;
@@ -17,14 +19,6 @@ const ARGUMENTS_MAX = { producers: 10_000, processes: 64, keys: 1_000_000, "unde
 /** The minimum length of a measurement. The figures of a shorter one would be meaningless. */
 const MEASURED_MS_MIN = 100;
 
-export interface TestbedOptions extends ClusterFlags {
-  /** The number of brokers that the benchmark starts; 0 to measure a running cluster. */
-  readonly cluster: number;
-  readonly brokers: string | undefined;
-  readonly data: string | undefined;
-  readonly profile: string | undefined;
-}
-
 interface TestbedNeeds {
   /** Whether the benchmark must start brokers of its own, because it stops some. */
   readonly ownsBrokers?: boolean;
@@ -32,7 +26,7 @@ interface TestbedNeeds {
 }
 
 /** @throws QuireError INVALID_FIELD */
-export function testbedOptions(args: TestbedArgs, { ownsBrokers = false, brokersMin = 1 }: TestbedNeeds = {}): TestbedOptions {
+export function testbedOptions(args: TestbedArgs, { ownsBrokers = false, brokersMin = 1 }: TestbedNeeds = {}): TestbedOptions & ClusterFlags {
   const { cluster = 0, brokers, data, profile } = args;
   if (cluster > 0 && brokers !== undefined) refuse("--cluster starts brokers, and --brokers names running ones; give one of them");
   if (ownsBrokers && brokers !== undefined) refuse("this benchmark stops brokers, so it starts its own; leave out --brokers");
@@ -44,7 +38,7 @@ export function testbedOptions(args: TestbedArgs, { ownsBrokers = false, brokers
 }
 
 /** Checks the options of the cluster and the topic, and returns those of the testbed. @throws QuireError INVALID_FIELD */
-export function checkedTestbedOptions(args: TestbedArgs & TopicArgs, needs?: TestbedNeeds): TestbedOptions {
+export function checkedTestbedOptions(args: TestbedArgs & TopicArgs, needs?: TestbedNeeds): TestbedOptions & ClusterFlags {
   const options = testbedOptions(args, needs);
   const { cluster } = options;
   const { partitions, replicas = 1 } = args;
@@ -61,12 +55,6 @@ export const topicOptions = (args: TopicArgs): CreateTopicOptions => ({
   ...(args["read-quorum"] === undefined ? {} : { readQuorum: args["read-quorum"] }),
   ...(args.flush === undefined ? {} : { settings: { flush: args.flush } }),
 });
-
-/** The topic that all workers use, and how they connect to its cluster. */
-export interface Target {
-  readonly connection: ClusterOptions;
-  readonly topic: string;
-}
 
 /** Returns a producer job for each process. @throws QuireError INVALID_FIELD, or the client's INVALID_SETTING */
 export function produceJobs(args: ProducingArgs, target: Target): ProduceJob[] {
@@ -109,12 +97,6 @@ export function consumeJobs(consumers: number, partitions: number, from: Consume
 /** Divides `total` into `parts` whole numbers that differ by at most 1. */
 export const shares = (total: number, parts: number): number[] =>
   Array.from({ length: parts }, (_, at) => Math.floor(total / parts) + (at < total % parts ? 1 : 0));
-
-export interface Timing {
-  /** The time for which the load runs before the measurement. */
-  readonly warmUpMs: number;
-  readonly measuredMs: number;
-}
 
 /** @throws QuireError INVALID_FIELD */
 export function parseTiming(args: TimingArgs): Timing {

@@ -1,5 +1,5 @@
 import { formatBytes, formatDuration } from "../../base/text/format.js";
-import { destinationArgument, openStore, storeOptions } from "../backup/stores/open-store.js";
+import { destinationArgument, openStore, storeOptions } from "../backup/open-store.js";
 import { summaryOf } from "../backup/summary.js";
 import { command } from "../command-line/command.js";
 import { interruption } from "../command-line/signals.js";
@@ -26,7 +26,7 @@ export const backupCreateCommand = command({
   ],
   async run(args) {
     // Loaded only here, because `--help` does not need gRPC.
-    const [{ createBackup }, { Destination }] = await Promise.all([import("../backup/create-backup.js"), import("../backup/destination.js")]);
+    const [{ createBackup }, { Destination }] = await Promise.all([import("../../backup/create-backup.js"), import("../../backup/destination.js")]);
     const destination = new Destination(await openStore(args));
     const signal = interruption();
     const bar = showProgressBar("Backing up");

@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { formatBytes, formatCount } from "../../base/text/format.js";
-import { destinationArgument, openStore, storeOptions } from "../backup/stores/open-store.js";
+import { destinationArgument, openStore, storeOptions } from "../backup/open-store.js";
 import { summaryOf, timeText } from "../backup/summary.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
@@ -14,7 +14,7 @@ export const backupListCommand = command({
   options: { ...storeOptions, ...jsonOption },
   examples: [["$0 backup list /mnt/backups/quire", "with their sizes, and what each has added"]],
   async run(args) {
-    const { Destination } = await import("../backup/destination.js");
+    const { Destination } = await import("../../backup/destination.js");
     const destination = new Destination(await openStore(args));
     const backups: ReturnType<typeof summaryOf>[] = [];
     const damaged: string[] = [];

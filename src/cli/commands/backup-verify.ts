@@ -1,5 +1,5 @@
 import { formatBytes } from "../../base/text/format.js";
-import { destinationArgument, openStore, storeOptions } from "../backup/stores/open-store.js";
+import { destinationArgument, openStore, storeOptions } from "../backup/open-store.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { jsonOption } from "../options/shared-options.js";
@@ -20,7 +20,7 @@ export const backupVerifyCommand = command({
   },
   examples: [["$0 backup verify /mnt/backups/quire --all", "ends with exit code 1 if a backup is damaged"]],
   async run(args) {
-    const [{ verifyBackups }, { Destination }] = await Promise.all([import("../backup/verify-backups.js"), import("../backup/destination.js")]);
+    const [{ verifyBackups }, { Destination }] = await Promise.all([import("../../backup/verify-backups.js"), import("../../backup/destination.js")]);
     const destination = new Destination(await openStore(args));
     const ids = args.backup === undefined ? (await destination.someIds()).slice(args.all === true ? 0 : -1) : [args.backup];
     const bar = showProgressBar("Verifying");

@@ -1,8 +1,11 @@
-/** The commands of `quire bench`. Each loads its benchmark only when it runs. */
+/** The commands of `quire bench`. */
 import { benchOptions } from "../bench/bench-options.js";
 import { command } from "../command-line/command.js";
 
 const { testbed, topic, producing, consuming, timing, filling, countWithDefault, durationWithDefault } = benchOptions;
+
+/** Loaded only when a benchmark runs, because `--help` does not need the client. */
+const benchmarks = () => import("../bench/benchmarks.js");
 
 const totalRate = (rate: number) => countWithDefault(rate, "Records per second of all producers together");
 
@@ -14,7 +17,7 @@ const produceCommand = command({
     ["$0 bench produce --cluster 3", "a cluster of three brokers that the benchmark starts"],
     ["$0 bench produce --producers 64 --under-way 1 --record-bytes 1KiB", "clients that wait for each acknowledgement"],
   ],
-  run: async (args) => (await import("../bench/produce.js")).benchProduce(args),
+  run: async (args) => (await benchmarks()).benchProduce(args),
 });
 
 const consumeCommand = command({
@@ -31,7 +34,7 @@ const consumeCommand = command({
     ...testbed,
   },
   examples: [["$0 bench consume --cluster 3 --bytes 5GB --cold --rate 50000", "also shows how reading affects producers"]],
-  run: async (args) => (await import("../bench/consume.js")).benchConsume(args),
+  run: async (args) => (await benchmarks()).benchConsume(args),
 });
 
 const endToEndCommand = command({
@@ -39,7 +42,7 @@ const endToEndCommand = command({
   summary: "Records per second from producers to consumers",
   options: { ...producing, ...consuming, ...topic, ...timing, ...testbed },
   examples: [["$0 bench end-to-end --cluster 3 --profile profiles", "also writes a CPU profile of each process"]],
-  run: async (args) => (await import("../bench/end-to-end.js")).benchEndToEnd("end-to-end", args),
+  run: async (args) => (await benchmarks()).benchEndToEnd("end-to-end", args),
 });
 
 const latencyCommand = command({
@@ -47,7 +50,7 @@ const latencyCommand = command({
   summary: "Latency at a fixed rate, counted from the time at which each record was due",
   options: { ...producing, rate: totalRate(1_000), ...consuming, ...topic, ...timing, ...testbed },
   examples: [["$0 bench latency --rate 50000 --record-bytes 1KiB --duration 1min", "until the acknowledgement, and until the consumer"]],
-  run: async (args) => (await import("../bench/end-to-end.js")).benchEndToEnd("latency", args),
+  run: async (args) => (await benchmarks()).benchEndToEnd("latency", args),
 });
 
 const failoverCommand = command({
@@ -55,7 +58,7 @@ const failoverCommand = command({
   summary: "The pause in acknowledgements when a leader is killed",
   options: { ...producing, rate: totalRate(1_000), rounds: countWithDefault(3, "Number of kills"), ...topic, ...timing, ...testbed },
   examples: [["$0 bench failover --partitions 100 --rate 20000", "starts its own cluster of three brokers"]],
-  run: async (args) => (await import("../bench/failover.js")).benchFailover(args),
+  run: async (args) => (await benchmarks()).benchFailover(args),
 });
 
 const recoveryCommand = command({
@@ -63,7 +66,7 @@ const recoveryCommand = command({
   summary: "The time that a broker with a large log needs to start",
   options: { ...filling, ...producing, ...topic, ...testbed },
   examples: [["$0 bench recovery --bytes 10GB --partitions 1000 --record-bytes 10KiB", "starts its own cluster of three brokers"]],
-  run: async (args) => (await import("../bench/recovery.js")).benchRecovery(args),
+  run: async (args) => (await benchmarks()).benchRecovery(args),
 });
 
 const catchUpCommand = command({
@@ -78,7 +81,7 @@ const catchUpCommand = command({
     ...testbed,
   },
   examples: [["$0 bench catch-up --down 2min --rate 30000 --record-bytes 1KiB", "starts its own cluster of three brokers"]],
-  run: async (args) => (await import("../bench/catch-up.js")).benchCatchUp(args),
+  run: async (args) => (await benchmarks()).benchCatchUp(args),
 });
 
 const replaceCommand = command({
@@ -95,7 +98,7 @@ const replaceCommand = command({
     ...testbed,
   },
   examples: [["$0 bench replace --bytes 10GB --rate 30000 --record-bytes 1KiB", "starts its own cluster of three brokers"]],
-  run: async (args) => (await import("../bench/replace.js")).benchReplace(args),
+  run: async (args) => (await benchmarks()).benchReplace(args),
 });
 
 const partitionsCommand = command({
@@ -110,7 +113,7 @@ const partitionsCommand = command({
     ...testbed,
   },
   examples: [["$0 bench partitions --cluster 3 --partitions 1000 --rate 5000", "idle, then with 5,000 records/s spread over all of them"]],
-  run: async (args) => (await import("../bench/partitions.js")).benchPartitions(args),
+  run: async (args) => (await benchmarks()).benchPartitions(args),
 });
 
 export const benchCommands = [

@@ -1,15 +1,15 @@
 import { resolve } from "node:path";
 import { systemClock } from "../../base/system-ports.js";
 import { variableOf } from "../../config/settings.js";
+import type { BrokerProcess } from "../../local-cluster/broker-process.js";
+import { LocalCluster, type LocalClusterOptions } from "../../local-cluster/local-cluster.js";
+import { checkPortBase, KAFKA_PORT_BASE, PORT_BASE } from "../../local-cluster/port-base.js";
 import { readProfile } from "../access/profile.js";
 import { command } from "../command-line/command.js";
 import { onStopSignal, surviveClosedOutput } from "../command-line/signals.js";
-import type { BrokerProcess } from "../local/broker-process.js";
 import { type DevConsole, startDevConsole } from "../local/dev-console.js";
-import { LocalCluster, type LocalClusterOptions } from "../local/local-cluster.js";
 import { openFlags } from "../local/open-settings.js";
 import { warningText } from "../local/warning-text.js";
-import { checkPortBase, KAFKA_PORT_BASE, PORT_BASE } from "../options/port-base.js";
 import { plural, print, printJson, printMessage, table } from "../output/print.js";
 import { untilClusterComplete } from "../status/until-complete.js";
 

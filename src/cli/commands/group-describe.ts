@@ -1,12 +1,12 @@
 import { QuireError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-ports.js";
+import { printable } from "../../base/text/fit-text.js";
 import type { GroupDescription, GroupMemberDescription, GroupPartitionDescription, Quire } from "../../client/index.js";
 import { formatAbout, formatClock, formatDuration } from "../../console/web/model/format.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";
 import { groupArgument, jsonOption } from "../options/shared-options.js";
-import { printable } from "../output/fit-text.js";
 import { plural, printMessage, properties, table } from "../output/print.js";
 import { rethrowWithQueueHint } from "../queues/find-queue.js";
 import { catchUpMs, catchUpText, isStuck, waitingSinceMs } from "../status/group-lag.js";

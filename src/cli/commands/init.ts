@@ -1,10 +1,10 @@
+import { checkPortBase, PORT_BASE } from "../../local-cluster/port-base.js";
 import { folderOption } from "../certs/certificate-options.js";
 import { writtenTable } from "../certs/print-written.js";
 import { command } from "../command-line/command.js";
 import { planCluster } from "../init/cluster-plan.js";
 import { nextSteps } from "../init/next-steps.js";
 import { writeCluster } from "../init/write-cluster.js";
-import { checkPortBase, PORT_BASE } from "../options/port-base.js";
 import { jsonOption } from "../options/shared-options.js";
 import { print, printJson } from "../output/print.js";
 

@@ -1,4 +1,5 @@
 import { QuireError } from "../../base/errors.js";
+import { printable } from "../../base/text/fit-text.js";
 import type { JobPlace } from "../../client/index.js";
 import { formatPlace } from "../../console/web/model/queues.js";
 import { command } from "../command-line/command.js";
@@ -6,7 +7,6 @@ import { ExitCode } from "../command-line/exit-codes.js";
 import { connectionOptions } from "../options/connection.js";
 import { parsePlace } from "../options/job-options.js";
 import { jsonOption, yesOption } from "../options/shared-options.js";
-import { printable } from "../output/fit-text.js";
 import { print, printJson, printMessage } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
 import { queueArgument, queueTitle, queueTopicOption, withQueue } from "../queues/find-queue.js";

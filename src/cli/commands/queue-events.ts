@@ -1,11 +1,11 @@
 import { once } from "node:events";
+import { printable } from "../../base/text/fit-text.js";
 import type { JobEvent } from "../../client/index.js";
 import { formatInstant, formatShare } from "../../console/web/model/format.js";
 import { formatFromNow, formatPlace } from "../../console/web/model/queues.js";
 import { command } from "../command-line/command.js";
 import { untilInterrupted } from "../live/until-interrupted.js";
 import { connectionOptions } from "../options/connection.js";
-import { printable } from "../output/fit-text.js";
 import { plural, printMessage } from "../output/print.js";
 import { findQueue, queueArgument, queueTitle, queueTopicOption } from "../queues/find-queue.js";
 

@@ -1,9 +1,9 @@
+import type { RestoreChoices } from "../../backup/restore-plan.js";
 import { QuireError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-ports.js";
 import { formatBytes } from "../../base/text/format.js";
 import type { Quire } from "../../client/index.js";
-import type { RestoreChoices } from "../backup/restore-plan.js";
-import { destinationArgument, openStore, storeOptions } from "../backup/stores/open-store.js";
+import { destinationArgument, openStore, storeOptions } from "../backup/open-store.js";
 import { command } from "../command-line/command.js";
 import { interruption } from "../command-line/signals.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
@@ -46,11 +46,11 @@ export const restoreCommand = command({
     const choices = parseChoices({ ...args, groups: args.groups && !args["no-groups"], access: args.access && !args["no-access"] });
     // Loaded only here, because `--help` does not need gRPC.
     const [{ Destination }, { pointAt, pointOf }, { planRestore }, { planFacts, planText }, { runRestore }] = await Promise.all([
-      import("../backup/destination.js"),
-      import("../backup/restore-point.js"),
-      import("../backup/restore-plan.js"),
+      import("../../backup/destination.js"),
+      import("../../backup/restore-point.js"),
+      import("../../backup/restore-plan.js"),
       import("../backup/plan-text.js"),
-      import("../backup/run-restore.js"),
+      import("../../backup/run-restore.js"),
     ]);
     const destination = new Destination(await openStore(args));
     const point = args.backup === undefined ? await pointAt(destination, timeMs ?? Number.POSITIVE_INFINITY) : pointOf(await destination.manifest(args.backup));

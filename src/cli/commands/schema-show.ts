@@ -1,7 +1,7 @@
+import { printable } from "../../base/text/fit-text.js";
 import { command } from "../command-line/command.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
-import { printable } from "../output/fit-text.js";
 import { print, printJson } from "../output/print.js";
 import { subjectArgument } from "../schemas/schema-options.js";
 

@@ -1,11 +1,11 @@
 import { QuireError } from "../../base/errors.js";
+import { printable } from "../../base/text/fit-text.js";
 import { formatDuration } from "../../base/text/format.js";
 import type { OpenTransaction, TransactionList } from "../../client/index.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption, yesOption } from "../options/shared-options.js";
-import { printable } from "../output/fit-text.js";
 import { plural, print, printJson, printMessage } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
 

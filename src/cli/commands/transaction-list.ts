@@ -1,3 +1,4 @@
+import { fitText, printable } from "../../base/text/fit-text.js";
 import { formatCount, formatDuration } from "../../base/text/format.js";
 import type { OpenTransaction, TransactionList } from "../../client/index.js";
 import { formatPartitions, noneOpenText, omittedText, unreportedText } from "../../console/web/model/transactions.js";
@@ -5,7 +6,6 @@ import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
-import { fitText, printable } from "../output/fit-text.js";
 import { paragraph, plural, table } from "../output/print.js";
 
 const DESCRIPTION_COLUMNS = 40;

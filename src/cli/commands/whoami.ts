@@ -1,8 +1,8 @@
+import { printable } from "../../base/text/fit-text.js";
 import { formatRoles, rulesTable } from "../access/access-output.js";
 import { command } from "../command-line/command.js";
 import { connectionOf, connectionOptions, withConnection } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
-import { printable } from "../output/fit-text.js";
 import { print, printJson, properties } from "../output/print.js";
 
 export const whoamiCommand = command({

@@ -1,5 +1,6 @@
 /** Asks a running broker, as a client, what its cluster reports. */
 import { toQuireError } from "../../base/errors.js";
+import { printable } from "../../base/text/fit-text.js";
 import { plural } from "../../base/text/format.js";
 import type { ClusterDescription, Problem, Quire } from "../../client/index.js";
 import type { Config } from "../../config/settings.js";
@@ -9,7 +10,6 @@ import { type Finding, ok, problem, warning } from "../../doctor/finding.js";
 import { isProfileFor } from "../access/choose-cluster.js";
 import { readProfile, splitAddresses } from "../access/profile.js";
 import { type ConnectionArgs, connectionOf, withConnection } from "../options/connection.js";
-import { printable } from "../output/fit-text.js";
 import { isComplete, missingInCluster } from "../status/incomplete-replicas.js";
 import { leaderlessSets, withMajority } from "./leaderless-sets.js";
 

@@ -3,10 +3,10 @@ import { isIP } from "node:net";
 import { join, resolve } from "node:path";
 import { isLoopbackHost } from "../../base/address.js";
 import { QuireError } from "../../base/errors.js";
+import { PORT_DISTANCE } from "../../local-cluster/port-base.js";
 import type { Holder } from "../certs/certificate.js";
 import { holderFiles } from "../certs/certificate-folder.js";
 import { brokerHolder, checkHost } from "../certs/certificate-options.js";
-import { PORT_DISTANCE } from "../options/port-base.js";
 
 const BROKERS = 3;
 /** The folders that deploy/quire.service expects or creates. */

@@ -1,4 +1,4 @@
-import { widthOf } from "../output/fit-text.js";
+import { widthOf } from "../../base/text/fit-text.js";
 import { formatLine, type Line } from "./styled-line.js";
 import type { Terminal } from "./terminal.js";
 

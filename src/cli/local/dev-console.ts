@@ -2,10 +2,10 @@
 import { systemClock } from "../../base/system-ports.js";
 import type { PlaygroundAction } from "../../console/playground.js";
 import { startConsoleServer } from "../../console/server/console-server.js";
+import type { BrokerProcess } from "../../local-cluster/broker-process.js";
+import type { LocalCluster } from "../../local-cluster/local-cluster.js";
 import { createLogger } from "../../observe/logger.js";
 import { printMessage } from "../output/print.js";
-import type { BrokerProcess } from "./broker-process.js";
-import type { LocalCluster } from "./local-cluster.js";
 import { LocalPlayground } from "./local-playground.js";
 
 export interface DevConsole {

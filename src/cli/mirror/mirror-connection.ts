@@ -1,11 +1,11 @@
 /** Connects to the two clusters of a mirror. Each has its own flags and environment variables, so that no credential reaches the other one. */
 import { QuireError } from "../../base/errors.js";
 import type { Quire } from "../../client/index.js";
+import { type Side, sideError } from "../../mirror/mirror-context.js";
 import { chooseCluster, DEV_ADDRESSES } from "../access/choose-cluster.js";
 import { isExposed, readProfile } from "../access/profile.js";
 import { type Connection, withConnection } from "../options/connection.js";
 import { printMessage } from "../output/print.js";
-import { type Side, sideError } from "./mirror-context.js";
 
 export interface SideFlags {
   readonly brokers: string | undefined;

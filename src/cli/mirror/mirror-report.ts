@@ -1,7 +1,7 @@
 /** The state of a mirror, for programs and for people. */
 import { formatByteRate, formatBytes, formatCount, formatDuration, formatRate, plural } from "../../base/text/format.js";
+import type { Mirror } from "../../mirror/mirror.js";
 import { table } from "../output/print.js";
-import type { Mirror } from "./mirror.js";
 
 export interface TopicReport {
   readonly topic: string;

@@ -7,10 +7,10 @@ import type { Quire } from "../../client/index.js";
 import type { KafkaAccess } from "../../kafka/client/kafka-brokers.js";
 import { KafkaCluster } from "../../kafka/client/kafka-cluster.js";
 import type { SaslLogin } from "../../kafka/client/sasl-login.js";
+import { kafkaSource } from "../../mirror/kafka-source.js";
+import { type Side, sideError } from "../../mirror/mirror-context.js";
+import type { MirrorSource } from "../../mirror/mirror-source.js";
 import type { ChosenCluster } from "../access/choose-cluster.js";
-import { kafkaSource } from "./kafka-source.js";
-import { type Side, sideError } from "./mirror-context.js";
-import type { MirrorSource } from "./mirror-source.js";
 
 export interface KafkaSides {
   readonly source: ChosenCluster;

@@ -1,6 +1,6 @@
 /** The output of commands: tables for people, JSON for programs. */
 import Table, { type TableConstructorOptions } from "cli-table3";
-import { printable, widthOf } from "./fit-text.js";
+import { printable, widthOf } from "../../base/text/fit-text.js";
 
 export { plural } from "../../base/text/format.js";
 

@@ -1,6 +1,6 @@
+import { printable } from "../../base/text/fit-text.js";
 import type { CompatibilityReport } from "../../client/index.js";
 import { ExitCode } from "../command-line/exit-codes.js";
-import { printable } from "../output/fit-text.js";
 import { print, printJson, prose } from "../output/print.js";
 
 /** Prints the result of a check, and lets the command fail unless the compatibility is proven. @param previous names the old schema */

@@ -1,8 +1,8 @@
 import type { Timer } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
+import { printable } from "../../base/text/fit-text.js";
 import type { Quire } from "../../client/index.js";
 import { findHoldUp, type ReadPartitions } from "../../console/find-hold-up.js";
-import { printable } from "../output/fit-text.js";
 import { printMessage } from "../output/print.js";
 
 const CHECK_MS = 2_000;

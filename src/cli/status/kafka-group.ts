@@ -1,6 +1,7 @@
 /** A Quire group and a Kafka group can have the same name. `--kafka` selects the latter. */
+
+import { printable } from "../../base/text/fit-text.js";
 import type { GroupSummary, Quire } from "../../client/index.js";
-import { printable } from "../output/fit-text.js";
 import { printMessage } from "../output/print.js";
 
 export const kafkaOption = { kafka: { type: "boolean", default: false, describe: "The group is one of Kafka's clients" } } as const;

@@ -1,7 +1,7 @@
+import { printable, wrapText } from "../../base/text/fit-text.js";
 import type { ClusterStatistics, Problem } from "../../client/index.js";
 import { formatTime } from "../../console/web/model/format.js";
 import type { Line } from "../live/styled-line.js";
-import { printable, wrapText } from "../output/fit-text.js";
 import { plural } from "../output/print.js";
 import { MARKS } from "./top-columns.js";
 

@@ -1,11 +1,11 @@
 /** The screen of `quire top`. */
 
+import { widthOf } from "../../base/text/fit-text.js";
 import { formatByteRate, formatCount, formatRate, formatShare, UNKNOWN } from "../../base/text/format.js";
 import type { ClusterStatistics } from "../../client/index.js";
 import { diskUse } from "../../console/web/model/broker-resources.js";
 import type { Size } from "../live/run-live.js";
 import { type Line, type Span, textOf } from "../live/styled-line.js";
-import { widthOf } from "../output/fit-text.js";
 import { plural } from "../output/print.js";
 import { fitColumns, type Part } from "./fit-columns.js";
 import { problemLines } from "./problem-lines.js";

@@ -1,10 +1,10 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
+import { mayRetryRead, retryDelayMs } from "../../base/retry.js";
 import { callUnary } from "../../wire/call.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import type { Connections } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
-import { mayRetryRead, retryDelayMs } from "../connection/retry.js";
 import { Transfers } from "../connection/transfers.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import { abortable, pause } from "../shared/abortable.js";

@@ -1,4 +1,5 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
+import { mayRetryRead, retryDelayMs } from "../../base/retry.js";
 import { callUnary } from "../../wire/call.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
@@ -8,7 +9,6 @@ import type { ClientOptions } from "../options/connect-options.js";
 import { abortable, pause, withAnySignal } from "../shared/abortable.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import { type Connections, closedError, type Purpose } from "./connections.js";
-import { mayRetryRead, retryDelayMs } from "./retry.js";
 
 export interface CallLimits {
   /**

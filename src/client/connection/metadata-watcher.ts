@@ -1,5 +1,6 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import type { Timer } from "../../base/ports.js";
+import { retryDelayMs } from "../../base/retry.js";
 import type { WatchMetadataRequest, WatchMetadataResponse } from "../../wire/messages/admin-messages.js";
 import { isRefusal } from "../access/refusal.js";
 import type { ClientOptions } from "../options/connect-options.js";
@@ -8,7 +9,6 @@ import type { ClientPorts } from "../shared/client-ports.js";
 import { type Connections, closedError } from "./connections.js";
 import type { MetadataCache } from "./metadata-cache.js";
 import { MetadataStream } from "./metadata-stream.js";
-import { retryDelayMs } from "./retry.js";
 
 /** The maximum number of topic names in one request. A client that uses more topics watches all topics of the cluster. */
 const TOPICS_PER_REQUEST = 10_000;

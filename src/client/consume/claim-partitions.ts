@@ -1,12 +1,12 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
+import { retryDelayMs } from "../../base/retry.js";
 import type { OffsetFetchAnswer } from "../../wire/messages/group-messages.js";
 import type { PositionMessage } from "../../wire/messages/messages.js";
 import { groupService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
 import { isRefusal } from "../access/refusal.js";
 import type { Metadata } from "../connection/metadata.js";
-import { retryDelayMs } from "../connection/retry.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import { atOffset, earliest } from "../read/topic-position.js";
 import { pause } from "../shared/abortable.js";

@@ -1,5 +1,5 @@
 import type { Logger } from "../../base/ports.js";
-import { retryDelayMs } from "../connection/retry.js";
+import { retryDelayMs } from "../../base/retry.js";
 import { type Handler, type HandlerContext, HandlerFailure, isThenable, messageOf } from "../handlers/handler.js";
 import type { ReceivedRecord } from "../read/received-record.js";
 import type { TopicSchema } from "../schema/topic-schema.js";

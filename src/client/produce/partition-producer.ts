@@ -1,12 +1,12 @@
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { Acks } from "../../base/records/record-batch.js";
+import { retryDelayMs } from "../../base/retry.js";
 import type { ProduceResult } from "../../wire/messages/messages.js";
 import { fromStatus } from "../../wire/status.js";
 import { isRefusal } from "../access/refusal.js";
 import type { BatchCompressor } from "../compression/batch-compressor.js";
 import type { Metadata } from "../connection/metadata.js";
-import { retryDelayMs } from "../connection/retry.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import type { EncoderPool } from "./encoder-pool.js";

@@ -1,8 +1,8 @@
 import { QuireError } from "../../base/errors.js";
 import { PriorityShare } from "../../base/queues/priority-share.js";
+import { retryDelayMs } from "../../base/retry.js";
 import type { LeaseMessage } from "../../wire/messages/queue-messages.js";
 import type { Metadata } from "../connection/metadata.js";
-import { retryDelayMs } from "../connection/retry.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import { Congestion } from "./congestion.js";
 import { WorkLink, type WorkLinkParts } from "./work-link.js";

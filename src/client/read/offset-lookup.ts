@@ -1,10 +1,10 @@
 import { QuireError } from "../../base/errors.js";
+import { mayRetryRead, retryDelayMs } from "../../base/retry.js";
 import type { PositionMessage } from "../../wire/messages/messages.js";
 import { fetchService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
-import { mayRetryRead, retryDelayMs } from "../connection/retry.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import { pause } from "../shared/abortable.js";
 import type { ClientPorts } from "../shared/client-ports.js";

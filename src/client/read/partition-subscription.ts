@@ -1,8 +1,8 @@
 import { QuireError } from "../../base/errors.js";
+import { mayRetryRead, retryDelayMs } from "../../base/retry.js";
 import type { PartitionLeaderMessage, PositionMessage, RecordBatch, SubscribeBatches, SubscribeEnd, SubscribeStarted } from "../../wire/messages/messages.js";
 import { fromStatus } from "../../wire/status.js";
 import { type Metadata, topicReplaced } from "../connection/metadata.js";
-import { mayRetryRead, retryDelayMs } from "../connection/retry.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import { ConditionTimer } from "../shared/condition-timer.js";

@@ -1,5 +1,6 @@
 import type * as grpc from "@grpc/grpc-js";
 import { QuireError, toQuireError } from "../../base/errors.js";
+import { retryDelayMs } from "../../base/retry.js";
 import { openBidi } from "../../wire/call.js";
 import type {
   Init,
@@ -14,7 +15,6 @@ import { fetchService } from "../../wire/services.js";
 import { fromGrpcError } from "../../wire/status.js";
 import { KAFKA_COMPRESSIONS } from "../compression/body-decompressor.js";
 import type { Connections } from "../connection/connections.js";
-import { retryDelayMs } from "../connection/retry.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 

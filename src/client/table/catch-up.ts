@@ -1,9 +1,9 @@
 import { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
+import { mayRetryRead, retryDelayMs } from "../../base/retry.js";
 import { tombstoneRetentionOf } from "../../base/topics/cleanup.js";
 import type { Admin } from "../admin/admin.js";
 import type { CallLimits } from "../connection/calls.js";
-import { mayRetryRead, retryDelayMs } from "../connection/retry.js";
 import type { OffsetLookup } from "../read/offset-lookup.js";
 import type { ReaderParts } from "../read/reader.js";
 import { latest } from "../read/topic-position.js";

@@ -1,9 +1,9 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { limits, transactionLimits } from "../../base/limits.js";
+import { retryDelayMs } from "../../base/retry.js";
 import { transactionService } from "../../wire/services.js";
 import { isRefusal } from "../access/refusal.js";
 import type { Metadata } from "../connection/metadata.js";
-import { retryDelayMs } from "../connection/retry.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import type { ProducerEpochs } from "../produce/sequence-counter.js";
 import { pause } from "../shared/abortable.js";

@@ -5,10 +5,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { BrokerProcess } from "../../../src/cli/local/broker-process.js";
-import { freePorts } from "../../../src/cli/local/free-ports.js";
 import { LocalPlayground } from "../../../src/cli/local/local-playground.js";
 import { connect } from "../../../src/client/index.js";
+import { BrokerProcess } from "../../../src/local-cluster/broker-process.js";
+import { freePorts } from "../../../src/local-cluster/free-ports.js";
 import { pretendPlatform } from "../../support/pretend-platform.js";
 import { until } from "../../support/until.js";
 

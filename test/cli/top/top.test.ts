@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { widthOf } from "../../../src/base/text/fit-text.js";
 import { Latest } from "../../../src/cli/live/latest.js";
 import { runLive } from "../../../src/cli/live/run-live.js";
-import { widthOf } from "../../../src/cli/output/fit-text.js";
 import { type StatisticsSource, takeSample } from "../../../src/cli/top/top-sample.js";
 import { INITIAL_STATE } from "../../../src/cli/top/top-state.js";
 import { topView } from "../../../src/cli/top/top-view.js";

@@ -9,7 +9,6 @@ import { QuireError } from "../../../src/base/errors.js";
 import { KAFKA_LEVEL } from "../../../src/base/feature-level.js";
 import { KIB, MIB } from "../../../src/base/limits.js";
 import { noOpMetrics } from "../../../src/base/ports.js";
-import { freePorts } from "../../../src/cli/local/free-ports.js";
 import { SaslAuthenticateClient } from "../../../src/kafka/client/generated/sasl-authenticate.js";
 import { SaslHandshakeClient } from "../../../src/kafka/client/generated/sasl-handshake.js";
 import { KafkaConnection } from "../../../src/kafka/client/kafka-connection.js";
@@ -17,6 +16,7 @@ import type { ApiCodec, ClientCodec } from "../../../src/kafka/protocol/api-code
 import { encodeRequest } from "../../../src/kafka/protocol/headers.js";
 import { type KafkaCall, serve } from "../../../src/kafka/server/api.js";
 import { KafkaListener, type KafkaListenerOptions } from "../../../src/kafka/server/listener.js";
+import { freePorts } from "../../../src/local-cluster/free-ports.js";
 import { Quotas } from "../../../src/security/quotas/quotas.js";
 import { FakeClock, settle } from "../../support/fake-clock.js";
 import { recordingLogger } from "../../support/recording-logger.js";

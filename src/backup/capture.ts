@@ -1,0 +1,99 @@
+/** Captures a consistent state of a cluster: everything of a backup but the records. README.md explains the order of the steps. */
+import { QuireError } from "../base/errors.js";
+import { backupLimits } from "../base/limits.js";
+import { systemClock } from "../base/system-ports.js";
+import type { BackupCalls, BackupPartition, CapturedPartition, FinishedJobs, RawQueue } from "../client/backup/backup-calls.js";
+import type { TopicDescription } from "../client/index.js";
+import { forEachLimited } from "./for-each-limited.js";
+import { captureKafkaOffsets, type KafkaOffsets } from "./kafka-offsets.js";
+import { chainName, type GroupOffset, type QueueBackup } from "./manifest.js";
+
+export interface CapturedTopic {
+  readonly description: TopicDescription;
+  readonly partitions: readonly (CapturedPartition & { readonly kafkaGroups: readonly GroupOffset[] })[];
+  readonly queues: readonly QueueBackup[];
+}
+
+export interface Capture {
+  readonly topics: readonly CapturedTopic[];
+  /** The cluster time at the end, and the time of this machine at the beginning. */
+  readonly timeMs: number;
+  readonly beganMs: number;
+  /** The time for which commits have waited. */
+  readonly pausedMs: number;
+  readonly warnings: readonly string[];
+}
+
+/** The longest pause of each attempt. The first is short, because commits wait this long if the backup dies. */
+const PAUSES_MS = [2_000, 5_000, backupLimits.pauseMsMax, backupLimits.pauseMsMax];
+const CALLS_AT_ONCE = 32;
+const EARLY_OFFSETS = "the offsets of Kafka's groups were read before the pause of commits, so transactional consumers may repeat records after a restore";
+
+const placesOf = ({ name, topicId, partitions }: Pick<TopicDescription, "name" | "topicId" | "partitions">): BackupPartition[] =>
+  Array.from({ length: partitions }, (_, partition) => ({ topic: name, topicId, partition }));
+
+/** @throws QuireError NOT_READY if commits have disturbed every attempt; TOPIC_NOT_FOUND and GROUP_NOT_FOUND after a deletion during the capture */
+export async function capture(calls: BackupCalls, isWanted: (topic: string) => boolean): Promise<Capture> {
+  const list = async (): Promise<TopicDescription[]> => (await calls.topics()).filter(({ name }) => isWanted(name));
+  // The rehearsal finds the leaders and wakes idle partitions. No commit must wait for that, or for a partition that is unavailable.
+  const rehearsed = await list();
+  let needsPause = hasTransactions((await calls.capture(rehearsed.flatMap(placesOf))).partitions);
+  const early = needsPause ? await captureKafkaOffsets(calls, rehearsed) : undefined;
+  for (const [attempt, pauseMs] of PAUSES_MS.entries()) {
+    // Each of Kafka's groups takes a call, so many of them fit into no pause. Older offsets are better than no backup.
+    const kafka = attempt === PAUSES_MS.length - 1 ? early : undefined;
+    const beganMs = systemClock.wallMs();
+    const token = needsPause ? await calls.pauseCommits(pauseMs) : undefined;
+    const [outcome] = await Promise.allSettled([captureOnce(calls, list, kafka)]);
+    const isUndisturbed = token !== undefined && (await calls.resumeCommits(token));
+    if (outcome.status === "rejected") throw outcome.reason;
+    needsPause ||= hasTransactions(outcome.value.topics.flatMap(({ partitions }) => partitions));
+    if (isUndisturbed || !needsPause) return { ...outcome.value, beganMs, pausedMs: needsPause ? systemClock.wallMs() - beganMs : 0 };
+  }
+  const causes = `an election, another backup, or more than ${backupLimits.pauseMsMax / 1_000} s for all partitions`;
+  throw new QuireError("NOT_READY", `transactions were committed during ${PAUSES_MS.length} captures, because of ${causes}; try again, or choose fewer topics`);
+}
+
+const hasTransactions = (partitions: readonly CapturedPartition[]): boolean => partitions.some((partition) => partition.hasTransactions);
+
+async function captureOnce(calls: BackupCalls, list: () => Promise<TopicDescription[]>, early?: KafkaOffsets): Promise<Omit<Capture, "beganMs" | "pausedMs">> {
+  const known = await list();
+  const knownPlaces = known.flatMap(placesOf);
+  const [progress, queues, kafka] = await Promise.all([calls.capture(knownPlaces), captureQueues(calls, known), early ?? captureKafkaOffsets(calls, known)]);
+  const groups = new Map(knownPlaces.map(({ topicId, partition }, at) => [chainName(topicId, partition), progress.partitions[at]?.groups]));
+  // A handler may have written to a topic or partition that is newer than the first list, such as the topic for the first dead letter.
+  const topics = await list();
+  const places = topics.flatMap(placesOf);
+  const ends = await calls.capture(places);
+  const partitions = [...ends.partitions];
+  return {
+    topics: topics.map((description) => ({
+      description,
+      partitions: partitions.splice(0, description.partitions).map((partition, at) => {
+        const chain = chainName(description.topicId, at);
+        // Kafka's clients may commit an offset beyond the end.
+        const kafkaGroups = (kafka.offsets.get(chain) ?? []).map(({ group, offset }) => ({ group, offset: Math.min(offset, partition.endOffset) }));
+        return { ...partition, groups: groups.get(chain) ?? [], kafkaGroups };
+      }),
+      queues: queues.get(description.topicId) ?? [],
+    })),
+    timeMs: ends.timeMs || systemClock.wallMs(),
+    warnings: early !== undefined && early.offsets.size > 0 ? [...kafka.warnings, EARLY_OFFSETS] : kafka.warnings,
+  };
+}
+
+/** Returns the queue groups by the id of their topic. */
+async function captureQueues(calls: BackupCalls, topics: readonly TopicDescription[]): Promise<Map<string, QueueBackup[]>> {
+  const byTopic = new Map(topics.map(({ name }): [string, QueueBackup[]] => [name, []]));
+  const sizes = new Map(topics.map(({ name, partitions }) => [name, partitions]));
+  const wanted: { queue: RawQueue; partition: number; jobs: FinishedJobs[][] }[] = [];
+  for (const queue of await calls.queues()) {
+    const jobs: FinishedJobs[][] = [];
+    byTopic.get(queue.topic)?.push({ group: queue.group, settings: queue.settings, jobs });
+    for (let partition = 0; partition < (sizes.get(queue.topic) ?? 0); partition++) wanted.push({ queue, partition, jobs });
+  }
+  await forEachLimited(wanted, CALLS_AT_ONCE, async ({ queue, partition, jobs }) => {
+    jobs[partition] = await calls.captureJobs(queue, partition);
+  });
+  return new Map(topics.map(({ name, topicId }) => [topicId, byTopic.get(name) ?? []]));
+}

@@ -1,0 +1,102 @@
+import { QuireError } from "../base/errors.js";
+import { decodeChunk, type StoredBatch } from "../client/backup/chunk-codec.js";
+import type { Store } from "../object-store/store.js";
+import { decodeDocument, encodeDocument, sha256 } from "./document.js";
+import { type Chain, type Chains, type Chunk, type Manifest, timeOf } from "./manifest.js";
+
+const OWNER = "cluster.jsonl";
+const UNFINISHED = "backups/unfinished.jsonl";
+const manifestKey = (id: string): string => `backups/${id}.jsonl`;
+const anyHidden = (chunks: readonly Chunk[]): boolean => chunks.some(({ hasHidden }) => hasHidden);
+
+/** The backups of one cluster in a store. */
+export class Destination {
+  readonly store: Store;
+
+  constructor(store: Store) {
+    this.store = store;
+  }
+
+  /** Makes this the destination of a cluster, unless it has one. @throws QuireError CLUSTER_MISMATCH */
+  async claim(clusterId: string): Promise<void> {
+    const owner = await this.#read<{ clusterId: string }>(OWNER);
+    if (owner === undefined) return await this.store.put(OWNER, encodeDocument({ clusterId }));
+    if (owner.clusterId === clusterId) return;
+    throw new QuireError("CLUSTER_MISMATCH", `${this.store.name} has the backups of cluster ${owner.clusterId}, not of ${clusterId}; use another destination`);
+  }
+
+  /** Returns the ids of the backups, the oldest first. */
+  async ids(): Promise<string[]> {
+    const names = (await this.store.list("backups")).map(({ key }) => /^backups\/(.*)\.jsonl$/.exec(key)?.[1] ?? "");
+    return names.filter((id) => !Number.isNaN(timeOf(id)));
+  }
+
+  /** Like `ids`. @throws QuireError BACKUP_NOT_FOUND if there is none */
+  async someIds(): Promise<string[]> {
+    const ids = await this.ids();
+    if (ids.length > 0) return ids;
+    throw new QuireError("BACKUP_NOT_FOUND", `${this.store.name} has no complete backup; check the destination, or run quire backup create`);
+  }
+
+  /** @throws QuireError BACKUP_NOT_FOUND, BACKUP_DAMAGED, UNSUPPORTED */
+  async manifest(id: string): Promise<Manifest> {
+    const manifest = Number.isNaN(timeOf(id)) ? undefined : await this.#read<Manifest>(manifestKey(id));
+    if (manifest !== undefined) return manifest;
+    throw new QuireError("BACKUP_NOT_FOUND", `${this.store.name} has no backup ${id}; quire backup list shows its backups`);
+  }
+
+  /** Like `manifest`, but returns the error for a damaged one. */
+  manifestOrDamage(id: string): Promise<Manifest | QuireError> {
+    return this.manifest(id).catch(damageOf);
+  }
+
+  /** Completes a backup. All its chunks must be written. */
+  async commit(manifest: Manifest): Promise<void> {
+    const hasHidden = manifest.topics.some(({ partitions }) => partitions.some(({ chain, tail }) => anyHidden(chain.chunks) || anyHidden(tail)));
+    await this.store.put(manifestKey(manifest.id), encodeDocument(manifest, { hasHidden }));
+    await this.store.delete(UNFINISHED);
+  }
+
+  deleteManifest(id: string): Promise<void> {
+    return this.store.delete(manifestKey(id));
+  }
+
+  /** Returns what an interrupted backup has copied. A damaged note only means that it is copied again. */
+  async unfinished(): Promise<Chains | undefined> {
+    const note = await this.#read<{ chains: [string, Chain][] }>(UNFINISHED).catch(damageOf);
+    return note === undefined || note instanceof QuireError ? undefined : new Map(note.chains);
+  }
+
+  noteUnfinished(chains: Chains): Promise<void> {
+    const hasHidden = [...chains.values()].some(({ chunks }) => anyHidden(chunks));
+    return this.store.put(UNFINISHED, encodeDocument({ chains: [...chains] }, { hasHidden }));
+  }
+
+  /** Returns the size of every chunk, by its key. */
+  async chunkSizes(): Promise<Map<string, number>> {
+    return new Map((await this.store.list("chunks")).map(({ key, bytes }) => [key, bytes]));
+  }
+
+  /** @throws QuireError BACKUP_DAMAGED */
+  async batches(key: string, chunk: Chunk): Promise<StoredBatch[]> {
+    const bytes = await this.store.get(key);
+    if (bytes === undefined || sha256(bytes) !== chunk.sha256) throw this.damaged(key, bytes === undefined ? "is missing" : "does not match its checksum");
+    return decodeChunk(bytes);
+  }
+
+  damaged(key: string, problem: string): QuireError {
+    const remedy = "replace it with a good copy, or use another backup: quire backup verify --all shows which are intact";
+    return new QuireError("BACKUP_DAMAGED", `${this.store.name}/${key} ${problem}; ${remedy}`, { details: { file: key, problem } });
+  }
+
+  async #read<Content>(key: string): Promise<Content | undefined> {
+    const bytes = await this.store.get(key);
+    return bytes && decodeDocument<Content>(`${this.store.name}/${key}`, bytes);
+  }
+}
+
+/** Returns an error about a damaged file, and throws any other. */
+export function damageOf(thrown: unknown): QuireError {
+  if (thrown instanceof QuireError && thrown.reason === "BACKUP_DAMAGED") return thrown;
+  throw thrown;
+}

@@ -1,0 +1,119 @@
+/** The content of a manifest, in format 1. docs/backup.md describes it for users. */
+
+import type { AccessRule, Quota } from "../base/access/access.js";
+import type { Range } from "../base/records/copied-batch.js";
+import type { FinishedJobs, RawQueue, RawSchedule } from "../client/backup/backup-calls.js";
+import type { TopicDescription } from "../client/index.js";
+
+/** A file with the batches of a range of offsets. Its first batch may begin before `from`. */
+export interface Chunk extends Range {
+  readonly sha256: string;
+  readonly bytes: number;
+  readonly records: number;
+  /** The latest time at which one of its batches was accepted. */
+  readonly acceptedMsMax: number;
+  readonly hasTransactions: boolean;
+  /** Set if it has records that compaction keeps only for queue groups. */
+  readonly hasHidden?: true;
+  /** The last batch, by which the next backup recognizes that the partition still has the same history. */
+  readonly last: { readonly offset: number; readonly term: number; readonly acceptedMs: number };
+}
+
+/** The chunks of a partition that the next backup can continue. No transaction was open in them. */
+export interface Chain {
+  readonly chunks: readonly Chunk[];
+  /** The offset up to which the partition was read. */
+  readonly to: number;
+  /** Since this time, by the clock of the machine that runs the backup, compaction may have removed records that the chunks contain. */
+  readonly sinceMs: number;
+  /** The version of the topic at `sinceMs`. */
+  readonly version: number;
+  /** `compacted_offset` when the first chunk was read. 0 after another run has continued the chain. */
+  readonly compactedOffset: number;
+  /** The size of the chunks after the partition was last read from its start. 0 until that read has ended. */
+  readonly fullBytes: number;
+  /** Whether all chunks were read with the records that compaction keeps only for queue groups. Absent in older backups. */
+  readonly withHidden?: boolean;
+}
+
+export interface GroupOffset {
+  readonly group: string;
+  readonly offset: number;
+}
+
+export interface PartitionBackup {
+  readonly startOffset: number;
+  readonly endOffset: number;
+  /** Records before `startOffset` that queue groups still need. */
+  readonly carried: readonly Chunk[];
+  readonly chain: Chain;
+  /** The chunks from the first record of an open transaction on. */
+  readonly tail: readonly Chunk[];
+  /** The records of open transactions. They are in `tail`, but do not belong to the backup. */
+  readonly open: readonly Range[];
+  readonly groups: readonly GroupOffset[];
+  /** The offsets of Kafka's groups, at most `endOffset`. Their ids are any text. Absent in older backups. */
+  readonly kafkaGroups?: readonly GroupOffset[];
+}
+
+export interface QueueBackup extends Pick<RawQueue, "group" | "settings"> {
+  /** For each partition, the pages of its finished jobs. */
+  readonly jobs: readonly (readonly FinishedJobs[])[];
+}
+
+/** The bytes are in Base64. */
+export interface ScheduleBackup extends Omit<RawSchedule, "topic" | "key" | "value" | "headers"> {
+  readonly key?: string | undefined;
+  readonly value?: string | undefined;
+  readonly headers: readonly { readonly key: string; readonly value: string }[];
+}
+
+export interface TopicBackup extends Pick<TopicDescription, "name" | "topicId" | "replicas" | "writeQuorum" | "readQuorum" | "settings" | "createdMs"> {
+  readonly partitions: readonly PartitionBackup[];
+  readonly queues: readonly QueueBackup[];
+  readonly schedules: readonly ScheduleBackup[];
+}
+
+export interface AccessBackup {
+  readonly users: readonly { readonly name: string; readonly roles: readonly string[]; readonly hasPassword: boolean; readonly tokens: number }[];
+  readonly rules: readonly AccessRule[];
+  readonly quotas: readonly Quota[];
+}
+
+export interface Manifest {
+  readonly id: string;
+  readonly clusterId: string;
+  /** The cluster time at the end of the capture. */
+  readonly timeMs: number;
+  /** The size of the chunks that this backup has written. */
+  readonly writtenBytes: number;
+  readonly topics: readonly TopicBackup[];
+  /** Absent in a backup of chosen topics. */
+  readonly access?: AccessBackup | undefined;
+}
+
+/** The chains of partitions, by `chainName`. */
+export type Chains = Map<string, Chain>;
+
+export const chainName = (topicId: string, partition: number): string => `${topicId}/${partition}`;
+
+export const chunksOf = ({ carried, chain, tail }: PartitionBackup): Chunk[] => [...carried, ...chain.chunks, ...tail];
+
+export const chunkKey = (chain: string, { from, to, sha256 }: Pick<Chunk, "from" | "to" | "sha256">): string => `chunks/${chain}/${from}-${to}-${sha256}`;
+
+export const sumOf = <Item>(items: readonly Item[], size: (item: Item) => number): number => items.reduce((sum, item) => sum + size(item), 0);
+
+/** Returns all chunks of a backup, by their keys. */
+export const filesOf = ({ topics }: Manifest): Map<string, Chunk> =>
+  new Map(
+    topics.flatMap(({ topicId, partitions }) =>
+      partitions.flatMap((partition, at) => chunksOf(partition).map((chunk) => [chunkKey(chainName(topicId, at), chunk), chunk] as const)),
+    ),
+  );
+
+/** Ids sort by time: `20260131-080000-123`, in UTC. */
+export const idOf = (timeMs: number): string => new Date(timeMs).toISOString().replace(/[-:Z]/g, "").replace(/[T.]/g, "-");
+
+/** Returns NaN for a text that is no id. */
+export const timeOf = (id: string): number =>
+  /^\d{8}-\d{6}-\d{3}$/.test(id) ? Date.parse(id.replace(/(....)(..)(..)-(..)(..)(..)-(...)/, "$1-$2-$3T$4:$5:$6.$7Z")) : Number.NaN;

@@ -1,0 +1,208 @@
+/** Decides what a restore does, and finds what would stop it, without changing anything. */
+
+import { QuireError } from "../base/errors.js";
+import { KAFKA_LEVEL, WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
+import { checkTopicName } from "../base/names.js";
+import { RESTORE_ORIGIN_PREFIX } from "../base/records/copied-batch.js";
+import type { CreateTopicOptions, Quire, TopicDescription } from "../client/index.js";
+import type { Destination } from "./destination.js";
+import { sha256 } from "./document.js";
+import { forEachLimited } from "./for-each-limited.js";
+import { kafkaGroupsOf, kafkaGroupText } from "./kafka-offsets.js";
+import { type AccessBackup, chainName, chunkKey, sumOf } from "./manifest.js";
+import { Milestone } from "./milestones.js";
+import { namePatterns } from "./name-patterns.js";
+import type { PartitionPoint, PointChunk, RestorePoint, TopicPoint } from "./restore-point.js";
+
+export interface RestoreChoices {
+  /** Names in the backup, in which `*` matches any text. Empty for all topics. */
+  readonly topics: readonly string[];
+  /** New names, by the names in the backup. */
+  readonly renames: ReadonlyMap<string, string>;
+  readonly replicasMax: number | undefined;
+  /** Whether to restore consumer groups, including Kafka's, queue groups and schedules. */
+  readonly groups: boolean;
+  /** Whether to restore users, rules and quotas, which a restore of chosen topics never does. */
+  readonly access: boolean;
+}
+
+export interface PlannedTopic {
+  readonly name: string;
+  readonly source: TopicPoint;
+  /** `fill`: the topic exists and is empty. `continue`: an earlier run of the same restore has begun it. */
+  readonly action: "create" | "fill" | "continue";
+  readonly options: CreateTopicOptions & { readonly replicas: number };
+  /** The partitions store this text, by which brokers refuse to mix this restore with any other data. */
+  readonly origin: string;
+  /** The size of the chunks that must still be read. */
+  readonly bytes: number;
+  /** The parts that an earlier run has completed. `source` then lacks them. */
+  readonly milestones: readonly string[];
+}
+
+export interface RestorePlan {
+  readonly point: RestorePoint;
+  readonly topics: readonly PlannedTopic[];
+  /** Whether groups and schedules were chosen. */
+  readonly groups: boolean;
+  readonly access: AccessBackup | undefined;
+}
+
+interface Inspected extends Pick<PlannedTopic, "action" | "milestones"> {
+  /** The ends of the partitions. */
+  readonly ends: readonly number[];
+}
+
+const MISSING: Inspected = { action: "create", ends: [], milestones: [] };
+const CALLS_AT_ONCE = 16;
+
+/** Returns the chunks that a partition needs if it already ends at `offset`. */
+export const chunksFrom = ({ carried, chunks, endOffset }: PartitionPoint, offset: number): PointChunk[] =>
+  offset >= endOffset ? [] : [...carried, ...chunks].filter(({ from, to }) => to > offset && from < endOffset);
+
+export const consumerGroupsOf = ({ partitions }: TopicPoint): string[] => [...new Set(partitions.flatMap(({ groups }) => groups.map(({ group }) => group)))];
+
+/** @throws QuireError TOPIC_NOT_FOUND, TOPIC_ALREADY_EXISTS, NOT_ENOUGH_BROKERS, GROUP_NOT_EMPTY, BACKUP_DAMAGED, INVALID_FIELD, INVALID_NAME, FEATURE_LEVEL_UNSUPPORTED */
+export async function planRestore(quire: Quire, destination: Destination, point: RestorePoint, choices: RestoreChoices): Promise<RestorePlan> {
+  const sources = chooseTopics(point, choices);
+  await checkChunks(destination, sources);
+  const existing = new Map((await quire.topics()).map((topic) => [topic.name, topic]));
+  const topics: PlannedTopic[] = [];
+  await forEachLimited(sources.entries(), CALLS_AT_ONCE, async ([at, chosen]) => {
+    const name = choices.renames.get(chosen.name) ?? chosen.name;
+    const origin = RESTORE_ORIGIN_PREFIX + sha256(Buffer.from(`${chosen.topicId} ${point.backup} ${point.laterBackup} ${point.timeMs}`)).slice(0, 32);
+    const options = topicOptions(chosen, choices.replicasMax);
+    const found = existing.get(name);
+    if (found === undefined) await checkCreation(quire, name, options);
+    const { action, ends, milestones } = found === undefined ? MISSING : await inspect(quire, found, chosen, origin);
+    const source = choices.groups && !milestones.includes(Milestone.groups) ? chosen : withoutGroups(chosen);
+    if (ends.some((end) => end > 0)) await checkQueues(quire, name, source);
+    const bytes = sumOf(
+      source.partitions.flatMap((partition, n) => chunksFrom(partition, ends[n] ?? 0)),
+      (chunk) => chunk.bytes,
+    );
+    topics[at] = { name, source, action, options: { ...options, replicas: found?.replicas ?? options.replicas }, origin, bytes, milestones };
+  });
+  await checkGroups(quire, topics);
+  await checkKafkaGroups(quire, topics);
+  await checkHiddenJobs(quire, topics);
+  const needsAccess = choices.access && choices.topics.length === 0 && !topics.some(({ milestones }) => milestones.includes(Milestone.access));
+  return { point, topics, groups: choices.groups, access: needsAccess ? point.access : undefined };
+}
+
+function chooseTopics({ topics }: RestorePoint, { topics: wanted, renames }: RestoreChoices): TopicPoint[] {
+  const patterns = namePatterns(wanted);
+  patterns.checkAllMatch(
+    topics.map(({ name }) => name),
+    "the backup",
+  );
+  const chosen = topics.filter(({ name }) => patterns.matches(name));
+  const names = chosen.map(({ name }) => renames.get(name) ?? name);
+  for (const [from, to] of renames) {
+    checkTopicName(to);
+    if (!chosen.some(({ name }) => name === from)) throw new QuireError("INVALID_FIELD", `--rename ${from}=${to}: ${from} is not among the restored topics`);
+    if (names.indexOf(to) !== names.lastIndexOf(to)) throw new QuireError("INVALID_FIELD", `--rename ${from}=${to}: two topics would have the name ${to}`);
+  }
+  return chosen;
+}
+
+const withoutGroups = (topic: TopicPoint): TopicPoint => ({
+  ...topic,
+  queues: [],
+  schedules: [],
+  partitions: topic.partitions.map((partition) => ({ ...partition, groups: [], kafkaGroups: [] })),
+});
+
+/** With fewer replicas, the quorums become majorities. */
+function topicOptions({ partitions, replicas, writeQuorum, readQuorum, settings }: TopicPoint, replicasMax = replicas): PlannedTopic["options"] {
+  return { partitions: partitions.length, settings, ...(replicasMax < replicas ? { replicas: replicasMax } : { replicas, writeQuorum, readQuorum }) };
+}
+
+async function checkChunks(destination: Destination, topics: readonly TopicPoint[]): Promise<void> {
+  const sizes = await destination.chunkSizes();
+  for (const { topicId, partitions } of topics) {
+    for (const [at, partition] of partitions.entries()) {
+      for (const chunk of chunksFrom(partition, 0)) {
+        const key = chunkKey(chainName(topicId, at), chunk);
+        if (sizes.get(key) !== chunk.bytes) throw destination.damaged(key, sizes.has(key) ? "has the wrong size" : "is missing");
+      }
+    }
+  }
+}
+
+async function checkCreation(quire: Quire, name: string, options: PlannedTopic["options"]): Promise<void> {
+  try {
+    await quire.topic(name).create({ ...options, validateOnly: true });
+  } catch (thrown) {
+    if (!(thrown instanceof QuireError && thrown.reason === "NOT_ENOUGH_BROKERS")) throw thrown;
+    const { details } = thrown;
+    const message = `topic ${name} has ${options.replicas} replicas, and the cluster has room for ${details["brokers"]}; add brokers, or use --replicas ${details["brokers"]}`;
+    throw new QuireError(thrown.reason, message, { details });
+  }
+}
+
+/** Examines a topic that exists. @throws QuireError TOPIC_ALREADY_EXISTS unless the restore can use the topic */
+async function inspect(quire: Quire, found: TopicDescription, source: TopicPoint, origin: string): Promise<Inspected> {
+  const refuse = (problem: string): never => {
+    const remedy = `delete it, restore under another name with --rename ${source.name}=NAME, or choose other topics with --topic`;
+    throw new QuireError("TOPIC_ALREADY_EXISTS", `topic ${found.name} exists and ${problem}; ${remedy}`, { details: { topic: found.name } });
+  };
+  const ends: number[] = [];
+  let isBegun = false;
+  let milestones: readonly string[] = [];
+  for (const [partition, latest] of await quire.topic(found.name).offsets("latest")) {
+    const { origins } = await quire.copier().read({ topic: found.name, partition }, 0, { bytesMax: 0 });
+    if (origins[0] !== origin && (latest > 0 || origins.length > 0)) refuse(origins.length > 0 ? "belongs to another restore or to a mirror" : "has records");
+    isBegun ||= origins[0] === origin;
+    if (partition === 0) milestones = origins.slice(1);
+    ends[partition] = latest;
+  }
+  if (found.partitions !== source.partitions.length) refuse(`has ${found.partitions} partitions instead of ${source.partitions.length}`);
+  return { action: isBegun ? "continue" : "fill", ends, milestones };
+}
+
+/** Finished jobs can be restored only before their records. A queue group that is added afterwards would run them all again. */
+async function checkQueues(quire: Quire, name: string, { queues }: TopicPoint): Promise<void> {
+  const existing = queues.length === 0 ? [] : await quire.queues({ topic: name });
+  const missing = queues.find(({ group }) => !existing.some((queue) => queue.group === group));
+  if (missing === undefined) return;
+  const problem = `has restored records but not the queue group ${missing.group}, which would run its finished jobs again`;
+  throw new QuireError("TOPIC_ALREADY_EXISTS", `topic ${name} ${problem}; delete the topic and restore it anew, or use --no-groups`, {
+    details: { topic: name },
+  });
+}
+
+/** Offsets can be set only for a group without members. It is better to say so before the records are copied. */
+async function checkGroups(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
+  const wanted = new Set(topics.filter(({ action }) => action !== "continue").flatMap(({ source }) => consumerGroupsOf(source)));
+  const busy = wanted.size === 0 ? undefined : (await quire.groups().list()).find(({ name, members }) => members > 0 && wanted.has(name));
+  if (busy === undefined) return;
+  throw new QuireError("GROUP_NOT_EMPTY", `consumer group ${busy.name} has members, so its offsets cannot be restored; stop its consumers, or use --no-groups`);
+}
+
+async function checkKafkaGroups(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
+  if (topics.every(({ source }) => kafkaGroupsOf(source).length === 0)) return;
+  const calls = await quire.backupCalls();
+  if (calls.featureLevel < KAFKA_LEVEL) {
+    const problem = `the backup has Kafka's groups, which need feature level ${KAFKA_LEVEL}, and the cluster has level ${calls.featureLevel}`;
+    throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", `${problem}; run quire cluster upgrade, or use --no-groups`, { details: { featureLevel: KAFKA_LEVEL } });
+  }
+  const wanted = new Set(topics.filter(({ action }) => action !== "continue").flatMap(({ source }) => kafkaGroupsOf(source)));
+  const busy = (await calls.kafkaGroups()).find(({ name, members }) => members > 0 && wanted.has(name));
+  if (busy === undefined) return;
+  throw new QuireError(
+    "GROUP_NOT_EMPTY",
+    `${kafkaGroupText(busy.name)} has members, so its offsets cannot be restored; stop its consumers, or use --no-groups`,
+  );
+}
+
+async function checkHiddenJobs(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
+  const found = topics.find(({ source }) => source.queues.length > 0 && source.partitions.some(({ chunks }) => chunks.some(({ hasHidden }) => hasHidden)));
+  if (found === undefined) return;
+  const { featureLevel } = await quire.backupCalls();
+  if (featureLevel >= WHOLE_COPIES_LEVEL) return;
+  const problem = `${found.source.name} has jobs whose records compaction has replaced, which need feature level ${WHOLE_COPIES_LEVEL}, and the cluster has level ${featureLevel}`;
+  throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", `${problem}; run quire cluster upgrade, or use --no-groups`, {
+    details: { featureLevel: WHOLE_COPIES_LEVEL },
+  });
+}

@@ -1,0 +1,45 @@
+import { QuireError } from "../base/errors.js";
+import { type Destination, damageOf } from "./destination.js";
+import { forEachLimited } from "./for-each-limited.js";
+import { filesOf, sumOf } from "./manifest.js";
+
+export interface Verified {
+  readonly id: string;
+  readonly chunks: number;
+  readonly bytes: number;
+  /** Empty if the backup is intact. */
+  readonly problems: readonly { readonly file: string; readonly problem: string }[];
+}
+
+const CHUNKS_AT_ONCE = 4;
+
+/** Reads every file of the backups, and compares it with its checksum. A chunk that several backups share is read once. */
+export async function verifyBackups(destination: Destination, ids: readonly string[], onProgress: (id: string, share: number) => void): Promise<Verified[]> {
+  const known = new Map<string, string | undefined>();
+  const results: Verified[] = [];
+  for (const id of ids) {
+    const manifest = await destination.manifestOrDamage(id);
+    if (manifest instanceof QuireError) {
+      results.push({ id, chunks: 0, bytes: 0, problems: [{ file: `backups/${id}.jsonl`, problem: "does not match its checksum" }] });
+      continue;
+    }
+    const files = filesOf(manifest);
+    const bytes = sumOf([...files.values()], (chunk) => chunk.bytes);
+    let readBytes = 0;
+    await forEachLimited(files, CHUNKS_AT_ONCE, async ([key, chunk]) => {
+      if (!known.has(key))
+        known.set(
+          key,
+          await destination.batches(key, chunk).then(
+            () => undefined,
+            (thrown) => String(damageOf(thrown).details["problem"] ?? "has an invalid name"),
+          ),
+        );
+      readBytes += chunk.bytes;
+      onProgress(id, readBytes / bytes);
+    });
+    const problems = [...files.keys()].flatMap((file) => (known.get(file) === undefined ? [] : { file, problem: known.get(file) as string }));
+    results.push({ id, chunks: files.size, bytes, problems });
+  }
+  return results;
+}

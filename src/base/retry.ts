@@ -1,0 +1,25 @@
+/** Decides whether and when a failed request is retried. */
+import type { QuireError } from "./errors.js";
+import type { Random } from "./ports.js";
+
+export interface RetryDelays {
+  readonly retryDelayMsMin: number;
+  readonly retryDelayMsMax: number;
+}
+
+/**
+ * Returns the pause in whole milliseconds before the next attempt. It doubles with each attempt, up to the maximum. Its second half is random ("equal jitter",
+ * M. Brooker, Exponential Backoff and Jitter, 2015), which keeps many clients from retrying at the same moment. If the broker asks for a longer pause, that
+ * pause is used, up to ten times the maximum.
+ *
+ * @param attempt the number of consecutive failures, at least 1
+ */
+export function retryDelayMs(attempt: number, delays: RetryDelays, random: Random, error?: QuireError): number {
+  const ceiling = Math.min(delays.retryDelayMsMax, delays.retryDelayMsMin * 2 ** Math.min(attempt - 1, 30));
+  const half = Math.ceil(ceiling / 2);
+  const delayMs = half + random.below(ceiling - half + 1);
+  return Math.max(delayMs, Math.min(error?.retryAfterMs ?? 0, delays.retryDelayMsMax * 10));
+}
+
+/** Returns whether a request that changes nothing can be retried after `error`. */
+export const mayRetryRead = (error: QuireError): boolean => error.retry !== "never";

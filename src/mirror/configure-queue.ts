@@ -1,0 +1,29 @@
+import { isDeepStrictEqual } from "node:util";
+import { QUEUE_NUMBERS } from "../base/queues/queue-settings.js";
+import type { QueueOptions, QueueSummary } from "../client/index.js";
+import { at, type MirrorContext } from "./mirror-context.js";
+
+const optionsOf = ({ order, afterDeadLetter, retries, deadLetterTopic, onExpiry, limits, strict }: QueueSummary, prefix = ""): QueueOptions => ({
+  order,
+  afterDeadLetter,
+  // A group from an older release may have a lower number than a request may set.
+  retries: { ...retries, lostLeases: Math.max(retries.lostLeases, QUEUE_NUMBERS.lostLeasesMax.min) },
+  deadLetterTopic: prefix + deadLetterTopic,
+  onExpiry,
+  limits,
+  strict,
+});
+
+/** Creates the copy of a queue group in a topic of the target, or updates its settings. */
+export async function configureQueue(
+  { target, choice, followsSettings }: MirrorContext,
+  topic: string,
+  original: QueueSummary,
+  copy: QueueSummary | undefined,
+): Promise<void> {
+  const queue = target.topic(topic).queue(original.group);
+  const options = optionsOf(original, choice.prefix);
+  if (copy !== undefined && !followsSettings) return;
+  if (copy === undefined || !isDeepStrictEqual(options, optionsOf(copy))) await at("target", queue.create(options));
+  if (original.paused !== (copy?.paused ?? false)) await at("target", original.paused ? queue.pause() : queue.resume());
+}

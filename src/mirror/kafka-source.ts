@@ -1,0 +1,79 @@
+import { createHash } from "node:crypto";
+import { QuireError } from "../base/errors.js";
+import { limits } from "../base/limits.js";
+import type { MetadataResponseTopic } from "../kafka/client/generated/metadata.js";
+import { commitGroupOffsets, fetchGroupOffsets, listGroups } from "../kafka/client/group-offsets.js";
+import type { KafkaCluster } from "../kafka/client/kafka-cluster.js";
+import { errorOf } from "../kafka/client/kafka-error.js";
+import { PartitionReader } from "../kafka/client/partition-reader.js";
+import { type TopicConfigs, topicConfigs } from "../kafka/client/topic-configs.js";
+import { ZERO_UUID } from "../kafka/protocol/empty-values.js";
+import { COPIED_CONFIGS, settingsOfKafkaTopic } from "./kafka-settings.js";
+import type { MirroredGroups, MirrorSource, SourceTopic } from "./mirror-source.js";
+
+/** Before version 2.8, Kafka has no topic ids. The id of such a topic is made from its name, and begins with this text. */
+const MADE_ID = "kafka-";
+
+const NO_GROUPS: MirroredGroups = { list: async () => [], inSource: async () => [], inTarget: async () => [], setInTarget: async () => {} };
+
+/**
+ * Returns a Kafka cluster as the source of a mirror.
+ *
+ * @param target the Kafka listeners of the target, which take the positions of groups; undefined if none are copied
+ */
+export function kafkaSource({ source, target }: { source: KafkaCluster; target: KafkaCluster | undefined }): MirrorSource {
+  const reader = new PartitionReader(source);
+  let compacted = new Set<string>();
+  return {
+    clusterId: source.clusterId,
+    async topics(isChosen) {
+      await source.refresh();
+      const chosen = [...source.topics].filter(([name, { isInternal }]) => !isInternal && isChosen(name));
+      const configs = await topicConfigs(
+        source,
+        chosen.map(([name]) => name),
+        COPIED_CONFIGS,
+      );
+      const topics = chosen.map(([name, topic]) => sourceTopic(source, name, topic, configs.get(name)));
+      compacted = new Set(topics.filter(({ settings }) => (settings.cleanup ?? "delete") !== "delete").map(({ name }) => name));
+      return topics;
+    },
+    async read({ topic, topicId, partition }, offset, { bytesMax, waitMs = 0 }) {
+      const at = { topic, partition, topicId: topicId?.startsWith(MADE_ID) ? undefined : topicId, isCompacted: compacted.has(topic) };
+      const range = await (bytesMax === 0 ? reader.look(at, offset, waitMs) : reader.read(at, offset, bytesMax));
+      return { ...range, origins: [], queuePositions: [] };
+    },
+    async endOffsets(topic) {
+      const partitions = source.topics.get(topic)?.partitions ?? [];
+      return new Map((await Promise.all(partitions.map((_, partition) => reader.offsets.get("latest", { topic, partition })))).entries());
+    },
+    queues: async () => [],
+    hasHiddenJobs: async () => false,
+    finishedJobs: async () => ({ finished: [], held: [] }),
+    groups: target === undefined ? NO_GROUPS : kafkaGroups({ source, target }),
+  };
+}
+
+function sourceTopic({ clusterId }: KafkaCluster, name: string, topic: MetadataResponseTopic, configs: TopicConfigs | QuireError | undefined): SourceTopic {
+  const described = {
+    name,
+    topicId: topic.topicId === ZERO_UUID ? MADE_ID + createHash("sha256").update(`${clusterId}/${name}`).digest("base64url") : topic.topicId,
+    partitions: topic.partitions.length,
+    // A partition has more replicas while it is moved.
+    replicas: Math.max(1, Math.min(limits.replicasPerPartition, ...topic.partitions.map(({ replicaNodes }) => replicaNodes.length))),
+    // Kafka does not tell it.
+    createdMs: 0,
+    settings: {},
+  };
+  const missing = new QuireError("NOT_READY", "the broker has not described the topic");
+  if (topic.partitions.length === 0) return { ...described, error: errorOf("describing it", topic) ?? missing };
+  if (configs === undefined || configs instanceof QuireError) return { ...described, error: configs ?? missing };
+  return { ...described, settings: settingsOfKafkaTopic(configs) };
+}
+
+const kafkaGroups = ({ source, target }: Record<"source" | "target", KafkaCluster>): MirroredGroups => ({
+  list: () => listGroups(source),
+  inSource: async (group) => (await fetchGroupOffsets(source, group)).map(({ offset, ...rest }) => ({ ...rest, committed: offset })),
+  inTarget: (group) => fetchGroupOffsets(target, group),
+  setInTarget: async (group, positions) => (positions.length === 0 ? undefined : await commitGroupOffsets(target, group, positions)),
+});

@@ -1,0 +1,32 @@
+import type { Quire } from "../client/index.js";
+import { FinishedJobsReader } from "./finished-jobs.js";
+import type { MirrorSource } from "./mirror-source.js";
+
+/** Returns a Quire cluster as the source of a mirror. */
+export function quireSource({ source, target }: Record<"source" | "target", Quire>): MirrorSource {
+  const copier = source.copier();
+  const jobs = new FinishedJobsReader(source);
+  return {
+    clusterId: source.clusterId,
+    topics: async (isChosen) => (await source.topics()).filter(({ name }) => isChosen(name)),
+    read: (at, offset, options) => copier.read(at, offset, options),
+    endOffsets: (topic) => source.topic(topic).offsets("latest"),
+    queues: (topic) => source.queues(topic === undefined ? {} : { topic }),
+    async hasHiddenJobs({ topic, topicId = "", partition }) {
+      const { partitions } = await (await source.backupCalls()).capture([{ topic, topicId, partition }]);
+      return partitions.some(({ hasHiddenJobs }) => hasHiddenJobs);
+    },
+    finishedJobs: (at, from, options) => jobs.read(at, from, options),
+    groups: {
+      list: async () => (await source.groups().list()).map(({ name }) => name),
+      inSource: async (group) => (await source.groups().describe(group)).partitions,
+      inTarget: (group, partitions) => target.copier().groupPositions(group, partitions),
+      async setInTarget(group, positions) {
+        const outcomes = await target.copier().setGroupPositions(group, positions);
+        // If the retention of the target has passed a position, the group begins at the first record there anyway.
+        const failed = outcomes.find(({ error }) => error !== undefined && error.reason !== "OFFSET_OUT_OF_RANGE")?.error;
+        if (failed !== undefined) throw failed;
+      },
+    },
+  };
+}

@@ -1,0 +1,25 @@
+/** Creates the copy of a topic, and keeps its partitions and settings like those of the source. */
+import type { Topic, TopicDescription, TopicSettings } from "../client/index.js";
+import { at, hasReason, type MirrorContext } from "./mirror-context.js";
+import type { SourceTopic } from "./mirror-source.js";
+
+/** Creates the copy with the replicas and quorums of the source, or with the defaults of a target that has too few brokers for them. */
+export async function createCopy({ findings }: MirrorContext, source: SourceTopic, copy: Topic<unknown>): Promise<TopicDescription> {
+  const { partitions, settings, replicas, writeQuorum, readQuorum } = source;
+  const options = { partitions, settings, ifNotExists: true };
+  const quorums = writeQuorum === undefined || readQuorum === undefined ? {} : { writeQuorum, readQuorum };
+  try {
+    return await at("target", copy.create({ ...options, replicas, ...quorums }));
+  } catch (thrown) {
+    if (!hasReason(thrown, "NOT_ENOUGH_BROKERS")) throw thrown;
+  }
+  const created = await at("target", copy.create(options));
+  findings.notice(source.name, `the target has too few brokers for ${replicas} replicas, so the copy has ${created.replicas}`);
+  return created;
+}
+
+/** Returns the settings of the source that the copy does not have. Undefined if there are none. */
+export function changedSettings(source: TopicSettings, copy: TopicSettings): TopicSettings | undefined {
+  const changed = Object.entries(source).filter(([name, value]) => copy[name as keyof TopicSettings] !== value);
+  return changed.length === 0 ? undefined : Object.fromEntries(changed);
+}
