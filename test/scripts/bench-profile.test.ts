@@ -58,7 +58,7 @@ test("positions in the broker's bundle, in modules and in packages map to their 
     .findIndex((line) => line.startsWith("function checkBatch("));
   const fileOf = (url: string): string => sources.frameOf({ url, lineNumber, functionName: "f" }).file;
   assert.equal(fileOf(bundle.href), "broker/check-batch.ts");
-  assert.equal(fileOf("file:///q/dist/src/cli/bench/probes/probe-program.js?port=1"), "cli/bench/probes/probe-program.ts");
+  assert.equal(fileOf("file:///q/dist/src/cli/bench/probes/probe-program.js?port=1"), "bench/probes/probe-program.ts");
   assert.equal(fileOf("/q/node_modules/@grpc/grpc-js/build/src/server.js"), "npm:@grpc/grpc-js/server.js");
 });
 

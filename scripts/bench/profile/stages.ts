@@ -32,12 +32,12 @@ type Rule = readonly [stage: Stage, file: RegExp, name?: RegExp];
 const RULES: readonly Rule[] = [
   ["garbage collection", /^$/, /^\(garbage collector\)$/],
   ["Node's native code", /^$/, /^\(program\)$/],
-  ["load", /^(cli\/bench\/(?!probes)|scripts\/bench\/(?!profile))/],
+  ["load", /^(bench\/(?!probes)|scripts\/bench\/(?!profile))/],
   ["queues", /^(broker|routing|rpc)\/queues\/|^client\/queue\//],
   ["transactions", /^(broker|routing|rpc)\/transactions\/|^client\/transaction\//],
-  ["decode", /^(wire|links)\/[\w-]+-codec\.ts$/, /^(read|decode|deserialize)/],
+  ["decode", /^(wire\/codecs|links)\/[\w-]+-codec\.ts$/, /^(read|decode|deserialize)/],
   ["decode", /^client\/(read\/received-record|compression\/body-decompressor)/],
-  ["encode", /^(wire|links)\/[\w-]+-codec\.ts$/, /^(write|encode|serialize)/],
+  ["encode", /^(wire\/codecs|links)\/[\w-]+-codec\.ts$/, /^(write|encode|serialize)/],
   ["encode", /^client\/(produce\/outgoing-batch|compression\/batch-compressor)/],
   ["check", /^(broker\/(write\/check-batch|producers\/)|rpc\/(validate|security\/)|security\/)/],
   ["answer", /^(rpc\/produce-stream|broker\/write\/produce)\.ts$/, /answer|success|refusal|flush|settle/i],
@@ -51,7 +51,7 @@ const RULES: readonly Rule[] = [
   ["append", /^storage\//, /append/i],
   ["append", /^(broker\/(write\/produce|merge\/)|routing\/append|replica\/frames|client\/(produce\/(?!produce-connection)|topic\.ts))/],
   ["replicate", /^(consensus|replica)\//],
-  ["send", /^(links\/(peer-(link|network|outbox)|outgoing-stream)|wire\/write-together|client\/produce\/produce-connection)/],
+  ["send", /^(links\/(peer-(link|network|outbox)|outgoing-stream)|wire\/server\/write-together|client\/produce\/produce-connection)/],
   ["receive", /^npm:@grpc\/grpc-js\/stream-decoder/],
   ["send", /^(node:(net|internal\/(stream|http2))|npm:@grpc\/)/, /^(_?writev?|writev?Generic|afterWrite\w*|onWriteComplete|sendMessage\w*)$/],
 ];
@@ -63,8 +63,8 @@ const LAST_RESORTS: readonly Rule[] = [
 ];
 
 /** Helpers whose callers say more than they do. */
-const HELPERS = /^(base\/|wire\/(proto-|framing|growing-bytes)|storage\/cache\/frame-memory)/;
-const PROBES = /^(scripts\/bench\/profile|cli\/bench\/probes)\//;
+const HELPERS = /^(base\/|wire\/(protobuf\/(proto-|framing)|kafka-batches\/growing-bytes)|storage\/cache\/frame-memory)/;
+const PROBES = /^(scripts\/bench\/profile|bench\/probes)\//;
 /** Native code and Node's modules. */
 const BELOW_SITES = /^($|node:)/;
 
