@@ -1,7 +1,7 @@
 /** Relates the CPU time, messages and syncs of servers to the work that they have done. */
-import { announcePhase } from "../../src/cli/bench/probes/announce-phase.js";
-import type { ProbeFigures } from "../../src/cli/bench/probes/probe-messages.js";
-import type { Probes } from "../../src/cli/bench/probes/probes.js";
+import { announcePhase } from "../../src/bench/probes/announce-phase.js";
+import type { ProbeFigures } from "../../src/bench/probes/probe-messages.js";
+import type { Probes } from "../../src/bench/probes/probes.js";
 import type { Figures, Meter } from "./scenario.js";
 
 export const PEAK_MEMORY = "peak memory of a broker, MB";

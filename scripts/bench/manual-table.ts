@@ -1,7 +1,7 @@
 /** The table of docs/performance.md. */
 import { tmpdir } from "node:os";
-import { conditions } from "../../src/cli/bench/conditions.js";
-import { median } from "../../src/cli/bench/statistics.js";
+import { conditions } from "../../src/bench/conditions.js";
+import { median } from "../../src/bench/statistics.js";
 import { git } from "./builds.js";
 import { formatNumber } from "./rounds.js";
 import type { Figures } from "./scenario.js";

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable, Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
-import { WorkerProcess } from "../../src/cli/local/worker-process.js";
+import { WorkerProcess } from "../../src/bench/workers/worker-process.js";
 
 /** The clients of `quire bench` get the same room (docs/performance.md). */
 export const CLIENT_NODE_ARGUMENTS = ["--initial-old-space-size=96"];

@@ -1,5 +1,5 @@
 /** Runs the sides of a comparison in turns, and formats their figures. */
-import { median } from "../../src/cli/bench/statistics.js";
+import { median } from "../../src/bench/statistics.js";
 import { table } from "../../src/cli/output/print.js";
 import type { Figures, Turn } from "./scenario.js";
 

@@ -2,10 +2,10 @@
 import fs from "node:fs";
 import os from "node:os";
 import { join } from "node:path";
-import { freePorts } from "../../src/cli/local/free-ports.js";
 import { connect, type Quire } from "../../src/client/index.js";
 import { resolve } from "../../src/config/resolve.js";
 import type { Config } from "../../src/config/settings.js";
+import { freePorts } from "../../src/local-cluster/free-ports.js";
 import { startBroker } from "../../src/node/broker.js";
 import { WAIT_MS_MAX } from "../support/until.js";
 

@@ -18,16 +18,16 @@ const built = (path: string): URL => new URL(`../../src/${path}`, import.meta.ur
 const ARRIVAL = ["write npm:@grpc/grpc-js/stream-decoder.js", "onStreamRead node:internal/stream_base_commons"];
 
 test("the innermost function with a rule gives the stage, and shared code belongs to its caller", () => {
-  const produce = ["produce broker/produce.ts", "receive rpc/produce-stream.ts", ...ARRIVAL];
+  const produce = ["produce broker/write/produce.ts", "receive rpc/produce-stream.ts", ...ARRIVAL];
   const cached = ["copy node:buffer", "frame storage/cache/tail-ring.ts", "read storage/segments/segmented-log.ts"];
   const expected: [string, string[]][] = [
     ["receive", ["concat node:buffer", ...ARRIVAL]],
     ["receive", ["emit node:events", "onStreamRead node:internal/stream_base_commons"]],
-    ["decode", ["crc32", "isContentIntact base/frame-codec.ts", "readAppend links/envelope-codec.ts", ...ARRIVAL]],
-    ["check", ["crc32", "checkBatch broker/check-batch.ts", ...produce]],
+    ["decode", ["crc32", "isContentIntact base/records/frame-codec.ts", "readAppend links/envelope-codec.ts", ...ARRIVAL]],
+    ["check", ["crc32", "checkBatch broker/write/check-batch.ts", ...produce]],
     ["append", ["put storage/cache/tail-ring.ts", "append storage/segments/segmented-log.ts", "step replica/core-runner.ts", ...produce]],
     ["replicate", [...cached, "send replica/replicator.ts"]],
-    ["read", [...cached, "next broker/cursor.ts"]],
+    ["read", [...cached, "next broker/read/cursor.ts"]],
     ["apply", [...cached, "apply replica/applier.ts", "step replica/core-runner.ts"]],
     ["append", ["mergeRecords broker/merge/merge-records.ts", "synced replica/replica.ts"]],
     ["answer", ["#flush rpc/produce-stream.ts"]],
@@ -41,7 +41,7 @@ test("the innermost function with a rule gives the stage, and shared code belong
 test("a site is the innermost function that is neither Node's, a helper nor a probe", () => {
   const copy = [
     "counting scripts/bench/profile/probe/count-buffers.ts",
-    "writeFrame base/frame-codec.ts",
+    "writeFrame base/records/frame-codec.ts",
     "put storage/cache/tail-ring.ts",
     "append storage/log.ts",
   ];
@@ -57,7 +57,7 @@ test("positions in the broker's bundle, in modules and in packages map to their 
     .split("\n")
     .findIndex((line) => line.startsWith("function checkBatch("));
   const fileOf = (url: string): string => sources.frameOf({ url, lineNumber, functionName: "f" }).file;
-  assert.equal(fileOf(bundle.href), "broker/check-batch.ts");
+  assert.equal(fileOf(bundle.href), "broker/write/check-batch.ts");
   assert.equal(fileOf("file:///q/dist/src/cli/bench/probes/probe-program.js?port=1"), "bench/probes/probe-program.ts");
   assert.equal(fileOf("/q/node_modules/@grpc/grpc-js/build/src/server.js"), "npm:@grpc/grpc-js/server.js");
 });
@@ -148,6 +148,6 @@ test("the built modules declare the functions that the probe wraps", () => {
       .split(`${WRAPPERS}")]?.`)
       .slice(1)
       .map((call) => call.slice(0, call.indexOf("(")));
-  assert.deepEqual(["base/crc32.js", "client/client-bundle.js", "node/broker-bundle.js"].map(wrapped), [["crc32"], ["crc32"], ["checkBatch"]]);
+  assert.deepEqual(["base/algorithms/crc32.js", "client/client-bundle.js", "node/broker-bundle.js"].map(wrapped), [["crc32"], ["crc32"], ["checkBatch"]]);
   assert.throws(() => withWrappers("file:///q/dist/src/base/crc32.js", "export const other = 1;"), /does not declare crc32 any more/);
 });

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { freePorts } from "../../src/cli/local/free-ports.js";
 import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
 import { type ConnectOptions, connect, type Quire } from "../../src/client/index.js";
+import { freePorts } from "../../src/local-cluster/free-ports.js";
 import { InProcessBroker, type LogLine } from "./in-process-broker.js";
 import { WAIT_MS_MAX } from "./until.js";
 

@@ -1,10 +1,10 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import type { BrokerProcess } from "../../src/cli/local/broker-process.js";
-import { LocalCluster } from "../../src/cli/local/local-cluster.js";
 import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
 import { type ConnectOptions, connect, type Quire } from "../../src/client/index.js";
+import type { BrokerProcess } from "../../src/local-cluster/broker-process.js";
+import { LocalCluster } from "../../src/local-cluster/local-cluster.js";
 import type { LogLine } from "../support/in-process-broker.js";
 import type { ClusterOptions } from "../support/in-process-cluster.js";
 import { WAIT_MS_MAX, until as waitUntil } from "../support/until.js";

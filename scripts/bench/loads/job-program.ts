@@ -1,6 +1,6 @@
 /** A sender or a worker of Quire, BullMQ or RabbitMQ. Each job is acknowledged on its own. */
 import { createRequire } from "node:module";
-import { serveParent } from "../../../src/cli/local/worker-process.js";
+import { serveParent } from "../../../src/bench/workers/worker-process.js";
 import type { Client } from "../builds.js";
 
 export interface JobPlan {

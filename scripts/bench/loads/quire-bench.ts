@@ -1,5 +1,5 @@
 /** The loads that run `quire bench`, which users can repeat. Each turn starts a cluster of its own and warms it up. */
-import type { BenchResult, NamedPhase } from "../../../src/cli/bench/result.js";
+import type { BenchResult, NamedPhase } from "../../../src/bench/result.js";
 import { holderFiles } from "../../../src/cli/certs/certificate-folder.js";
 import { makeCertificates, securityFlags } from "../../../test/support/with-secured-cluster.js";
 import { startCluster } from "../cluster.js";

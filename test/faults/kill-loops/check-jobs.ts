@@ -1,6 +1,6 @@
 /** The ledger of the kill loop for queue groups: compares what workers did with what was sent, and with what the cluster has counted. */
 
-import { termOfLease } from "../../../src/base/lease-id.js";
+import { termOfLease } from "../../../src/broker/queues/state/lease-id.js";
 import type { JobVerdict, QueueDescription } from "../../../src/client/index.js";
 import type { PlacedRecord } from "./check-deliveries.js";
 

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { LocalCluster } from "../../../src/cli/local/local-cluster.js";
 import { untilClusterComplete } from "../../../src/cli/status/until-complete.js";
+import type { LocalCluster } from "../../../src/local-cluster/local-cluster.js";
 import type { ConsumerFault } from "./check-deliveries.js";
 import { type MemberProcess, nowMs } from "./member-process.js";
 

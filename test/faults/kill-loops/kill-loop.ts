@@ -1,6 +1,7 @@
 /** What all kill loops get and return. */
-import type { LocalCluster } from "../../../src/cli/local/local-cluster.js";
+
 import type { Quire } from "../../../src/client/index.js";
+import type { LocalCluster } from "../../../src/local-cluster/local-cluster.js";
 
 export type PrintFigure = (what: string, figure: string) => void;
 
