@@ -4,12 +4,12 @@ import { after, before, test } from "node:test";
 import Fastify from "fastify";
 import { fastifyQuire } from "quiremq/fastify";
 import { startTestCluster } from "quiremq/testing";
+import { InProcessCluster } from "../support/in-process-cluster.js";
 import { until } from "../support/until.js";
-import { TestCluster } from "../system/test-cluster.js";
 
-let cluster: TestCluster;
+let cluster: InProcessCluster;
 before(async () => {
-  cluster = await TestCluster.start({ brokers: 1 });
+  cluster = await InProcessCluster.start({ brokers: 1 });
 });
 after(() => cluster[Symbol.asyncDispose]());
 
@@ -81,6 +81,6 @@ test("the readiness route follows the client", async (context) => {
   await app.register(fastifyQuire, { brokers: cluster.addresses, prefix: "/health/", readinessPath: "/ready" });
   const probe = () => app.inject("/health/ready").then(({ statusCode, body }) => `${statusCode} ${body}`);
   assert.equal(await probe(), '200 {"state":"ready"}');
-  await cluster.kill(1);
+  await cluster.broker(1).stop();
   await until(async () => (await probe()) === '503 {"state":"disconnected"}');
 });

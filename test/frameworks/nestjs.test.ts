@@ -10,8 +10,8 @@ import type { Quire } from "../../src/client/index.js";
 import { QuireClientProxy, type QuireClientProxyOptions, QuireRecord, QuireServer } from "../../src/frameworks/nestjs/index.js";
 import { startTestCluster } from "../../src/testing/index.js";
 import { gate } from "../client/harness.js";
+import { InProcessCluster } from "../support/in-process-cluster.js";
 import { until } from "../support/until.js";
-import { TestCluster } from "../system/test-cluster.js";
 import { clusterWithTopic } from "../testing/support.js";
 
 interface NestApp {
@@ -20,7 +20,7 @@ interface NestApp {
 }
 
 let nest: NestApp;
-let cluster: TestCluster;
+let cluster: InProcessCluster;
 let quire: Quire;
 let app: INestMicroservice;
 let proxy: QuireClientProxy;
@@ -29,7 +29,7 @@ before(async () => {
   const compiled = spawnSync(resolve("node_modules/.bin/tsc"), ["-p", "test/frameworks/nest-app"], { encoding: "utf8" });
   assert.deepEqual([compiled.stdout, compiled.status], ["", 0]);
   nest = createRequire(import.meta.url)(resolve("dist/nest-app/app.cjs")) as NestApp;
-  cluster = await TestCluster.start({ brokers: 1 });
+  cluster = await InProcessCluster.start({ brokers: 1 });
   quire = await cluster.connect();
   app = await nest.start({ brokers: cluster.addresses, createTopics: { partitions: 2 } });
   proxy = app.get("QUIRE");

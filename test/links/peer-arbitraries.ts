@@ -90,6 +90,9 @@ export const envelope: fc.Arbitrary<ReplicaEnvelope> = record({
   message,
 });
 
+/** Its length is a prime, so that the parts of a snapshot differ. */
+const PATTERN = Uint8Array.from({ length: 251 }, (_, at) => at);
+
 export const snapshotEnvelope = (stateBytes: number, set = 7): ReplicaEnvelope => ({
   replicaSetId: replicaSetId(set),
   from: replicaId(1),
@@ -98,7 +101,7 @@ export const snapshotEnvelope = (stateBytes: number, set = 7): ReplicaEnvelope =
     kind: "snapshot",
     term: term(3),
     snapshot: { index: logIndex(10), term: term(2), configuration: { voters: [{ replicaId: replicaId(1), nodeId: nodeId(1) }], w: 1, r: 1, learners: [] } },
-    state: { nextOffset: offset(55), state: Buffer.from(Uint8Array.from({ length: stateBytes }, (_, at) => at * 31)) },
+    state: { nextOffset: offset(55), state: Buffer.alloc(stateBytes, PATTERN) },
   },
 });
 

@@ -12,14 +12,15 @@ const patient = { deadlineMs: 120_000 };
 const keyOf = (i: number): Buffer => Buffer.from(i.toString(36));
 const manyKeys = (count: number): Message[] => Array.from({ length: count }, (_, i) => ({ key: keyOf(i) }));
 
-test("a million records are appended through any broker if they need no result each; otherwise half a million are refused", async (context) => {
+test("more than 200,000 records are appended through any broker if they need no result each, and are refused otherwise", async (context) => {
   const { asked, replicas } = await startPair(context);
-  const records = Array(1_000_000).fill({});
+  const count = process.env["QUIRE_THOROUGH"] ? 1_000_000 : 200_001;
+  const records = Array(count).fill({});
   const answer = await asked.stubs.ask("ProduceService.Append", { topic: "orders", records, byPartition: true }, patient);
-  assert.deepEqual(answer.parts, [{ partition: 0, baseOffset: 0, recordCount: 1_000_000, replicasOnDisk: 2, error: null, duplicates: [] }]);
+  assert.deepEqual(answer.parts, [{ partition: 0, baseOffset: 0, recordCount: count, replicasOnDisk: 2, error: null, duplicates: [] }]);
   assert.deepEqual([answer.records, answer.partitions], [[], []]);
-  const error = await refusal("INVALID_FIELD", () => asked.stubs.ask("ProduceService.Append", { topic: "orders", records: records.slice(500_000) }));
-  assert.match(error.message, /500000 items; the limit is 200000 .*by_partition/);
+  const error = await refusal("INVALID_FIELD", () => asked.stubs.ask("ProduceService.Append", { topic: "orders", records: records.slice(-200_001) }, patient));
+  assert.match(error.message, /200001 items; the limit is 200000 .*by_partition/);
   assert.equal(replicas[0]?.frames.length, 1);
 });
 

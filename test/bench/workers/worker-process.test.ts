@@ -10,6 +10,7 @@ const IS_WORKER = process.argv[2] === "worker";
 
 interface Calls {
   add(one: number, other: number): Promise<number>;
+  afterNextSum(): Promise<string>;
   refuse(): never;
   end(code: number): never;
   never(): Promise<void>;
@@ -20,12 +21,14 @@ function start(onNotice?: (notice: string) => void): WorkerProcess<Calls, string
 }
 
 if (IS_WORKER) {
+  let answerWaiting = (): unknown => undefined;
   serveParent<Calls>({
     async add(one, other) {
       notifyParent(`adding ${one} and ${other}`);
-      await new Promise((resolve) => setTimeout(resolve, one));
+      answerWaiting();
       return one + other;
     },
+    afterNextSum: () => new Promise((resolve) => (answerWaiting = () => setImmediate(resolve, "late"))),
     refuse() {
       throw new QuireError("DISK_FULL", "there is no room");
     },
@@ -36,7 +39,7 @@ if (IS_WORKER) {
   test("each call gets its own result, whatever the order in which the worker answers", async () => {
     const notices: string[] = [];
     const worker = start((notice) => notices.push(notice));
-    assert.deepEqual(await Promise.all([worker.call("add", 50, 2), worker.call("add", 1, 1)]), [52, 2]);
+    assert.deepEqual(await Promise.all([worker.call("afterNextSum"), worker.call("add", 50, 2), worker.call("add", 1, 1)]), ["late", 52, 2]);
     assert.deepEqual(notices, ["adding 50 and 2", "adding 1 and 1"]);
     worker.kill();
   });

@@ -1,9 +1,14 @@
 import assert from "node:assert/strict";
-import { type TestContext, test } from "node:test";
+import { after, before, type TestContext, test } from "node:test";
 import { runCommandLine } from "../../../src/cli/command-line/run-command-line.js";
 import { NO_PROFILES, runQuire } from "../../support/run-quire.js";
 
-Object.assign(process.env, NO_PROFILES);
+const { XDG_CONFIG_HOME } = process.env;
+before(() => void Object.assign(process.env, NO_PROFILES));
+after(() => {
+  if (XDG_CONFIG_HOME === undefined) delete process.env["XDG_CONFIG_HOME"];
+  else process.env["XDG_CONFIG_HOME"] = XDG_CONFIG_HOME;
+});
 
 /** Runs a command line in this process. Only for commands that end before they connect to a cluster. */
 async function ran(context: TestContext, args: readonly string[]): Promise<{ code: unknown; stdout: string; stderr: string }> {

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { startFakeCluster } from "../../support/fake-broker.js";
 import type { FakeCluster } from "../../support/fake-cluster.js";
-import { type QuireResult, type RunQuireOptions, runQuire } from "../../support/run-quire.js";
+import { ReusedQuire } from "../../support/reused-quire.js";
+import { type QuireResult, runQuire } from "../../support/run-quire.js";
 
 let cluster: FakeCluster;
 let stop: () => Promise<void>;
@@ -15,10 +16,12 @@ before(async () => {
 });
 after(() => stop());
 
-const quire = (args: readonly string[], options: RunQuireOptions = {}): Promise<QuireResult> =>
-  runQuire([...args, "--brokers", cluster.addresses.join(",")], options);
+const online = (args: readonly string[]): string[] => [...args, "--brokers", cluster.addresses.join(",")];
 
-test("top prints a table without control sequences if its output is not a terminal", async () => {
+test("top prints a table without control sequences if its output is not a terminal", async (context) => {
+  const reused = new ReusedQuire();
+  context.after(() => reused.close());
+  const quire = (args: readonly string[]): Promise<QuireResult> => reused.run(online(args));
   const { code, stdout, stderr } = await quire(["top", "--once"]);
   assert.deepEqual([code, stderr], [0, ""]);
   assert.match(stdout, /^\d\d:\d\d:\d\d {2}In 1\.02 kB\/s .*\n● All is well/);
@@ -31,15 +34,13 @@ test("top prints a table without control sequences if its output is not a termin
 });
 
 test("top and --watch print one JSON object per line, until Ctrl-C", async () => {
-  for (const args of [
-    ["top", "--interval", "1s"],
-    ["group", "list", "--watch"],
-  ]) {
-    const { code, stdout, stderr } = await quire([...args, "--json"], {
+  const watch = (...args: string[]): Promise<QuireResult> =>
+    runQuire(online([...args, "--json"]), {
       onOutput: (child, output) => {
-        if (output.split("\n").length > 2) child.kill("SIGINT");
+        if (output.split("\n").length > 2 && !child.killed) child.kill("SIGINT");
       },
     });
+  for (const { code, stdout, stderr } of await Promise.all([watch("top", "--interval", "1s"), watch("group", "list", "--watch")])) {
     assert.deepEqual([code, stderr], [0, ""]);
     for (const line of stdout.trimEnd().split("\n")) assert.equal(typeof JSON.parse(line), "object");
   }

@@ -18,7 +18,7 @@ let cluster: FakeCluster;
 let stop: () => Promise<void>;
 const folder = mkdtempSync(join(tmpdir(), "quire-cli-"));
 before(async () => {
-  ({ cluster, stop } = await startFakeCluster(3));
+  ({ cluster, stop } = await startFakeCluster(1));
 });
 after(async () => {
   await reused.close();
@@ -53,7 +53,7 @@ test("consume prints the keys and values that produce has sent", async () => {
       ["k1", "zwei:ö"],
     ],
   );
-  const consumed = await inOwnProcess(["consume", "lines", "--count", "3", "--key-separator", ":"]);
+  const consumed = await quire(["consume", "lines", "--count", "3", "--key-separator", ":"]);
   assert.deepEqual([consumed.code, consumed.stdout, consumed.stderr], [0, "k1:one\nk2:\nk1:zwei:ö\n", ""]);
   const from = await quire(["consume", "lines", "--from", "1", "--to-end", "--json"]);
   const records = from.stdout.trim().split("\n").map(json) as { offset: number; key: string; value: string }[];
@@ -95,7 +95,7 @@ test("produce reports the number of each failed line, sends the others, and ends
 });
 
 test("produce stops early if the topic does not exist", async () => {
-  const { code, stderr } = await inOwnProcess(["produce", "nowhere"], { input: "line\n".repeat(20_000) });
+  const { code, stderr } = await quire(["produce", "nowhere"], { input: "line\n".repeat(20_000) });
   assert.equal(code, 4, stderr);
   assert.match(stderr, /^0 records acknowledged .*failed\nquire: there is no topic "nowhere"[^\n]*\n$/);
   const alsoNoText = await quire(["produce", "nowhere"], { input: Buffer.from("line\nM\xfcller\n", "latin1") });
@@ -146,7 +146,7 @@ test("produce --records copies the records that consume --json prints, with thei
 
 test("a line that is too long ends produce, after a report of the records that were sent", async () => {
   cluster.createTopic("endless-line", 1);
-  const { code, stderr } = await inOwnProcess(["produce", "endless-line"], { input: `first\n${"x".repeat(4_000_000)}` });
+  const { code, stderr } = await quire(["produce", "endless-line"], { input: `first\n${"x".repeat(4_000_000)}` });
   assert.equal(code, 2);
   assert.match(stderr, /^1 record acknowledged [^\n]*\nquire: line 2 is longer than 3 MiB; only line 1 was sent\.[^\n]*\n$/);
 });
@@ -170,11 +170,7 @@ test("after Ctrl-C, produce waits for the records in flight", async () => {
   cluster.createTopic("interrupted", 1);
   const onStart = (child: ChildProcess): void => {
     child.stdin?.write("first\n");
-    const waiting = setInterval(() => {
-      if (cluster.records("interrupted").length === 0) return;
-      clearInterval(waiting);
-      child.kill("SIGINT");
-    }, 20);
+    void until(() => cluster.records("interrupted").length > 0).then(() => child.kill("SIGINT"));
   };
   const { code, stderr } = await inOwnProcess(["produce", "interrupted"], { onStart });
   assert.equal(code, 130, stderr);
@@ -186,7 +182,7 @@ test("produce reads a named pipe to its end, and Ctrl-C ends it while the writer
   const path = join(folder, "fifo");
   execFileSync("mkfifo", [path]);
   const produce = ["produce", "fifo", "--file", path];
-  const [whole] = await Promise.all([inOwnProcess(produce), writeFile(path, "first\n")]);
+  const [whole] = await Promise.all([quire(produce), writeFile(path, "first\n")]);
   assert.deepEqual([whole.code, cluster.values("fifo")], [0, ["first"]], whole.stderr);
 
   let child: ChildProcess | undefined;
@@ -208,7 +204,7 @@ test("produce refuses a folder in place of a file", async () => {
 
 test("Ctrl-C ends consume with exit code 0", async () => {
   await seed("endless", ["first"]);
-  const { code, stdout, stderr } = await inOwnProcess(["consume", "endless"], { onOutput: (child) => child.kill("SIGINT") });
+  const { code, stdout, stderr } = await quire(["consume", "endless"], { onOutput: () => reused.signal("SIGINT") });
   assert.deepEqual([code, stdout, stderr], [0, "first\n", ""]);
 });
 
@@ -263,7 +259,7 @@ test("each kind of error has its exit code, and one line on standard error", asy
   const missing = await quire(["topic", "describe", "no-such-topic"]);
   assert.deepEqual([missing.code, missing.stdout], [4, ""]);
   assert.match(missing.stderr, /^quire: [^\n]+\n$/);
-  const unreachable = await runQuire(["cluster", "status", "--brokers", "127.0.0.1:1", "--timeout", "300ms"]);
+  const unreachable = await reused.run(["cluster", "status", "--brokers", "127.0.0.1:1", "--timeout", "300ms"]);
   assert.equal(unreachable.code, 3);
   assert.match(unreachable.stderr, /^quire: [^\n]+\n$/);
   const asJson = await quire(["topic", "describe", "no-such-topic", "--json"]);

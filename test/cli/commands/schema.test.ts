@@ -3,8 +3,8 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { InProcessCluster } from "../../support/in-process-cluster.js";
 import { ReusedQuire } from "../../support/reused-quire.js";
-import { TestCluster } from "../../system/test-cluster.js";
 
 let folder: string;
 const reused = new ReusedQuire();
@@ -34,7 +34,7 @@ test("compare needs no cluster, and its exit code tells an incompatible change f
 });
 
 test("a file is registered, checked and shown", async (context) => {
-  const cluster = await TestCluster.start({ brokers: 1 });
+  const cluster = await InProcessCluster.start({ brokers: 1 });
   context.after(() => cluster[Symbol.asyncDispose]());
   const online = (...args: string[]) => run(...args, "--brokers", cluster.addresses.join(","));
   assert.match((await online("register", "orders", "int32.proto", "--message", "Order")).stdout, /registered as version 1/);

@@ -13,8 +13,11 @@ const everySetting: QuorumSettings[] = [];
 for (let n = 1; n <= 7; n += 1) for (let w = 1; w <= n; w += 1) for (let r = 1; r <= n; r += 1) everySetting.push({ n, w, r });
 const validSettings = everySetting.filter((quorum) => quorumProblem(quorum) === undefined);
 
-const subsets = (n: number): number[] => Array.from({ length: 1 << n }, (_, set) => set);
-const members = (set: number): number[] => Array.from({ length: 7 }, (_, broker) => broker).filter((broker) => (set >> broker) & 1);
+/** A set of brokers is a number with one bit for each. */
+const SETS = Array.from({ length: 1 << 7 }, (_, set) => set);
+const MEMBERS = SETS.map((set) => [0, 1, 2, 3, 4, 5, 6].filter((broker) => (set >> broker) & 1));
+const subsets = (n: number): number[] => SETS.slice(0, 1 << n);
+const members = (set: number): number[] => MEMBERS[set] ?? assert.fail();
 const without = (set: number, removed: number): number => set & ~removed;
 /** Whether `set` contains a set of at least `size` brokers. Tries all sets. */
 const holdsQuorum = (set: number, size: number, n: number): boolean =>
