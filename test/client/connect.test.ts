@@ -3,11 +3,10 @@ import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { connect, type QuireError } from "../../src/client/index.js";
+import { connect, QuireError } from "../../src/client/index.js";
 import { startFakeCluster } from "../support/fake-broker.js";
-import { withLongerLimits } from "../support/longer-limits.js";
-import { until } from "../support/stubs.js";
-import { connected } from "./harness.js";
+import { until } from "../support/until.js";
+import { connected, connectTo } from "./harness.js";
 
 const run = promisify(execFile);
 const client = fileURLToPath(new URL("../../src/client/index.js", import.meta.url));
@@ -74,7 +73,7 @@ test("a client whose watched broker leaves the cluster watches another one", asy
   context.after(stop);
   const [stays, leaves] = cluster.brokers;
   assert.ok(stays && leaves);
-  await using quire = await connect({ brokers: [stays.address], retryDelayMsMin: 5, retryDelayMsMax: 50 });
+  const { quire } = await connectTo(context, { brokers: [stays.address] });
   stays.proxy.kill();
   await until(() => leaves.metadataStreams > 0);
   stays.proxy.restore();
@@ -111,10 +110,12 @@ test("numbers that the encoding would change are refused, and a description has 
   );
 });
 
-test("a CommonJS program can use the client, and ends after close", async (context) => {
-  const { cluster, stop } = await startFakeCluster();
+test("a CommonJS program can use the client, stays alive for a pending send, and ends after close", async (context) => {
+  const { cluster, stop } = await startFakeCluster(1);
   context.after(stop);
   cluster.createTopic("t");
+  // While the client waits for its next attempt, it has no call in progress that could keep the process alive.
+  cluster.onBatch = () => (cluster.received.length <= 3 ? new QuireError("LEADER_UNKNOWN", "an election is under way") : undefined);
   const program = `
     const { connect } = require(${JSON.stringify(client)});
     (async () => {
@@ -124,21 +125,5 @@ test("a CommonJS program can use the client, and ends after close", async (conte
       await quire.close();
     })();`;
   const { stdout } = await run(process.execPath, ["--no-warnings", "-e", program]);
-  assert.equal(stdout, "x\n");
-});
-
-test("a pending send keeps the process alive", async (context) => {
-  const { cluster, stop } = await startFakeCluster();
-  context.after(stop);
-  cluster.createTopic("t");
-  cluster.elect("t", 0, 0);
-  await withLongerLimits(700, async (deliveryTimeoutMs) => {
-    const program = `
-      import { connect } from ${JSON.stringify(client)};
-      const quire = await connect({ brokers: ${JSON.stringify(cluster.addresses)}, deliveryTimeoutMs: ${deliveryTimeoutMs} });
-      await quire.topic("t").send("x").catch((error) => console.log(error.reason));
-      await quire.close();`;
-    const { stdout } = await run(process.execPath, ["--input-type=module", "-e", program]);
-    assert.equal(stdout, "LEADER_UNKNOWN\n");
-  });
+  assert.deepEqual([stdout, cluster.received.length], ["x\n", 4]);
 });

@@ -1,36 +1,47 @@
 import type { TestContext } from "node:test";
+import type { ClientPorts } from "../../src/client/client-ports.js";
 import { connectWith, systemClientPorts } from "../../src/client/connect.js";
 import { type ConnectOptions, type Quire, type Topic, text } from "../../src/client/index.js";
 import { startFakeCluster } from "../support/fake-broker.js";
 import type { FakeCluster } from "../support/fake-cluster.js";
+import { TurnClock } from "../support/turn-clock.js";
 
 export { until } from "../support/until.js";
 
-/** Shortens the pauses after failures. */
-const quickRetries: Omit<ConnectOptions, "brokers"> = { retryDelayMsMin: 5, retryDelayMsMax: 50 };
-/** For tests of silent brokers. On a slow machine, these limits can also be exceeded without a fault. */
+/** Shortens the pauses after failures, and turns off pings, because gRPC measures their time limit with the system's clock. */
+const defaults: Omit<ConnectOptions, "brokers"> = { retryDelayMsMin: 5, retryDelayMsMax: 50, keepaliveTimeMs: 600_000 };
+/** For tests of silent brokers. */
 export const impatient: Omit<ConnectOptions, "brokers"> = { stallMs: 100, silenceMs: 250 };
 
 const { startMemberHost: _, ...localMemberPorts } = systemClientPorts;
 
+interface Connected {
+  readonly cluster: FakeCluster;
+  readonly quire: Quire;
+  readonly clock: TurnClock;
+}
+
+/** Connects a client that has a `TurnClock`, and closes it after the test. Its group members run in the test's thread. */
+export async function connectTo(context: TestContext, options: ConnectOptions, ports: Partial<ClientPorts> = {}): Promise<Omit<Connected, "cluster">> {
+  const clock = new TurnClock();
+  const quire = await connectWith({ ...defaults, ...options }, { ...localMemberPorts, clock, ...ports });
+  context.after(() => quire.close({ timeoutMs: 0 }));
+  return { quire, clock };
+}
+
 /** Starts a fake cluster and connects a client. Both are closed after the test. */
-export async function connected(context: TestContext, options: Partial<ConnectOptions> = {}, brokers = 3): Promise<{ cluster: FakeCluster; quire: Quire }> {
+export async function connected(context: TestContext, options: Partial<ConnectOptions> = {}, brokers = 3): Promise<Connected> {
   const { cluster, stop } = await startFakeCluster(brokers);
-  const quire = await connectWith({ brokers: cluster.addresses, ...quickRetries, ...options }, localMemberPorts);
-  context.after(async () => {
-    await quire.close({ timeoutMs: 0 });
-    await stop();
-  });
-  return { cluster, quire };
+  try {
+    return { cluster, ...(await connectTo(context, { brokers: cluster.addresses, ...options })) };
+  } finally {
+    context.after(stop);
+  }
 }
 
 /** Like `connected`, with a topic that has records in each partition. */
-export async function withRecords(
-  context: TestContext,
-  partitions: number,
-  records: number,
-): Promise<{ cluster: FakeCluster; quire: Quire; topic: Topic<string> }> {
-  const { cluster, quire } = await connected(context);
+export async function withRecords(context: TestContext, partitions: number, records: number): Promise<Connected & { readonly topic: Topic<string> }> {
+  const { cluster, quire, clock } = await connected(context);
   cluster.createTopic("t", partitions);
   const topic = quire.topic<string>("t", { serializer: text });
   for (let partition = 0; partition < partitions; partition++) {
@@ -39,7 +50,7 @@ export async function withRecords(
       { partition },
     );
   }
-  return { cluster, quire, topic };
+  return { cluster, quire, clock, topic };
 }
 
 /** Returns a promise, and the function that resolves it. */

@@ -11,10 +11,13 @@ import { planRecovery } from "../../src/doctor/recovery/plan-recovery.js";
 import { makeSurvey, recover } from "../../src/doctor/recovery/recover.js";
 import { decodeSurvey } from "../../src/doctor/recovery/survey.js";
 import { freePorts } from "../../src/local-cluster/free-ports.js";
+import { WAIT_MS_MAX } from "../support/until.js";
 import { configOf, copyOfFolder, segmentOf, withBroker } from "./stopped-broker.js";
 
 const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-const kafka = new kafkajs.Kafka({ brokers: [address], logLevel: kafkajs.logLevel.NOTHING, retry: { initialRetryTime: 20, retries: 8 } });
+/** By default, KafkaJS gives up a connection after a second, and a coordinator that is not ready after a few attempts. */
+const patience = { connectionTimeout: WAIT_MS_MAX, retry: { initialRetryTime: 20, maxRetryTime: 100, retries: WAIT_MS_MAX / 100 } };
+const kafka = new kafkajs.Kafka({ brokers: [address], logLevel: kafkajs.logLevel.NOTHING, ...patience });
 const withKafka = <T>(folder: string, use: (quire: Quire) => Promise<T>): Promise<T> => withBroker(folder, use, { "kafka-listen": address });
 const logsOf = (folder: string): string[] => fs.readdirSync(join(folder, "logs")).filter((name) => /^\d+-\d+$/.test(name));
 

@@ -18,6 +18,7 @@ import { dial, dialWith } from "../../src/wire/channel/grpc-channel.js";
 import { peerChannelOptions, peerServerOptions } from "../../src/wire/channel-options.js";
 import { bindServer, GrpcServer } from "../../src/wire/server/grpc-server.js";
 import type { CertificateFiles } from "../support/certificates.js";
+import { TurnClock } from "../support/turn-clock.js";
 import { until } from "../support/until.js";
 import { foreign, materialOf, ours } from "../tls/tls-fixture.js";
 import { quickTiming } from "./peer-harness.js";
@@ -32,7 +33,7 @@ async function serve(context: TestContext, files: CertificateFiles | undefined) 
   const events = { onMessage: nothing, onPeerUp: nothing, onPeerDown: nothing, onLeaderships: nothing, onNote: nothing, onClock: nothing, onRemoved: nothing };
   const admission = { isRemoved: () => false, admitsUnknown: () => false };
   const timing = { ...quickTiming, handshakeMs: 60_000 };
-  const network = new PeerNetwork({ self: identity(1), events, admission, dial, clock: systemClock, random: systemRandom, logger: silentLogger, timing });
+  const network = new PeerNetwork({ self: identity(1), events, admission, dial, clock: new TurnClock(), random: systemRandom, logger: silentLogger, timing });
   const admin = { registerBroker: async (broker: BrokerInfo) => ({ metadataReplicaId: replicaId(registered.push(broker.nodeId)) }) } as unknown as PeerAdmin;
   const onFailure = (_address: string, why: string): number => failures.push(why);
   const tls: PortTls | undefined = files && {

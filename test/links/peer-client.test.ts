@@ -9,8 +9,9 @@ import { dial } from "../../src/wire/channel/grpc-channel.js";
 import { peerServerOptions } from "../../src/wire/channel-options.js";
 import { GrpcServer } from "../../src/wire/server/grpc-server.js";
 import { fetchService, produceService } from "../../src/wire/services.js";
-import { FakeClock } from "../support/fake-clock.js";
 import { refusal } from "../support/refusals.js";
+import { TurnClock } from "../support/turn-clock.js";
+import { until, WAIT_MS_MAX } from "../support/until.js";
 import { listen, startProxy } from "./peer-harness.js";
 
 type Answer = grpc.sendUnaryData<Partial<ProbeResponse>>;
@@ -23,11 +24,11 @@ async function startServer(context: TestContext, { port = 0, probe = (done: Answ
 }
 
 function createClient(context: TestContext) {
-  // gRPC compares deadlines with the system's clock.
-  const clock = new FakeClock(Date.now());
+  const clock = new TurnClock();
+  clock.speed = 0;
   const client = new PeerClient(dial, clock);
   context.after(() => client.close());
-  const probe = async (address: string, timeoutMs = 5_000) => (await client.call(address, peerService.Probe, {}, { timeoutMs })).founders;
+  const probe = async (address: string, timeoutMs = WAIT_MS_MAX) => (await client.call(address, peerService.Probe, {}, { timeoutMs })).founders;
   return { clock, client, probe };
 }
 
@@ -85,17 +86,20 @@ test("a broker that did not answer is reached as soon as it listens", async (con
 });
 
 test("a connection that has been silent for a second is not used again", async (context) => {
-  const waiting: Answer[] = [];
-  const proxy = await startProxy(await startServer(context, { probe: (done) => waiting.push(done) }));
+  let isAnswering = true;
+  const proxy = await startProxy(await startServer(context, { probe: (done) => isAnswering && done(null, {}) }));
   context.after(() => proxy.close());
   const { clock, probe } = createClient(context);
+  await probe(proxy.address);
+  isAnswering = false;
   for (const silentMs of [999, 1_000]) {
     const unanswered = refusal("DEADLINE", () => probe(proxy.address, 100));
     clock.advance(silentMs);
     await unanswered;
   }
   assert.equal(proxy.connections(), 1);
-  await refusal("DEADLINE", () => probe(proxy.address, 100));
+  isAnswering = true;
+  await probe(proxy.address);
   assert.equal(proxy.connections(), 2);
 });
 
@@ -104,6 +108,7 @@ test("a request without an answer fails at its deadline, and other requests on t
   const address = await startServer(context, { probe: (done) => waiting.push(done) });
   const { probe } = createClient(context);
   const patient = probe(address);
+  await until(() => waiting.length === 1);
   await refusal("DEADLINE", () => probe(address, 100));
   waiting[0]?.(null, { founders: "late" });
   assert.equal(await patient, "late");

@@ -4,7 +4,7 @@ import * as grpc from "@grpc/grpc-js";
 import { QuireError } from "../../src/base/errors.js";
 import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
 import { type NodeId, nodeId } from "../../src/base/ids.js";
-import { systemClock, systemRandom } from "../../src/base/system-ports.js";
+import { systemRandom } from "../../src/base/system-ports.js";
 import type { Leadership } from "../../src/cluster/view.js";
 import type { Callers } from "../../src/links/callers.js";
 import { createPeerHandlers } from "../../src/links/peer-handlers.js";
@@ -16,6 +16,7 @@ import { dial } from "../../src/wire/channel/grpc-channel.js";
 import { peerServerOptions } from "../../src/wire/channel-options.js";
 import { GrpcServer } from "../../src/wire/server/grpc-server.js";
 import { recordingLogger } from "../support/recording-logger.js";
+import { TurnClock } from "../support/turn-clock.js";
 import { until } from "../support/until.js";
 
 export { until };
@@ -35,6 +36,7 @@ export interface TestBroker {
   readonly node: NodeId;
   readonly address: string;
   readonly network: PeerNetwork;
+  readonly clock: TurnClock;
   /** The events of the links in order, like `up 2 incarnation` and `down 2 why`. */
   readonly links: string[];
   readonly received: ReplicaEnvelope[];
@@ -69,6 +71,7 @@ export async function killAll(): Promise<void> {
 
 export async function startBroker(id: number, options: TestBrokerOptions = {}): Promise<TestBroker> {
   const node = nodeId(id);
+  const clock = new TurnClock();
   const links: string[] = [];
   const received: ReplicaEnvelope[] = [];
   const leaderships: TestBroker["leaderships"][number][] = [];
@@ -91,7 +94,7 @@ export async function startBroker(id: number, options: TestBrokerOptions = {}): 
     },
     admission: { isRemoved: () => false, admitsUnknown: () => false, ...options.admission },
     dial,
-    clock: systemClock,
+    clock,
     random: systemRandom,
     logger: recordingLogger(warnings),
     timing: options.timing ?? peerTimingOf({ heartbeatMs: 100, electionTimeoutMs: 1_000 }),
@@ -120,6 +123,7 @@ export async function startBroker(id: number, options: TestBrokerOptions = {}): 
     node,
     address: `127.0.0.1:${port}`,
     network,
+    clock,
     links,
     received,
     leaderships,

@@ -152,7 +152,7 @@ test("a connection that breaks without an error is closed, although small messag
 test("a pause of this process does not count as silence of the peer", async () => {
   const [a, b] = [await startBroker(1, { timing: quickTiming }), await startBroker(2, { timing: quickTiming })];
   await connect(a, b);
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3 * quickTiming.silentMs);
+  for (const { clock } of [a, b]) clock.stall(3 * quickTiming.silentMs);
   a.network.send(b.node, heartbeatEnvelope(1));
   await until(() => b.received.length === 1, "messages arrive again");
   assert.deepEqual([a.links.length, b.links.length], [1, 1]);

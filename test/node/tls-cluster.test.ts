@@ -1,6 +1,7 @@
 /** Three brokers in this process, which change to TLS and then to another authority. The tests depend on their order. */
 import assert from "node:assert/strict";
-import { copyFileSync, renameSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import { connect as connectSocket, createSecureContext } from "node:tls";
@@ -13,13 +14,18 @@ import { type RunningBroker, startBroker } from "../../src/node/broker.js";
 import { type CertificateFiles, makeCertificates } from "../support/certificates.js";
 import { MemoryMetrics } from "../support/memory-metrics.js";
 import { until, WAIT_MS_MAX } from "../support/until.js";
+import { connectTls, HTTP2_PREFACE, read } from "../tls/tls-fixture.js";
 
 const brokers = new Map<number, RunningBroker>();
-// Registered before the fixture's hook, which removes the data folders.
-after(() => Promise.all([...brokers.values()].map((broker) => broker.stop())));
-const { connectTls, folder, HTTP2_PREFACE, ours, read } = await import("../tls/tls-fixture.js");
+const folder = mkdtempSync(join(tmpdir(), "quire-tls-"));
+after(async () => {
+  await Promise.all([...brokers.values()].map((broker) => broker.stop()));
+  rmSync(folder, { recursive: true });
+});
 
 const IDS = [1, 2, 3];
+/** These tests replace the files, so they cannot use those of the fixture. */
+const ours = await makeCertificates(join(folder, "ours"), { brokers: IDS });
 const ports = await freePorts(6);
 const [portOf, peerPortOf] = [(id: number) => ports[id - 1] as number, (id: number) => ports[id + 2] as number];
 const addresses = IDS.map((id) => `127.0.0.1:${portOf(id)}`);
@@ -111,7 +117,7 @@ test("the brokers replicate through a change of their certificates and of the au
   const both = read(ours.caFile) + read(next.caFile);
   const quire = await client(context, both);
   await replicate(quire);
-  const open = await connectTls(context, portOf(1), { ALPNProtocols: ["h2"] });
+  const open = await connectTls(context, portOf(1), { ca: both, ALPNProtocols: ["h2"] });
   open.resume().write(HTTP2_PREFACE);
   lines.length = 0;
   const change = async (write: () => void): Promise<void> => {

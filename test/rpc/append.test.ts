@@ -4,7 +4,6 @@ import { partitionOfKey } from "../../src/base/algorithms/murmur2.js";
 import { nodeId, term } from "../../src/base/ids.js";
 import { RecordsCursor } from "../../src/wire/codecs/records-codec.js";
 import { fromStatus } from "../../src/wire/status.js";
-import { withLongerLimits } from "../support/longer-limits.js";
 import { refusal } from "../support/refusals.js";
 import { type Message, until } from "../support/stubs.js";
 import { startEdge, startPair } from "./edge-fixture.js";
@@ -117,18 +116,23 @@ test("a request that finds no leader waits for one", async (context) => {
   const { asked, replicas } = await startPair(context, 1, { leaderWaitMsMax: 60_000 });
   const at = { topic: "orders", partition: 0 };
   asked.view.setLeader(at, 0, 0);
+  const { size } = asked.view.watchers;
   const answer = asked.stubs.ask("ProduceService.Append", { topic: "orders", records: [record("a")] });
-  await until(() => asked.view.watchers.size > 1);
+  await until(() => asked.view.watchers.size > size);
   asked.view.setLeader(at, 2, 4);
   assert.equal((await answer).records[0].error, null);
   assert.equal(replicas[0]?.frames.length, 1);
 });
 
 test("the answer is LEADER_UNKNOWN, before the deadline, if no leader appears", async (context) => {
-  const { asked } = await startPair(context, 1, { leaderWaitMsMax: 60_000 });
+  const { asked } = await startPair(context, 1, { leaderWaitMsMax: 3_600_000 });
   asked.view.setLeader({ topic: "orders", partition: 0 }, 0, 0);
-  const append = (deadlineMs: number) => asked.stubs.ask("ProduceService.Append", { topic: "orders", records: [record("a")] }, { deadlineMs });
-  await withLongerLimits(500, (deadlineMs) => refusal("LEADER_UNKNOWN", () => append(deadlineMs)));
+  asked.clock.speed = 0;
+  const { size } = asked.view.watchers;
+  const answer = asked.stubs.ask("ProduceService.Append", { topic: "orders", records: [record("a")] }, { deadlineMs: 60_000 });
+  await until(() => asked.view.watchers.size > size);
+  asked.clock.advance(55_000);
+  await refusal("LEADER_UNKNOWN", () => answer);
 });
 
 test("the outcome is unknown only if the leader fails after the request was sent", async (context) => {

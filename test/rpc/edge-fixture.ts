@@ -2,7 +2,6 @@ import type { TestContext } from "node:test";
 import { OLDEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
 import { KIB, MIB } from "../../src/base/limits.js";
 import { silentLogger } from "../../src/base/ports.js";
-import { systemClock } from "../../src/base/system-ports.js";
 import type { Completeness } from "../../src/cluster/completeness-survey.js";
 import { ForwardedCalls } from "../../src/links/forwarded-calls.js";
 import { PeerClient } from "../../src/links/peer-client.js";
@@ -20,6 +19,7 @@ import { createLocalBroker, type LocalBrokerOptions } from "../support/local-bro
 import { MemoryMetrics } from "../support/memory-metrics.js";
 import { createOwnStatistics } from "../support/own-statistics.js";
 import { Stubs } from "../support/stubs.js";
+import { TurnClock } from "../support/turn-clock.js";
 
 export const defaultLimits: EdgeLimits = {
   recordBytesMax: MIB,
@@ -54,7 +54,7 @@ class FakeCompleteness {
   }
 }
 
-export interface EdgeOptions extends LocalBrokerOptions {
+export interface EdgeOptions extends Omit<LocalBrokerOptions, "clock"> {
   readonly limits?: Partial<EdgeLimits>;
   readonly leaderWaitMsMax?: number;
   readonly steps?: readonly CallStep[];
@@ -63,11 +63,12 @@ export interface EdgeOptions extends LocalBrokerOptions {
 
 /** A broker with its real services on a free port, over fake replicas and a fake cluster view. */
 export async function startEdge(context: TestContext, { limits = {}, leaderWaitMsMax = 1_000, steps = [], login, ...options }: EdgeOptions = {}) {
-  const { replicas, lead, ...broker } = createLocalBroker(context, options);
+  const clock = new TurnClock();
+  const { replicas, lead, ...broker } = createLocalBroker(context, { ...options, clock });
   const readiness = new FakeReadiness();
   const completeness = new FakeCompleteness();
   const metrics = new MemoryMetrics();
-  const peerClient = new PeerClient(dial, systemClock);
+  const peerClient = new PeerClient(dial, clock);
   // These brokers have no server for brokers, so they forward requests to the public address.
   const calls = new ForwardedCalls(peerClient, { featureLevelOf: () => OLDEST_FEATURE_LEVEL }, metrics);
   const connect: ConnectBroker = (to, call) => new GrpcRemoteBroker(calls, to, call);
@@ -96,7 +97,7 @@ export async function startEdge(context: TestContext, { limits = {}, leaderWaitM
     await server.stop(200);
     peerClient.close();
   });
-  return { ...broker, routing, replicas, lead, metrics, completeness, statistics, readiness, server, stubs };
+  return { ...broker, clock, routing, replicas, lead, metrics, completeness, statistics, readiness, server, stubs };
 }
 
 /** Starts two brokers that know each other. Broker 2 leads every partition of `orders`, and broker 1 leads only the cluster metadata. */

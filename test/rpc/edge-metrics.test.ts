@@ -26,16 +26,21 @@ test("each refused part of an accepted request counts", async (context) => {
 });
 
 test("a produce stream counts its refused batches, and measures the others", async (context) => {
-  const { view, lead, stubs, metrics } = await startEdge(context);
+  const { view, lead, stubs, metrics, clock } = await startEdge(context);
   view.addTopic("orders");
-  lead("orders", 0);
+  const replica = lead("orders", 0);
+  replica.commitsAtOnce = false;
+  clock.speed = 0;
   const stream = stubs.open("ProduceService.Produce");
   stream.send({ batches: [message(1, ["a"]), message(2, ["b"], { acks: 99 }), message(3, ["c"], { partition: 7 }), message(4, ["d"])] });
+  await stream.until(() => replica.proposals > 0);
+  clock.advance(250);
+  replica.commitsAtOnce = true;
+  replica.commitAll();
   await results(stream, 4);
   assert.equal(refused(metrics, "INVALID_FIELD"), 1);
   assert.equal(refused(metrics, "PARTITION_NOT_FOUND"), 1);
-  const seconds = metrics.recorded("quire_produce_duration_seconds", {});
-  assert.ok(seconds.length === 2 && seconds.every((each) => each > 0 && each < 60), `seconds: ${seconds}`);
+  assert.deepEqual(metrics.recorded("quire_produce_duration_seconds", {}), [0.25, 0.25]);
   stream.call.end();
   await stream.endsWith("ok");
 });

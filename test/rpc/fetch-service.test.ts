@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromStatus } from "../../src/wire/status.js";
 import { batchOf } from "../support/batches.js";
-import { withLongerLimits } from "../support/longer-limits.js";
 import { refusal } from "../support/refusals.js";
 import { type Message, until } from "../support/stubs.js";
 import { startEdge, startPair } from "./edge-fixture.js";
@@ -28,11 +27,14 @@ test("a fetch that waits is answered when records arrive, whichever broker gets 
 });
 
 test("a fetch that waits in vain is answered before the caller's deadline", async (context) => {
-  const { view, stubs, lead } = await startEdge(context);
+  const { view, stubs, lead, clock } = await startEdge(context);
   view.addTopic("orders");
-  lead("orders", 0);
-  const response = await withLongerLimits(1_000, (deadlineMs) => stubs.ask("FetchService.Fetch", { topic: "orders", maxWaitMs: 60_000 }, { deadlineMs }));
-  assert.equal(response.batches.length, 0);
+  const replica = lead("orders", 0);
+  clock.speed = 0;
+  const answer = stubs.ask("FetchService.Fetch", { topic: "orders", maxWaitMs: 60_000 }, { deadlineMs: 60_000 });
+  await until(() => replica.watchers.size === 1);
+  clock.advance(55_000);
+  assert.equal((await answer).batches.length, 0);
 });
 
 test("a fetch that its caller cancels ends on every broker", async (context) => {

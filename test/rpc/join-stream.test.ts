@@ -142,10 +142,10 @@ test("a broker that is not the coordinator refuses a member with the address of 
 });
 
 test("a silent member is fenced after its session timeout", async (context) => {
-  const { stubs, groups } = await startWith(context);
+  const { stubs, groups, clock } = await startWith(context);
   const stream = joined(stubs, { sessionTimeoutMs: 1_000 });
   await stream.next();
-  await stream.endsWith("MEMBER_FENCED");
+  await clock.hurry(stream.endsWith("MEMBER_FENCED"));
   assert.equal(groups.group("billing")?.members.size, 0);
 });
 

@@ -2,7 +2,7 @@ import type { TestContext } from "node:test";
 import { QuireError } from "../../src/base/errors.js";
 import type { ReplicaSetId } from "../../src/base/ids.js";
 import { KIB, MIB } from "../../src/base/limits.js";
-import { noOpMetrics, silentLogger } from "../../src/base/ports.js";
+import { type Clock, noOpMetrics, silentLogger } from "../../src/base/ports.js";
 import { systemClock, systemRandom } from "../../src/base/system-ports.js";
 import { LocalDataPlane } from "../../src/broker/data-plane.js";
 import { GroupCoordinator } from "../../src/broker/groups/group-coordinator.js";
@@ -55,21 +55,22 @@ export class FakeAdmin implements ClusterAdmin {
 export interface LocalBrokerOptions {
   readonly nodeId?: number;
   readonly inflightBytesMax?: number;
+  readonly clock?: Clock;
 }
 
 /**
  * One broker without a network: the real data plane and group coordinator, over fake replicas and a fake cluster view.
  */
-export function createLocalBroker(context: TestContext, { nodeId = 1, inflightBytesMax = 8 * MIB }: LocalBrokerOptions = {}) {
+export function createLocalBroker(context: TestContext, { nodeId = 1, inflightBytesMax = 8 * MIB, clock = systemClock }: LocalBrokerOptions = {}) {
   const view = new FakeView(nodeId);
   const groups = new FakeGroupsView();
   const replicas = new Map<ReplicaSetId, FakeReplica>();
-  const time = wallTime(systemClock);
+  const time = wallTime(clock);
   const dataPlane = new LocalDataPlane({
     ...noQueues,
     view,
     replicaOf: (id) => replicas.get(id),
-    clock: systemClock,
+    clock,
     time,
     hasRoom: () => true,
     hasRoomAt: () => true,
@@ -82,7 +83,7 @@ export function createLocalBroker(context: TestContext, { nodeId = 1, inflightBy
     metrics: noOpMetrics,
     settings: { producers: { perPartitionMax: 1_000, expireMs: 60_000 } },
   });
-  const coordinator = new GroupCoordinator({ view, groups, admin: groups, clock: systemClock, time, logger: silentLogger, metrics: noOpMetrics });
+  const coordinator = new GroupCoordinator({ view, groups, admin: groups, clock, time, logger: silentLogger, metrics: noOpMetrics });
   context.after(async () => {
     dataPlane.close();
     await coordinator.close();
@@ -117,7 +118,7 @@ export function createLocalBroker(context: TestContext, { nodeId = 1, inflightBy
     accessAdmin: view.access,
     operationsAdmin: { ...noOperationsAdmin, newestGroupVersion },
     coordinator,
-    clock: systemClock,
+    clock,
     time,
     random: systemRandom,
   };

@@ -147,10 +147,10 @@ export class Stream {
   }
 }
 
-/** Waits until a count has stayed the same for 200 ms. */
+/** Waits until a count has stayed the same for 200 ms, and for 40 turns of the event loop, because the process may stall for longer. */
 export async function stalls(count: () => number): Promise<void> {
-  for (let last = count(), same = 0; same < 10; ) {
-    await new Promise((resolve) => setTimeout(resolve, 20));
+  for (let last = count(), same = 0; same < 40; ) {
+    await new Promise((resolve) => setTimeout(resolve, 5));
     same = count() === last ? same + 1 : 0;
     last = count();
   }

@@ -7,7 +7,7 @@ import { Compression } from "../../../src/base/records/record-batch.js";
 import { bytes, type CompressionName, connect, QuireError, text } from "../../../src/client/index.js";
 import type { RecordBatch } from "../../../src/wire/messages/messages.js";
 import { batchOf } from "../../support/batches.js";
-import { connected } from "../harness.js";
+import { connected, connectTo } from "../harness.js";
 
 const NAMES: readonly CompressionName[] = ["gzip", "lz4", ...("zstdCompress" in zlib ? (["zstd"] as const) : [])];
 const VALUES = Array.from({ length: 500 }, (_, at) => `{"customer":"customer ${at % 7}","state":"paid","at":${at}}`);
@@ -21,7 +21,7 @@ test("batches are sent compressed, and every reader can read them", async (conte
     const { batches } = cluster.partition("t", 0);
     assert.ok(batches.some((batch) => batch.compression === Compression[compression] && batch.body.length < batch.uncompressedBytes / 2));
     for (const batch of batches) assert.equal(batch.crc32, crc32(batch.body), "the checksum covers the compressed body");
-    await using reader = await connect({ brokers: cluster.addresses });
+    const { quire: reader } = await connectTo(context, { brokers: cluster.addresses });
     const read: string[] = [];
     for await (const { value } of reader.topic<string>("t", { serializer: text }).read({ from: "earliest", to: "latest" })) read.push(value);
     assert.deepEqual(read, VALUES);

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
-import { connect, HandlerFailure, type ReceivedRecord, text } from "../../../src/client/index.js";
-import { gate, until, withRecords } from "../harness.js";
+import { HandlerFailure, type ReceivedRecord, text } from "../../../src/client/index.js";
+import { connectTo, gate, until, withRecords } from "../harness.js";
 
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -148,7 +148,7 @@ test("an error that ends a consumer is an unhandled rejection if the program ign
 });
 
 test("a record that fails in every attempt is skipped or sent to the dead-letter topic", async (context) => {
-  const { cluster, quire, topic } = await withRecords(context, 1, 3);
+  const { cluster, quire, clock, topic } = await withRecords(context, 1, 3);
   cluster.createTopic("dead");
   const failing = async ({ offset }: { offset: number }): Promise<void> => {
     if (offset === 1) throw new Error("poison");
@@ -165,7 +165,7 @@ test("a record that fails in every attempt is skipped or sent to the dead-letter
   const { "timestamp-ms": at, ...others } = headers;
   assert.ok(Number(at) > 0);
   assert.deepEqual(others, { topic: "t", partition: "0", offset: "1", group: "send", attempts: "2", error: "poison" });
-  await assert.rejects(topic.consume("g", failing, { onFailure: { deadLetter: "nowhere" } }), { reason: "TOPIC_NOT_FOUND" });
+  await assert.rejects(clock.hurry(topic.consume("g", failing, { onFailure: { deadLetter: "nowhere" } })), { reason: "TOPIC_NOT_FOUND" });
   await assert.rejects(topic.consume("g", failing, { onFailure: { deadLetter: "t" } }), { reason: "INVALID_SETTING" });
 });
 
@@ -262,17 +262,16 @@ test("a group from latest gets every record after its first consumer has joined,
 });
 
 test("a group continues at the earliest record, with a warning, if its next records were deleted", async (context) => {
-  const { cluster, topic } = await withRecords(context, 1, 10);
+  const { cluster } = await withRecords(context, 1, 10);
   cluster.groups.group("g").offsets.set("t/0", { offset: 2, generation: 0 });
   cluster.partition("t", 0).logStart = 6;
   const warnings: string[] = [];
   const logger = { debug() {}, info() {}, error() {}, warn: (_: object, message: string) => warnings.push(message), child: () => logger };
-  await using quire = await connect({ brokers: cluster.addresses, logger });
+  const { quire } = await connectTo(context, { brokers: cluster.addresses, logger });
   const handled: number[] = [];
   await quire.topic("t").consume("g", ({ offset }) => handled.push(offset));
   await until(() => handled.length === 4, "the other records are handled");
   assert.deepEqual([handled, warnings.length], [[6, 7, 8, 9], 1]);
-  assert.ok(topic.name === "t");
 });
 
 test("with from latest, the offset after deleted records is committed before the next record arrives", async (context) => {

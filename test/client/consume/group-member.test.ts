@@ -1,22 +1,22 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
-import { connectWith, systemClientPorts } from "../../../src/client/connect.js";
+import { systemClientPorts } from "../../../src/client/connect.js";
 import { startLocalMemberHost } from "../../../src/client/consume/local-member-host.js";
 import type { MemberHost, StartMemberHost } from "../../../src/client/consume/member-messages.js";
-import { connect, type Quire, text } from "../../../src/client/index.js";
+import { startMemberThread } from "../../../src/client/consume/start-member-thread.js";
+import { text } from "../../../src/client/index.js";
 import type { FakeCluster } from "../../support/fake-cluster.js";
-import { withLongerLimits } from "../../support/longer-limits.js";
-import { connected, until } from "../harness.js";
+import { connected, connectTo, until } from "../harness.js";
 
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 const never = (): Promise<void> => new Promise(() => {});
 
-async function withTopic(context: Parameters<typeof connected>[0], records = 1): Promise<{ cluster: FakeCluster; quire: Quire }> {
-  const { cluster, quire } = await connected(context);
+async function withTopic(context: Parameters<typeof connected>[0], records = 1): ReturnType<typeof connected> {
+  const { cluster, quire, clock } = await connected(context);
   cluster.createTopic("t");
   for (let at = 0; at < records; at++) await quire.topic<string>("t", { serializer: text }).send(String(at));
-  return { cluster, quire };
+  return { cluster, quire, clock };
 }
 
 test("a member finds its coordinator, also after the coordinator has moved, and keeps its partitions", async (context) => {
@@ -62,7 +62,7 @@ test("a member reports partitions of an assignment that its busy consumer has no
       },
       () => {},
     );
-  await using quire = await connectWith({ brokers: cluster.addresses }, { ...systemClientPorts, startMemberHost });
+  const { quire } = await connectTo(context, { brokers: cluster.addresses }, { startMemberHost });
   const consumer = await quire.topic("t").consume("g", () => {});
   await until(() => late.length === 1, "the assignment has arrived");
   cluster.groups.moveCoordinator(2);
@@ -115,7 +115,7 @@ test("an instance whose session has expired joins again if no other consumer has
 });
 
 test("consume rejects with the reason of a permanent refusal, and tries again after a temporary one", async (context) => {
-  const { cluster, quire } = await withTopic(context);
+  const { cluster, quire, clock } = await withTopic(context);
   const topic = quire.topic("t");
   cluster.groups.onEnter = () => new QuireError("INCONSISTENT_GROUP", "the group's strategy is range");
   await assert.rejects(topic.consume("g", never), { reason: "INCONSISTENT_GROUP" });
@@ -126,13 +126,12 @@ test("consume rejects with the reason of a permanent refusal, and tries again af
   await assert.rejects(topic.consume("g", never, { sessionTimeoutMs: 10 }), { reason: "INVALID_SETTING" });
   await assert.rejects(topic.consume("g", never, { form: "latest" } as object), /did you mean from/);
   await assert.rejects(topic.consume("g", undefined as never), { reason: "INVALID_SETTING" });
-  await assert.rejects(quire.topic("nowhere").consume("g", never), { reason: "TOPIC_NOT_FOUND" });
+  await assert.rejects(clock.hurry(quire.topic("nowhere").consume("g", never)), { reason: "TOPIC_NOT_FOUND" });
   await assert.rejects(quire.consume("g", { topics: ["t"], pattern: "t" } as never, never), { reason: "INVALID_SETTING" });
   cluster.groups.onEnter = () => new QuireError("NOT_READY", "never");
   await assert.rejects(topic.consume("g", never, { signal: AbortSignal.timeout(50) }), { name: "TimeoutError" });
-  const hasty = await connect({ brokers: cluster.addresses, adminTimeoutMs: 200 });
+  const { quire: hasty } = await connectTo(context, { brokers: cluster.addresses, adminTimeoutMs: 200 });
   await assert.rejects(hasty.topic("t").consume("g", never), { reason: "DEADLINE" });
-  await hasty.close();
 });
 
 test("a handler that hangs ends the consumer with an error that names the record", async (context) => {
@@ -145,28 +144,27 @@ test("a handler that hangs ends the consumer with an error that names the record
   await until(() => cluster.groups.group("g").members.size === 0, "the member has left");
 });
 
-test("a member in its own thread survives a handler that blocks the event loop, unless it exceeds the limit", async (context) => {
+test("a member in its own thread survives a handler that blocks the event loop, and leaves if a handler exceeds the limit", async (context) => {
   const cluster = await fakeCluster(context);
-  await using quire = await connect({ brokers: cluster.addresses });
+  const { quire, clock } = await connectTo(context, { brokers: cluster.addresses }, { startMemberHost: startMemberThread });
   await quire.topic("t").send("x");
-  const block = (ms: number) => (): void => {
-    const end = performance.now() + ms;
-    while (performance.now() < end);
-  };
-  const working = await quire.topic("t").consume("g", block(300), { progressTimeoutMs: 60_000 });
+  const block = (): unknown => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
+  const working = await quire.topic("t").consume("g", block, { progressTimeoutMs: 60_000 });
   await until(() => cluster.groups.committed("g", "t/0") === 1, "the record is committed");
   assert.equal(cluster.groups.entered.length, 1, "the member has joined only once");
   await working.close();
-  await withLongerLimits(1_000, async (ms) => {
-    const hanging = await quire.topic("t").consume(`h${ms}`, block(ms), { progressTimeoutMs: 200 });
-    let reason: string | undefined;
-    hanging.done.catch((error: QuireError) => {
-      reason = error.reason;
-    });
-    await until(() => reason !== undefined || cluster.groups.committed(`h${ms}`, "t/0") === 1, "the consumer has ended or committed the record");
-    assert.equal(reason, "DEADLINE");
-    await until(() => cluster.groups.group(`h${ms}`).members.size === 0, "the member has left");
-  });
+
+  // No timer of the main thread runs while it is blocked, so only the member's thread can detect the handler.
+  const stopTimers = (): Promise<void> => {
+    clock.speed = 0;
+    return never();
+  };
+  const hanging = await quire.topic("t").consume("h", stopTimers, { progressTimeoutMs: 200 });
+  const ended = assert.rejects(hanging.done, { reason: "DEADLINE" });
+  await until(() => cluster.groups.group("h").members.size === 0, "the member has left");
+  clock.speed = 1;
+  await ended;
+  assert.equal(cluster.groups.committed("h", "t/0"), undefined);
 });
 
 async function fakeCluster(context: Parameters<typeof connected>[0]): Promise<FakeCluster> {
@@ -180,16 +178,15 @@ test("if the thread of the members fails, they continue in the main thread, with
   let fail: (error: unknown) => void = () => {};
   const warnings: string[] = [];
   const logger = { debug() {}, info() {}, error() {}, warn: (_: object, message: string) => warnings.push(message), child: () => logger };
-  const { startMemberHost: start = assert.fail } = systemClientPorts;
   const startMemberHost: StartMemberHost = (onEvent, onFailure) => {
-    const host: MemberHost = start(onEvent, onFailure);
+    const host: MemberHost = startMemberThread(onEvent, onFailure);
     fail = (error) => {
       host.close();
       onFailure(error);
     };
     return host;
   };
-  await using quire = await connectWith({ brokers: cluster.addresses, logger }, { ...systemClientPorts, startMemberHost });
+  const { quire } = await connectTo(context, { brokers: cluster.addresses, logger }, { startMemberHost });
   const consumer = await quire.topic("t").consume("g", () => {});
   await until(() => consumer.assignment().length === 1, "the consumer has its partition");
   await until(() => cluster.groups.group("g").members.get(consumer.memberId)?.owned.size === 1, "the member has reported its partition");

@@ -1,25 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { systemClientPorts } from "../../../src/client/connect.js";
 import { connected, gate, until } from "../harness.js";
 
 test("records that wait for a deleted topic are rejected with TOPIC_NOT_FOUND", async (context) => {
-  const { cluster, quire } = await connected(context, { batchBytes: 1_024, stallMs: 100, deliveryTimeoutMs: 6_000 }, 1);
+  const { cluster, quire, clock } = await connected(context, { batchBytes: 1_024, stallMs: 100, deliveryTimeoutMs: 6_000 }, 1);
   cluster.createTopic("t");
   cluster.onBatch = () => void cluster.topics.delete("t");
   const topic = quire.topic<string>("t");
-  await Promise.all([..."abc"].map((letter) => assert.rejects(topic.send(letter.repeat(1_100)), { reason: "TOPIC_NOT_FOUND" })));
+  await clock.hurry(Promise.all([..."abc"].map((letter) => assert.rejects(topic.send(letter.repeat(1_100)), { reason: "TOPIC_NOT_FOUND" }))));
 });
 
 test("a topic that the client has created does not count as deleted while its first record waits for room", async (context) => {
-  const { clock } = systemClientPorts;
-  const monotonicMs = clock.monotonicMs.bind(clock);
-  let skippedMs = 0;
-  context.mock.method(clock, "monotonicMs", () => monotonicMs() + skippedMs);
-  const { cluster, quire } = await connected(context, { bufferBytesMax: 2 ** 20, silenceMs: 600_000 }, 1);
+  const { cluster, quire, clock } = await connected(context, { bufferBytesMax: 2 ** 20, silenceMs: 600_000 }, 1);
   const heartbeatAfter = async (delayMs: number): Promise<void> => {
-    skippedMs += delayMs;
-    await new Promise((resolve) => setTimeout(resolve, 3 * cluster.broker(1).heartbeatMs));
+    clock.stall(delayMs);
+    await clock.sleep(3 * cluster.broker(1).heartbeatMs);
   };
   await quire.topic("created").create({ partitions: 1 });
   cluster.createTopic("busy");

@@ -1,16 +1,8 @@
 import assert from "node:assert/strict";
-import { type TestContext, test } from "node:test";
-import { connect, QuireError } from "../../../src/client/index.js";
+import { test } from "node:test";
+import { QuireError } from "../../../src/client/index.js";
 import type { FakeCluster } from "../../support/fake-cluster.js";
-import { withLongerLimits } from "../../support/longer-limits.js";
-import { connected, gate, until } from "../harness.js";
-
-/** Connects a second client, which is closed after the test. */
-async function connectAnother(context: TestContext, cluster: FakeCluster, producer: string) {
-  const quire = await connect({ brokers: cluster.addresses, producer, retryDelayMsMin: 5, retryDelayMsMax: 50 });
-  context.after(() => quire.close({ timeoutMs: 0 }));
-  return quire;
-}
+import { connected, connectTo, gate, until } from "../harness.js";
 
 /** Returns producer id, epoch and base sequence of each received batch, including repeated ones. */
 const sequences = (cluster: FakeCluster): (readonly number[])[] =>
@@ -60,22 +52,20 @@ test("with acks none, a client needs no producer id and no sequences", async (co
 });
 
 test("after a batch with an unknown outcome is given up, the next one begins a new epoch", async (context) => {
-  await withLongerLimits(300, async (deliveryTimeoutMs) => {
-    const { cluster, quire } = await connected(context, { deliveryTimeoutMs });
-    cluster.createTopic("t");
-    const topic = quire.topic<string>("t");
-    await topic.send("a");
-    cluster.onBatch = () => "drop";
-    await assert.rejects(topic.send("b"), { reason: "WRITE_OUTCOME_UNKNOWN" });
-    cluster.onBatch = () => undefined;
-    await topic.send("c");
-    await topic.send("d");
-    assert.deepEqual(cluster.values("t"), ["a", "c", "d"]);
-    assert.deepEqual(sequences(cluster).slice(-2), [
-      [1, 1, 0],
-      [1, 1, 1],
-    ]);
-  });
+  const { cluster, quire } = await connected(context, { deliveryTimeoutMs: 300 });
+  cluster.createTopic("t");
+  const topic = quire.topic<string>("t");
+  await topic.send("a");
+  cluster.onBatch = () => "drop";
+  await assert.rejects(topic.send("b"), { reason: "WRITE_OUTCOME_UNKNOWN" });
+  cluster.onBatch = () => undefined;
+  await topic.send("c");
+  await topic.send("d");
+  assert.deepEqual(cluster.values("t"), ["a", "c", "d"]);
+  assert.deepEqual(sequences(cluster).slice(-2), [
+    [1, 1, 0],
+    [1, 1, 1],
+  ]);
 });
 
 test("after a partition has forgotten the producer, a batch that was not written is sent again in a new epoch", async (context) => {
@@ -166,7 +156,7 @@ test("a named producer fences the earlier one, whose sends are all rejected from
   const { cluster, quire: former } = await connected(context, { producer: "billing-1" });
   cluster.createTopic("t");
   await former.topic<string>("t").send("a");
-  const next = await connectAnother(context, cluster, "billing-1");
+  const { quire: next } = await connectTo(context, { brokers: cluster.addresses, producer: "billing-1" });
   await next.topic<string>("t").send("b");
   await assert.rejects(former.topic<string>("t").send("c"), { reason: "PRODUCER_FENCED" });
   const received = cluster.received.length;
@@ -177,17 +167,15 @@ test("a named producer fences the earlier one, whose sends are all rejected from
 });
 
 test("if the cluster refuses a producer id, sends are rejected with its reason, and the next one asks again", async (context) => {
-  await withLongerLimits(300, async (deliveryTimeoutMs) => {
-    const { cluster, quire } = await connected(context, { producer: "billing-1", deliveryTimeoutMs });
-    cluster.createTopic("t");
-    cluster.onInitProducer = () => new QuireError("UNSUPPORTED", "an old broker");
-    await assert.rejects(quire.topic("t").send("a"), { reason: "UNSUPPORTED" });
-    cluster.onInitProducer = () => new QuireError("QUOTA_EXCEEDED", "too many names");
-    await assert.rejects(quire.topic("t").send("b"), { reason: "QUOTA_EXCEEDED" });
-    cluster.onInitProducer = () => undefined;
-    await quire.topic("t").send("c");
-    assert.deepEqual(cluster.values("t"), ["c"]);
-  });
+  const { cluster, quire } = await connected(context, { producer: "billing-1", deliveryTimeoutMs: 300 });
+  cluster.createTopic("t");
+  cluster.onInitProducer = () => new QuireError("UNSUPPORTED", "an old broker");
+  await assert.rejects(quire.topic("t").send("a"), { reason: "UNSUPPORTED" });
+  cluster.onInitProducer = () => new QuireError("QUOTA_EXCEEDED", "too many names");
+  await assert.rejects(quire.topic("t").send("b"), { reason: "QUOTA_EXCEEDED" });
+  cluster.onInitProducer = () => undefined;
+  await quire.topic("t").send("c");
+  assert.deepEqual(cluster.values("t"), ["c"]);
 });
 
 test("several batches in flight keep their order and sequences through refusals", async (context) => {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { connectWith, systemClientPorts } from "../../../src/client/connect.js";
+import { systemRandom } from "../../../src/base/system-ports.js";
 import { QuireError } from "../../../src/client/index.js";
 import { startFakeCluster } from "../../support/fake-broker.js";
-import { connected, gate } from "../harness.js";
+import { connected, connectTo, gate } from "../harness.js";
 
 /** Connects a client to a topic that broker 1 leads. `pausesMs` has the upper limit of each pause after a failure, as its draw of the jitter shows it. */
 async function setUp(context: TestContext) {
@@ -14,12 +14,8 @@ async function setUp(context: TestContext) {
     if (bound > retryDelayMsMin / 2) pausesMs.push(2 * (bound - 1));
     return bound - 1;
   };
-  const ports = { ...systemClientPorts, random: { ...systemClientPorts.random, below } };
-  const quire = await connectWith({ brokers: cluster.addresses, retryDelayMsMin, stallMs: 60_000 }, ports);
-  context.after(async () => {
-    await quire.close({ timeoutMs: 0 });
-    await stop();
-  });
+  const { quire } = await connectTo(context, { brokers: cluster.addresses, retryDelayMsMin, stallMs: 60_000 }, { random: { ...systemRandom, below } });
+  context.after(stop);
   cluster.createTopic("t");
   cluster.elect("t", 0, 1);
   const topic = quire.topic<string>("t");

@@ -1,9 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { connect, QuireError } from "../../../src/client/index.js";
+import { QuireError } from "../../../src/client/index.js";
 import { startFakeCluster } from "../../support/fake-broker.js";
-import { withLongerLimits } from "../../support/longer-limits.js";
-import { connected, gate, impatient, until } from "../harness.js";
+import { connected, connectTo, gate, impatient, until } from "../harness.js";
 
 /** Removes repeated values. */
 const withoutRepeats = (values: readonly (string | undefined)[]): (string | undefined)[] => [...new Set(values)];
@@ -93,12 +92,9 @@ test("the outcome is unknown if gRPC drops an answer because of its size", async
 
 test("records go to the next leader if the former one is paused and was also the watched broker", async (context) => {
   const { cluster, stop } = await startFakeCluster();
-  // Pings and silent streams are detected too late for this test. Only the missing answer shows the fault.
-  const quire = await connect({ brokers: cluster.addresses.slice(0, 1), stallMs: 100, silenceMs: 60_000, keepaliveTimeMs: 60_000 });
-  context.after(async () => {
-    await quire.close({ timeoutMs: 0 });
-    await stop();
-  });
+  // Silent streams are detected too late for this test. Only the missing answer shows the fault.
+  const { quire } = await connectTo(context, { brokers: cluster.addresses.slice(0, 1), stallMs: 100, silenceMs: 60_000 });
+  context.after(stop);
   cluster.createTopic("t");
   const topic = quire.topic("t");
   await topic.send("before");
@@ -215,21 +211,17 @@ test("batches keep their order through several refusals in a row", async (contex
 });
 
 test("a send is rejected at its deadline if there is no leader", async (context) => {
-  await withLongerLimits(300, async (deliveryTimeoutMs) => {
-    const { cluster, quire } = await connected(context, { deliveryTimeoutMs });
-    cluster.createTopic("t");
-    cluster.elect("t", 0, 0);
-    await assert.rejects(quire.topic("t").send("x"), { reason: "LEADER_UNKNOWN" });
-  });
+  const { cluster, quire } = await connected(context, { deliveryTimeoutMs: 300 });
+  cluster.createTopic("t");
+  cluster.elect("t", 0, 0);
+  await assert.rejects(quire.topic("t").send("x"), { reason: "LEADER_UNKNOWN" });
 });
 
 test("a send without an answer is rejected at its deadline, with an unknown outcome", async (context) => {
-  await withLongerLimits(300, async (deliveryTimeoutMs) => {
-    const { cluster, quire } = await connected(context, { deliveryTimeoutMs });
-    cluster.createTopic("t");
-    cluster.onBatch = () => "append-only";
-    await assert.rejects(quire.topic("t").send("x"), { reason: "WRITE_OUTCOME_UNKNOWN" });
-  });
+  const { cluster, quire } = await connected(context, { deliveryTimeoutMs: 300 });
+  cluster.createTopic("t");
+  cluster.onBatch = () => "append-only";
+  await assert.rejects(quire.topic("t").send("x"), { reason: "WRITE_OUTCOME_UNKNOWN" });
 });
 
 test("a request states its time limit", async (context) => {

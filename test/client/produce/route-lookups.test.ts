@@ -5,12 +5,12 @@ import { connected } from "../harness.js";
 
 /** Returns a topic with two partitions. The client knows only the first one. */
 async function withUnknownPartition(context: TestContext, options: Partial<ConnectOptions> = {}) {
-  const { cluster, quire } = await connected(context, options);
+  const { cluster, quire, clock } = await connected(context, options);
   cluster.createTopic("t");
   const topic = quire.topic<string>("t", { serializer: text });
   await topic.send("known");
   cluster.topics.get("t")?.partitions.push({ leader: 2, term: 1, logStart: 0, nextOffset: 0, batches: [] });
-  return { cluster, topic };
+  return { cluster, clock, topic };
 }
 
 test("records for a partition that another client has just added are written there, in order", async (context) => {
@@ -27,10 +27,10 @@ test("records for a partition that another client has just added are written the
 });
 
 test("while an unknown partition is looked up, others accept records", async (context) => {
-  const { topic } = await withUnknownPartition(context);
+  const { clock, topic } = await withUnknownPartition(context);
   const refused = assert.rejects(topic.send("nowhere", { partition: 7 }), { reason: "PARTITION_NOT_FOUND" });
   assert.equal((await topic.send("known", { partition: 0 })).offset, 1);
-  await refused;
+  await clock.hurry(refused);
 });
 
 test("while a partition is looked up, sendAll creates no more records than fit into the buffer", async (context) => {

@@ -13,7 +13,7 @@ test("sendAll spreads records without keys over partitions that have become idle
   assert.ok(Math.min(...counts) >= 400, `the partitions got ${counts.join(" and ")} records`);
 });
 
-test("an error of onProgress ends its sendAll, and no other send of the batch", { timeout: 10_000 }, async (context) => {
+test("an error of onProgress ends its sendAll, and no other send of the batch", async (context) => {
   const { cluster, quire } = await connected(context);
   cluster.createTopic("t");
   const topic = quire.topic<number>("t");
@@ -32,7 +32,9 @@ test("an error of onProgress ends its sendAll, and no other send of the batch", 
 
 for (const kind of ["synchronous", "asynchronous"]) {
   test(`sendAll lets the event loop run while a slow ${kind} iterable computes values`, async (context) => {
-    const { cluster, quire } = await connected(context);
+    const { cluster, quire, clock } = await connected(context);
+    let computedMs = 0;
+    clock.wallMs = () => Date.now() + computedMs;
     cluster.createTopic("t");
     const topic = quire.topic<number>("t");
     await topic.send(0);
@@ -43,7 +45,8 @@ for (const kind of ["synchronous", "asynchronous"]) {
         hasLoopRun = true;
       });
       for (let count = 0; count < 100 && !hasLoopRun; count++) {
-        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5);
+        computedMs += 5;
+        clock.stall(5);
         yield 2;
       }
       assert.ok(hasLoopRun, "no batch could be sent for half a second");

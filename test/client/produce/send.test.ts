@@ -58,8 +58,8 @@ test("records keep their order if they are sent before their topic is known", as
 });
 
 test("a send to a topic that does not exist is rejected", async (context) => {
-  const { quire } = await connected(context);
-  await assert.rejects(quire.topic("nowhere").send("x"), { reason: "TOPIC_NOT_FOUND" });
+  const { quire, clock } = await connected(context);
+  await assert.rejects(clock.hurry(quire.topic("nowhere").send("x")), { reason: "TOPIC_NOT_FOUND" });
 });
 
 test("keys choose the same partitions as in Kafka, and records without a key share one until a batch is full", async (context) => {
@@ -173,13 +173,13 @@ test("an aborted send is rejected with the reason of its signal, and others are 
 });
 
 test("wrong options and values are refused with a remedy", async (context) => {
-  const { cluster, quire } = await connected(context);
+  const { cluster, quire, clock } = await connected(context);
   cluster.createTopic("t", 2);
   const topic = quire.topic<unknown>("t");
   const send = (options: object): Promise<unknown> => topic.send("x", options);
   await assert.rejects(send({ kee: "a" }), (error: QuireError) => error.reason === "INVALID_SETTING" && error.message.includes("did you mean key"));
   await assert.rejects(send({ key: 7 }), { reason: "INVALID_FIELD" });
-  await assert.rejects(send({ partition: 2 }), { reason: "PARTITION_NOT_FOUND" });
+  await assert.rejects(clock.hurry(send({ partition: 2 })), { reason: "PARTITION_NOT_FOUND" });
   await assert.rejects(send({ partition: "0" }), { reason: "INVALID_SETTING", message: 'partition is the text "0"; use a number' });
   await assert.rejects(send({ timestampMs: 1.5 }), { reason: "INVALID_SETTING" });
   await assert.rejects(send({ timestampMs: 9e15 }), { reason: "INVALID_SETTING" });

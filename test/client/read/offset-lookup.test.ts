@@ -2,14 +2,21 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError, type Transaction } from "../../../src/client/index.js";
 import { clusterWithTopic } from "../../testing/support.js";
-import { withRecords } from "../harness.js";
+import { connected } from "../harness.js";
 
 test("if the time ends during a retry, the error names the cause of the retry", async (context) => {
-  const { cluster, topic } = await withRecords(context, 1, 1);
+  const { cluster, quire, clock } = await connected(context, {}, 1);
+  cluster.createTopic("t");
+  const topic = quire.topic("t");
   await topic.offsets("latest");
   const faults = [new QuireError("LEADER_UNKNOWN", "no leader")];
-  cluster.onListOffsets = () => faults.pop() ?? "silent";
-  await assert.rejects(topic.offsets("latest", { timeoutMs: 1_000 }), { reason: "LEADER_UNKNOWN" });
+  cluster.onListOffsets = () => {
+    if (faults.length === 0) return "silent";
+    // The retry has 100 ms left, for which gRPC waits in real time.
+    clock.stall(9_900);
+    return faults.pop();
+  };
+  await assert.rejects(topic.offsets("latest", { timeoutMs: 10_000 }), { reason: "LEADER_UNKNOWN" });
 });
 
 test("a reader of uncommitted records that begins at a time gets the aborted records at its start", async (context) => {

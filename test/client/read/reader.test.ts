@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bytes, connect, type QuireError, type ReadFrom, type ReceivedRecord, type Topic, text } from "../../../src/client/index.js";
-import { withLongerLimits } from "../../support/longer-limits.js";
-import { connected, impatient, until, withRecords } from "../harness.js";
+import { bytes, type QuireError, type ReadFrom, type ReceivedRecord, type Topic, text } from "../../../src/client/index.js";
+import { connected, connectTo, impatient, until, withRecords } from "../harness.js";
 
 /** Reads `count` values, and calls `each` after each one. */
 async function take(topic: Topic<string>, count: number, from: ReadFrom = "earliest", each: (taken: number) => void = () => {}): Promise<string[]> {
@@ -22,7 +21,7 @@ async function sendEach(topic: Topic<string>, values: readonly string[]): Promis
 }
 
 test("a reading can begin at earliest, latest, an offset, offsets by partition, or a time", async (context) => {
-  const { cluster, quire } = await connected(context);
+  const { cluster, quire, clock } = await connected(context);
   cluster.createTopic("t", 2);
   const topic = quire.topic<string>("t", { serializer: text });
   for (let at = 0; at < 5; at++) await topic.send(`p0 ${at}`, { partition: 0, timestampMs: 1_000 + at });
@@ -50,12 +49,12 @@ test("a reading can begin at earliest, latest, an offset, offsets by partition, 
     ],
   );
   assert.deepEqual([...(await topic.offsets("latest", { partitions: [1] }))], [[1, 5]]);
-  await assert.rejects(topic.offsets("latest", { partitions: [2] }), { reason: "PARTITION_NOT_FOUND" });
+  await assert.rejects(clock.hurry(topic.offsets("latest", { partitions: [2] })), { reason: "PARTITION_NOT_FOUND" });
   await assert.rejects(topic.offsets("latest", { partitions: [] }), { reason: "INVALID_SETTING" });
 });
 
 test("a reading can have chosen partitions and end offsets", async (context) => {
-  const { cluster, quire } = await connected(context);
+  const { cluster, quire, clock } = await connected(context);
   cluster.createTopic("t", 3);
   const topic = quire.topic<string>("t", { serializer: text });
   for (let at = 0; at < 30; at++) await topic.send(`${at}`, { partition: at % 3 });
@@ -73,7 +72,7 @@ test("a reading can have chosen partitions and end offsets", async (context) => 
     await assert.rejects(topic.offsets(wrong as never), { reason: "INVALID_SETTING" });
     await assert.rejects(quire.groups().reset("g", { topics: ["t"], to: wrong as never }), { reason: "INVALID_SETTING" });
   }
-  await assert.rejects(topic.read({ partitions: [3] }).started(), { reason: "PARTITION_NOT_FOUND" });
+  await assert.rejects(clock.hurry(topic.read({ partitions: [3] }).started()), { reason: "PARTITION_NOT_FOUND" });
 });
 
 test("a reading from latest gets every record that is sent after it has started", async (context) => {
@@ -91,7 +90,7 @@ test("a reading from latest gets every record that is sent after it has started"
 });
 
 test("each record comes once and in order while leaders change, connections break and streams are silent", async (context) => {
-  const { cluster, quire } = await connected(context, impatient);
+  const { cluster, quire, clock } = await connected(context, impatient);
   cluster.createTopic("t");
   const topic = quire.topic<string>("t", { serializer: text });
   const values = numbered(300);
@@ -102,9 +101,9 @@ test("each record comes once and in order while leaders change, connections brea
     if (taken % 100 !== 80) return;
     const leader = cluster.broker(cluster.partition("t", 0).leader);
     leader.isSilent = true;
-    setTimeout(() => {
+    clock.after(300, () => {
       leader.isSilent = false;
-    }, 300);
+    });
   });
   await sending;
   // A record that was sent when a connection broke can be in the log twice, so the log is the reference.
@@ -140,8 +139,7 @@ test("a reading continues at the next leader if the former one and the watched b
   cluster.cutOff(...cluster.brokers.filter((broker) => broker.nodeId === 1 || broker.metadataStreams > 0).map((broker) => broker.nodeId));
   const next = cluster.brokers.find((broker) => broker.staleMetadata === undefined)?.nodeId ?? 0;
   cluster.elect("t", 0, next);
-  const other = await connect({ brokers: [cluster.broker(next).address] });
-  context.after(() => other.close());
+  const { quire: other } = await connectTo(context, { brokers: [cluster.broker(next).address] });
   await other.topic<string>("t", { serializer: text }).send("during");
   assert.deepEqual(await reading, ["before", "during"]);
 });
@@ -167,20 +165,18 @@ test("a silent stream is opened again, and reading continues at the next record"
 });
 
 test("a stream with heartbeats stays open without records", async (context) => {
-  await withLongerLimits(250, async (silenceMs) => {
-    const { cluster, quire } = await connected(context, { silenceMs });
-    cluster.createTopic("t");
-    const topic = quire.topic<string>("t", { serializer: text });
-    const reader = topic.read();
-    await reader.started();
-    await new Promise((resolve) => setTimeout(resolve, 2 * silenceMs));
-    await topic.send("x");
-    for await (const record of reader) {
-      assert.equal(record.value, "x");
-      break;
-    }
-    assert.equal(cluster.broker(1).subscribeStreams, 1);
-  });
+  const { cluster, quire, clock } = await connected(context, { silenceMs: 250 });
+  cluster.createTopic("t");
+  const topic = quire.topic<string>("t", { serializer: text });
+  const reader = topic.read();
+  await reader.started();
+  await clock.sleep(500);
+  await topic.send("x");
+  for await (const record of reader) {
+    assert.equal(record.value, "x");
+    break;
+  }
+  assert.equal(cluster.broker(1).subscribeStreams, 1);
 });
 
 test("a broker sends no more than readAheadBytes until the program takes records", async (context) => {
@@ -245,9 +241,9 @@ test("closing the reader or the client ends a reading, and aborting its signal m
 });
 
 test("a reader of a missing topic ends when it is closed or aborted", async (context) => {
-  const { quire } = await connected(context);
+  const { quire, clock } = await connected(context);
   const topic = quire.topic<string>("nowhere");
-  await assert.rejects(topic.read().started(), { reason: "TOPIC_NOT_FOUND" });
+  await assert.rejects(clock.hurry(topic.read().started()), { reason: "TOPIC_NOT_FOUND" });
   const reader = topic.read();
   setTimeout(() => void reader.close(), 20);
   for await (const _ of reader) assert.fail("the topic has no records");
@@ -351,11 +347,11 @@ test("a reader refuses wrong options and a second iteration", async (context) =>
 });
 
 test("the metadata watch moves to another broker when its own is dead or silent", async (context) => {
-  const { cluster, quire } = await connected(context, { ...impatient, keepaliveTimeMs: 60_000 });
+  const { cluster, quire } = await connected(context, impatient);
   const watched = (): number => cluster.brokers.reduce((sum, broker) => sum + broker.metadataStreams, 0);
   const first = cluster.brokers.find((broker) => broker.metadataStreams > 0);
   first?.proxy.kill();
-  await until(() => watched() === 2, "another broker is watched");
+  await until(() => watched() >= 2, "another broker is watched");
   cluster.createTopic("t");
   const second = cluster.brokers.find((broker) => broker !== first && broker.metadataStreams > 0);
   second?.proxy.freeze();
@@ -366,11 +362,11 @@ test("the metadata watch moves to another broker when its own is dead or silent"
 });
 
 test("a reader finds the next leader long before silenceMs if the broker that hangs also sends its metadata", async (context) => {
-  const { cluster, quire } = await connected(context, { stallMs: 100, silenceMs: 600_000, keepaliveTimeMs: 600_000 });
+  const { cluster, quire } = await connected(context, { stallMs: 100, silenceMs: 600_000 });
   const hanging = cluster.brokers.find((broker) => broker.metadataStreams > 0) ?? assert.fail();
   cluster.createTopic("t");
   cluster.elect("t", 0, hanging.nodeId);
-  const writer = await connect({ brokers: cluster.addresses });
+  const { quire: writer } = await connectTo(context, { brokers: cluster.addresses });
   for (const value of ["a", "b"]) await writer.topic<string>("t", { serializer: text }).send(value);
   await writer.close();
   // The second record appears only after the first broker hangs.

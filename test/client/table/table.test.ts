@@ -1,10 +1,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { Admin } from "../../../src/client/admin/admin.js";
-import { connectWith, systemClientPorts } from "../../../src/client/connect.js";
 import { bytes, type QuireError, type Table, type TableChange, text } from "../../../src/client/index.js";
 import { PartitionProgress } from "../../../src/client/table/partition-progress.js";
-import { connected, until } from "../harness.js";
+import { connected, connectTo, until } from "../harness.js";
 
 const DAY_MS = 86_400_000;
 
@@ -13,10 +12,8 @@ async function setUp(context: TestContext, partitions = 1) {
   const { cluster, quire } = await connected(context);
   cluster.createTopic("t", partitions);
   const time = { aheadMs: 0 };
-  const system = systemClientPorts.clock;
-  const clock = Object.create(system, { wallMs: { value: () => system.wallMs() + time.aheadMs } }) as typeof system;
-  const other = await connectWith({ brokers: cluster.addresses, retryDelayMsMin: 5, retryDelayMsMax: 50 }, { ...systemClientPorts, clock });
-  context.after(() => other.close({ timeoutMs: 0 }));
+  const { quire: other, clock } = await connectTo(context, { brokers: cluster.addresses });
+  clock.wallMs = () => Date.now() + time.aheadMs;
   /** Runs `change` while no broker sends records. */
   const whileAway = async (change: () => Promise<unknown>): Promise<void> => {
     for (const broker of cluster.brokers) broker.isSilent = true;

@@ -1,22 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { systemClock } from "../../../src/base/system-ports.js";
 import type { TransactionList } from "../../../src/client/index.js";
-import { until } from "../../support/stubs.js";
 import { startTransactionBroker } from "../../support/transaction-broker.js";
+import { TurnClock } from "../../support/turn-clock.js";
+import { until } from "../../support/until.js";
 import { serveApi } from "./harness.js";
-
-/** Reads give up after 1.25 seconds instead of ten. */
-const fastClock: typeof systemClock = Object.assign(Object.create(systemClock), { after: (ms: number, run: () => void) => systemClock.after(ms / 8, run) });
 
 test("reads name the open transaction that holds them up, and pass over its records after the abort", async (t) => {
   const { quire, orders, open } = await startTransactionBroker(t);
-  const [api, impatient] = [await serveApi(t, quire), await serveApi(t, quire, {}, fastClock)];
+  const clock = new TurnClock();
+  const api = await serveApi(t, quire, {}, clock);
   await orders.send("first");
   const id = await open(Array(30).fill("aborted"), "billing");
   await orders.send("last");
 
-  const [search, record] = await Promise.all([impatient.search("/topics/orders/records"), impatient.get("/topics/orders/records/0/31")]);
+  const [search, record] = await clock.hurry(Promise.all([api.search("/topics/orders/records"), api.get("/topics/orders/records/0/31")]));
   for (const answer of [search.end, record.json]) assert.match(JSON.stringify(answer), new RegExp(`orders/0 wait for transaction ${id} of billing`));
   const listed = (await api.get("/transactions")).json as TransactionList;
   assert.deepEqual([listed.total, listed.open[0]?.id, listed.open[0]?.records], [1, id, 30]);

@@ -13,7 +13,7 @@ import { ErrorCode } from "../../../src/kafka/protocol/error-codes.js";
 import { writeBatchHeader } from "../../../src/kafka/records/batch-header.js";
 import { KafkaCluster } from "../../support/kafka-cluster.js";
 import { kafkaBatch, kafkaRecord, recordsOfKafkaBatch, resealed } from "../../support/kafka-records.js";
-import { until } from "../../support/until.js";
+import { until, WAIT_MS_MAX } from "../../support/until.js";
 
 const { Kafka, logLevel } = kafkajs;
 
@@ -23,6 +23,9 @@ before(async () => {
   cluster = await KafkaCluster.start({ brokers: 1, flags: ["--produce-inflight-bytes-max=4MiB"] });
 });
 after(() => cluster[Symbol.asyncDispose]());
+
+/** By default, KafkaJS gives up a connection after a second. */
+const kafka = () => new Kafka({ brokers: cluster.addresses, logLevel: logLevel.NOTHING, connectionTimeout: WAIT_MS_MAX });
 
 /** A batch with one record for each timestamp. The timestamps differ by less than 64. */
 function batchAt(...timestamps: number[]): Buffer {
@@ -96,7 +99,7 @@ test("a refused batch gets Kafka's code and a reason, and is not written", async
 
 test("the log names the limit that a record with acks=0 exceeds", async (context) => {
   await newTopic("unanswered");
-  const producer = new Kafka({ brokers: cluster.addresses, logLevel: logLevel.NOTHING }).producer();
+  const producer = kafka().producer();
   context.after(() => producer.disconnect());
   await producer.connect();
   await producer.send({ topic: "unanswered", acks: 0, messages: [{ value: Buffer.alloc(1_500_000) }] });
@@ -106,7 +109,7 @@ test("the log names the limit that a record with acks=0 exceeds", async (context
 test("a batch with acks=0 for a missing partition or topic closes its connection, so that the producer refreshes its metadata", async () => {
   await newTopic("shrunk");
   for (const name of ["shrunk", "deleted"]) {
-    const connection = await cluster.connect(1, { timeoutMs: 5_000 });
+    const connection = await cluster.connect();
     const topicData = [{ name, partitionData: [{ index: 1, records: batchAt(1) }] }];
     await assert.rejects(connection.send(ProduceClient, 11, { acks: 0, timeoutMs: 60_000, topicData }), /closed/);
   }
@@ -196,7 +199,7 @@ test("a special timestamp of a later version of ListOffsets is refused, and not 
 
 test("a consumer of committed records waits for an open transaction, and a marker takes it over the aborted records", async (context) => {
   const connection = await newTopic("aborted");
-  const producer = new Kafka({ brokers: cluster.addresses, logLevel: logLevel.NOTHING }).producer({ transactionalId: "aborter" });
+  const producer = kafka().producer({ transactionalId: "aborter" });
   context.after(() => producer.disconnect());
   await producer.connect();
   const transaction = await producer.transaction();
@@ -228,7 +231,7 @@ test("a full fetch may name any session, and an incremental one is refused", asy
 
 test("a search by time looks beyond an open transaction only for a consumer of uncommitted records", async (context) => {
   const connection = await newTopic("open");
-  const producer = new Kafka({ brokers: cluster.addresses, logLevel: logLevel.NOTHING }).producer({ transactionalId: "opener" });
+  const producer = kafka().producer({ transactionalId: "opener" });
   context.after(() => producer.disconnect());
   await producer.connect();
   await (await producer.transaction()).send({ topic: "open", messages: [{ value: "a", timestamp: "100" }] });

@@ -22,30 +22,35 @@ test("the server grants its wide receive window to streams and to the connection
   }
 });
 
-test("a silent connection is closed, unless it has sent its HTTP/2 settings", async () => {
-  const silenceMsMax = 100;
-  const server = new GrpcServer({ ...peerServerOptions, silenceMsMax });
+test("a connection is closed if it is silent before its HTTP/2 settings", async (t) => {
+  const server = new GrpcServer({ ...peerServerOptions, silenceMsMax: 100 });
+  t.after(() => server.forceShutdown());
   const port = await listen(server, 0);
-  const session = http2.connect(`http://127.0.0.1:${port}`);
-  session.on("error", () => {});
   const silent = [Buffer.alloc(0), Buffer.from("PRI * HTTP/2.0")].map((bytes) => {
     const socket = net.connect(port, "127.0.0.1").on("error", () => {});
     socket.resume();
     socket.write(bytes);
     return socket;
   });
-  try {
-    await until(() => session.remoteSettings.initialWindowSize === limits.flowControlWindowBytes, "the session is open");
-    await until(() => silent.every((socket) => socket.closed), "the silent connections are closed");
-    // This connection opens after the session and is closed after the same silence, so the session's limit has passed too.
-    const later = net.connect(port, "127.0.0.1").on("error", () => {});
-    later.resume();
-    await until(() => later.closed, "a later silent connection is closed");
-    assert.equal(session.closed || session.destroyed, false);
-  } finally {
-    session.close();
-    server.forceShutdown();
-  }
+  await until(() => silent.every((socket) => socket.closed), "the silent connections are closed");
+});
+
+test("the HTTP/2 settings of a connection end its limit for silence", async (t) => {
+  const createServer = t.mock.method(http2, "createServer");
+  const server = new GrpcServer({ ...peerServerOptions, silenceMsMax: 600_000 });
+  t.after(() => server.forceShutdown());
+  const port = await listen(server, 0);
+  // A short limit would race with the settings, so the test reads the limit of the session.
+  const limitsMs: unknown[] = [];
+  createServer.mock.calls[0]?.result?.on("session", (accepted) => {
+    const noteLimit = (): number => limitsMs.push(Reflect.get(accepted, "timeout"));
+    noteLimit();
+    accepted.once("remoteSettings", noteLimit);
+  });
+  const session = http2.connect(`http://127.0.0.1:${port}`).on("error", () => {});
+  t.after(() => session.close());
+  await until(() => limitsMs.length === 2, "the settings have arrived");
+  assert.deepEqual(limitsMs, [600_000, 0]);
 });
 
 test("a stream sends its messages in order, and needs no turn of the event loop for each", async () => {

@@ -6,6 +6,7 @@ import { text } from "../../../../src/client/index.js";
 import { followNewest } from "../../../../src/console/api/search/live-search.js";
 import { startTestCluster } from "../../../../src/testing/index.js";
 import { connected, gate, until } from "../../../client/harness.js";
+import { TurnClock } from "../../../support/turn-clock.js";
 import { serveApi } from "../harness.js";
 
 test("a live search whose reader ends while the browser is slow writes nothing after its own end", async (context) => {
@@ -45,8 +46,9 @@ test("a live search names a partition without a leader, and follows the others",
   await topic.create({ partitions: 2, replicas: 1 });
   await topic.send("old", { partition: 1 });
   cluster.kill((await topic.partitions())[1]?.leader ?? 0);
-  const api = await serveApi(context, quire);
-  const response = await fetch(`${api.url}/topics/t/records?from=live`, { signal: AbortSignal.timeout(15_000) });
+  const clock = new TurnClock();
+  const api = await serveApi(context, quire, {}, clock);
+  const response = await clock.hurry(fetch(`${api.url}/topics/t/records?from=live`));
   let lines = "";
   for await (const received of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
     if (lines === "") await topic.send("new", { partition: 0 });

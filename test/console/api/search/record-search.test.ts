@@ -1,11 +1,10 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { partitionOfKey } from "../../../../src/base/algorithms/murmur2.js";
-import { type Quire, type Topic, text } from "../../../../src/client/index.js";
+import { text } from "../../../../src/client/index.js";
 import type { FoundRecord, SearchLine } from "../../../../src/console/api/messages.js";
 import { connected, until } from "../../../client/harness.js";
-import type { FakeCluster } from "../../../support/fake-cluster.js";
-import { resumeOf, type ServedApi, serveApi } from "../harness.js";
+import { resumeOf, serveApi } from "../harness.js";
 
 const values = (records: readonly FoundRecord[]): string[] => records.map(({ value }) => value.preview);
 const numbers = (from: number, to: number): string[] => {
@@ -14,17 +13,13 @@ const numbers = (from: number, to: number): string[] => {
 };
 
 /** Sends the values `0` to `records - 1`, one millisecond apart, in turn to the partitions. */
-async function served(
-  context: TestContext,
-  partitions = 3,
-  records = 300,
-): Promise<{ cluster: FakeCluster; quire: Quire; topic: Topic<string>; api: ServedApi }> {
-  const { cluster, quire } = await connected(context);
+async function served(context: TestContext, partitions = 3, records = 300) {
+  const { cluster, quire, clock } = await connected(context);
   cluster.createTopic("t", partitions);
   const topic = quire.topic<string>("t", { serializer: text });
   const sent = Array.from({ length: records }, (_, at) => topic.send(String(at), { partition: at % partitions, timestampMs: 1_000 + at }));
   await Promise.all(sent);
-  return { cluster, quire, topic, api: await serveApi(context, quire) };
+  return { cluster, clock, topic, api: await serveApi(context, quire, {}, clock) };
 }
 
 test("the newest records of all partitions are found in the order of their time, and the search can be continued", async (context) => {
@@ -93,9 +88,9 @@ test("deleted records end a search without an error, and a deleted topic with on
 });
 
 test("partitions without a leader are named, and searched when the search is continued", async (context) => {
-  const { api, cluster } = await served(context, 2, 20);
+  const { api, cluster, clock } = await served(context, 2, 20);
   cluster.elect("t", 1, 0);
-  const first = await api.search("/topics/t/records");
+  const first = await clock.hurry(api.search("/topics/t/records"));
   assert.deepEqual(values(first.records), ["18", "16", "14", "12", "10", "8", "6", "4", "2", "0"]);
   assert.ok(first.end?.kind === "end" && first.end.unavailable?.join() === "1");
   cluster.elect("t", 1, 1);
