@@ -1,7 +1,7 @@
 import type { TestContext } from "node:test";
-import type { ClientPorts } from "../../src/client/client-ports.js";
 import { connectWith, systemClientPorts } from "../../src/client/connect.js";
 import { type ConnectOptions, type Quire, type Topic, text } from "../../src/client/index.js";
+import type { ClientPorts } from "../../src/client/shared/client-ports.js";
 import { startFakeCluster } from "../support/fake-broker.js";
 import type { FakeCluster } from "../support/fake-cluster.js";
 import { TurnClock } from "../support/turn-clock.js";
