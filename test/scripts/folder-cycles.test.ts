@@ -1,0 +1,55 @@
+/** The folders of the broker and of the client form ladders, which their READMEs describe. Imports of types may point upwards. */
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync } from "node:fs";
+import { posix } from "node:path";
+import { test } from "node:test";
+
+/** These parts of the broker read each other's state, so they count as one folder. */
+const MODULES = /^(producers|group-offsets|queues|compaction|transactions|kafka-groups|kafka-transactions|copies\/state)\/|^readable-range\./;
+
+const folderOf = (file: string): string => (file.includes("/") ? file.slice(0, file.indexOf("/")) : "the root");
+
+/** Returns the imports from a folder to another one that leads back to it. `sources` has the code of each file. */
+function importsInCycles(sources: ReadonlyMap<string, string>, rungOf = folderOf): string[] {
+  const imports = [...sources]
+    .flatMap(([file, code]) =>
+      [...code.matchAll(/^(?:import|export) (?!type )[^;]*?\bfrom "(\.[^"]+)";/gm)].map(([, path = ""]) => ({
+        file,
+        target: posix.join(posix.dirname(file), path),
+      })),
+    )
+    .filter(({ target }) => !target.startsWith("../"))
+    .map(({ file, target }) => ({ from: rungOf(file), to: rungOf(target), text: `${file} imports ${target}` }))
+    .filter(({ from, to }) => from !== to);
+  const reachedFrom = (start: string): Set<string> => {
+    const reached = new Set([start]);
+    for (const rung of reached) for (const { from, to } of imports) if (from === rung) reached.add(to);
+    return reached;
+  };
+  return imports.filter(({ from, to }) => reachedFrom(to).has(from)).map(({ text }) => text);
+}
+
+function sourcesIn(folder: string): Map<string, string> {
+  const files = readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".ts"));
+  return new Map(files.map((file) => [file.replaceAll("\\", "/"), readFileSync(`${folder}/${file}`, "utf8")]));
+}
+
+test("the folders of the client have no cycle", () => {
+  assert.deepEqual(importsInCycles(sourcesIn("src/client")), []);
+});
+
+test("the folders of the broker have no cycle, except among its modules", () => {
+  const rungOf = (file: string): string => (MODULES.test(file) ? "the modules" : folderOf(file));
+  assert.deepEqual(importsInCycles(sourcesIn("src/broker"), rungOf), []);
+});
+
+test("a cycle through the root is found, unless it is closed by an import of types", () => {
+  const sources = (kind: string): Map<string, string> =>
+    new Map([
+      ["top.ts", 'import { a } from "./a/a.js";'],
+      ["a/a.ts", 'import {\n  b,\n} from "../b/b.js";'],
+      ["b/b.ts", `import ${kind}{ Low } from "../low.js";`],
+    ]);
+  assert.deepEqual(importsInCycles(sources("")), ["top.ts imports a/a.js", "a/a.ts imports b/b.js", "b/b.ts imports low.js"]);
+  assert.deepEqual(importsInCycles(sources("type ")), []);
+});
