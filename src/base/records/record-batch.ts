@@ -9,7 +9,7 @@ export type CompressionCode = (typeof Compression)[CompressionName];
 export const Acks = { quorum: 0, leader: 1, none: 2 } as const;
 export type AcksName = keyof typeof Acks;
 
-/** The producer's description of a batch, which lets brokers handle the batch without decoding its body. */
+/** The producer's description of a batch, which lets brokers store, replicate and serve it without decoding its records. */
 export interface RecordBatchHeader {
   /** 1 to `limits.batchRecords`; 0 for an entry without records. */
   readonly recordCount: number;

@@ -1,6 +1,6 @@
 /**
- * The codec for `Records`, the body of a batch (records.proto). Brokers use it only for `Append` requests and for queue groups. They check the bodies of
- * batches without decoding them (`base/records/records-walk.ts`).
+ * The codec for `Records`, the body of a batch (records.proto). Brokers use it only where they need single records, as for queue groups, compaction and Kafka
+ * consumers. The check of a produced batch only walks its structure (`base/records/records-walk.ts`).
  *
  * Records are written into one growing buffer and read with a cursor, without an object for each record.
  */
