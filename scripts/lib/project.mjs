@@ -1,6 +1,6 @@
 // Functions for all scripts. They are in JavaScript and use no packages, because they run before dependencies are
 // installed and code is compiled.
-import { spawnSync } from "node:child_process";
+import { execFile, spawnSync } from "node:child_process";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -8,6 +8,7 @@ import { fileURLToPath } from "node:url";
 export const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 
 const IS_WINDOWS = process.platform === "win32";
+const OUTPUT_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
  * Runs a command in the project's folder, and ends this process if it fails. With `quiet`, output is shown only in that case.
@@ -22,7 +23,7 @@ export function run(command, args, { quiet = false, doing = [command, ...args].j
     cwd: root,
     encoding: "utf8",
     stdio: quiet ? ["ignore", "pipe", "pipe"] : "inherit",
-    maxBuffer: 64 * 1024 * 1024,
+    maxBuffer: OUTPUT_BYTES_MAX,
     shell,
   });
   if (result.status === 0) return;
@@ -38,10 +39,32 @@ export function run(command, args, { quiet = false, doing = [command, ...args].j
  * @param {{ quiet?: boolean, doing?: string }} [options]
  */
 export function runTool(name, args, options) {
-  const described = { doing: [name, ...args].join(" "), ...options };
+  run(...commandOf(name, args), { doing: [name, ...args].join(" "), ...options });
+}
+
+/**
+ * Like `runTool`, but lets other work run meanwhile. Rejects with the program's output if it fails.
+ * @param {string} name
+ * @param {readonly string[]} args
+ * @returns {Promise<void>}
+ */
+export function startTool(name, args) {
+  return new Promise((resolve, reject) => {
+    execFile(...commandOf(name, args), { cwd: root, maxBuffer: OUTPUT_BYTES_MAX }, (error, stdout, stderr) => {
+      if (error === null) resolve();
+      else reject(new Error(`${stdout}${stderr}failed: ${[name, ...args].join(" ")} (${error.signal ?? error.code})`));
+    });
+  });
+}
+
+/**
+ * @param {string} name
+ * @param {readonly string[]} args
+ * @returns {[string, readonly string[]]}
+ */
+function commandOf(name, args) {
   // On Windows, `.bin` contains command files. Their shell would split arguments at spaces, and expand `%`.
-  if (IS_WINDOWS) run(process.execPath, [scriptOf(name), ...args], described);
-  else run(join(root, "node_modules", ".bin", name), args, described);
+  return IS_WINDOWS ? [process.execPath, [scriptOf(name), ...args]] : [join(root, "node_modules", ".bin", name), args];
 }
 
 /**

@@ -1,43 +1,40 @@
-// The modules of dist that are made of other files than TypeScript. A `.d.ts` in src declares each.
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+// The files that tsc does not write. A `.d.ts` in src declares each such module of dist. Each writer returns the paths of its files.
+import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { bundleBroker, bundleClient, bundleTesting } from "./bundles.mjs";
 import { bundleCommonJs } from "./commonjs-bundle.mjs";
-import { root, runTool } from "./project.mjs";
+import { filesIn, keepOnly, write } from "./files.mjs";
+import { root, startTool } from "../lib/project.mjs";
 
 const PUBLIC_FILES = ["admin", "backup", "cluster", "copy", "fetch", "group", "operations", "produce", "queue", "security", "statistics", "transaction"].map(
   (name) => `quire/v1/${name}.proto`,
 );
 const dist = (/** @type {string} */ path) => join(root, "dist", "src", path);
 
-/**
- * Leaves a file alone that is as it should be: programs that run from dist may be reading it.
- *
- * @param {string} path
- * @param {string} text
- */
-function write(path, text) {
-  if (!existsSync(path) || readFileSync(path, "utf8") !== text) writeFileSync(path, text);
-}
-
 /** Writes the types of the public messages, which `src/wire/messages/generated-message.ts` refines. */
-export function writeMessageTypes() {
-  const folder = join("src", "wire", "generated");
+export async function writeMessageTypes() {
+  const folder = "src/wire/generated";
   rmSync(join(root, folder), { recursive: true, force: true });
   const decoding = ["--longs=Number", "--enums=Number", "--defaults", "--oneofs"];
   const naming = ["--inputTemplate=%sInit", "--outputTemplate=%s", "--importFileExtension=.js", "--includeComments", "--grpcLib=@grpc/grpc-js"];
-  runTool("proto-loader-gen-types", [...decoding, ...naming, "--includeDirs=proto", `--outDir=${folder}`, "--", ...PUBLIC_FILES], { quiet: true });
+  await startTool("proto-loader-gen-types", [...decoding, ...naming, "--includeDirs=proto", `--outDir=${folder}`, "--", ...PUBLIC_FILES]);
+  return filesIn(folder);
 }
 
 /** Writes the codecs of Kafka's protocol into src and test, from the schemas in scripts/kafka-codec. */
 export async function writeKafkaCodecs() {
   const { GENERATED_FOLDERS, generateModules } = await import("../kafka-codec/modules.mjs");
-  const modules = generateModules();
-  for (const folder of GENERATED_FOLDERS) {
-    mkdirSync(join(root, folder), { recursive: true });
-    for (const name of readdirSync(join(root, folder))) if (!modules.has(`${folder}/${name}`)) rmSync(join(root, folder, name));
-  }
-  for (const [path, text] of modules) write(join(root, path), text);
+  const written = [...generateModules()].map(([path, text]) => write(path, text));
+  return keepOnly(written, ...GENERATED_FOLDERS);
+}
+
+/** Writes the descriptors that the reflection service sends. */
+export async function writeDescriptorSets() {
+  const [protocol, health] = ["dist/src/rpc/protocol.binpb", "dist/src/rpc/health.binpb"];
+  mkdirSync(dist("rpc"), { recursive: true });
+  await startTool("buf", ["build", "--path=proto/quire/v1", "--path=proto/google/rpc", `--output=${protocol}`]);
+  await startTool("buf", ["build", "node_modules/grpc-health-check/proto", `--output=${health}`]);
+  return [protocol, health];
 }
 
 /** Writes the `.proto` files as a module, so that no program reads them when it runs. */
@@ -49,7 +46,7 @@ export async function writeDescriptors() {
     join(root, "node_modules/grpc-health-check/proto/health/v1/health.proto"),
     join(root, "node_modules/@grpc/reflection/build/proto/grpc/reflection/v1/reflection.proto"),
   ]);
-  write(dist("wire/descriptors.js"), `export const services = ${JSON.stringify(services)};\nexport const types = ${JSON.stringify(types)};\n`);
+  return [write(dist("wire/descriptors.js"), `export const services = ${JSON.stringify(services)};\nexport const types = ${JSON.stringify(types)};\n`)];
 }
 
 /** Writes the module that `src/client/registry/google-files.d.ts` declares, with Google's licence. */
@@ -57,16 +54,17 @@ export function writeGoogleFiles() {
   const read = (/** @type {string} */ path) => readFileSync(join(root, "node_modules/protobufjs/google", path), "utf8");
   const files = { api: "api", descriptor: "descriptor", sourceContext: "source_context", types: "type" };
   const lines = Object.entries(files).map(([name, file]) => `export const ${name} = ${JSON.stringify(JSON.parse(read(`protobuf/${file}.json`)))};\n`);
-  write(dist("client/registry/google-files.js"), `/*!\n${read("LICENSE")}*/\n${lines.join("")}`);
+  return [write(dist("client/registry/google-files.js"), `/*!\n${read("LICENSE")}*/\n${lines.join("")}`)];
 }
 
 export async function writeBundles() {
-  for (const bundle of [bundleBroker, bundleClient, bundleTesting]) for (const { path, text } of await bundle()) write(path, text);
+  const bundles = await Promise.all([bundleBroker(), bundleClient(), bundleTesting()]);
+  return bundles.flat().map(({ path, text }) => write(path, text));
 }
 
 export async function writeCommonJs() {
-  mkdirSync(dist("commonjs"), { recursive: true });
-  for (const [path, text] of await bundleCommonJs()) write(path, text);
+  const written = [...(await bundleCommonJs())].map(([path, text]) => write(path, text));
+  return keepOnly(written, "dist/src/commonjs");
 }
 
 /**
@@ -74,7 +72,7 @@ export async function writeCommonJs() {
  * the bundled packages are beside it.
  */
 export async function writeMemberThread() {
-  const { build, stop } = await import("esbuild");
+  const { build } = await import("esbuild");
   const { outputFiles, metafile } = await build({
     absWorkingDir: root,
     entryPoints: [dist("client/consume/member-thread.js")],
@@ -89,10 +87,10 @@ export async function writeMemberThread() {
     // grpc-js loads it for two services of its own that this thread does not use.
     external: ["@grpc/proto-loader"],
   });
-  // Its process would run for as long as this one.
-  await stop();
-  write(dist("client/consume/member-thread-program.js"), `export const program = ${JSON.stringify(outputFiles[0]?.text)};\n`);
-  write(dist("client/consume/member-thread.licenses.txt"), licencesOf(Object.keys(metafile.inputs)));
+  return [
+    write(dist("client/consume/member-thread-program.js"), `export const program = ${JSON.stringify(outputFiles[0]?.text)};\n`),
+    write(dist("client/consume/member-thread.licenses.txt"), licencesOf(Object.keys(metafile.inputs))),
+  ];
 }
 
 /**

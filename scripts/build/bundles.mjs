@@ -1,7 +1,8 @@
 // Creates the modules that the files `src/*/*-bundle.d.ts` declare. Packages are not part of them.
 import { readFileSync } from "node:fs";
-import { dirname, join, relative, sep } from "node:path";
-import { root } from "./project.mjs";
+import { dirname, join, sep } from "node:path";
+import { root } from "../lib/project.mjs";
+import { filesIn } from "./files.mjs";
 
 const SOURCE = join(root, "dist", "src");
 /** The command line loads these folders too. A second copy of their classes would break `instanceof`. */
@@ -52,12 +53,8 @@ function importedBy(entry) {
  * @param {(file: string) => boolean} isShared
  */
 async function bundle(entry, name, isShared) {
-  /** @param {import("esbuild").OnResolveArgs} imported */
-  const separate = ({ path, resolveDir }) => {
-    const file = join(resolveDir, path);
-    if (!isShared(file) && !readFileSync(file, "utf8").includes("import.meta")) return undefined;
-    return { path: `./${relative(dirname(entry), file).replaceAll(sep, "/")}`, external: true };
-  };
+  const modules = filesIn("dist/src").flatMap((file) => (file.endsWith(".js") ? [join(root, file)] : []));
+  const external = modules.filter((file) => file !== entry && (isShared(file) || readFileSync(file, "utf8").includes("import.meta")));
   const { build } = await import("esbuild");
   const { outputFiles } = await build({
     absWorkingDir: SOURCE,
@@ -72,7 +69,7 @@ async function bundle(entry, name, isShared) {
     target: "node20",
     packages: "external",
     write: false,
-    plugins: [{ name: "separate modules", setup: (bundler) => bundler.onResolve({ filter: /^\./ }, separate) }],
+    external,
   });
   return outputFiles;
 }

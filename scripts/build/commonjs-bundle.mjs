@@ -2,7 +2,7 @@
 // condition `module-sync` comes before `require` in package.json. A process therefore has only one copy of each class.
 import { readFileSync } from "node:fs";
 import { basename, dirname, join, relative, sep } from "node:path";
-import { root } from "./project.mjs";
+import { root } from "../lib/project.mjs";
 
 const FOLDER = join(root, "dist", "src", "commonjs");
 

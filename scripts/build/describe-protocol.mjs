@@ -1,7 +1,7 @@
 // Turns `.proto` files into the tables that `src/wire/descriptors.d.ts` declares.
 import { resolve } from "node:path";
 import protobuf from "protobufjs";
-import { root } from "./project.mjs";
+import { root } from "../lib/project.mjs";
 
 /** @param {readonly string[]} paths absolute, or relative to the folder `proto` */
 export function describeProtocol(paths) {

@@ -1,0 +1,63 @@
+// The stages of the build, their inputs and their order.
+import { root } from "../lib/project.mjs";
+import { writeConsolePage } from "./console-page.mjs";
+import { filesIn } from "./files.mjs";
+import * as generate from "./generate.mjs";
+import { Stages } from "./stages.mjs";
+import { checkTypes, modulesAmong, removeLeftovers, SOURCE_FOLDERS, writeDeclarations, writeJavaScript } from "./typescript.mjs";
+
+const SETTINGS = ["package.json", "package-lock.json", "node_modules/.package-lock.json", "tsconfig.json", "scripts/lib/project.mjs"];
+
+/** @param {{ checksTypes: boolean }} options */
+export async function buildAll({ checksTypes }) {
+  const stages = new Stages(root, [...SETTINGS, ...filesIn("scripts/build")]);
+  const protos = filesIn("proto/quire", "proto/google");
+  await together([
+    stages.run("message-types", protos, generate.writeMessageTypes),
+    stages.run("kafka-codecs", filesIn("scripts/kafka-codec"), generate.writeKafkaCodecs),
+  ]);
+
+  const files = filesIn(...SOURCE_FOLDERS);
+  removeLeftovers(files);
+  const sources = files.filter((file) => file.endsWith(".ts"));
+  const ofPackage = sources.filter((file) => file.startsWith("src/"));
+  const ofPage = files.filter((file) => /^src\/(console\/web|base)\//.test(file));
+  await together([
+    buildModules(stages, sources, protos),
+    checksTypes && stages.run("types", sources, checkTypes),
+    stages.run("declarations", ofPackage, () => writeDeclarations(ofPackage)),
+    stages.run("descriptor-sets", [...protos, "buf.yaml"], generate.writeDescriptorSets),
+    stages.run("console-page", ofPage, writeConsolePage),
+  ]);
+  // The process of esbuild would otherwise run for as long as this one.
+  if (stages.hasWorked) await (await import("esbuild")).stop();
+}
+
+/**
+ * @param {Stages} stages
+ * @param {readonly string[]} sources
+ * @param {readonly string[]} protos
+ */
+async function buildModules(stages, sources, protos) {
+  const modules = modulesAmong(sources);
+  const written = await together([
+    stages.run("javascript", modules, (isUnchanged) => writeJavaScript(modules, isUnchanged)),
+    stages.run("descriptors", protos, generate.writeDescriptors),
+    stages.run("google-files", [], generate.writeGoogleFiles),
+  ]);
+  // The bundle for CommonJS also reads the declarations of the other bundles.
+  const inputs = [...written.flat(), ...sources].filter((file) => /^dist\/src\/.*\.js$|^src\/.*\.d\.ts$/.test(file));
+  // Each bundler looks for the files of the one before it.
+  await stages.run("bundles", inputs, async () => [await generate.writeMemberThread(), await generate.writeBundles(), await generate.writeCommonJs()].flat());
+}
+
+/**
+ * Like `Promise.all`, but fails only after all have ended, so that no tool still writes to dist after the build.
+ *
+ * @template T
+ * @param {readonly T[]} promises
+ */
+async function together(promises) {
+  await Promise.allSettled(promises);
+  return Promise.all(promises);
+}
