@@ -1,30 +1,61 @@
-// `npm run check`: runs every check that is not a test: types, format, lint, import rules, protocol, dead code.
+// `npm run check -- [STEP …]`: runs every check that is not a test, two at a time, and prints the time of each.
 import { spawnSync } from "node:child_process";
 import { readCommandLine } from "./lib/command-line.mjs";
-import { root, run, runTool } from "./lib/project.mjs";
+import { root, start, startTool } from "./lib/project.mjs";
 
+/** Released programs and brokers speak the protocols of these commits. */
 const RELEASES = { "0.1.0": "3cdeabf", "0.2.0": "c0ded637" };
+const STEPS_AT_ONCE = 2;
 
-readCommandLine("npm run check\n\nRuns every check that is not a test. Has no options.");
-await import("./build.mjs");
+/**
+ * The slowest steps come first, so that none of them runs alone at the end. A step that is skipped returns `{ skipped: reason }`.
+ * @type {Record<string, () => Promise<any>>}
+ */
+const STEPS = {
+  lint: () => startTool("biome", ["ci", "--error-on-warnings", "--log-level=error", "--colors=off", "--max-diagnostics=100", "."]),
+  types: () => start(process.execPath, ["scripts/build.mjs", "--check-types"]),
+  "dead-code": () => startTool("knip", ["--no-progress"]),
+  "console-types": () => startTool("tsc", ["--project", "src/console/web"]),
+  imports: () => start(process.execPath, ["dist/scripts/lint/main.js"]),
+  protocol: () => startTool("buf", ["lint", "proto"]),
+  ...Object.fromEntries(Object.entries(RELEASES).map(([release, commit]) => [`protocol-of-${release}`, () => checkCompatibility(commit)])),
+};
 
-step("types of the console's page", () => runTool("tsc", ["-p", "src/console/web"], { quiet: true }));
-step("imports", () => run(process.execPath, ["dist/scripts/lint/main.js"], { quiet: true }));
-step("format, lint", () => runTool("biome", ["ci", "--error-on-warnings", "--log-level=error", "--colors=off", "--max-diagnostics=100", "."], { quiet: true }));
-step("protocol: lint", () => runTool("buf", ["lint"], { quiet: true }));
-for (const [release, commit] of Object.entries(RELEASES)) step(`protocol: compatible with ${release}`, () => checkProtocolCompatibility(commit));
-step("dead code", () => runTool("knip", ["--no-progress"], { quiet: true }));
-
-/** @param {string} name @param {() => string | void} check Returns why it was skipped, if it was. */
-function step(name, check) {
-  const skipped = check();
-  console.log(`${skipped ? "skipped" : "ok     "} ${name}${skipped ? `: ${skipped}` : ""}`);
+const USAGE = `npm run check -- [STEP …]\n\nRuns every check that is not a test, or only the named steps: ${Object.keys(STEPS).join(", ")}.`;
+const { positionals } = readCommandLine(USAGE, { allowPositionals: true });
+const unknown = positionals.find((name) => !Object.hasOwn(STEPS, name));
+if (unknown !== undefined) {
+  console.error(`Unknown step '${unknown}'\n\n${USAGE}`);
+  process.exit(2);
 }
 
-/** @param {string} commit Released programs and brokers speak the protocol of this commit. */
-function checkProtocolCompatibility(commit) {
-  if (git("cat-file", "-e", `${commit}:proto`).status !== 0) return `needs commit ${commit} in the git history`;
-  runTool("buf", ["breaking", "--against", `.git#ref=${git("rev-parse", commit).stdout.trim()}`], { quiet: true });
+await runStep("build", () => import("./build.mjs"));
+const waiting = Object.entries(STEPS).filter(([name]) => positionals.length === 0 || positionals.includes(name));
+await Promise.all(Array.from({ length: STEPS_AT_ONCE }, runWaitingSteps));
+
+async function runWaitingSteps() {
+  for (let step = waiting.shift(); step !== undefined; step = waiting.shift()) await runStep(...step);
+}
+
+/** @param {string} name @param {() => Promise<any>} check */
+async function runStep(name, check) {
+  const startedAt = performance.now();
+  const report = (/** @type {string} */ outcome, detail = "") =>
+    console.log(`${outcome.padEnd(7)} ${((performance.now() - startedAt) / 1000).toFixed(1).padStart(5)} s  ${name}${detail}`);
+  try {
+    const { skipped } = (await check()) ?? {};
+    if (skipped) report("skipped", `: ${skipped}`);
+    else report("ok");
+  } catch (thrown) {
+    report("FAILED", `\n${thrown.message}`);
+    process.exitCode = 1;
+  }
+}
+
+/** @param {string} commit */
+async function checkCompatibility(commit) {
+  if (git("cat-file", "-e", `${commit}:proto`).status !== 0) return { skipped: `needs commit ${commit} in the git history` };
+  await startTool("buf", ["breaking", "proto", "--against", `.git#ref=${git("rev-parse", commit).stdout.trim()}`]);
 }
 
 /** @param {string[]} args */

@@ -33,38 +33,30 @@ export function run(command, args, { quiet = false, doing = [command, ...args].j
 }
 
 /**
- * Runs a program of an installed package.
- * @param {string} name
+ * Runs a command in the project's folder while other work continues. Rejects with its output if it fails.
+ * @param {string} command
  * @param {readonly string[]} args
- * @param {{ quiet?: boolean, doing?: string }} [options]
+ * @param {string} [doing]
+ * @returns {Promise<string>} its standard output
  */
-export function runTool(name, args, options) {
-  run(...commandOf(name, args), { doing: [name, ...args].join(" "), ...options });
-}
-
-/**
- * Like `runTool`, but lets other work run meanwhile. Rejects with the program's output if it fails.
- * @param {string} name
- * @param {readonly string[]} args
- * @returns {Promise<void>}
- */
-export function startTool(name, args) {
+export function start(command, args, doing = [command, ...args].join(" ")) {
   return new Promise((resolve, reject) => {
-    execFile(...commandOf(name, args), { cwd: root, maxBuffer: OUTPUT_BYTES_MAX }, (error, stdout, stderr) => {
-      if (error === null) resolve();
-      else reject(new Error(`${stdout}${stderr}failed: ${[name, ...args].join(" ")} (${error.signal ?? error.code})`));
+    execFile(command, args, { cwd: root, maxBuffer: OUTPUT_BYTES_MAX }, (error, stdout, stderr) => {
+      if (error === null) resolve(stdout);
+      else reject(new Error(`${stdout}${stderr}failed: ${doing} (${error.signal ?? error.code})`));
     });
   });
 }
 
 /**
+ * Like `start`, for a program of an installed package.
  * @param {string} name
  * @param {readonly string[]} args
- * @returns {[string, readonly string[]]}
  */
-function commandOf(name, args) {
+export function startTool(name, args) {
+  const doing = [name, ...args].join(" ");
   // On Windows, `.bin` contains command files. Their shell would split arguments at spaces, and expand `%`.
-  return IS_WINDOWS ? [process.execPath, [scriptOf(name), ...args]] : [join(root, "node_modules", ".bin", name), args];
+  return IS_WINDOWS ? start(process.execPath, [scriptOf(name), ...args], doing) : start(join(root, "node_modules", ".bin", name), args, doing);
 }
 
 /**

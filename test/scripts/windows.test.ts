@@ -15,7 +15,7 @@ test("cmd.exe knows the first word of every npm script", () => {
 
 test("on Windows, the build runs its tools without a shell, which would split and expand their arguments", () => {
   const program = `Object.defineProperty(process, "platform", { value: "win32" });
-    const { runTool } = await import(${JSON.stringify(pathToFileURL("scripts/lib/project.mjs").href)});
-    runTool("tsc", ["--version"]);`;
+    const { startTool } = await import(${JSON.stringify(pathToFileURL("scripts/lib/project.mjs").href)});
+    process.stdout.write(await startTool("tsc", ["--version"]));`;
   assert.match(execFileSync(process.execPath, ["--input-type=module", "--eval", program], { encoding: "utf8" }), /^Version \d/);
 });
