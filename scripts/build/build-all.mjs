@@ -26,7 +26,7 @@ export async function buildAll({ checksTypes }) {
     buildModules(stages, sources, protos),
     checksTypes && stages.run("types", sources, checkTypes),
     stages.run("declarations", ofPackage, () => writeDeclarations(ofPackage)),
-    stages.run("descriptor-sets", [...protos, "buf.yaml"], generate.writeDescriptorSets),
+    stages.run("descriptor-sets", [...protos, "proto/buf.yaml"], generate.writeDescriptorSets),
     stages.run("console-page", ofPage, writeConsolePage),
   ]);
   // The process of esbuild would otherwise run for as long as this one.

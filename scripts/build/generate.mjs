@@ -32,7 +32,7 @@ export async function writeKafkaCodecs() {
 export async function writeDescriptorSets() {
   const [protocol, health] = ["dist/src/rpc/protocol.binpb", "dist/src/rpc/health.binpb"];
   mkdirSync(dist("rpc"), { recursive: true });
-  await startTool("buf", ["build", "--path=proto/quire/v1", "--path=proto/google/rpc", `--output=${protocol}`]);
+  await startTool("buf", ["build", "proto", "--path=proto/quire/v1", "--path=proto/google/rpc", `--output=${protocol}`]);
   await startTool("buf", ["build", "node_modules/grpc-health-check/proto", `--output=${health}`]);
   return [protocol, health];
 }

@@ -1,12 +1,10 @@
 version: v2
-modules:
-  - path: proto
 lint:
   use:
     - STANDARD
     - COMMENTS
   ignore:
-    - proto/google
+    - google
 breaking:
   use:
     - FILE
@@ -16,10 +14,10 @@ breaking:
   # In 0.1.0 these files lacked the options of Google's own, so that the generated code clashed with Google's packages.
   ignore_only:
     FILE_SAME_JAVA_MULTIPLE_FILES:
-      - proto/google
+      - google
     FILE_SAME_JAVA_OUTER_CLASSNAME:
-      - proto/google
+      - google
     FILE_SAME_JAVA_PACKAGE:
-      - proto/google
+      - google
     FILE_SAME_OBJC_CLASS_PREFIX:
-      - proto/google
+      - google
