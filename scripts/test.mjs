@@ -3,10 +3,10 @@ import { readCommandLine } from "./lib/command-line.mjs";
 
 const USAGE = `npm test -- [--all | PART_OF_A_PATH …]
 
-Runs the tests. Without arguments, leaves out test/system, whose tests start real clusters.
+Runs the tests. Without arguments, leaves out the slow ones: test/system and *.slow.test.ts.
 With parts of paths, runs the matching files and prints the name of each test.`;
 
 const { values, positionals: parts } = readCommandLine(USAGE, { allowPositionals: true, options: { all: { type: "boolean" } } });
 await import("./build.mjs");
 const { runTests } = await import("../dist/scripts/test/run-tests.js");
-process.exitCode = (await runTests({ parts, withSystem: values.all || parts.length > 0 })) ? 0 : 1;
+process.exitCode = (await runTests({ parts, withSlow: values.all || parts.length > 0 })) ? 0 : 1;

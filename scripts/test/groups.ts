@@ -1,15 +1,16 @@
 const FILES_PER_GROUP_MAX = 24;
 
-export const isSystemTest = (file: string): boolean => file.startsWith("test/system/");
+/** Real clusters, long simulations and other programs. CI runs these files, but `npm test` leaves them out. */
+export const isSlow = (file: string): boolean => file.startsWith("test/system/") || file.endsWith(".slow.test.ts");
 
 /**
  * Divides test files into the groups that share a process. Neighbours load the same modules, so a group stays within one folder of `test`. The division depends
- * only on the names: if one file disturbs another, it does so in every run. A system test runs alone, because it takes long enough to be worth a process.
+ * only on the names: if one file disturbs another, it does so in every run. A slow file runs alone and early, so that no core is idle at the end.
  */
 export function groupsOf(files: readonly string[]): string[][] {
   const folders = new Map<string, string[]>();
-  for (const file of [...files].sort()) {
-    const folder = isSystemTest(file) ? file : (file.split("/")[1] ?? "");
+  for (const file of [...files].sort().sort((a, b) => Number(isSlow(b)) - Number(isSlow(a)))) {
+    const folder = isSlow(file) ? file : (file.split("/")[1] ?? "");
     folders.set(folder, [...(folders.get(folder) ?? []), file]);
   }
   return [...folders.values()].flatMap((neighbours) => {

@@ -8,6 +8,7 @@ import asyncHooks from "node:async_hooks";
 import { createRequire } from "node:module";
 import type { TestContext, TestOptions } from "node:test";
 import { pathToFileURL } from "node:url";
+import { setFlagsFromString } from "node:v8";
 
 type Body = (t: TestContext) => void | Promise<void>;
 type TestArguments = [name: string, body: Body] | [name: string, options: TestOptions, body: Body];
@@ -32,6 +33,9 @@ const nodeTest: typeof import("node:test") = createRequire(import.meta.url)("nod
 let collecting: Declarations | undefined;
 
 export function runGroup({ files, timeoutMsPerFile }: Group): void {
+  // Most code of a test runs too briefly to repay V8's optimizing compiler, which would take a third of the CPU time. Later versions lack the flag.
+  if (process.versions.node.startsWith("20.")) setFlagsFromString("--interrupt-budget=1000000");
+
   let failFile: (error: unknown) => void = () => undefined;
   // Between files, `node:test` reports these errors itself.
   for (const event of ["uncaughtException", "unhandledRejection"]) process.on(event, (error) => failFile(error));

@@ -3,14 +3,14 @@ import { availableParallelism, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { run } from "node:test";
 import { fileURLToPath } from "node:url";
-import { groupsOf, isSystemTest } from "./groups.js";
+import { groupsOf, isSlow } from "./groups.js";
 import type { Group } from "./run-group.js";
 import { TestReport } from "./test-report.js";
 
 export interface TestSelection {
   /** Runs only the files whose path contains one of these, if there are any. */
   readonly parts: readonly string[];
-  readonly withSystem: boolean;
+  readonly withSlow: boolean;
   /** The folder that contains the compiled folder `test`. Default: `dist`. */
   readonly folder?: string;
 }
@@ -22,8 +22,8 @@ const TIMEOUT_MS_PER_FILE = 10 * 60_000;
 const PROCESSES = Math.min(availableParallelism() + 1, 8);
 
 /** Runs the tests and prints the report. Returns whether all passed. */
-export async function runTests({ parts, withSystem, folder = DIST }: TestSelection): Promise<boolean> {
-  const files = testFilesIn(folder).filter((file) => (parts.length === 0 || parts.some((part) => file.includes(part))) && (withSystem || !isSystemTest(file)));
+export async function runTests({ parts, withSlow, folder = DIST }: TestSelection): Promise<boolean> {
+  const files = testFilesIn(folder).filter((file) => (parts.length === 0 || parts.some((part) => file.includes(part))) && (withSlow || !isSlow(file)));
   if (files.length === 0) {
     console.error(parts.length === 0 ? "there are no tests" : `no path of a test contains ${parts.join(" or ")}`);
     return false;
@@ -42,7 +42,7 @@ export async function runTests({ parts, withSystem, folder = DIST }: TestSelecti
   const programs = groupsOf(files).map((group) => writeProgram(group, { compiled: folder, scratch }));
   // The longer limit also ends a process that a test has kept alive.
   for await (const event of run({ files: programs, concurrency: PROCESSES, timeout: 1.5 * TIMEOUT_MS_PER_FILE })) report.add(event);
-  if (!withSystem) console.log("\ntest/system was left out; `npm test -- --all` includes it, as CI does.");
+  if (!withSlow) console.log("\ntest/system and *.slow.test.ts were left out; `npm test -- --all` includes them, as CI does.");
   return report.end(performance.now() - startMs);
 }
 

@@ -16,7 +16,7 @@ function run(files: Record<string, string>) {
       writeFileSync(join(folder, `test/x/${name}.test.js`), `import { after, afterEach, before, describe, test } from "node:test";\n${code}`);
     }
     const main = `import { runTests } from ${JSON.stringify(new URL("../../scripts/test/run-tests.js", import.meta.url))};
-      process.exitCode = (await runTests({ parts: [], withSystem: true, folder: ${JSON.stringify(folder)} })) ? 0 : 1;`;
+      process.exitCode = (await runTests({ parts: [], withSlow: true, folder: ${JSON.stringify(folder)} })) ? 0 : 1;`;
     writeFileSync(join(folder, "main.js"), main);
     return spawnSync(process.execPath, [join(folder, "main.js")], { encoding: "utf8", env: { ...process.env, NODE_TEST_CONTEXT: undefined } });
   } finally {
@@ -71,12 +71,12 @@ for (const [what, body] of Object.entries({
   });
 }
 
-test("groups stay within a folder, have even sizes, and contain each file once", () => {
+test("groups stay within a folder, have even sizes, and follow the slow files", () => {
   const broker = Array.from({ length: 50 }, (_, at) => `test/broker/${100 + at}.test.ts`);
-  const groups = groupsOf(["test/system/b.test.ts", "test/system/a.test.ts", ...broker, "test/base/a.test.ts"]);
+  const groups = groupsOf(["test/system/b.test.ts", "test/broker/a.slow.test.ts", ...broker, "test/base/a.test.ts"]);
   assert.deepEqual(
     groups.map(({ length }) => length),
-    [1, 17, 16, 17, 1, 1],
+    [1, 1, 1, 17, 16, 17],
   );
-  assert.deepEqual(groups.slice(1, 4).flat(), broker);
+  assert.deepEqual(groups.slice(3).flat(), broker);
 });
