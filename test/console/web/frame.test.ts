@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Page } from "playwright-core";
 import { withoutBrowser } from "../../support/browser.js";
-import { openConsole, PHONE } from "./open-console.js";
+import { openConsole, PHONE, WIDE } from "./open-console.js";
 
 const options = { skip: withoutBrowser };
 
@@ -40,7 +40,7 @@ test("no page scrolls sideways on a phone, loads anything from elsewhere, or nee
 
 test("tablets and small windows have no sideways scroll in the widest tables, even while all values of a broker stand out", options, async (t) => {
   const struggling = { diskFullInMs: 22_380_000, syncMs: 900, eventLoopDelayMs: 339, cpu: 1.9, memoryBytes: 2e9 };
-  const { page, open } = await openConsole(t, undefined, { brokers: [struggling] });
+  const { page, open } = await openConsole(t, undefined, { brokers: [struggling] }, WIDE);
   for (const path of ["/topics", "/groups", "/queues", "/queues/orders/mailer?state=running", "/brokers"]) {
     await open(path);
     for (const width of [768, 901, 1024, 1101]) {
@@ -87,7 +87,7 @@ test("the keyboard filters a list, moves through it, opens a row and closes a di
 });
 
 test("a hidden tab requests nothing", options, async (t) => {
-  const { page } = await openConsole(t, "/");
+  const { page } = await openConsole(t, "/", {}, WIDE);
   let requests = 0;
   page.on("request", () => requests++);
   await page.clock.runFor(10_000);

@@ -13,6 +13,8 @@ const PAGE = join(process.cwd(), "dist/src/console/web");
 const TYPES: Readonly<Record<string, string>> = { ".html": "text/html; charset=utf-8", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml" };
 
 export interface MockOptions {
+  /** Default: any free port. */
+  readonly port?: number;
   readonly scenario?: Scenario;
   readonly readOnly?: boolean;
   readonly playground?: boolean;
@@ -64,7 +66,7 @@ export async function startMockServer(options: MockOptions = {}): Promise<MockSe
     if (answer === undefined) json(response, { reason: "NOT_FOUND", message: `${path.at(-1)} does not exist; look into the list` }, 404);
     else json(response, answer);
   });
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  await new Promise<void>((resolve) => server.listen(options.port ?? 0, "127.0.0.1", resolve));
   const { port } = server.address() as AddressInfo;
   return {
     url: `http://127.0.0.1:${port}`,

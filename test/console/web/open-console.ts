@@ -1,6 +1,7 @@
 import type { TestContext } from "node:test";
 import type { BrowserContextOptions, Page } from "playwright-core";
-import { openPage } from "../../support/browser.js";
+import { freePorts } from "../../../src/local-cluster/free-ports.js";
+import { openPage, SharedPage } from "../../support/browser.js";
 import { type MockOptions, type MockServer, startMockServer } from "./mock-server.js";
 
 /** The time in the browser and in the mock cluster. */
@@ -17,17 +18,29 @@ interface OpenConsole {
   readonly open: (path: string) => Promise<void>;
 }
 
-/** Opens a page of the console, which shows a mock cluster. Times are in UTC. @param path undefined opens no page yet */
-export async function openConsole(
-  t: TestContext,
-  path: string | undefined,
-  mock: MockOptions = {},
-  browser: BrowserContextOptions = WIDE,
-): Promise<OpenConsole> {
-  const server = await startMockServer({ now: () => NOW_MS, ...mock });
-  t.after(() => server.close());
-  const page = await openPage(t, { timezoneId: "UTC", ...browser });
+const ZONE = { timezoneId: "UTC" };
+
+async function atFixedTime(opening: Promise<Page>): Promise<Page> {
+  const page = await opening;
   await page.clock.setFixedTime(NOW_MS);
+  return page;
+}
+
+const widePage = new SharedPage((browser) => atFixedTime(browser.newPage({ ...ZONE, ...WIDE })));
+/** With another port, Chromium would start another process for the page. */
+const [port = 0] = await freePorts(1);
+
+/**
+ * Opens a page of the console, which shows a mock cluster. Times are in UTC.
+ *
+ * @param path undefined opens no page yet
+ * @param window gives the test a window of its own, which it needs to change the size or the clock, or to add listeners. Default: a shared, wide one
+ */
+export async function openConsole(t: TestContext, path: string | undefined, mock: MockOptions = {}, window?: BrowserContextOptions): Promise<OpenConsole> {
+  const page = await (window === undefined ? widePage.borrow(t) : atFixedTime(openPage(t, { ...ZONE, ...window })));
+  const server = await startMockServer({ now: () => NOW_MS, port, ...mock });
+  // A hook would be skipped after an error of the page, and the next test needs the port.
+  t.signal.addEventListener("abort", () => void server.close());
   const open = async (other: string): Promise<void> => {
     await page.goto(server.url + other);
     await page.getByRole("heading", { level: 1 }).waitFor();

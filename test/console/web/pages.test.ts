@@ -53,8 +53,6 @@ test("a limit of the retention that is not edited keeps its exact value", option
   await page.getByRole("button", { name: "Change the retention" }).click();
   await page.getByText("The retention of orders was changed").waitFor();
   assert.deepEqual(server.changes[0]?.body, { settings: { retentionMs: 120_000, retentionBytes: 2_000_000_000 } });
-  // The page goes on polling, and `route.fetch` rejects once the server has closed.
-  await page.unrouteAll({ behavior: "ignoreErrors" });
 });
 
 test("a second click on “Next” while the page loads does not count as another page", options, async (t) => {
