@@ -72,29 +72,27 @@ function replace(file: string, content: string): void {
   renameSync(`${file}.new`, file);
 }
 
-test("a cluster is founded by brokers in neighbouring steps of the change, and reaches `require` one broker at a time", async (context) => {
+// test/system/change-to-security.test.ts takes every broker through every step.
+test("brokers in neighbouring steps of the change to TLS found a cluster, and replicate", async (context) => {
   await Promise.all([restart(1, undefined), restart(2, "allow"), restart(3, "allow")]);
   const plain = await client(context, undefined);
   await untilComplete(plain, { brokers: 3, timeoutMs: WAIT_MS_MAX });
   await plain.topic("orders").create({ partitions: 1, replicas: 3 });
-  await restart(1, "allow");
-  for (const id of IDS) {
-    await replicate(plain);
+  await replicate(plain);
+  for (const id of [1, 2]) {
     await restart(id, "prefer");
+    await replicate(plain);
   }
   await plain.close();
   const secure = await client(context, read(caFile));
-  for (const id of IDS) {
-    await replicate(secure);
-    await restart(id, "require");
-  }
+  await restart(3, "require");
   await replicate(secure);
   assert.deepEqual(
     lines.filter((line) => line.includes("does not use TLS")),
     [],
     "no broker in `prefer` has tried a connection without TLS",
   );
-  await assert.rejects(connect({ brokers: addresses }), { reason: "ENCRYPTION_REQUIRED" });
+  await assert.rejects(connect({ brokers: addresses.slice(2) }), { reason: "ENCRYPTION_REQUIRED" });
 });
 
 test("records are acknowledged while a burst of connections waits for handshakes, of which many break off", async (context) => {
