@@ -154,7 +154,7 @@ test("closing the application waits for a running handler, delivers what it emit
 });
 
 test("an event is done when its observable completes, however many values it has emitted", async (t) => {
-  const { cluster: memory, quire: client, topic } = await clusterWithTopic(t);
+  const { cluster: memory, quire: client, topic } = await clusterWithTopic(t, { brokers: 1 });
   const server = new QuireServer({ client, group: "import" });
   server.addHandler(topic.name, async () => range(0, 20_000), true);
   await server.listen(assert.ifError);
@@ -167,7 +167,7 @@ test("an event is done when its observable completes, however many values it has
 });
 
 test("an asynchronous handler keeps its slot until it ends, also after its signal is aborted", async (t) => {
-  const { cluster: memory, quire: client, topic } = await clusterWithTopic(t);
+  const { cluster: memory, quire: client, topic } = await clusterWithTopic(t, { brokers: 1 });
   const server = new QuireServer({ client, group: "slow" });
   const ends: (() => void)[] = [];
   server.addHandler(topic.name, () => new Promise<void>((end) => ends.push(end)), true);

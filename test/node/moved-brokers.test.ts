@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { type TestContext, test } from "node:test";
+import { after, before, test } from "node:test";
 import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
 import { resolve } from "../../src/config/resolve.js";
 import { freePorts } from "../../src/local-cluster/free-ports.js";
@@ -15,11 +15,9 @@ class MovingCluster {
   readonly #brokers = new Map<number, RunningBroker>();
   readonly ports = new Map<number, number>();
 
-  constructor(t: TestContext) {
-    t.after(async () => {
-      await Promise.all([...this.#brokers.values()].map((broker) => broker.stop()));
-      fs.rmSync(this.#folder, { recursive: true, force: true });
-    });
+  async close(): Promise<void> {
+    await Promise.all([...this.#brokers.values()].map((broker) => broker.stop()));
+    fs.rmSync(this.#folder, { recursive: true, force: true });
   }
 
   async move(...nodeIds: readonly number[]): Promise<void> {
@@ -52,12 +50,16 @@ class MovingCluster {
   }
 }
 
-test("a broker finds others that have moved, although it knows only their old addresses", async (t) => {
-  const cluster = new MovingCluster(t);
+const cluster = new MovingCluster();
+before(async () => {
   await cluster.move(1, 2, 3, 4);
   await cluster.start(1, 2, 3);
   await cluster.start(4);
   await cluster.untilWhole();
+});
+after(() => cluster.close());
+
+test("a broker finds others that have moved, although it knows only their old addresses", async () => {
   for (const moved of [[2], [2, 3, 4]]) {
     await cluster.stop(...moved);
     await cluster.move(...moved);
@@ -66,12 +68,7 @@ test("a broker finds others that have moved, although it knows only their old ad
   }
 });
 
-test("brokers that have all moved at once find each other through the new `peers`", async (t) => {
-  const cluster = new MovingCluster(t);
-  await cluster.move(1, 2, 3, 4);
-  await cluster.start(1, 2, 3);
-  await cluster.start(4);
-  await cluster.untilWhole();
+test("brokers that have all moved at once find each other through the new `peers`", async () => {
   await cluster.stop(1, 2, 3, 4);
   await cluster.move(1, 2, 3, 4);
   await cluster.start(1, 2, 3, 4);

@@ -16,7 +16,7 @@ before(async () => {
   if (skip) return;
   server = await PostgresServer.start();
   pool = server.pool({ max: 20 });
-  cluster = await startTestCluster({ seed: 1 });
+  cluster = await startTestCluster({ brokers: 1, seed: 1 });
   quire = await cluster.connect();
 });
 after(() => Promise.all([cluster?.stop(), server?.[Symbol.asyncDispose]()]));
@@ -323,15 +323,17 @@ test("without notifications the relay polls, and it deletes only records that we
 test("concurrent writers, competing relays, broken connections and a dead broker leave each account's records equal to its ledger", {
   skip,
 }, async (context) => {
-  const scene = await create(context, 3);
+  const replicated = await startTestCluster({ seed: 1 });
+  const clients = [await replicated.connect(), await replicated.connect(), await replicated.connect()] as const;
+  const scene = await Scene.create(context, clients[0], pool, 3);
   const accounts = ["a", "b", "c", "d"];
   await pool.query("CREATE TABLE ledger (account text PRIMARY KEY, entries text[] NOT NULL DEFAULT '{}')");
   await pool.query("INSERT INTO ledger SELECT unnest($1::text[])", [accounts]);
   const relays = server.pool({ application_name: "relays" });
   // Leases that expire in the middle of deliveries make the relays compete.
-  for (const client of [quire, await cluster.connect(), await cluster.connect()])
-    await scene.relay({ quire: client, pool: relays, leaseMs: 100, recordsMax: 25 });
-  const faults = new Map<number, () => unknown>([[30, () => cluster.kill(2)]]);
+  for (const client of clients) await scene.relay({ quire: client, pool: relays, leaseMs: 100, recordsMax: 25 });
+  context.after(() => replicated.stop());
+  const faults = new Map<number, () => unknown>([[30, () => replicated.kill(2)]]);
   for (const at of [10, 20, 40]) faults.set(at, () => pool.query("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'relays'"));
   const write = async (writer: number): Promise<void> => {
     for (let at = 0; at < 50; at++) {

@@ -17,7 +17,7 @@ before(async () => {
   if (skip) return;
   server = await PostgresServer.start();
   pool = server.pool({ max: 20 });
-  cluster = await startTestCluster({ seed: 1 });
+  cluster = await startTestCluster({ brokers: 1, seed: 1 });
   quire = await cluster.connect();
 });
 after(() => Promise.all([cluster?.stop(), server?.[Symbol.asyncDispose]()]));

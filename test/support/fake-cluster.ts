@@ -75,7 +75,10 @@ export class FakeCluster {
   readonly groups = new FakeGroups(this);
   readonly statistics = new FakeStatistics();
   readonly topics = new Map<string, { readonly topicId: string; readonly partitions: FakePartition[]; batchBytesMax: number }>();
+  /** The metadata streams. */
   readonly watchers = new Set<() => void>();
+  /** The Subscribe streams, which also learn of new records. */
+  readonly readers = new Set<() => void>();
   /** Chooses the fault of each batch. May delay the answer. */
   onBatch: (batch: ProduceBatch, broker: FakeNode) => BatchFault | Promise<BatchFault> = () => undefined;
   /** Accepts a batch after a refused one of the same run, like a broker that does not know runs. */
@@ -187,7 +190,7 @@ export class FakeCluster {
     const baseOffset = log.nextOffset;
     log.batches.push({ ...batch, baseOffset, term: log.term, body: Buffer.from(batch.body) });
     log.nextOffset += batch.recordCount;
-    this.changed();
+    for (const reader of this.readers) reader();
     return baseOffset;
   }
 
@@ -239,7 +242,7 @@ export class FakeCluster {
   }
 
   changed(): void {
-    for (const watcher of this.watchers) watcher();
+    for (const watcher of [...this.watchers, ...this.readers]) watcher();
   }
 }
 

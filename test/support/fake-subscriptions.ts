@@ -27,7 +27,7 @@ export class FakeSubscriptions {
     this.#call = call;
     broker.subscribeStreams += 1;
     const pump = (): void => this.#pump();
-    broker.cluster.watchers.add(pump);
+    broker.cluster.readers.add(pump);
     const heartbeat = setInterval(() => {
       if (!broker.isSilent) call.write({ step: "heartbeat", heartbeat: {} });
       pump();
@@ -36,7 +36,7 @@ export class FakeSubscriptions {
     call.on("error", () => {});
     call.on("end", () => call.end());
     call.on("cancelled", () => {
-      broker.cluster.watchers.delete(pump);
+      broker.cluster.readers.delete(pump);
       clearInterval(heartbeat);
     });
   }

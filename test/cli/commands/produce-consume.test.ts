@@ -241,10 +241,10 @@ test("consume ends without a message when its output is closed", async () => {
 test("a closed pipe neither hides a failure nor stops produce", async () => {
   cluster.createTopic("unheard", 1);
   const produce = ["produce", "unheard", "--key-separator", ":", "--json"];
-  for (const stream of ["stdout", "stderr"] as const) {
-    const { code } = await inOwnProcess(produce, { input: `no key\nk:${stream}\n`, onStart: (child) => child[stream]?.destroy() });
-    assert.deepEqual([code, cluster.records("unheard").at(-1)?.value], [1, stream]);
-  }
+  const codeWithout = async (stream: "stdout" | "stderr"): Promise<QuireResult["code"]> =>
+    (await inOwnProcess(produce, { input: `no key\nk:${stream}\n`, onStart: (child) => child[stream]?.destroy() })).code;
+  assert.deepEqual(await Promise.all([codeWithout("stdout"), codeWithout("stderr")]), [1, 1]);
+  assert.deepEqual(cluster.values("unheard").sort(), ["stderr", "stdout"]);
 });
 
 test("topic explain works without a topic, and refuses unsafe settings", async () => {

@@ -75,7 +75,7 @@ test("a damaged compressed batch is refused, and later ones can still be read", 
   const { cluster, quire } = await connected(context);
   const good = batchOf(VALUES);
   const packed = gzipSync(good.body);
-  const bomb = gzipSync(Buffer.alloc(80 * MIB));
+  const bomb = gzipSync(Buffer.alloc(80 * MIB), { level: 1 });
   const stored = (change: Partial<RecordBatch>): RecordBatch => {
     const body = change.body ?? packed;
     return {

@@ -52,12 +52,15 @@ test("with acks none, a client needs no producer id and no sequences", async (co
 });
 
 test("after a batch with an unknown outcome is given up, the next one begins a new epoch", async (context) => {
-  const { cluster, quire } = await connected(context, { deliveryTimeoutMs: 300 });
+  const { cluster, quire, clock } = await connected(context);
   cluster.createTopic("t");
   const topic = quire.topic<string>("t");
   await topic.send("a");
   cluster.onBatch = () => "drop";
-  await assert.rejects(topic.send("b"), { reason: "WRITE_OUTCOME_UNKNOWN" });
+  const givenUp = assert.rejects(topic.send("b"), { reason: "WRITE_OUTCOME_UNKNOWN" });
+  await until(() => cluster.received.length > 2, "the batch is sent again");
+  clock.stall(30_000);
+  await givenUp;
   cluster.onBatch = () => undefined;
   await topic.send("c");
   await topic.send("d");

@@ -218,10 +218,13 @@ test("a send is rejected at its deadline if there is no leader", async (context)
 });
 
 test("a send without an answer is rejected at its deadline, with an unknown outcome", async (context) => {
-  const { cluster, quire } = await connected(context, { deliveryTimeoutMs: 300 });
+  const { cluster, quire, clock } = await connected(context, { deliveryTimeoutMs: 5_000 });
   cluster.createTopic("t");
   cluster.onBatch = () => "append-only";
-  await assert.rejects(quire.topic("t").send("x"), { reason: "WRITE_OUTCOME_UNKNOWN" });
+  const rejected = assert.rejects(quire.topic("t").send("x"), { reason: "WRITE_OUTCOME_UNKNOWN" });
+  await until(() => cluster.received.length === 1, "the batch is in flight");
+  clock.stall(5_000);
+  await rejected;
 });
 
 test("a request states its time limit", async (context) => {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { clusterWithTopic } from "../../testing/support.js";
 
 test("a partition number beyond 32 bits cancels no job of another partition", async (t) => {
-  const { topic } = await clusterWithTopic(t);
+  const { topic } = await clusterWithTopic(t, { brokers: 1 });
   const queue = topic.queue("group");
   await queue.create();
   const { offset } = await topic.send(1);
@@ -12,7 +12,7 @@ test("a partition number beyond 32 bits cancels no job of another partition", as
 });
 
 test("a dead letter waits from the time at which it is retried", async (t) => {
-  const { cluster, topic } = await clusterWithTopic(t);
+  const { cluster, topic } = await clusterWithTopic(t, { brokers: 1 });
   const queue = topic.queue("group");
   await queue.create();
   await topic.send(1);
@@ -27,7 +27,7 @@ test("a dead letter waits from the time at which it is retried", async (t) => {
 });
 
 test("the result of a duplicate send cancels the first job", async (t) => {
-  const { topic } = await clusterWithTopic(t);
+  const { topic } = await clusterWithTopic(t, { brokers: 1 });
   const queue = topic.queue("group");
   await queue.create();
   await topic.send(1, { jobId: "a", delayMs: 60_000 });

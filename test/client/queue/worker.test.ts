@@ -19,7 +19,7 @@ test("a worker ends if its topic is deleted while it has no stream to a leader",
 });
 
 test("a second close shortens the wait for running jobs only if it has a timeout", async (t) => {
-  const { cluster, topic } = await clusterWithTopic(t);
+  const { cluster, topic } = await clusterWithTopic(t, { brokers: 1 });
   const signals = new Inbox<AbortSignal>();
   const worker = await topic.work("group", (_, job) => new Promise(() => signals.add(job.signal)));
   await topic.send(1);
@@ -36,7 +36,7 @@ test("a second close shortens the wait for running jobs only if it has a timeout
 });
 
 test("a signal that is no AbortSignal is refused", async (t) => {
-  const { topic } = await clusterWithTopic(t);
+  const { topic } = await clusterWithTopic(t, { brokers: 1 });
   for (const signal of [5, null, new AbortController()]) {
     await assert.rejects(async () => topic.work("group", () => {}, { signal: signal as never }), { reason: "INVALID_SETTING" });
   }
