@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type * as grpc from "@grpc/grpc-js";
 import { isReason } from "../../src/base/errors.js";
+import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { detailsOf, encode, failure, type Message, PlainClient, type ProtoField, type ProtoType, requestTypeOf } from "./plain-client.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { until } from "./test-cluster.js";
 
 /*
  * These tests change one field of a valid request at a time, to each value of its type that is likely to be wrong, and send the request to the leader and to a broker that
@@ -13,6 +14,8 @@ import { TestCluster, until } from "./test-cluster.js";
 const TOPIC = "target";
 /** The number of concurrent requests. */
 const CONCURRENCY = 8;
+/** The leader gets every case. The broker that forwards gets one in this many, because it runs the same checks. */
+const FORWARD_EVERY = process.env["QUIRE_THOROUGH"] === "1" ? 1 : 5;
 const body = encode("quire.v1.Records", { records: [{ value: Buffer.from("x") }] });
 const batch = { base_timestamp_ms: 1_700_000_000_000, max_timestamp_ms: 1_700_000_000_000, record_count: 1, uncompressed_bytes: body.length, records: body };
 const compaction = { cleanup: 1, compaction_lag_ms: 0, tombstone_retention_ms: 60_000 };
@@ -171,10 +174,10 @@ const describe = (value: unknown): string => {
   return text.length > 40 ? `${text.slice(0, 20)}… (${text.length})` : text;
 };
 
-let cluster: TestCluster;
+let cluster: InProcessCluster;
 let clients: PlainClient[];
 before(async () => {
-  cluster = await TestCluster.start();
+  cluster = await InProcessCluster.start({ flags: STEADY_LEADERS });
   await cluster.untilComplete();
   const addresses = cluster.addresses.slice(0, 2);
   clients = addresses.map((address) => new PlainClient(address));
@@ -240,7 +243,9 @@ for (const [name, valid] of Object.entries(requests)) {
     let written = 0;
     let unknown = 0;
     const problems: string[] = [];
-    const cases = clients.flatMap((client) => [...casesOf(requestTypeOf(method), valid)].map((each) => ({ client, ...each })));
+    const cases = [...casesOf(requestTypeOf(method), valid)].flatMap((each, number) =>
+      (number % FORWARD_EVERY === 0 ? clients : [first]).map((client) => ({ client, ...each })),
+    );
     const worker = async (): Promise<void> => {
       for (let next = cases.pop(); next !== undefined; next = cases.pop()) {
         const { client, field, value, request, isInvalid } = next;

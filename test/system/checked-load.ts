@@ -2,12 +2,17 @@ import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Ledger, type ReadLine } from "../../scripts/demo/ledger.js";
 import type { ReceivedRecord, Topic } from "../../src/client/index.js";
-
-import { until } from "./test-cluster.js";
+import { until } from "../support/until.js";
 
 const KEYS = 20;
-const PAUSE_MS = 5;
-const PER_PAUSE = 5;
+const PAUSE_MS = 25;
+const PER_PAUSE = 10;
+
+/** Real time, or that of a simulation. */
+interface Time {
+  sleep(ms: number): Promise<void>;
+  until(condition: () => boolean, what: string): Promise<void>;
+}
 
 /**
  * Sends numbered records at a constant rate while a test disturbs the brokers, and then checks the acknowledged
@@ -15,14 +20,18 @@ const PER_PAUSE = 5;
  */
 export class CheckedLoad implements AsyncDisposable {
   readonly #topic: Topic<Uint8Array>;
+  readonly #time: Time;
   readonly #ledger = new Ledger();
   readonly #outcomes: Promise<void>[] = [];
   readonly #failures: string[] = [];
+  /** The number of the last acknowledged record of each partition. */
+  readonly #lastAcknowledged = new Map<number, number>();
   #next = 0;
   #stopped = false;
   readonly #running: Promise<void>;
 
-  constructor(topic: Topic<Uint8Array>) {
+  constructor(topic: Topic<Uint8Array>, time: Time = { sleep, until }) {
+    this.#time = time;
     this.#topic = topic;
     this.#running = this.#run();
   }
@@ -34,7 +43,13 @@ export class CheckedLoad implements AsyncDisposable {
   /** Waits until this many more records are acknowledged. `when` completes the error message. */
   async untilAcknowledged(when: string, more = 50): Promise<void> {
     const goal = this.acknowledged + more;
-    await until(`records are acknowledged ${when}`, () => this.acknowledged >= goal);
+    await this.#time.until(() => this.acknowledged >= goal, `records are acknowledged ${when}`);
+  }
+
+  /** Waits until a partition acknowledges a record that is sent from now on. */
+  async untilAcknowledgedIn(partition: number): Promise<void> {
+    const first = this.#next;
+    await this.#time.until(() => (this.#lastAcknowledged.get(partition) ?? -1) >= first, `partition ${partition} acknowledges a new record`);
   }
 
   /** Stops sending and waits for every outcome. */
@@ -68,7 +83,7 @@ export class CheckedLoad implements AsyncDisposable {
   async #run(): Promise<void> {
     while (!this.#stopped) {
       for (let sent = 0; sent < PER_PAUSE; sent++) this.#outcomes.push(this.#send(this.#next++));
-      await sleep(PAUSE_MS);
+      await this.#time.sleep(PAUSE_MS);
     }
   }
 
@@ -77,7 +92,9 @@ export class CheckedLoad implements AsyncDisposable {
     const bytes = Buffer.from(`record ${number} ${"x".repeat(number % 200)}`);
     this.#ledger.recordSent({ number, key, bytes });
     try {
-      this.#ledger.recordAcknowledged(number, await this.#topic.send(bytes, { key, headers: { number: String(number) } }));
+      const place = await this.#topic.send(bytes, { key, headers: { number: String(number) } });
+      this.#ledger.recordAcknowledged(number, place);
+      this.#lastAcknowledged.set(place.partition, number);
     } catch (error) {
       this.#failures.push(`record ${number}: ${String(error)}`);
     }

@@ -1,25 +1,33 @@
 /** What users of a compacted topic see: gaps in the offsets, also at the end of a partition. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { pathToFileURL } from "node:url";
 import { type Quire, type ReadOptions, type Topic, text } from "../../src/client/index.js";
-import { runQuire } from "../support/run-quire.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { InProcessCluster } from "../support/in-process-cluster.js";
+import { releasedVersion } from "../support/released-version.js";
+import { ReusedQuire } from "../support/reused-quire.js";
+import { skipOptimizer } from "../support/skip-optimizer.js";
+import { numbers } from "./queue-workload.js";
+import { until } from "./test-cluster.js";
 
-let cluster: TestCluster;
+skipOptimizer();
+
+let cluster: InProcessCluster;
 let quire: Quire;
 let topic: Topic<string>;
 
-const run = (...args: string[]) => runQuire([...args, "--brokers", cluster.addresses.join(",")]);
+const commands = new ReusedQuire();
+const run = (...args: string[]) => commands.run([...args, "--brokers", cluster.addresses.join(",")]);
 
-async function offsets(options: ReadOptions = {}): Promise<number[]> {
+async function offsets(options: ReadOptions = {}, source = topic): Promise<number[]> {
   const read: number[] = [];
-  for await (const { offset } of topic.read({ to: "latest", ...options })) read.push(offset);
+  for await (const { offset } of source.read({ to: "latest", ...options })) read.push(offset);
   return read;
 }
 
 /** Of the offsets 0 to 7, only 1 and 4 remain. */
 before(async () => {
-  cluster = await TestCluster.start({ brokers: 1, flags: ["--retention-check-ms", "100ms"] });
+  cluster = await InProcessCluster.start({ brokers: 1, flags: ["--retention-check-ms", "100ms"] });
   quire = await cluster.connect();
   topic = quire.topic("prices", { serializer: text });
   assert.equal((await run("topic", "create", "prices", "--cleanup", "compact", "--tombstone-retention", "1s")).code, 0);
@@ -28,7 +36,7 @@ before(async () => {
   await quire.transaction((tx) => tx.sendTombstone(topic, "d"));
   await until("compaction has removed the tombstones", async () => (await offsets()).length === 2);
 });
-after(() => cluster[Symbol.asyncDispose]());
+after(() => Promise.all([commands.close(), cluster[Symbol.asyncDispose]()]));
 
 test("a reader can begin and end in any gap", async () => {
   for (let from = 0; from <= 8; from++) {
@@ -70,4 +78,17 @@ test("the command line shows the settings, and reads to the end", async () => {
   const [described, consumed] = await Promise.all([run("topic", "describe", "prices"), run("consume", "prices", "--to-end")]);
   assert.match(described.stdout, /^retention +does not apply\ncompaction +latest record of each key, tombstones for 1 s$/m);
   assert.deepEqual([consumed.code, consumed.stdout], [0, "b1\na3\n"]);
+});
+
+const released = releasedVersion();
+test("the released client reads a compacted topic, and reaches an end after removed records", { skip: typeof released === "string" && released }, async () => {
+  const mixed = quire.topic<string>("released", { serializer: text });
+  await mixed.create({ partitions: 1, settings: { cleanup: "compact", tombstoneRetentionMs: 1_000 } });
+  await Promise.all(numbers(100).map((at) => mixed.send(`${at}`, { key: at % 2 === 0 ? "even" : `${at}` })));
+  await mixed.sendTombstone("99");
+  const left = numbers(99).filter((at) => at % 2 === 1 || at === 98);
+  await until("only the latest records are left", async () => (await offsets({}, mixed)).join() === left.join());
+  const { connect } = await import(pathToFileURL((released as { client: string }).client).href);
+  await using client: Quire = await connect({ brokers: cluster.addresses, producer: "released" });
+  assert.deepEqual(await offsets({}, client.topic<string>("released")), left);
 });

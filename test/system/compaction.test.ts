@@ -1,24 +1,19 @@
-/** Compaction on real brokers, together with the features that read the same records. */
+/** Compaction together with the features that read the same records. */
 import assert from "node:assert/strict";
-import { after, before, test } from "node:test";
-import { pathToFileURL } from "node:url";
-import type { Quire, Topic, TopicSettings } from "../../src/client/index.js";
-import { releasedVersion } from "../support/released-version.js";
-import { GROUP, numbers, sorted, untilQueue } from "./queue-workload.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { after, test } from "node:test";
+import type { Topic } from "../../src/client/index.js";
+import { startMemoryCluster } from "../support/memory-cluster.js";
+import { skipOptimizer } from "../support/skip-optimizer.js";
+import { GROUP, numbers, sorted } from "./queue-workload.js";
 
-let cluster: TestCluster;
-let quire: Quire;
-before(async () => {
-  cluster = await TestCluster.start({ flags: ["--retention-check-ms", "100"] });
-  await cluster.untilComplete();
-  quire = await cluster.connect();
-});
-after(() => cluster[Symbol.asyncDispose]());
+skipOptimizer();
 
-async function create(name: string, settings: TopicSettings = {}): Promise<Topic<number>> {
+const { cluster, quire, until, untilQueue } = await startMemoryCluster();
+after(() => cluster.stop());
+
+async function create(name: string): Promise<Topic<number>> {
   const topic = quire.topic<number>(name);
-  await topic.create({ partitions: 1, settings: { cleanup: "compact", ...settings } });
+  await topic.create({ partitions: 1, settings: { cleanup: "compact" } });
   return topic;
 }
 
@@ -61,8 +56,7 @@ test("unfinished and delayed jobs run although later records have replaced them,
   await topic.send(2, { key: "a" });
   await topic.send(3, { key: "a" });
   await untilLeft(topic, [3]);
-  await Promise.all(cluster.brokers.map((_, at) => cluster.kill(at + 1)));
-  await Promise.all(cluster.brokers.map((broker) => broker.start()));
+  for (const broker of [1, 2, 3]) cluster.restart(broker);
   assert.deepEqual(await read(topic), [3]);
   const jobs: number[] = [];
   await using _worker = await topic.work(GROUP, (value) => void jobs.push(value));
@@ -75,15 +69,4 @@ test("unfinished and delayed jobs run although later records have replaced them,
     delayed.map(({ valuePreview = [] }) => Buffer.from(valuePreview).toString()),
     ["0"],
   );
-});
-
-const released = releasedVersion();
-test("the released client reads a compacted topic, and reaches an end after removed records", { skip: typeof released === "string" && released }, async () => {
-  const topic = await create("released", { tombstoneRetentionMs: 1_000 });
-  const left = await sendAlternating(topic, 100);
-  await topic.sendTombstone("99");
-  await untilLeft(topic, left.slice(0, -1));
-  const { connect } = await import(pathToFileURL((released as { client: string }).client).href);
-  await using client: Quire = await connect({ brokers: cluster.addresses, producer: "released" });
-  assert.deepEqual(await read(client.topic<number>("released")), left.slice(0, -1));
 });

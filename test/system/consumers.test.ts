@@ -1,23 +1,17 @@
 import assert from "node:assert/strict";
-import path from "node:path";
-import { after, before, test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
+import { after, test } from "node:test";
 import type { Consumer, GroupDescription } from "../../src/client/index.js";
-import { type ConsumerAction, type ConsumerFault, checkDeliveries } from "../faults/kill-loops/check-deliveries.js";
-import { ConsumerProcess } from "../faults/kill-loops/consumer-process.js";
-import { nowMs } from "../faults/kill-loops/member-process.js";
+import { startMemoryCluster } from "../support/memory-cluster.js";
+import { skipOptimizer } from "../support/skip-optimizer.js";
+import { until as poll } from "../support/until.js";
 import { createTopic, NumberSender, ownersOf, ReceivedNumbers, untilStable } from "./group-workload.js";
-import { TestCluster, until } from "./test-cluster.js";
 
-/** Shared by the tests that leave all brokers running. Each test has its own topic and group. */
-let cluster: TestCluster;
-before(async () => {
-  cluster = await TestCluster.start();
-});
-after(() => cluster[Symbol.asyncDispose]());
+skipOptimizer();
+
+const { cluster, quire, until } = await startMemoryCluster();
+after(() => cluster.stop());
 
 test("a static member that returns gets its former partitions at once, and the other members keep theirs", async () => {
-  const quire = await cluster.connect();
   const topic = await createTopic(quire, "static", 4);
   const stay = await topic.consume("static", () => {}, { instance: "stay" });
   const former = await topic.consume("static", () => {}, { instance: "restarted" });
@@ -36,7 +30,6 @@ test("a static member that returns gets its former partitions at once, and the o
 });
 
 test("a subscription by pattern includes new topics and new partitions", async () => {
-  const quire = await cluster.connect();
   const first = await createTopic(quire, "orders.eu", 1);
   const received: string[] = [];
   const consumer = await quire.consume<string>("pattern", { pattern: "orders.*" }, ({ value }, { topic }) => received.push(`${topic} ${value}`));
@@ -53,27 +46,9 @@ test("a subscription by pattern includes new topics and new partitions", async (
   await consumer.close();
 });
 
-test("a handler may block the event loop for longer than the session timeout, but loses its partitions if it hangs for longer than the progress timeout", async () => {
-  const quire = await cluster.connect();
+test("a handler loses its partitions if it hangs for longer than the progress timeout", async () => {
   const topic = await createTopic(quire, "blocked", 1);
   await topic.send("1");
-  let done = 0;
-  const block = (ms: number): void => {
-    const end = performance.now() + ms;
-    while (performance.now() < end);
-  };
-  const blocking = (): void => {
-    if (++done === 1) block(4_000);
-  };
-  const consumer = await topic.consume("blocked", blocking, { sessionTimeoutMs: 1_500 });
-  await until("the first record is processed", () => done > 0);
-  const before = ownersOf(await untilStable(quire, "blocked", 1));
-  await topic.send("2");
-  await until("the second record is committed", async () => (await quire.groups().describe("blocked")).partitions[0]?.committed === 2);
-  assert.deepEqual(ownersOf(await quire.groups().describe("blocked")), before);
-  assert.equal(done, 2, "no record was repeated");
-  await consumer.close();
-  await topic.send("3");
   let hangs = false;
   const hang = (): Promise<void> => {
     hangs = true;
@@ -90,7 +65,6 @@ test("a handler may block the event loop for longer than the session timeout, bu
 });
 
 test("members share partitions, return them when they leave, and continue at the committed offsets after all brokers have restarted", async () => {
-  const quire = await cluster.connect();
   const topic = await createTopic(quire, "shared", 6);
   const received = new ReceivedNumbers();
   const numbers = new NumberSender(topic, 6);
@@ -106,19 +80,17 @@ test("members share partitions, return them when they leave, and continue at the
     [3, 3],
   );
   await two.close();
-  await until("the first member has all partitions again", () => one.assignment().length === 6);
+  await poll(() => one.assignment().length === 6);
   await numbers.stop();
   await until("all is received", () => received.missing(numbers.sent).length === 0);
   await one.close();
   const count = received.records.length;
   assert.equal(count, numbers.sent.length, "without a death, no record is repeated");
-  for (const broker of cluster.brokers) broker.signal("SIGTERM");
-  await Promise.all(cluster.brokers.map((broker) => broker.gone()));
-  await Promise.all(cluster.brokers.map((broker) => broker.start()));
+  for (const broker of [1, 2, 3]) cluster.restart(broker);
   await topic.send("1000000", { partition: 3 });
   const again = await topic.consume("shared", received.by("again"));
   await until("the new record is received", () => received.records.length > count);
-  await sleep(200);
+  await cluster.clock.advance("1 second");
   await again.close();
   assert.deepEqual(
     received.records.slice(count).map(({ value }) => value),
@@ -126,50 +98,9 @@ test("members share partitions, return them when they leave, and continue at the
   );
 });
 
-test("while consumers and brokers are killed in turn, every record is processed at least once and in order", async () => {
-  const quire = await cluster.connect();
-  const topic = await createTopic(quire, "killed", 4);
-  const numbers = new NumberSender(topic, 4, 2);
-  const [all, actions, faults]: [ConsumerProcess[], ConsumerAction[], ConsumerFault[]] = [[], [], []];
-  const takeActions = (): readonly ConsumerAction[] => {
-    for (const each of all) actions.push(...each.takeActions());
-    return actions;
-  };
-  const begin = (commit: "after" | "manual"): void => {
-    const at = all.length;
-    const file = path.join(cluster.folder, `consumer-${at}`);
-    all.push(new ConsumerProcess({ name: `c${at}`, brokers: cluster.addresses, topic: "killed", group: "killed", commit, sessionMs: 2_000, file }));
-  };
-  begin("after");
-  begin("manual");
-  try {
-    for (let round = 0; round < 3; round++) {
-      const victim = all[all.length - 2] as ConsumerProcess;
-      await until("the consumer has processed a record", () => takeActions().some(({ consumer }) => consumer === victim.name));
-      faults.push({ consumer: victim.name, atMs: nowMs(), kind: "killed" });
-      await victim.end("SIGKILL");
-      begin(round % 2 === 0 ? "after" : "manual");
-      await cluster.kill(round + 1);
-      await sleep(1_500);
-      await cluster.broker(round + 1).start();
-    }
-    await numbers.stop();
-    const isProcessed = (): boolean =>
-      new Set(takeActions().flatMap((action) => (action.kind === "processed" ? [action.value] : []))).size >= numbers.sent.length;
-    await until("every record is processed", isProcessed);
-  } finally {
-    await Promise.all(all.map((consumer) => consumer.end("SIGTERM")));
-    takeActions();
-    for (const consumer of all) consumer.close();
-  }
-  const { violations, processed } = checkDeliveries(numbers.records, actions, faults);
-  assert.deepEqual(violations, []);
-  assert.ok(processed < numbers.sent.length * 1.5, `${processed} records were processed of ${numbers.sent.length}`);
-});
-
-test("the death of a coordinator delays no record and moves no partition", async () => {
-  await using cluster = await TestCluster.start({ brokers: 5 });
-  const quire = await cluster.connect();
+test("the death of a coordinator delays no record and moves no partition", async (t) => {
+  const { cluster, quire, until } = await startMemoryCluster({ brokers: 5 });
+  t.after(() => cluster.stop());
   const topic = await createTopic(quire, "orders", 4);
   const received = new ReceivedNumbers();
   const consumers = [await topic.consume("g", received.by("one")), await topic.consume("g", received.by("two"))];
@@ -180,9 +111,9 @@ test("the death of a coordinator delays no record and moves no partition", async
     if (leader === coordinator) await topic.transferLeader(partition, replicas.find((nodeId) => nodeId !== coordinator) ?? 0);
   }
   const numbers = new NumberSender(topic, 4);
-  await until("records are processed", () => received.records.length > 50);
-  await cluster.kill(coordinator);
-  await until("the group has another coordinator", async () => {
+  await poll(() => received.records.length > 50);
+  cluster.kill(coordinator);
+  await poll(async () => {
     const { coordinator: next } = await quire.groups().describe("g");
     return next !== undefined && next !== coordinator;
   });

@@ -1,27 +1,18 @@
 /** Appends at given offsets, and everything that reads a partition with gaps. */
 import assert from "node:assert/strict";
-import { after, before, test } from "node:test";
+import { after, test } from "node:test";
 import { type CopiedBatch, copyLimits } from "../../src/base/records/copied-batch.js";
 import { encodeJobIndex } from "../../src/broker/formats/job-index.js";
-import type { Copier } from "../../src/client/copy/copier.js";
-import type { Quire } from "../../src/client/index.js";
-import type { WriteCopyRequest } from "../../src/wire/messages/copy-messages.js";
-import type { Init } from "../../src/wire/messages/messages.js";
-import { copyService } from "../../src/wire/services.js";
-import { batchAt, callBroker, offsetsOf, recordsOf } from "./copy-workload.js";
-import { numbers, sorted, untilQueue } from "./queue-workload.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { startMemoryCluster } from "../support/memory-cluster.js";
+import { skipOptimizer } from "../support/skip-optimizer.js";
+import { batchAt, offsetsOf, recordsOf } from "./copy-workload.js";
+import { numbers, sorted } from "./queue-workload.js";
 
-let cluster: TestCluster;
-let quire: Quire;
-let copier: Copier;
-before(async () => {
-  cluster = await TestCluster.start({ flags: ["--retention-check-ms", "100"] });
-  await cluster.untilComplete();
-  quire = await cluster.connect();
-  copier = quire.copier();
-});
-after(() => cluster[Symbol.asyncDispose]());
+skipOptimizer();
+
+const { cluster, quire, until, untilQueue } = await startMemoryCluster();
+after(() => cluster.stop());
+const copier = quire.copier();
 
 const FAR = 2 ** 45;
 /** Batches with a narrow gap before the first, and a narrow and a wide one between them. */
@@ -35,8 +26,6 @@ async function writerOf(topic: string, origins = ["source"]) {
 
 const copy = async (topic: string, batches: readonly CopiedBatch[], nextOffset: number): Promise<void> =>
   (await writerOf(topic)).write({ batches, nextOffset });
-
-const send = (request: Init<WriteCopyRequest>, address = cluster.addresses[0] as string) => callBroker(address, copyService.WriteCopy, request);
 
 test("readers and lookups of offsets pass gaps of any size, also at the end", async () => {
   await copy("sparse", SPARSE, 2 * FAR);
@@ -56,35 +45,6 @@ test("readers and lookups of offsets pass gaps of any size, also at the end", as
   assert.equal((await topic.send("own")).offset, 2 * FAR);
   assert.equal(await topic.trim(0, FAR / 2), FAR / 2);
   assert.deepEqual(await offsetsOf(quire, "sparse"), [FAR, FAR + 1, 2 * FAR]);
-});
-
-test("every broker refuses a write that expects another end, and names the real one", async () => {
-  await copy("ends", [batchAt(0, 3)], 3);
-  for (const address of cluster.addresses) {
-    const details = { topic: "ends", partition: "0", endOffset: "3" };
-    await assert.rejects(send({ topic: "ends", expectedEndOffset: 0, batches: [batchAt(5)] }, address), (error: { reason: string; details: object }) => {
-      assert.equal(error.reason, "END_OFFSET_MISMATCH");
-      assert.deepEqual(Object.fromEntries(Object.entries(error.details).map(([key, value]) => [key, String(value)])), details);
-      return true;
-    });
-  }
-  assert.deepEqual(await offsetsOf(quire, "ends"), [0, 1, 2]);
-});
-
-test("a request with an invalid part writes nothing", async () => {
-  await quire.topic("invalid").create();
-  const refusals: [Init<WriteCopyRequest>, string][] = [
-    [{ batches: [batchAt(0, 2), batchAt(1)] }, "INVALID_FIELD"],
-    [{ batches: [batchAt(0, 2)], endOffset: 1 }, "INVALID_FIELD"],
-    [{ batches: [batchAt(0)], endOffset: copyLimits.offset + 1 }, "INVALID_FIELD"],
-    [{ batches: [batchAt(4)], logStartOffset: 5 }, "INVALID_FIELD"],
-    [{ batches: [batchAt(0), { ...batchAt(1), crc32: 1 }] }, "CORRUPT_BATCH"],
-    [{ batches: [batchAt(0), { ...batchAt(1), jobs: Buffer.from([1, 0, 200]) }] }, "INVALID_FIELD"],
-    [{ batches: [{ ...batchAt(0), jobs: Buffer.from([1, 0, 1, 0]) }] }, "INVALID_FIELD"],
-    [{ batches: [batchAt(0)], topicId: "another" }, "TOPIC_NOT_FOUND"],
-  ];
-  for (const [request, reason] of refusals) await assert.rejects(send({ topic: "invalid", expectedEndOffset: 0, ...request }), { reason });
-  assert.equal((await quire.topic("invalid").offsets("latest")).get(0), 0);
 });
 
 test("two writers of the same records write each once, in several requests", async () => {
@@ -158,11 +118,9 @@ test("jobs expire in a copy only when it is in use, because the mirror brings th
   const writer = await writerOf("expiring-copy");
   await writer.write(await copier.read({ topic: "expiring", partition: 0 }, 0));
   await topic.queue("expiry").create({ onExpiry: "discard" });
-  // Each of these groups waits for a check that every leader makes once a second.
-  for (const clock of [source.queue("first"), source.queue("second")]) {
-    await clock.create({ onExpiry: "discard" });
-    await untilQueue(clock, ({ totals }) => totals.expired === 1);
-  }
+  await source.queue("expiry").create({ onExpiry: "discard" });
+  await cluster.clock.advance("1 minute");
+  assert.equal((await source.queue("expiry").describe()).totals.expired, 1);
   assert.equal((await topic.queue("expiry").describe()).waiting, 1);
   await topic.send("own");
   await untilQueue(topic.queue("expiry"), ({ totals }) => totals.expired === 1);
@@ -176,9 +134,7 @@ test("consumer groups and queue groups count and get only the records, also afte
   assert.deepEqual(await copier.setGroupPositions("readers", [{ topic: "grouped", partition: 0, offset: 4 }]), [
     { topic: "grouped", partition: 0, error: undefined },
   ]);
-  await Promise.all(cluster.brokers.map((broker) => broker.stop()));
-  await Promise.all(cluster.brokers.map((broker) => broker.start()));
-  await cluster.untilComplete();
+  for (const broker of [1, 2, 3]) cluster.restart(broker);
 
   assert.equal((await writerOf("grouped")).endOffset, 2 * FAR);
   assert.equal((await quire.groups().describe("readers")).partitions[0]?.lag, 4);

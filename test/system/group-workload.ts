@@ -1,6 +1,5 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import { type GroupDescription, type Quire, type ReceivedRecord, type Topic, text } from "../../src/client/index.js";
-import { until } from "./test-cluster.js";
+import { until } from "../support/until.js";
 
 export async function createTopic(quire: Quire, name: string, partitions: number): Promise<Topic<string>> {
   const topic = quire.topic<string>(name, { serializer: text });
@@ -8,25 +7,20 @@ export async function createTopic(quire: Quire, name: string, partitions: number
   return topic;
 }
 
-/** Sends consecutive numbers to all partitions in turn, until it is stopped. */
+/** Sends consecutive numbers to all partitions in turn, one after the other, until it is stopped. */
 export class NumberSender {
   readonly sent: number[] = [];
-  /** The same numbers with their partitions and offsets. */
-  readonly records: { readonly partition: number; readonly offset: number; readonly value: string }[] = [];
   #stopped = false;
   readonly #running: Promise<void>;
 
-  constructor(topic: Topic<string>, partitions: number, pauseMs = 5) {
-    this.#running = this.#run(topic, partitions, pauseMs);
+  constructor(topic: Topic<string>, partitions: number) {
+    this.#running = this.#run(topic, partitions);
   }
 
-  async #run(topic: Topic<string>, partitions: number, pauseMs: number): Promise<void> {
+  async #run(topic: Topic<string>, partitions: number): Promise<void> {
     for (let number = 0; !this.#stopped; number++) {
-      const value = String(number);
-      const { partition, offset } = await topic.send(value, { partition: number % partitions });
-      this.records.push({ partition, offset, value });
+      await topic.send(String(number), { partition: number % partitions });
       this.sent.push(number);
-      await sleep(pauseMs);
     }
   }
 
@@ -67,9 +61,9 @@ export const ownersOf = (group: GroupDescription): Map<string, string> =>
 /** Waits until the group is stable with this number of members. */
 export async function untilStable(quire: Quire, group: string, members: number): Promise<GroupDescription> {
   let described = await quire.groups().describe(group);
-  await until(`group ${group} is stable with ${members} members`, async () => {
+  await until(async () => {
     described = await quire.groups().describe(group);
     return described.state === "stable" && described.members === members;
-  });
+  }, `group ${group} is stable with ${members} members`);
   return described;
 }

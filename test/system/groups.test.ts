@@ -1,9 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { InProcessCluster } from "../support/in-process-cluster.js";
+import { skipOptimizer } from "../support/skip-optimizer.js";
 import { Stubs } from "../support/stubs.js";
 import { ownedPartitions, RawMember, shares } from "./raw-member.js";
 import { TestCluster, until } from "./test-cluster.js";
+
+skipOptimizer();
 
 const topic = (partitions: number) => ({ topic: { name: "orders", partitions, replicas: 3 } });
 const STABLE = 2;
@@ -62,16 +66,16 @@ test("members share the partitions, also after members leave or die and after th
 });
 
 test("a broker that stops gracefully hands over its groups, and no member loses a partition", async () => {
-  await using cluster = await TestCluster.start();
+  await using cluster = await InProcessCluster.start();
   const addresses = cluster.addresses;
   const stubs = new Stubs(addresses[0] ?? "");
   await stubs.ask("AdminService.CreateTopic", topic(6));
-  const members = ["a", "b"].map((id) => new RawMember({ addresses, group: "billing", id }));
+  const members = ["a", "b"].map((id) => new RawMember({ addresses, group: "billing", id, sessionTimeoutMs: LONG_SESSION_MS }));
   try {
     await until("each member has its share", () => shares(members).join() === "3,3");
     const changes = members.map((member) => member.changes);
     const coordinator = members[0]?.coordinator ?? 0;
-    cluster.broker(coordinator).signal("SIGTERM");
+    const stopped = cluster.broker(coordinator).stop();
     await until("all members have joined at another broker", () => members.every((member) => member.coordinator !== coordinator));
     assert.equal(ownedPartitions(members), 6);
     assert.deepEqual(
@@ -82,7 +86,7 @@ test("a broker that stops gracefully hands over its groups, and no member loses 
       members.every((member) => member.ends.includes("NOT_COORDINATOR")),
       "the members got the address of the new coordinator",
     );
-    await cluster.broker(coordinator).gone();
+    await stopped;
   } finally {
     for (const member of members) member.vanish();
     stubs.close();
@@ -90,13 +94,13 @@ test("a broker that stops gracefully hands over its groups, and no member loses 
 });
 
 test("owners commit the offsets of a group, all brokers return them, and a reset or deletion needs an empty group", async () => {
-  await using cluster = await TestCluster.start();
+  await using cluster = await InProcessCluster.start();
   const [first = "", second = "", third = ""] = cluster.addresses;
   const stubs = new Stubs(second);
   await new Stubs(first).ask("AdminService.CreateTopic", topic(4));
   const quire = await cluster.connect();
   for (let i = 0; i < 40; i++) await quire.topic("orders").send(i, { partition: i % 4 });
-  const member = new RawMember({ addresses: [third, first, second], group: "billing", id: "a" });
+  const member = new RawMember({ addresses: [third, first, second], group: "billing", id: "a", sessionTimeoutMs: LONG_SESSION_MS });
   try {
     await until("the member has all partitions", () => member.owned.size === 4);
     const commits = [...member.owned.values()].map((place) => ({ ...place, offset: 5 }));
@@ -135,7 +139,7 @@ test("owners commit the offsets of a group, all brokers return them, and a reset
 });
 
 test("an unused group is deleted with its offsets", async () => {
-  await using cluster = await TestCluster.start({ flags: ["--groups-expire-ms", "2s"] });
+  await using cluster = await InProcessCluster.start({ flags: ["--groups-expire-ms", "2s"] });
   const quire = await cluster.connect();
   const orders = quire.topic<number>("orders");
   await orders.create({ partitions: 1, replicas: 3 });

@@ -4,11 +4,12 @@ import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import kafkajs from "kafkajs";
 import type { CreateTopicOptions, Quire, Topic } from "../../src/client/index.js";
+import { InProcessCluster } from "../support/in-process-cluster.js";
 import { KafkaCluster } from "../support/kafka-cluster.js";
-import { runQuire } from "../support/run-quire.js";
+import { ReusedQuire } from "../support/reused-quire.js";
 import { offsetsOf } from "./copy-workload.js";
 import { numbers, sorted, untilQueue } from "./queue-workload.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { type TestCluster, until } from "./test-cluster.js";
 
 const BOUNDARY = 2 ** Number(process.env["OFFSET_BITS"] ?? 32);
 const FIRST = BOUNDARY - 3;
@@ -22,7 +23,8 @@ before(async () => {
   cluster = await KafkaCluster.startProcesses({ brokers: 1, flags: ["--retention-check-ms", "100"] });
   quire = cluster.quire;
 });
-after(() => cluster[Symbol.asyncDispose]());
+const commands = new ReusedQuire();
+after(() => Promise.all([commands.close(), cluster[Symbol.asyncDispose]()]));
 
 async function highTopic(name: string, options: CreateTopicOptions = {}): Promise<Topic<number>> {
   const topic = quire.topic<number>(name);
@@ -32,8 +34,8 @@ async function highTopic(name: string, options: CreateTopicOptions = {}): Promis
   return topic;
 }
 
-async function run({ addresses }: TestCluster, ...args: string[]): Promise<string> {
-  const { code, stdout, stderr } = await runQuire([...args, "--brokers", addresses.join()]);
+async function run({ addresses }: TestCluster | InProcessCluster, ...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await commands.run([...args, "--brokers", addresses.join()]);
   assert.equal(code, 0, stderr);
   return stdout;
 }
@@ -122,7 +124,7 @@ async function checkState(client: Quire): Promise<void> {
 test("a backup restores records, commits and jobs", async () => {
   const folder = path.join(cluster.brokers.folder, "backup");
   await run(cluster.brokers, "backup", "create", folder);
-  await using target = await TestCluster.start({ brokers: 1 });
+  await using target = await InProcessCluster.start({ brokers: 1 });
   await run(target, "restore", folder);
   await checkState(await target.connect());
 });

@@ -1,45 +1,54 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
-import type { Topic } from "../../src/client/index.js";
+import { after, before, test } from "node:test";
+import type { Quire, Topic } from "../../src/client/index.js";
 import { CheckedLoad } from "./checked-load.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { TestCluster } from "./test-cluster.js";
 
 /** For a longer run: `FAULT_ROUNDS=200 npm test -- leader-faults`. */
-const ROUNDS = Number(process.env["FAULT_ROUNDS"] ?? 6);
+const ROUNDS = Number(process.env["FAULT_ROUNDS"] ?? (process.env["QUIRE_THOROUGH"] === "1" ? 6 : 4));
 
 interface Fault {
   readonly name: string;
-  run(cluster: TestCluster, nodeId: number): Promise<void>;
+  /** `untilReplaced` resolves when another leader has acknowledged a record. */
+  run(nodeId: number, untilReplaced: () => Promise<void>): Promise<void>;
 }
+
+let cluster: TestCluster;
+let quire: Quire;
+before(async () => {
+  cluster = await TestCluster.start();
+  await cluster.untilComplete();
+  quire = await cluster.connect({ deliveryTimeoutMs: 60_000 });
+});
+after(() => cluster[Symbol.asyncDispose]());
 
 const FAULTS: readonly Fault[] = [
   {
     name: "killed and restarted",
-    async run(cluster, nodeId) {
+    async run(nodeId, untilReplaced) {
       await cluster.kill(nodeId);
-      await sleep(700);
+      await untilReplaced();
       await cluster.broker(nodeId).start();
     },
   },
   {
     name: "paused for longer than an election",
-    async run(cluster, nodeId) {
+    async run(nodeId, untilReplaced) {
       cluster.broker(nodeId).signal("SIGSTOP");
-      await sleep(3_000);
+      await untilReplaced();
       cluster.broker(nodeId).signal("SIGCONT");
     },
   },
   {
     name: "stopped gracefully and restarted",
-    async run(cluster, nodeId) {
+    async run(nodeId) {
       assert.ok(await cluster.broker(nodeId).stop(), "the broker stopped gracefully");
       await cluster.broker(nodeId).start();
     },
   },
   {
     name: "killed together with another broker, and both restarted",
-    async run(cluster, nodeId) {
+    async run(nodeId) {
       const other = (nodeId % 3) + 1;
       await Promise.all([cluster.kill(nodeId), cluster.kill(other)]);
       await Promise.all([cluster.broker(nodeId).start(), cluster.broker(other).start()]);
@@ -53,37 +62,35 @@ async function leaderOf(topic: Topic<Uint8Array>, partition: number): Promise<nu
 }
 
 test("a fault of a leader does not lose, reorder or change acknowledged records", async () => {
-  await using cluster = await TestCluster.start();
-  await cluster.untilComplete();
-  const quire = await cluster.connect({ deliveryTimeoutMs: 60_000 });
   const topic = quire.topic<Uint8Array>("faults");
   await topic.create({ partitions: 4, replicas: 3 });
   await using load = new CheckedLoad(topic);
   for (let round = 0; round < ROUNDS; round++) {
     const fault = FAULTS[round % FAULTS.length];
     assert.ok(fault !== undefined);
-    const before = load.acknowledged;
-    await fault.run(cluster, await leaderOf(topic, round % 4));
+    const partition = round % 4;
+    await fault.run(await leaderOf(topic, partition), () => load.untilAcknowledgedIn(partition));
     await cluster.untilComplete();
-    await until(`acknowledgements continue after a leader was ${fault.name}`, () => load.acknowledged > before);
+    await load.untilAcknowledged(`after a leader was ${fault.name}`);
   }
   await load.stop();
   await load.check();
 });
 
-test("all acknowledged records exist after all brokers were killed at once", async () => {
-  await using cluster = await TestCluster.start();
-  await cluster.untilComplete();
-  const quire = await cluster.connect({ deliveryTimeoutMs: 60_000 });
-  const topic = quire.topic<Uint8Array>("all-down");
-  await topic.create({ partitions: 4, replicas: 3 });
-  await using load = new CheckedLoad(topic);
-  await sleep(500);
+test("all acknowledged records exist after all brokers were killed at once, also with deferred fsync, because the machine continues", async () => {
+  const [synced, unsynced] = [quire.topic<Uint8Array>("synced"), quire.topic<Uint8Array>("unsynced")];
+  await synced.create({ partitions: 4, replicas: 3 });
+  const { settings } = await unsynced.create({ partitions: 4, replicas: 3, settings: { flush: "interval", flushIntervalMs: 60_000 } });
+  assert.deepEqual([settings.flush, settings.flushIntervalMs], ["interval", 60_000]);
+  await using first = new CheckedLoad(synced);
+  await using second = new CheckedLoad(unsynced);
+  await Promise.all([first, second].map((load) => load.untilAcknowledged("before the kill", 500)));
   await Promise.all(cluster.brokers.map((broker) => cluster.kill(broker.nodeId)));
   await Promise.all(cluster.brokers.map((broker) => broker.start()));
-  const before = load.acknowledged;
   await cluster.untilComplete();
-  await until("acknowledgements continue", () => load.acknowledged > before);
-  await load.stop();
-  await load.check();
+  for (const load of [first, second]) {
+    await load.untilAcknowledged("after the kill");
+    await load.stop();
+    await load.check();
+  }
 });

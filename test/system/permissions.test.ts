@@ -5,11 +5,15 @@ import { QuireError } from "../../src/base/errors.js";
 import type { Quire } from "../../src/client/index.js";
 import { methodTable } from "../../src/rpc/security/method-table.js";
 import { fromStatus } from "../../src/wire/status.js";
+import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
+import { skipOptimizer } from "../support/skip-optimizer.js";
 import { type Message, Stubs } from "../support/stubs.js";
 import { methodExamples } from "./method-examples.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { until } from "./test-cluster.js";
 
-let cluster: TestCluster;
+skipOptimizer();
+
+let cluster: InProcessCluster;
 let admin: Quire;
 let brokers: Stubs[];
 let namedId: number;
@@ -17,7 +21,7 @@ let userCount = 0;
 const ask = (name: string, request: object): Promise<Message> => (brokers[0] as Stubs).ask(name, request);
 
 before(async () => {
-  cluster = await TestCluster.start({ flags: ["--auth-mode", "optional", "--auth-allow-plaintext", "true"] });
+  cluster = await InProcessCluster.start({ flags: [...STEADY_LEADERS, "--auth-mode", "optional", "--auth-allow-plaintext", "true"] });
   await cluster.untilComplete();
   admin = await cluster.connect();
   brokers = cluster.addresses.map((address) => new Stubs(address));
@@ -41,7 +45,7 @@ async function userWith(...permissions: string[]) {
   if (permissions.length > 0) await ask("SecurityService.ChangeRules", { add: rulesOf(permissions) });
   const { secret } = await ask("SecurityService.CreateToken", { user: name });
   const metadata = { authorization: `Bearer ${secret}` };
-  for (const stubs of brokers) await until("the user", () => stubs.ask("SecurityService.GetCaller", {}, { metadata }).then(Boolean, () => false));
+  await Promise.all(brokers.map((stubs) => until("the user", () => stubs.ask("SecurityService.GetCaller", {}, { metadata }).then(Boolean, () => false))));
   return {
     name,
     secret: secret as string,
@@ -66,8 +70,15 @@ test("there is an example for every unary method", () => {
 
 test("every broker refuses a call that lacks any one of its permissions", async () => {
   const cases = methodExamples(namedId).flatMap(([method, request, needs]) => needs.map((lacking) => ({ method, request, needs, lacking })));
+  // Many cases need the same permissions, and none of their calls changes anything.
+  const users = new Map<string, ReturnType<typeof userWith>>();
+  const sharedUserWith = (permissions: string[]): ReturnType<typeof userWith> => {
+    const user = users.get(permissions.join()) ?? userWith(...permissions);
+    users.set(permissions.join(), user);
+    return user;
+  };
   const check = async ({ method, request, needs, lacking }: (typeof cases)[number]): Promise<void> => {
-    const user = await userWith(...needs.filter((need) => need !== lacking));
+    const user = await sharedUserWith(needs.filter((need) => need !== lacking));
     const [operation, resource, name = ""] = lacking.split(" ");
     // A name is not revealed to a user who has sent only its id.
     const isHidden = /queueId|"1\.0\.1\.0"/.test(JSON.stringify(request)) || (resource === "producer" && !("name" in request));
@@ -78,8 +89,8 @@ test("every broker refuses a call that lacks any one of its permissions", async 
 });
 
 test("the listed permissions are enough at every broker, including the one to which a request is forwarded", async () => {
-  for (const [method, request, needs] of methodExamples(namedId)) {
-    const user = await userWith(...needs);
+  const examples = await Promise.all(methodExamples(namedId).map(async ([method, request, needs]) => ({ method, request, user: await userWith(...needs) })));
+  for (const { method, request, user } of examples) {
     for (const broker of [0, 1, 2]) {
       const outcome = textOf(await user.ask(method, request, broker).catch((error: unknown) => error));
       assert.doesNotMatch(outcome, /may not|INVALID_|INTERNAL|CREDENTIALS_/, method);

@@ -4,10 +4,18 @@ import zlib, { crc32, gunzipSync, gzipSync } from "node:zlib";
 import * as grpc from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
 import { protoPath as healthProtoPath } from "grpc-health-check";
+import { copyLimits } from "../../src/base/records/copied-batch.js";
 import { type CompressionName, text } from "../../src/client/index.js";
+import type { WriteCopyRequest } from "../../src/wire/messages/copy-messages.js";
+import type { Init } from "../../src/wire/messages/messages.js";
+import { copyService } from "../../src/wire/services.js";
 import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
+import { skipOptimizer } from "../support/skip-optimizer.js";
+import { batchAt, callBroker, offsetsOf } from "./copy-workload.js";
 import { decode, detailsOf, encode, failure, type Message, PlainClient } from "./plain-client.js";
 import { until } from "./test-cluster.js";
+
+skipOptimizer();
 
 let cluster: InProcessCluster;
 const clients = new Map<number, PlainClient>();
@@ -288,4 +296,38 @@ test("on every broker, reflection lists the services, and the health service rep
     }
     health.close();
   }
+});
+
+const writeCopy = (request: Init<WriteCopyRequest>, address = cluster.broker(1).address) => callBroker(address, copyService.WriteCopy, request);
+
+test("every broker refuses a WriteCopy that expects another end, and names the real one", async () => {
+  await using quire = await cluster.connect();
+  await createTopic("ends");
+  await writeCopy({ topic: "ends", expectedEndOffset: 0, batches: [batchAt(0, 3)] });
+  for (const address of cluster.addresses) {
+    const details = { topic: "ends", partition: "0", endOffset: "3" };
+    await assert.rejects(writeCopy({ topic: "ends", expectedEndOffset: 0, batches: [batchAt(5)] }, address), (error: { reason: string; details: object }) => {
+      assert.equal(error.reason, "END_OFFSET_MISMATCH");
+      assert.deepEqual(Object.fromEntries(Object.entries(error.details).map(([key, value]) => [key, String(value)])), details);
+      return true;
+    });
+  }
+  assert.deepEqual(await offsetsOf(quire, "ends"), [0, 1, 2]);
+});
+
+test("a WriteCopy with an invalid part writes nothing", async () => {
+  await using quire = await cluster.connect();
+  await createTopic("invalid");
+  const refusals: [Init<WriteCopyRequest>, string][] = [
+    [{ batches: [batchAt(0, 2), batchAt(1)] }, "INVALID_FIELD"],
+    [{ batches: [batchAt(0, 2)], endOffset: 1 }, "INVALID_FIELD"],
+    [{ batches: [batchAt(0)], endOffset: copyLimits.offset + 1 }, "INVALID_FIELD"],
+    [{ batches: [batchAt(4)], logStartOffset: 5 }, "INVALID_FIELD"],
+    [{ batches: [batchAt(0), { ...batchAt(1), crc32: 1 }] }, "CORRUPT_BATCH"],
+    [{ batches: [batchAt(0), { ...batchAt(1), jobs: Buffer.from([1, 0, 200]) }] }, "INVALID_FIELD"],
+    [{ batches: [{ ...batchAt(0), jobs: Buffer.from([1, 0, 1, 0]) }] }, "INVALID_FIELD"],
+    [{ batches: [batchAt(0)], topicId: "another" }, "TOPIC_NOT_FOUND"],
+  ];
+  for (const [request, reason] of refusals) await assert.rejects(writeCopy({ topic: "invalid", expectedEndOffset: 0, ...request }), { reason });
+  assert.equal((await quire.topic("invalid").offsets("latest")).get(0), 0);
 });

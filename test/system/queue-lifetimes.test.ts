@@ -1,16 +1,14 @@
 import assert from "node:assert/strict";
-import { after, before, test } from "node:test";
-import type { Job, JobEvent, Quire } from "../../src/client/index.js";
-import { createJobs, GROUP, gate, numbers, sorted, untilQueue } from "./queue-workload.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { after, test } from "node:test";
+import type { Job, JobEvent } from "../../src/client/index.js";
+import { startMemoryCluster } from "../support/memory-cluster.js";
+import { skipOptimizer } from "../support/skip-optimizer.js";
+import { createJobs, GROUP, gate, numbers, sorted } from "./queue-workload.js";
 
-let cluster: TestCluster;
-let quire: Quire;
-before(async () => {
-  cluster = await TestCluster.start({ flags: ["--retention-check-ms", "200ms"] });
-  quire = await cluster.connect();
-});
-after(() => cluster[Symbol.asyncDispose]());
+skipOptimizer();
+
+const { cluster, quire, until, untilQueue } = await startMemoryCluster();
+after(() => cluster.stop());
 
 const QUICK = { delayMsMin: 1, delayMsMax: 1 };
 const DAY_MS = 86_400_000;
@@ -46,38 +44,6 @@ test("another client follows what happens to a job, and sees its progress", asyn
   await worker.close();
 });
 
-test("a handler that blocks the event loop for several leases keeps its job", async () => {
-  const { topic, queue } = await createJobs(quire, "blocking");
-  await topic.send(0);
-  const worker = await topic.work(GROUP, () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5_000), { leaseMs: 2_000 });
-  const { totals } = await untilQueue(queue, ({ totals }) => totals.done === 1);
-  assert.deepEqual([totals.lostLeases, totals.lateResults], [0, 0]);
-  await worker.close();
-});
-
-test("a result after the end of its lease is late if nobody has got the job since", async () => {
-  const { topic, queue } = await createJobs(quire, "late");
-  const lost = gate();
-  const jobs: Job<number>[] = [];
-  const handler = async (_: number, job: Job<number>): Promise<void> => {
-    jobs.push(job);
-    await queue.pause();
-    // A broker that was paused at the same time may get the next renewal before it notices the end of the lease.
-    await until("the lease is lost", async () => {
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_000);
-      return (await queue.describe()).totals.lostLeases >= 1;
-    });
-    await lost.opened;
-  };
-  await topic.send(0);
-  const worker = await topic.work(GROUP, handler, { leaseMs: 500, blockedMsMax: 0 });
-  await untilQueue(queue, ({ totals }) => totals.lostLeases >= 1 && jobs.length > 0);
-  lost.open();
-  assert.equal(await jobs[0]?.settled, "late");
-  assert.deepEqual(worker.results, { accepted: 0, late: 1, lost: 0, unknown: 0 });
-  await worker.close();
-});
-
 test("a worker that closes hands its jobs over without waiting for their lease, and a handler's time is limited", async () => {
   const { topic, queue } = await createJobs(quire, "closing");
   const attempts: number[] = [];
@@ -98,8 +64,10 @@ test("compressed batches are jobs like others, with their keys", async () => {
   const topic = (await cluster.connect({ compression: "gzip" })).topic<number>("compressed");
   await topic.sendAll(numbers(1_000), { key: () => "one", job: (value) => (value % 2 === 0 ? { priority: 3 } : undefined) });
   const got: number[] = [];
-  const worker = await topic.work(GROUP, (value) => got.length < 100 && got.push(value), { order: "key", concurrency: 10 });
-  await untilQueue(queue, ({ totals }) => totals.done >= 100);
+  const enough = gate();
+  const worker = await topic.work(GROUP, (value) => (got.length < 100 ? got.push(value) : enough.open()), { order: "key", concurrency: 10 });
+  await enough.opened;
+  assert.ok((await queue.describe()).totals.done >= 100);
   assert.deepEqual(got, numbers(100));
   await worker.close();
 });

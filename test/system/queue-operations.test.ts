@@ -4,34 +4,37 @@ import { after, before, test } from "node:test";
 import type { Queue, QueueStatistics, Quire, StatisticsPage } from "../../src/client/index.js";
 import type { JobsAnswer, SchedulesAnswer } from "../../src/console/api/messages.js";
 import { serveApi } from "../console/api/harness.js";
-import { type QuireResult, type RunQuireOptions, runQuire } from "../support/run-quire.js";
+import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
+import { ReusedQuire, type ReusedQuireOptions } from "../support/reused-quire.js";
+import type { QuireResult } from "../support/run-quire.js";
+import { skipOptimizer } from "../support/skip-optimizer.js";
 import { gate, numbers, untilQueue } from "./queue-workload.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { until } from "./test-cluster.js";
 
-let cluster: TestCluster;
+skipOptimizer();
+
+let cluster: InProcessCluster;
 let client: Quire;
 before(async () => {
-  cluster = await TestCluster.start({ http: true });
+  cluster = await InProcessCluster.start({ http: true, flags: STEADY_LEADERS });
   await cluster.untilComplete();
   client = await cluster.connect();
 });
-after(() => cluster[Symbol.asyncDispose]());
+const commands = new ReusedQuire();
+after(() => Promise.all([commands.close(), cluster[Symbol.asyncDispose]()]));
 
-const run = (line: string, options: RunQuireOptions = {}): Promise<QuireResult> =>
-  runQuire([...line.split(" "), "--brokers", cluster.addresses.join(",")], options);
+const run = (line: string, options: ReusedQuireOptions = {}): Promise<QuireResult> =>
+  commands.run([...line.split(" "), "--brokers", cluster.addresses.join(",")], options);
 
 /** Runs a command that must succeed, and returns its output. */
-async function quire(line: string, options: RunQuireOptions = {}): Promise<string> {
+async function quire(line: string, options: ReusedQuireOptions = {}): Promise<string> {
   const { code, stdout, stderr } = await run(line, options);
   assert.equal(code, 0, `${line}: ${stderr}`);
   return stdout;
 }
 
 /** Makes a command believe that a user answers its question. */
-const typing = (answer: string): RunQuireOptions => ({
-  input: `${answer}\n`,
-  environment: { NODE_OPTIONS: "--import=data:text/javascript,process.stdin.isTTY=true" },
-});
+const typing = (answer: string): ReusedQuireOptions => ({ input: `${answer}\n`, isTerminal: true });
 
 /** Creates a topic with one partition, and a queue group on it. */
 async function createQueue(topic: string, group: string): Promise<Queue> {
@@ -197,7 +200,9 @@ test("the metrics count each job once, although its partition moves to another l
   await untilDone("30");
 
   const [{ leaderNodeId = 0 } = {}] = await client.statistics().partitions("moving");
-  await topic.transferLeader(0, (leaderNodeId % 3) + 1);
+  // After a plain transfer, the leadership would return by itself.
+  await client.admin.drainBroker(leaderNodeId);
+  await client.admin.waitForBroker(leaderNodeId);
   await untilQueue(queue, () => true);
   await topic.sendAll([...numbers(40), -1]);
   await untilDone("30,40");

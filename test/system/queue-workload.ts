@@ -1,5 +1,5 @@
 import type { CreateTopicOptions, Queue, QueueDescription, Quire, Topic } from "../../src/client/index.js";
-import { until } from "./test-cluster.js";
+import { until } from "../support/until.js";
 
 export const GROUP = "workers";
 
@@ -15,12 +15,12 @@ export const numbers = (count: number, first = 0): number[] => Array.from({ leng
 export const sorted = (values: Iterable<number>): number[] => [...values].sort((a, b) => a - b);
 
 /** Waits until all partitions report a state for which `holds` is true, and returns it. */
-export async function untilQueue(queue: Queue, holds: (description: QueueDescription) => boolean): Promise<QueueDescription> {
+export async function untilQueue(queue: Queue, holds: (description: QueueDescription) => boolean, wait = until): Promise<QueueDescription> {
   let last: QueueDescription | undefined;
-  await until(holds.toString(), async () => {
+  await wait(async () => {
     last = await queue.describe();
     return last.unreportedPartitions === 0 && holds(last);
-  }).catch((error: Error) => {
+  }, holds.toString()).catch((error: Error) => {
     throw new Error(`${error.message}; the group is ${JSON.stringify(last)}`);
   });
   return last as QueueDescription;

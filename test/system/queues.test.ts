@@ -1,18 +1,16 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { after, before, test } from "node:test";
+import { after, test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
-import type { Job, Quire } from "../../src/client/index.js";
-import { createJobs, GROUP, gate, numbers, sorted, untilQueue } from "./queue-workload.js";
-import { TestCluster, until } from "./test-cluster.js";
+import type { Job } from "../../src/client/index.js";
+import { startMemoryCluster } from "../support/memory-cluster.js";
+import { skipOptimizer } from "../support/skip-optimizer.js";
+import { createJobs, GROUP, gate, numbers, sorted } from "./queue-workload.js";
 
-let cluster: TestCluster;
-let quire: Quire;
-before(async () => {
-  cluster = await TestCluster.start();
-  quire = await cluster.connect();
-});
-after(() => cluster[Symbol.asyncDispose]());
+skipOptimizer();
+
+const { cluster, quire, until, untilQueue } = await startMemoryCluster();
+after(() => cluster.stop());
 
 const QUICK = { delayMsMin: 1, delayMsMax: 1 };
 const DAY_MS = 86_400_000;
@@ -81,14 +79,14 @@ test("retryAfter is no failure, and deadLetter needs no further attempt", async 
   const { topic, queue } = await createJobs(quire, "chosen");
   const times: number[] = [];
   const handler = (_: number, job: Job<number>): void => {
-    times.push(Date.now());
+    times.push(cluster.clock.now());
     if (job.attempt < 3) job.retryAfter(100);
     else job.deadLetter("unknown customer");
   };
   await topic.send(0);
   const worker = await topic.work(GROUP, handler, { retries: { attempts: 1 } });
   await untilQueue(queue, ({ totals }) => totals.deadLettered === 1);
-  assert.ok((times[2] ?? 0) - (times[0] ?? 0) >= 180, `the attempts were at ${times}`);
+  assert.ok((times[2] ?? 0) - (times[0] ?? 0) >= 200, `the attempts were at ${times}`);
   assert.deepEqual(
     (await queue.jobs("dead")).map(({ attempts, deadReason, error }) => [attempts, deadReason, error]),
     [[3, "rejected", "unknown customer"]],
@@ -101,12 +99,12 @@ test("retryAfter is no failure, and deadLetter needs no further attempt", async 
 test("a delayed job is not delivered early, and readers get it in its place", async () => {
   const { topic, queue } = await createJobs(quire, "delayed");
   const got = new Map<number, number>();
-  const worker = await topic.work(GROUP, (value) => got.set(value, Date.now()));
-  const deliverAt = new Date(Date.now() + 700);
+  const worker = await topic.work(GROUP, (value) => got.set(value, cluster.clock.now()));
+  const deliverAt = new Date(cluster.clock.now() + 700);
   await Promise.all([topic.send(0, { delayMs: 365 * DAY_MS }), topic.send(1, { deliverAt }), topic.send(2)]);
   const { delayed, waiting } = await untilQueue(queue, ({ totals }) => totals.done === 2);
   assert.deepEqual([sorted(got.keys()), delayed, waiting], [[1, 2], 1, 0]);
-  assert.ok((got.get(1) ?? 0) >= deliverAt.getTime() - 20, "the brokers' common time differs from this clock only by the delay of a message");
+  assert.ok((got.get(1) ?? 0) >= deliverAt.getTime());
   const read: number[] = [];
   for await (const { value } of topic.read({ from: "earliest", to: "latest" })) read.push(value);
   assert.deepEqual(read, [0, 1, 2]);
@@ -131,8 +129,9 @@ test("a key or a tenant with a long backlog does not hold up a single job", asyn
     const owner = (value: number): string => (value === 5_000 ? "small" : "large");
     await topic.sendAll(numbers(5_001), by === "key" ? { key: owner } : { key: String, job: (value) => ({ tenant: owner(value) }) });
     const got: number[] = [];
-    const worker = await topic.work(GROUP, (value) => got.push(value));
-    await until("the single job has run", () => got.includes(5_000));
+    const single = gate();
+    const worker = await topic.work(GROUP, (value) => got.push(value) && value === 5_000 && single.open());
+    await single.opened;
     assert.ok(got.indexOf(5_000) < 1_000, `it ran as number ${got.indexOf(5_000)}`);
     await worker.close();
   }
@@ -217,7 +216,7 @@ test("a job that nobody takes in time becomes a dead letter or disappears, even 
   const { topic, queue } = await createJobs(quire, "expiring");
   const discarding = topic.queue("discarding");
   await Promise.all([queue.create(), discarding.create({ onExpiry: "discard" })]);
-  await Promise.all([topic.send(0, { expiresAt: new Date() }), topic.send(1, { expiresAt: new Date(Date.now() + DAY_MS) })]);
+  await Promise.all([topic.send(0, { expiresAt: new Date(cluster.clock.now()) }), topic.send(1, { expiresAt: new Date(cluster.clock.now() + DAY_MS) })]);
   assert.equal((await untilQueue(queue, ({ totals }) => totals.deadLettered === 1)).waiting, 1);
   assert.equal((await queue.jobs("dead"))[0]?.deadReason, "expired");
   assert.equal((await untilQueue(discarding, ({ totals }) => totals.expired === 1)).dead, 0);
@@ -241,13 +240,16 @@ test("the limit of concurrency counts across workers and partitions, and is used
   await Promise.all(workers.map((worker) => worker.close()));
 });
 
-test("the limit of the rate counts across workers and partitions", async () => {
+test("the limit of the rate counts across workers and partitions", async (t) => {
+  // The clock stops for each job, which is cheaper in a cluster without the other tests' groups.
+  const { cluster, quire, untilQueue } = await startMemoryCluster();
+  t.after(() => cluster.stop());
   const { topic, queue } = await createJobs(quire, "paced", { partitions: 6 });
   await topic.sendAll(numbers(60), { key: String });
-  const startMs = Date.now();
+  const startMs = cluster.clock.now();
   const workers = await Promise.all(numbers(3).map(() => topic.work(GROUP, () => {}, { concurrency: 10, limits: { rate: 40 } })));
   await untilQueue(queue, ({ totals }) => totals.done === 60);
-  assert.ok(Date.now() - startMs >= 1_400, `60 jobs took ${Date.now() - startMs} ms`);
+  assert.ok(cluster.clock.now() - startMs >= 1_400, `60 jobs took ${cluster.clock.now() - startMs} ms`);
   await Promise.all(workers.map((worker) => worker.close()));
 });
 

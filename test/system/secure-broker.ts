@@ -3,24 +3,27 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Quire } from "../../src/client/index.js";
 import { makeCertificates, type TestCertificates } from "../support/certificates.js";
-import { TestCluster } from "./test-cluster.js";
+import { type ClusterOptions, InProcessCluster } from "../support/in-process-cluster.js";
+import type { TestCluster } from "./test-cluster.js";
 
 export interface SecureBroker {
-  readonly cluster: TestCluster;
+  readonly cluster: InProcessCluster | TestCluster;
   readonly certificates: TestCertificates;
   /** A client of the administrator `admin`, who logs in with a certificate. */
   readonly admin: Quire;
   stop(): Promise<void>;
 }
 
-/** Starts a cluster of one broker that requires TLS and logins. */
-export async function startSecureBroker(flags: readonly string[] = []): Promise<SecureBroker> {
+type StartCluster = (options: ClusterOptions) => Promise<SecureBroker["cluster"]>;
+
+/** Starts a cluster of one broker that requires TLS and logins, by default in this process. */
+export async function startSecureBroker(flags: readonly string[] = [], start: StartCluster = InProcessCluster.start): Promise<SecureBroker> {
   const folder = mkdtempSync(join(tmpdir(), "quire-test-"));
   const certificates = await makeCertificates(folder, { brokers: [1], users: ["admin"] });
   const { caFile } = certificates;
   const { certFile, keyFile } = certificates.broker(1);
   const tlsFlags = ["--tls-cert-file", certFile, "--tls-key-file", keyFile, "--tls-ca-file", caFile, "--tls-client-ca-file", caFile];
-  const cluster = await TestCluster.start({ brokers: 1, flags: [...tlsFlags, "--auth-mode", "required", "--auth-administrators", "admin", ...flags] });
+  const cluster = await start({ brokers: 1, flags: [...tlsFlags, "--auth-mode", "required", "--auth-administrators", "admin", ...flags] });
   const stop = async (): Promise<void> => {
     await cluster[Symbol.asyncDispose]();
     rmSync(folder, { recursive: true });

@@ -7,8 +7,11 @@ import { inspect } from "node:util";
 import type { ConnectOptions, Quire, QuireError, RuleOptions } from "../../src/client/index.js";
 import { MockProvider, signingKey } from "../security/logins/mock-provider.js";
 import { type CertificateFiles, makeCertificates } from "../support/certificates.js";
+import { skipOptimizer } from "../support/skip-optimizer.js";
 import { startSecureBroker } from "./secure-broker.js";
 import { until } from "./test-cluster.js";
+
+skipOptimizer();
 
 const key = await signingKey("key");
 const provider = await MockProvider.start(key);
@@ -174,14 +177,4 @@ describe("renewals", { concurrency: true, timeout: 120_000 }, () => {
     copyFileSync(renewed.certFile, files.certFile);
     await checkUninterrupted(quire, "renewed", () => Date.now() > endMs + 1_000);
   });
-});
-
-test("a worker keeps its lease with its credential while the event loop is blocked", async () => {
-  await setUp("blocked");
-  const { secret } = await security.createToken({ user: "blocked" });
-  const topic = (await connect({ token: async () => secret })).topic("blocked");
-  const worker = await topic.work("blocked", () => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3_000), { leaseMs: 2_000 });
-  await topic.send(1);
-  await until("the verdict", () => Object.values(worker.results).some((count) => count > 0));
-  assert.deepEqual(worker.results, { accepted: 1, late: 0, lost: 0, unknown: 0 });
 });

@@ -1,55 +1,55 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { toQuireError } from "../../src/base/errors.js";
-import { type Message, Stubs } from "../support/stubs.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { Machine } from "../../src/testing/kernel/machine.js";
+import { callUnary } from "../../src/wire/call.js";
+import { statisticsService } from "../../src/wire/services.js";
+import type { Channel } from "../../src/wire/transport.js";
+import { Scenario, SECOND_MS } from "../simulation/scenarios/scenario.js";
+import { skipOptimizer } from "../support/skip-optimizer.js";
 
-/** These depend on what else runs on the machine of the test. */
-const OF_MACHINE: ReadonlySet<string> = new Set(["BROKER_SLOW", "BROKER_SILENT", "DISK_FULL_SOON"]);
+skipOptimizer();
 
 /** Returns the number of records written per second, by the time of the step, as a broker knows it. */
-async function recordsIn(address: string): Promise<ReadonlyMap<number, number>> {
-  const stubs = new Stubs(address);
+async function recordsIn(broker: Channel): Promise<ReadonlyMap<number, number>> {
   try {
-    const { startMs, stepMs, series }: Message = await stubs.ask("StatisticsService.GetHistory", { cluster: true });
-    const values: readonly number[] = series.find(({ name }: Message) => name === "records_in")?.values ?? [];
+    const { startMs, stepMs, series } = await callUnary(broker, statisticsService.GetHistory, { cluster: true });
+    const values = series.find(({ name }) => name === "records_in")?.values ?? [];
     return new Map(values.map((value, at) => [startMs + at * stepMs, value]));
   } catch (thrown) {
     if (toQuireError(thrown).reason === "NOT_READY") return new Map();
     throw thrown;
-  } finally {
-    stubs.close();
   }
 }
 
-test("a dead broker is one problem that names its effect; after its return, no problem is left, and it knows the history from before", async () => {
-  await using cluster = await TestCluster.start();
-  const quire = await cluster.connect();
-  const topic = quire.topic("orders");
-  await topic.create({ partitions: 6, replicas: 3 });
-  await cluster.untilComplete();
-  const problems = async () => (await quire.statistics().cluster()).problems.filter(({ kind }) => !OF_MACHINE.has(kind));
-  await until("a healthy cluster has no problems", async () => (await problems()).length === 0);
-  // Each broker records a step by itself, so their values can differ. Broker 1 will copy those of one of the others.
-  const known = async () => {
-    await topic.send("record");
-    const histories = await Promise.all([2, 3].map((nodeId) => recordsIn(cluster.broker(nodeId).address)));
-    const steps = [...(histories[0]?.keys() ?? [])].map((timeMs) => ({ timeMs, values: histories.map((history) => history.get(timeMs) ?? 0) }));
-    return steps.find(({ values }) => values.every((value) => value > 0));
-  };
-  await until("the traffic is recorded", async () => (await known()) !== undefined);
-  const { timeMs, values } = (await known()) ?? assert.fail();
+test("a dead broker is one problem that names its effect; after its return, no problem is left, and it knows the history from before", () =>
+  Scenario.run(
+    async (scenario, { quire, topic }) => {
+      const { dial } = scenario.network.portsOf(new Machine({ world: scenario.world, name: "observer" }).start());
+      const [first = assert.fail(), ...others] = scenario.brokers;
+      // Simulated brokers have no TLS, and their addresses are not on the loopback interface.
+      const problems = async () => (await quire.statistics().cluster()).problems.filter(({ kind }) => kind !== "BROKER_INSECURE");
+      await scenario.until(async () => (await problems()).length === 0);
+      for (let second = 0; second < 20; second++) await Promise.all([topic.send(second), scenario.sleep(SECOND_MS)]);
+      // Each broker records a step by itself, so their values can differ. Broker 1 will copy those of one of the others.
+      const histories = await Promise.all(others.map(({ address }) => recordsIn(dial(address, {}))));
+      const steps = [...(histories[0]?.keys() ?? [])].map((timeMs) => ({ timeMs, values: histories.map((history) => history.get(timeMs) ?? 0) }));
+      const { timeMs, values } = steps.find(({ values }) => values.every((value) => value > 0)) ?? assert.fail("the traffic is recorded");
 
-  await cluster.kill(1);
-  await until("the other partitions have leaders again", async () => (await problems()).some(({ summary }) => summary.includes("6 partitions will")));
-  assert.deepEqual(
-    (await problems()).map(({ kind, severity, nodeId }) => ({ kind, severity, nodeId })),
-    [{ kind: "BROKER_DOWN", severity: "critical", nodeId: 1 }],
-  );
+      first.process?.die();
+      await scenario.until(async () => (await problems()).some(({ summary }) => summary.includes("6 partitions will")));
+      assert.deepEqual(
+        (await problems()).map(({ kind, severity, nodeId }) => ({ kind, severity, nodeId })),
+        [{ kind: "BROKER_DOWN", severity: "critical", nodeId: 1 }],
+      );
 
-  await cluster.broker(1).start();
-  await until("no problem is left", async () => (await problems()).length === 0);
-  await until("the broker has copied the history", async () => (await recordsIn(cluster.broker(1).address)).size > 0);
-  const copied = (await recordsIn(cluster.broker(1).address)).get(timeMs) ?? 0;
-  assert.ok(values.includes(copied), `${copied} is none of ${values}`);
-});
+      first.start();
+      await scenario.until(async () => (await problems()).length === 0);
+      const restarted = dial(first.address, {});
+      await scenario.until(async () => (await recordsIn(restarted)).size > 0);
+      const copied = (await recordsIn(restarted)).get(timeMs) ?? 0;
+      assert.ok(values.includes(copied), `${copied} is none of ${values}`);
+    },
+    { partitions: 6 },
+    { measures: true },
+  ));

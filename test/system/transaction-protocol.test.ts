@@ -3,17 +3,21 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import type { Quire, ReadOptions } from "../../src/client/index.js";
+import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { releasedVersion } from "../support/released-version.js";
+import { skipOptimizer } from "../support/skip-optimizer.js";
 import { type Message, Stubs } from "../support/stubs.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { until } from "./test-cluster.js";
+
+skipOptimizer();
 
 const MINUTES_MS = 600_000;
-let cluster: TestCluster;
+let cluster: InProcessCluster;
 let quire: Quire;
 let brokers: Stubs[];
 let calls = 0;
 before(async () => {
-  cluster = await TestCluster.start();
+  cluster = await InProcessCluster.start({ flags: STEADY_LEADERS });
   await cluster.untilComplete();
   quire = await cluster.connect();
   brokers = cluster.addresses.map((address) => new Stubs(address));

@@ -5,17 +5,21 @@ import path from "node:path";
 import { after, before, test } from "node:test";
 import type { QuireError, Reason } from "../../src/base/errors.js";
 import { MockProvider, signingKey } from "../security/logins/mock-provider.js";
+import { InProcessCluster } from "../support/in-process-cluster.js";
 import { refusal } from "../support/refusals.js";
+import { skipOptimizer } from "../support/skip-optimizer.js";
 import { type Message, Stubs } from "../support/stubs.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { until } from "./test-cluster.js";
+
+skipOptimizer();
 
 const key = await signingKey("key");
 let provider: MockProvider;
-let cluster: TestCluster;
+let cluster: InProcessCluster;
 let brokers: Stubs[];
 before(async () => {
   provider = await MockProvider.start(key);
-  cluster = await TestCluster.start({
+  cluster = await InProcessCluster.start({
     flags: ["--auth-mode", "optional", "--auth-allow-plaintext", "true", "--jwt-issuer", provider.issuer, "--jwt-audience", "quire", "--log-level", "debug"],
   });
   await cluster.untilComplete();
@@ -151,12 +155,13 @@ test("lists are sorted and come in pages, through any broker", async () => {
   );
 });
 
-test("credentials survive a restart and work on a broker without a controller, and no file contains a secret", async () => {
+test("credentials survive a restart and work on a broker without a controller, and no file or log contains a secret", async () => {
   await ask(1, "SetUser", { name: "lasting", password: "hunter2 before" });
   await ask(2, "SetUser", { name: "lasting", password: "hunter2 after", keepOldPasswordMs: 3_600_000 });
   const { secret } = await ask(3, "CreateToken", { user: "lasting" });
   const credentials = [basic("lasting:hunter2 before"), basic("lasting:hunter2 after"), bearer(secret)];
   await cluster.broker(1).stop();
+  const firstLog = cluster.logOf(1);
   await cluster.broker(1).start();
   await until("broker 1 has read the metadata", () =>
     userAt(1, bearer(secret)).then(Boolean, (error: QuireError) => {
@@ -164,15 +169,16 @@ test("credentials survive a restart and work on a broker without a controller, a
       return false;
     }),
   );
-  await Promise.all([cluster.kill(2), cluster.kill(3)]);
+  await Promise.all([cluster.broker(2).stop(), cluster.broker(3).stop()]);
   for (const headers of credentials) assert.equal(await userAt(1, headers), "lasting");
   await refusal("NOT_READY", () => userAt(1, basic("lasting:hunter2 newest")));
 
   await cluster.broker(1).stop();
   const files = fs.readdirSync(cluster.folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
-  const contents = files.map(({ parentPath, name }) => fs.readFileSync(path.join(parentPath, name)));
+  const logs = Buffer.from(JSON.stringify([firstLog, ...[1, 2, 3].map((nodeId) => cluster.logOf(nodeId))]));
+  const contents = [logs, ...files.map(({ parentPath, name }) => fs.readFileSync(path.join(parentPath, name)))];
   const isWritten = (text: string): boolean => contents.some((bytes) => bytes.includes(text));
   const secrets = ["hunter2", secret.slice(-64), ...credentials.map(({ authorization = "" }) => authorization.slice("Basic ".length))];
   assert.deepEqual(secrets.filter(isWritten), []);
-  assert.ok(isWritten("SCRAM-SHA-512$") && isWritten('"login-refused"'), "the files contain the metadata and the audit log");
+  assert.ok(isWritten("SCRAM-SHA-512$") && isWritten('"login-refused"'), "the search covers the metadata and the audit log");
 });
