@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { parseArgs } from "node:util";
 import { QuireError } from "../../src/base/errors.js";
 import { holdProcess } from "../../src/base/system-ports.js";
-import { optimizeEarly } from "../../src/cli/command-line/optimize-early.js";
 import { type ServerConsole, startServerConsole } from "../../src/cli/local/server-console.js";
 import { resolveBrokerSettings } from "../../src/cli/options/broker-settings.js";
 import { flagOf, settingNames } from "../../src/config/settings.js";
@@ -59,7 +58,6 @@ export class InProcessBroker {
    */
   async start(once: readonly string[] = [], signal = new AbortController().signal): Promise<void> {
     assert.ok(!this.isRunning, `broker ${this.nodeId} is not running`);
-    optimizeEarly();
     const resolved = await resolveBrokerSettings(parseArgs({ args: [...this.flags, ...once], options: FLAGS }).values, {});
     this.#log = [];
     const output = { writableLength: 0, write: (line: Buffer) => this.#log.push(JSON.parse(line.toString())) > 0 };

@@ -6,11 +6,8 @@ import { type Quire, type ReadOptions, type Topic, text } from "../../src/client
 import { InProcessCluster } from "../support/in-process-cluster.js";
 import { releasedVersion } from "../support/released-version.js";
 import { ReusedQuire } from "../support/reused-quire.js";
-import { skipOptimizer } from "../support/skip-optimizer.js";
 import { numbers } from "./queue-workload.js";
 import { until } from "./test-cluster.js";
-
-skipOptimizer();
 
 let cluster: InProcessCluster;
 let quire: Quire;

@@ -3,10 +3,7 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import type { Topic } from "../../src/client/index.js";
 import { startMemoryCluster } from "../support/memory-cluster.js";
-import { skipOptimizer } from "../support/skip-optimizer.js";
 import { GROUP, numbers, sorted } from "./queue-workload.js";
-
-skipOptimizer();
 
 const { cluster, quire, until, untilQueue } = await startMemoryCluster();
 after(() => cluster.stop());

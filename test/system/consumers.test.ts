@@ -2,11 +2,8 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import type { Consumer, GroupDescription } from "../../src/client/index.js";
 import { startMemoryCluster } from "../support/memory-cluster.js";
-import { skipOptimizer } from "../support/skip-optimizer.js";
 import { until as poll } from "../support/until.js";
 import { createTopic, NumberSender, ownersOf, ReceivedNumbers, untilStable } from "./group-workload.js";
-
-skipOptimizer();
 
 const { cluster, quire, until } = await startMemoryCluster();
 after(() => cluster.stop());

@@ -4,11 +4,8 @@ import { after, test } from "node:test";
 import { type CopiedBatch, copyLimits } from "../../src/base/records/copied-batch.js";
 import { encodeJobIndex } from "../../src/broker/formats/job-index.js";
 import { startMemoryCluster } from "../support/memory-cluster.js";
-import { skipOptimizer } from "../support/skip-optimizer.js";
 import { batchAt, offsetsOf, recordsOf } from "./copy-workload.js";
 import { numbers, sorted } from "./queue-workload.js";
-
-skipOptimizer();
 
 const { cluster, quire, until, untilQueue } = await startMemoryCluster();
 after(() => cluster.stop());

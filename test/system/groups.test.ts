@@ -2,12 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { InProcessCluster } from "../support/in-process-cluster.js";
-import { skipOptimizer } from "../support/skip-optimizer.js";
 import { Stubs } from "../support/stubs.js";
 import { ownedPartitions, RawMember, shares } from "./raw-member.js";
 import { TestCluster, until } from "./test-cluster.js";
-
-skipOptimizer();
 
 const topic = (partitions: number) => ({ topic: { name: "orders", partitions, replicas: 3 } });
 const STABLE = 2;

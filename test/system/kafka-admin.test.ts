@@ -18,10 +18,7 @@ import { ErrorCode } from "../../src/kafka/protocol/error-codes.js";
 import { upsertion } from "../kafka/admin/upsertion.js";
 import { STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { KafkaCluster } from "../support/kafka-cluster.js";
-import { skipOptimizer } from "../support/skip-optimizer.js";
 import { until } from "../support/until.js";
-
-skipOptimizer();
 
 const [TOPIC, BROKER] = [2, 4];
 

@@ -2,9 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type ConsumerAction, type ConsumerFault, checkDeliveries, type PlacedRecord } from "../faults/kill-loops/check-deliveries.js";
 import { GROUP, Scenario } from "../simulation/scenarios/scenario.js";
-import { skipOptimizer } from "../support/skip-optimizer.js";
-
-skipOptimizer();
 
 const PARTITIONS = 4;
 

@@ -1,9 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { numbers, Scenario } from "../simulation/scenarios/scenario.js";
-import { skipOptimizer } from "../support/skip-optimizer.js";
-
-skipOptimizer();
 
 const ROUNDS = 9;
 const PARTITIONS = 4;

@@ -6,12 +6,9 @@ import type { Quire } from "../../src/client/index.js";
 import { methodTable } from "../../src/rpc/security/method-table.js";
 import { fromStatus } from "../../src/wire/status.js";
 import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
-import { skipOptimizer } from "../support/skip-optimizer.js";
 import { type Message, Stubs } from "../support/stubs.js";
 import { methodExamples } from "./method-examples.js";
 import { until } from "./test-cluster.js";
-
-skipOptimizer();
 
 let cluster: InProcessCluster;
 let admin: Quire;

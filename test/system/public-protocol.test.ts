@@ -10,12 +10,9 @@ import type { WriteCopyRequest } from "../../src/wire/messages/copy-messages.js"
 import type { Init } from "../../src/wire/messages/messages.js";
 import { copyService } from "../../src/wire/services.js";
 import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
-import { skipOptimizer } from "../support/skip-optimizer.js";
 import { batchAt, callBroker, offsetsOf } from "./copy-workload.js";
 import { decode, detailsOf, encode, failure, type Message, PlainClient } from "./plain-client.js";
 import { until } from "./test-cluster.js";
-
-skipOptimizer();
 
 let cluster: InProcessCluster;
 const clients = new Map<number, PlainClient>();

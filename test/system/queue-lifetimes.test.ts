@@ -2,10 +2,7 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import type { Job, JobEvent } from "../../src/client/index.js";
 import { startMemoryCluster } from "../support/memory-cluster.js";
-import { skipOptimizer } from "../support/skip-optimizer.js";
 import { createJobs, GROUP, gate, numbers, sorted } from "./queue-workload.js";
-
-skipOptimizer();
 
 const { cluster, quire, until, untilQueue } = await startMemoryCluster();
 after(() => cluster.stop());

@@ -7,11 +7,8 @@ import { serveApi } from "../console/api/harness.js";
 import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { ReusedQuire, type ReusedQuireOptions } from "../support/reused-quire.js";
 import type { QuireResult } from "../support/run-quire.js";
-import { skipOptimizer } from "../support/skip-optimizer.js";
 import { gate, numbers, untilQueue } from "./queue-workload.js";
 import { until } from "./test-cluster.js";
-
-skipOptimizer();
 
 let cluster: InProcessCluster;
 let client: Quire;

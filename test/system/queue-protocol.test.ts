@@ -4,12 +4,9 @@ import { after, before, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import type { Quire } from "../../src/client/index.js";
 import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
-import { skipOptimizer } from "../support/skip-optimizer.js";
 import { type Message, type Stream, Stubs } from "../support/stubs.js";
 import { createJobs, GROUP, numbers, untilQueue } from "./queue-workload.js";
 import { until } from "./test-cluster.js";
-
-skipOptimizer();
 
 const Outcome = { fail: 1, deadLetter: 3, release: 4, progress: 5 };
 let cluster: InProcessCluster;

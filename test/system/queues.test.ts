@@ -4,10 +4,7 @@ import { after, test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import type { Job } from "../../src/client/index.js";
 import { startMemoryCluster } from "../support/memory-cluster.js";
-import { skipOptimizer } from "../support/skip-optimizer.js";
 import { createJobs, GROUP, gate, numbers, sorted } from "./queue-workload.js";
-
-skipOptimizer();
 
 const { cluster, quire, until, untilQueue } = await startMemoryCluster();
 after(() => cluster.stop());

@@ -3,10 +3,7 @@ import { test } from "node:test";
 import { METADATA_REPLICA_SET } from "../../src/base/ids.js";
 import { QuireError, type Topic } from "../../src/client/index.js";
 import { Scenario, SECOND_MS } from "../simulation/scenarios/scenario.js";
-import { skipOptimizer } from "../support/skip-optimizer.js";
 import { CheckedLoad } from "./checked-load.js";
-
-skipOptimizer();
 
 async function valuesOf(topic: Topic<number>): Promise<number[]> {
   const values: number[] = [];

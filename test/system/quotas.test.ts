@@ -4,12 +4,9 @@ import { after, before, test } from "node:test";
 import type { Quota } from "../../src/base/access/access.js";
 import type { ConnectOptions, Quire, ThrottleEvent } from "../../src/client/index.js";
 import { InProcessCluster } from "../support/in-process-cluster.js";
-import { skipOptimizer } from "../support/skip-optimizer.js";
 import { Stubs } from "../support/stubs.js";
 import { createJobs, numbers } from "./queue-workload.js";
 import { until } from "./test-cluster.js";
-
-skipOptimizer();
 
 let cluster: InProcessCluster;
 let admin: Quire;

@@ -7,11 +7,8 @@ import { inspect } from "node:util";
 import type { ConnectOptions, Quire, QuireError, RuleOptions } from "../../src/client/index.js";
 import { MockProvider, signingKey } from "../security/logins/mock-provider.js";
 import { type CertificateFiles, makeCertificates } from "../support/certificates.js";
-import { skipOptimizer } from "../support/skip-optimizer.js";
 import { startSecureBroker } from "./secure-broker.js";
 import { until } from "./test-cluster.js";
-
-skipOptimizer();
 
 const key = await signingKey("key");
 const provider = await MockProvider.start(key);

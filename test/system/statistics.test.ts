@@ -6,9 +6,6 @@ import { callUnary } from "../../src/wire/call.js";
 import { statisticsService } from "../../src/wire/services.js";
 import type { Channel } from "../../src/wire/transport.js";
 import { Scenario, SECOND_MS } from "../simulation/scenarios/scenario.js";
-import { skipOptimizer } from "../support/skip-optimizer.js";
-
-skipOptimizer();
 
 /** Returns the number of records written per second, by the time of the step, as a broker knows it. */
 async function recordsIn(broker: Channel): Promise<ReadonlyMap<number, number>> {

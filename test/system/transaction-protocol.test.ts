@@ -5,11 +5,8 @@ import { pathToFileURL } from "node:url";
 import type { Quire, ReadOptions } from "../../src/client/index.js";
 import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { releasedVersion } from "../support/released-version.js";
-import { skipOptimizer } from "../support/skip-optimizer.js";
 import { type Message, Stubs } from "../support/stubs.js";
 import { until } from "./test-cluster.js";
-
-skipOptimizer();
 
 const MINUTES_MS = 600_000;
 let cluster: InProcessCluster;

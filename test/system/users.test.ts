@@ -7,11 +7,8 @@ import type { QuireError, Reason } from "../../src/base/errors.js";
 import { MockProvider, signingKey } from "../security/logins/mock-provider.js";
 import { InProcessCluster } from "../support/in-process-cluster.js";
 import { refusal } from "../support/refusals.js";
-import { skipOptimizer } from "../support/skip-optimizer.js";
 import { type Message, Stubs } from "../support/stubs.js";
 import { until } from "./test-cluster.js";
-
-skipOptimizer();
 
 const key = await signingKey("key");
 let provider: MockProvider;
