@@ -28,7 +28,7 @@ export interface Group {
 const HOOKS = ["before", "after", "beforeEach", "afterEach"] as const;
 
 /** Not imported, because the first import fixes the named exports for the whole process. */
-const nodeTest: typeof import("node:test") = createRequire(import.meta.url)("node:test");
+const nodeTest: typeof import("node:test") = withoutPromiseTracking(() => createRequire(import.meta.url)("node:test"));
 
 let collecting: Declarations | undefined;
 
@@ -45,16 +45,14 @@ export function runGroup({ files, timeoutMsPerFile }: Group): void {
     if (unfinished > 0) process.exitCode = 1;
   });
 
-  withoutPromiseTracking(() => {
-    for (const [name, file] of Object.entries(files)) {
-      void nodeTest(name, { timeout: timeoutMsPerFile }, async (t) => {
-        const uncaught = new Promise((_, reject) => {
-          failFile = reject;
-        });
-        await Promise.race([uncaught, runFile(t, file)]).finally(() => unfinished--);
+  for (const [name, file] of Object.entries(files)) {
+    void nodeTest(name, { timeout: timeoutMsPerFile }, async (t) => {
+      const uncaught = new Promise((_, reject) => {
+        failFile = reject;
       });
-    }
-  });
+      await Promise.race([uncaught, runFile(t, file)]).finally(() => unfinished--);
+    });
+  }
   collectDeclarations();
 }
 
@@ -102,13 +100,14 @@ function collectDeclarations(): void {
 
 /**
  * With its first test, `node:test` installs an async hook that follows every promise, in order to name the test behind an uncaught error. That makes code with
- * many promises several times slower. Here the file that is running fails instead.
+ * many promises several times slower. Here the file that is running fails instead. The module takes `createHook` when it is loaded.
  */
-function withoutPromiseTracking(declareTests: () => void): void {
+function withoutPromiseTracking<T>(loadNodeTest: () => T): T {
   const { createHook } = asyncHooks;
-  Object.assign(asyncHooks, { createHook: () => createHook({}) });
+  // Even a hook without callbacks would turn on the hooks of V8.
+  Object.assign(asyncHooks, { createHook: () => ({ enable() {}, disable() {} }) });
   try {
-    declareTests();
+    return loadNodeTest();
   } finally {
     Object.assign(asyncHooks, { createHook });
   }

@@ -42,6 +42,14 @@ test("files share a process, but each has its own hooks, and skipped tests are n
   assert.match(stdout, / passed, 0 failed, 1 skipped\n$/);
 });
 
+test("no async hook follows the promises of a test", () => {
+  const { stdout } = run({
+    a: `import { executionAsyncResource } from "node:async_hooks";
+      test("t", () => Promise.resolve().then(() => console.log("followed:", executionAsyncResource() instanceof Promise)));`,
+  });
+  assert.match(stdout, /^followed: false$/m);
+});
+
 test("each kind of failure is reported with its file, and the other files still run", () => {
   const failures = {
     thrown: `test("t", () => { throw new Error("thrown!"); });`,
