@@ -6,18 +6,24 @@ import { untilComplete } from "../../src/cli/status/until-complete.js";
 import { type ConnectOptions, connect, type Quire } from "../../src/client/index.js";
 import { BrokerProcess } from "../../src/local-cluster/broker-process.js";
 import { freePortBase } from "./dev-ports.js";
-import { type QuireResult, type RunQuireOptions, runQuire } from "./run-quire.js";
+import { InProcessBroker, type InProcessBrokerOptions } from "./in-process-broker.js";
+import { ReusedQuire, type ReusedQuireOptions } from "./reused-quire.js";
+import type { QuireResult } from "./run-quire.js";
 import { WAIT_MS_MAX } from "./until.js";
 
 export const NODE_IDS = [1, 2, 3] as const;
 
-/** Three broker processes on loopback, with the files that `quire init` has written: TLS and logins are required, and `admin` has a certificate. */
+/**
+ * Three brokers on loopback, with the files that `quire init` has written: TLS and logins are required, and `admin` has a certificate. A broker runs in this
+ * process, unless a test needs to kill it.
+ */
 export class SecuredCluster implements AsyncDisposable {
   readonly #parent = fs.mkdtempSync(join(os.tmpdir(), "quire-test-"));
   /** The `--folder` of `quire init` and `quire certs`. */
   readonly folder = join(this.#parent, "cluster");
+  readonly commands = new ReusedQuire();
   readonly #portBase: number;
-  readonly #brokers = new Map<number, BrokerProcess>();
+  readonly #brokers = new Map<number, InProcessBroker | BrokerProcess>();
   readonly #clients: Quire[] = [];
 
   private constructor(portBase: number) {
@@ -25,11 +31,11 @@ export class SecuredCluster implements AsyncDisposable {
   }
 
   /** Resolves when the brokers listen. @param flags override the settings that `quire init` has written */
-  static async start(flags: readonly string[] = []): Promise<SecuredCluster> {
+  static async start(flags: readonly string[] = [], { asProcesses = false } = {}): Promise<SecuredCluster> {
     const cluster = new SecuredCluster(await freePortBase());
     try {
       await cluster.succeed(["init", "localhost", "localhost", "localhost", "--folder", cluster.folder, "--port-base", String(cluster.#portBase)]);
-      await Promise.all(NODE_IDS.map((nodeId) => cluster.restart(nodeId, flags)));
+      await Promise.all(NODE_IDS.map((nodeId) => (asProcesses ? cluster.restartAsProcess(nodeId, flags) : cluster.restart(nodeId, flags))));
       return cluster;
     } catch (error) {
       await cluster[Symbol.asyncDispose]();
@@ -55,27 +61,26 @@ export class SecuredCluster implements AsyncDisposable {
     return { caFile: this.caFile, certFile: join(this.folder, "user-admin", "user.crt"), keyFile: join(this.folder, "user-admin", "user.key") };
   }
 
-  broker(nodeId: number): BrokerProcess {
-    return this.#brokers.get(nodeId) ?? assert.fail(`there is no broker ${nodeId}`);
+  isRunning(nodeId: number): boolean {
+    return this.#broker(nodeId).isRunning;
   }
 
-  /** Stops a broker if it runs, and starts it with these flags. */
-  async restart(nodeId: number, flags: readonly string[] = []): Promise<void> {
-    await this.#brokers.get(nodeId)?.stop();
-    const broker = new BrokerProcess({
-      nodeId,
-      address: `localhost:${this.portsOf(nodeId).client}`,
-      logFile: join(this.#parent, `broker-${nodeId}.log`),
-      flags: ["--config", join(this.folder, `broker-${nodeId}`, "quire.yaml"), ...flags],
-    });
-    this.#brokers.set(nodeId, broker);
-    await broker.start();
+  /** Stops a broker if it runs, and starts it in this process with these flags. */
+  restart(nodeId: number, flags: readonly string[] = []): Promise<void> {
+    return this.#replace(new InProcessBroker(this.#optionsOf(nodeId, flags)));
   }
 
-  /** Kills a broker and waits for the end of its process. */
+  /** Like `restart`, but the broker gets a process of its own. */
+  restartAsProcess(nodeId: number, flags: readonly string[] = []): Promise<void> {
+    return this.#replace(new BrokerProcess({ ...this.#optionsOf(nodeId, flags), logFile: join(this.#parent, `broker-${nodeId}.log`) }));
+  }
+
+  /** Kills a broker that has a process of its own, and waits for its end. */
   async kill(nodeId: number): Promise<void> {
-    this.broker(nodeId).signal("SIGKILL");
-    await this.broker(nodeId).gone();
+    const broker = this.#broker(nodeId);
+    assert.ok(broker instanceof BrokerProcess, `broker ${nodeId} has a process of its own`);
+    broker.signal("SIGKILL");
+    await broker.gone();
   }
 
   /** Creates a client, which waits for a cluster that is still forming, and is closed with it. It has neither TLS nor credentials unless `options` say so. */
@@ -91,14 +96,13 @@ export class SecuredCluster implements AsyncDisposable {
   }
 
   /** Runs the command line, with the administrator's profile unless `options` have an environment. */
-  quire(args: readonly string[], options: RunQuireOptions = {}): Promise<QuireResult> {
+  quire(args: readonly string[], options: ReusedQuireOptions = {}): Promise<QuireResult> {
     const { environment = { QUIRE_PROFILE: join(this.folder, "user-admin", "profile.yaml") } } = options;
-    // The default profile of the person who runs the tests must not count.
-    return runQuire(args, { timeoutMs: WAIT_MS_MAX, ...options, environment: { XDG_CONFIG_HOME: this.#parent, ...environment } });
+    return this.commands.run(args, { ...options, environment });
   }
 
   /** Like `quire`, for a command that must succeed. Returns its output. */
-  async succeed(args: readonly string[], options: RunQuireOptions = {}): Promise<string> {
+  async succeed(args: readonly string[], options: ReusedQuireOptions = {}): Promise<string> {
     const { code, stdout, stderr } = await this.quire(args, options);
     assert.equal(code, 0, `quire ${args.join(" ")}: ${stderr}`);
     return stdout;
@@ -106,7 +110,8 @@ export class SecuredCluster implements AsyncDisposable {
 
   /** Returns the log of a broker since its last start. */
   logOf(nodeId: number): Record<string, unknown>[] {
-    return jsonLines(this.broker(nodeId).logFile);
+    const broker = this.#broker(nodeId);
+    return broker instanceof BrokerProcess ? jsonLines(broker.logFile) : broker.log;
   }
 
   /** Returns the audit logs of all brokers, one after the other. */
@@ -116,8 +121,23 @@ export class SecuredCluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.allSettled(this.#clients.map((quire) => quire.close({ timeoutMs: 1_000 })));
-    await Promise.all([...this.#brokers.keys()].map((nodeId) => this.kill(nodeId)));
+    await this.commands.close();
+    await Promise.all([...this.#brokers.values()].map((broker) => (broker instanceof BrokerProcess ? this.kill(broker.nodeId) : broker.stop())));
     fs.rmSync(this.#parent, { recursive: true, force: true });
+  }
+
+  #broker(nodeId: number): InProcessBroker | BrokerProcess {
+    return this.#brokers.get(nodeId) ?? assert.fail(`there is no broker ${nodeId}`);
+  }
+
+  #optionsOf(nodeId: number, flags: readonly string[]): InProcessBrokerOptions {
+    return { nodeId, address: `localhost:${this.portsOf(nodeId).client}`, flags: ["--config", join(this.folder, `broker-${nodeId}`, "quire.yaml"), ...flags] };
+  }
+
+  async #replace(broker: InProcessBroker | BrokerProcess): Promise<void> {
+    await this.#brokers.get(broker.nodeId)?.stop();
+    this.#brokers.set(broker.nodeId, broker);
+    await broker.start();
   }
 }
 

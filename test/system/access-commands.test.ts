@@ -3,24 +3,26 @@ import assert from "node:assert/strict";
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { type QuireResult, type RunQuireOptions, runQuire } from "../support/run-quire.js";
+import { ReusedQuire, type ReusedQuireOptions } from "../support/reused-quire.js";
+import type { QuireResult } from "../support/run-quire.js";
 import { startSecureBroker } from "./secure-broker.js";
 
 const { cluster, certificates, admin, stop } = await startSecureBroker();
-after(stop);
+const commands = new ReusedQuire();
+after(() => Promise.all([stop(), commands.close()]));
 const [address = ""] = cluster.addresses;
 const { certFile, keyFile } = certificates.user("admin");
 const environment = { QUIRE_BROKERS: address, QUIRE_CA_FILE: certificates.caFile, QUIRE_CERT_FILE: certFile, QUIRE_KEY_FILE: keyFile };
 
 /** Runs a command, by default as the administrator, and checks its exit code. */
-async function quire(line: string, options: RunQuireOptions = {}, code = 0): Promise<QuireResult> {
-  const result = await runQuire(line.split(" "), { environment, input: "", ...options });
+async function quire(line: string, options: ReusedQuireOptions = {}, code = 0): Promise<QuireResult> {
+  const result = await commands.run(line.split(" "), { environment, ...options });
   assert.equal(result.code, code, `${line}: ${result.stderr}`);
   return result;
 }
-const json = async (line: string, options?: RunQuireOptions): Promise<unknown> => JSON.parse((await quire(`${line} --json`, options)).stdout);
+const json = async (line: string, options?: ReusedQuireOptions): Promise<unknown> => JSON.parse((await quire(`${line} --json`, options)).stdout);
 
-describe("the commands for access", { concurrency: 2 }, () => {
+describe("the commands for access", () => {
   test("login stores a token that later commands use, and logout revokes it", async () => {
     const own = { environment: { XDG_CONFIG_HOME: cluster.folder } };
     const path = join(cluster.folder, "quire", "profiles", "default.yaml");

@@ -1,41 +1,44 @@
 /** Backups of a cluster of three brokers, restored into a single broker. Each test has topics and a destination of its own. */
+
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { after, before, test } from "node:test";
-import { type BackupOptions, createBackup } from "../../src/backup/create-backup.js";
-import { Destination } from "../../src/backup/destination.js";
-import { filesOf } from "../../src/backup/manifest.js";
-import { pruneBackups } from "../../src/backup/prune-backups.js";
-import { planRestore, type RestoreChoices } from "../../src/backup/restore-plan.js";
-import { pointAt, pointOf, type RestorePoint } from "../../src/backup/restore-point.js";
-import { type RestoreOptions, runRestore } from "../../src/backup/run-restore.js";
-import { verifyBackups } from "../../src/backup/verify-backups.js";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type BackupOptions, createBackup } from "../../src/cli/backup/create-backup.js";
+import { Destination } from "../../src/cli/backup/destination.js";
+import { filesOf } from "../../src/cli/backup/manifest.js";
+import { pruneBackups } from "../../src/cli/backup/prune-backups.js";
+import { planRestore, type RestoreChoices } from "../../src/cli/backup/restore-plan.js";
+import { pointAt, pointOf, type RestorePoint } from "../../src/cli/backup/restore-point.js";
+import { type RestoreOptions, runRestore } from "../../src/cli/backup/run-restore.js";
+import { FolderStore } from "../../src/cli/backup/stores/folder-store.js";
+import type { Store } from "../../src/cli/backup/stores/store.js";
+import { verifyBackups } from "../../src/cli/backup/verify-backups.js";
 import type { Quire } from "../../src/client/index.js";
-import { FolderStore } from "../../src/object-store/folder-store.js";
-import type { Store } from "../../src/object-store/store.js";
-import { MemoryStore } from "../object-store/memory-store.js";
-import { runQuire } from "../support/run-quire.js";
+import { MemoryStore } from "../cli/backup/memory-store.js";
+import { InProcessCluster } from "../support/in-process-cluster.js";
+import { ReusedQuire } from "../support/reused-quire.js";
 import { S3Server, withoutS3Server } from "../support/s3-server.js";
 import { Stubs } from "../support/stubs.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { until } from "./test-cluster.js";
 
-let clusters: [TestCluster, TestCluster];
+let clusters: [InProcessCluster, InProcessCluster];
 let source: Quire;
 let target: Quire;
 let stubs: Stubs;
 const { signal } = new AbortController();
+const commands = new ReusedQuire();
 
 before(async () => {
-  const flags = ["--retention-check-ms", "200"];
-  clusters = await Promise.all([TestCluster.start({ flags }), TestCluster.start({ brokers: 1 })]);
+  clusters = await Promise.all([InProcessCluster.start({ flags: ["--retention-check-ms", "200"] }), InProcessCluster.start({ brokers: 1 })]);
   await clusters[0].untilComplete();
   [source, target] = await Promise.all([clusters[0].connect(), clusters[1].connect()]);
   stubs = new Stubs(clusters[0].addresses[0] as string);
 });
 after(async () => {
   stubs.close();
-  await Promise.all(clusters.map((cluster) => cluster[Symbol.asyncDispose]()));
+  await Promise.all([commands, ...clusters].map((each) => each[Symbol.asyncDispose]()));
 });
 
 class Backups extends Destination {
@@ -103,7 +106,7 @@ async function moment(topic: string): Promise<number> {
 }
 
 const quire = (cluster: 0 | 1 | undefined, args: string[], environment = {}) =>
-  runQuire([...args, ...(cluster === undefined ? [] : ["--brokers", clusters[cluster].addresses.join()])], { environment });
+  commands.run([...args, ...(cluster === undefined ? [] : ["--brokers", clusters[cluster].addresses.join()])], { environment });
 
 test("the command line brings back one topic alone, or a whole cluster: records, settings, offsets, users, rules and quotas", async () => {
   const folder = path.join(clusters[0].folder, "whole");
@@ -184,7 +187,7 @@ test("amid transfers and moving leaders, every backup has whole transactions, wi
   let sent = 0;
   let isDone = false;
   const load = (async () => {
-    while (!isDone) await Promise.all([0, 1].map((partition) => orders.send(sent++, { partition })));
+    while (!isDone) await Promise.all([...[0, 1].map((partition) => orders.send(sent++, { partition })), sleep(40)]);
   })();
   const backups = new Backups("bank.*");
   const points: RestorePoint[] = [];

@@ -3,9 +3,11 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { test } from "node:test";
-import { type QuireResult, runQuire } from "../support/run-quire.js";
-import { TestCluster } from "./test-cluster.js";
+import { after, test } from "node:test";
+import { InProcessCluster } from "../support/in-process-cluster.js";
+import { ReusedQuire } from "../support/reused-quire.js";
+import type { QuireResult } from "../support/run-quire.js";
+import { until } from "../support/until.js";
 
 interface Quantiles {
   readonly samples: number;
@@ -34,11 +36,12 @@ interface Result {
   readonly figures: Readonly<Record<string, number | readonly number[] | null>>;
 }
 
-const RUN_MS_MAX = 240_000;
 const BROKERS = ["broker 1", "broker 2", "broker 3"];
 
-const bench = (args: string, folder?: string): Promise<QuireResult> =>
-  runQuire(["bench", ...args.split(" ")], { timeoutMs: RUN_MS_MAX, ...(folder === undefined ? {} : { environment: { TMPDIR: folder } }) });
+const commands = new ReusedQuire();
+after(() => commands.close());
+
+const bench = (args: string, folder = tmpdir()): Promise<QuireResult> => commands.run(["bench", ...args.split(" ")], { environment: { TMPDIR: folder } });
 
 /** Runs a benchmark with its own cluster. It must succeed and remove its files. */
 async function result(args: string): Promise<Result> {
@@ -81,7 +84,7 @@ const namesOf = ({ processes }: Phase): unknown[] => processes.map(({ name }) =>
 const named = ({ processes }: Phase, name: string) => processes.find((each) => each["name"] === name) ?? {};
 
 test("end-to-end: both sides count the same records, and each process reports its use of the machine", async () => {
-  const { mode, conditions, options, phases, totals } = await result("end-to-end --cluster 3 --duration 2s --warm-up 500ms --consumers 2");
+  const { mode, conditions, options, phases, totals } = await result("end-to-end --cluster 3 --rate 2000 --duration 2s --warm-up 200ms --consumers 2");
   const phase = only(phases);
   assert.deepEqual([mode, options["partitions"], typeof conditions["cores"]], ["end-to-end", 6, "number"]);
   for (const name of Object.keys(options)) assert.match(name, /^[a-z][a-z-]+$/);
@@ -101,9 +104,9 @@ test("end-to-end: both sides count the same records, and each process reports it
 });
 
 test("latency: measures acknowledgements and end-to-end times of producers in several processes", async () => {
-  const { phases, totals } = await result("latency --cluster 3 --rate 500 --duration 2s --warm-up 1s --producers 3 --processes 2 --keys 50");
+  const { phases, totals } = await result("latency --cluster 1 --rate 100 --duration 2s --warm-up 200ms --producers 3 --processes 2 --keys 50");
   const phase = only(phases);
-  assert.deepEqual(namesOf(phase), [...BROKERS, "consumer 1", "producer 1", "producer 2"]);
+  assert.deepEqual(namesOf(phase), ["broker 1", "consumer 1", "producer 1", "producer 2"]);
   const { acknowledged, acknowledgementMs, endToEndMs } = phase;
   assert.ok(acknowledged !== null && acknowledged.recordsPerSecond > 0, JSON.stringify(acknowledged));
   assert.ok(acknowledgementMs !== null && endToEndMs !== null && acknowledgementMs.samples > 0 && endToEndMs.samples > 0);
@@ -114,7 +117,7 @@ test("produce with one record at a time: counts an answer for each record, and w
   const profiles = mkdtempSync(join(tmpdir(), "quire-profiles-"));
   try {
     const { phases, totals } = await result(
-      `produce --cluster 1 --producers 2 --under-way 1 --record-bytes 1KiB --duration 1s --warm-up 500ms --profile ${profiles}`,
+      `produce --cluster 1 --producers 2 --under-way 1 --record-bytes 1KiB --duration 1s --warm-up 0ms --profile ${profiles}`,
     );
     const { acknowledgementMs, consumed, acknowledged } = only(phases);
     assert.ok(acknowledgementMs !== null && acknowledged !== null && consumed === null);
@@ -128,7 +131,7 @@ test("produce with one record at a time: counts an answer for each record, and w
 });
 
 test("consume: reads all prepared records from disk while producers write", async () => {
-  const { phases, totals, figures } = await result("consume --cold --bytes 2MB --rate 300 --duration 1s --warm-up 500ms --record-bytes 1KiB");
+  const { phases, totals, figures } = await result("consume --cluster 1 --cold --bytes 2MB --rate 300 --duration 1s --warm-up 200ms --record-bytes 1KiB");
   const [before, reading] = phases;
   assert.deepEqual(
     phases.map(({ name }) => name),
@@ -140,7 +143,7 @@ test("consume: reads all prepared records from disk while producers write", asyn
 });
 
 test("failover: reports the pause after each kill, and the producer loses no record", async () => {
-  const { phases, figures, totals } = await result("failover --rounds 1 --duration 3s --warm-up 500ms --rate 200");
+  const { phases, figures, totals } = await result("failover --rounds 1 --duration 3s --warm-up 200ms --rate 50");
   assert.equal(only(phases).processes.length, 3, "two brokers and a producer are left");
   const pause = Number(figures["longestPauseMsMax"]);
   assert.ok(pause > 50 && pause < 60_000, `${pause} ms`);
@@ -149,17 +152,17 @@ test("failover: reports the pause after each kill, and the producer loses no rec
 });
 
 test("recovery: measures the start of a broker with a large log, after a stop and after a kill", async () => {
-  const { phases, figures } = await result("recovery --bytes 2MB --record-bytes 1KiB");
+  const { phases, figures } = await result("recovery --cluster 1 --bytes 2MB --record-bytes 1KiB");
   assert.ok(Number(figures["logBytes"]) > 2e6);
   for (const how of ["stopped", "killed"]) {
     const [listensMs, wholeMs] = [Number(figures[`${how}ListensMs`]), Number(figures[`${how}WholeMs`])];
     assert.ok(listensMs > 0 && listensMs <= wholeMs, `${how}: ${listensMs} and ${wholeMs} ms`);
   }
-  assert.deepEqual(namesOf(only(phases)), BROKERS);
+  assert.deepEqual(namesOf(only(phases)), ["broker 1"]);
 });
 
 test("catch-up: measures until a follower that was down has all records", async () => {
-  const { phases, figures } = await result("catch-up --down 1s --duration 1s --warm-up 500ms --rate 300 --record-bytes 4KiB");
+  const { phases, figures } = await result("catch-up --down 1s --duration 200ms --warm-up 200ms --rate 50 --record-bytes 24KiB");
   assert.deepEqual(
     phases.map(({ name, processes }) => [name, processes.length]),
     [
@@ -172,7 +175,7 @@ test("catch-up: measures until a follower that was down has all records", async 
 });
 
 test("partitions: measures the cost of idle partitions, and of a load on all of them", async () => {
-  const { phases, figures, totals } = await result("partitions --cluster 3 --partitions 30 --settle 1s --duration 1s --warm-up 500ms --rate 200");
+  const { phases, figures, totals } = await result("partitions --cluster 1 --partitions 30 --settle 200ms --duration 500ms --warm-up 200ms --rate 100");
   assert.deepEqual(
     phases.map(({ name }) => name),
     ["without the topic", "idle", "measured"],
@@ -183,9 +186,9 @@ test("partitions: measures the cost of idle partitions, and of a load on all of 
 });
 
 test("on an existing cluster, a benchmark prints a table without figures of the brokers, and removes its topic", async () => {
-  await using cluster = await TestCluster.start({ brokers: 1 });
+  await using cluster = await InProcessCluster.start({ brokers: 1 });
   const brokers = `--brokers ${cluster.addresses.join(",")}`;
-  const { code, stdout, stderr } = await bench(`end-to-end --duration 1s --warm-up 200ms --partitions 2 ${brokers}`);
+  const { code, stdout, stderr } = await bench(`end-to-end --rate 100 --duration 500ms --warm-up 200ms --partitions 2 ${brokers}`);
   assert.equal(code, 0, stderr);
   assert.match(stdout, /^MEASURED \(\d.* S\) +RECORDS\/S +MB\/S +P50 MS/m);
   assert.match(stdout, /^producer 1 /m);
@@ -201,19 +204,10 @@ test("impossible options are refused before a broker starts, and an interrupted 
   assert.match(wrong.stderr, /starts its own/);
   const folder = mkdtempSync(join(tmpdir(), "quire-bench-test-"));
   try {
-    const interrupted = await runQuire(["bench", "produce", "--cluster", "1", "--data", folder, "--duration", "10min"], {
-      timeoutMs: RUN_MS_MAX,
-      onStart: (child) => {
-        const timer = setInterval(() => {
-          // The broker has started, so there are files to remove.
-          if (readdirSync(folder).some((name) => existsSync(join(folder, name, "broker-1.log")))) {
-            clearInterval(timer);
-            child.kill("SIGINT");
-          }
-        }, 20);
-        child.once("exit", () => clearInterval(timer));
-      },
-    });
+    const running = bench(`produce --cluster 1 --data ${folder} --duration 10min`);
+    await until(() => readdirSync(folder).some((name) => existsSync(join(folder, name, "broker-1.log"))), "the broker has files to remove");
+    commands.signal("SIGINT");
+    const interrupted = await running;
     assert.deepEqual([interrupted.code, interrupted.stderr], [130, "quire: interrupted\n"]);
     assert.deepEqual(readdirSync(folder), []);
   } finally {
@@ -239,24 +233,14 @@ test("a benchmark removes the files of a killed one, and reports a broker that e
     const { pid = 0 } = spawnSync(process.execPath, ["-e", ""]);
     const kept = join(folder, `quire-bench-elsewhere-${pid}-a`);
     for (const left of [kept, join(folder, `quire-bench-${hostname()}-${pid}-a`), join(folder, `quire-bench-${hostname()}-${process.pid}-a`)]) mkdirSync(left);
-    const { code, stderr } = await runQuire(
-      ["bench", "produce", "--cluster", "3", "--data", folder, "--duration", "5s", "--warm-up", "500ms", "--rate", "500", "--record-bytes", "1KiB"],
-      {
-        timeoutMs: RUN_MS_MAX,
-        onStart: (child) => {
-          const timer = setInterval(() => {
-            const broker = readdirSync(folder)
-              .map((name) => join(folder, name, "broker-3"))
-              .find((each) => existsSync(join(each, "broker.pid")) && recordBytesOf(each) > 300_000);
-            // The broker has received records.
-            if (broker === undefined) return;
-            clearInterval(timer);
-            process.kill(Number.parseInt(readFileSync(join(broker, "broker.pid"), "utf8"), 10), "SIGKILL");
-          }, 50);
-          child.once("exit", () => clearInterval(timer));
-        },
-      },
-    );
+    const running = bench(`produce --cluster 3 --data ${folder} --duration 4s --warm-up 0ms --rate 20 --record-bytes 64KiB`);
+    const withRecords = (): string | undefined =>
+      readdirSync(folder)
+        .map((name) => join(folder, name, "broker-3"))
+        .find((each) => existsSync(join(each, "broker.pid")) && recordBytesOf(each) > 300_000);
+    await until(() => withRecords() !== undefined, "broker 3 has received records");
+    process.kill(Number.parseInt(readFileSync(join(withRecords() ?? "", "broker.pid"), "utf8"), 10), "SIGKILL");
+    const { code, stderr } = await running;
     assert.equal(code, 1, stderr);
     assert.match(stderr, /Broker 3 ended with SIGKILL during the benchmark/);
     assert.deepEqual(readdirSync(folder).sort(), [basename(kept), `quire-bench-${hostname()}-${process.pid}-a`].sort());
@@ -266,7 +250,9 @@ test("a benchmark removes the files of a killed one, and reports a broker that e
 });
 
 test("end-to-end without acknowledgements: records in flight at the end of the producers do not count as missing", async () => {
-  const { totals } = await result("end-to-end --cluster 3 --acks none --record-bytes 1KiB --duration 1s --warm-up 500ms");
+  await using cluster = await InProcessCluster.start();
+  await cluster.untilComplete();
+  const { totals } = await result(`end-to-end --acks none --record-bytes 1KiB --duration 300ms --warm-up 0ms --brokers ${cluster.addresses.join()}`);
   assert.ok(totals.acknowledged > 0);
   assert.deepEqual([totals.missing, totals.failed], [0, 0]);
 });

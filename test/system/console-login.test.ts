@@ -6,17 +6,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Page } from "playwright-core";
+import { freePorts } from "../../src/cli/local/free-ports.js";
 import { connect, type Quire, type SecurityOptions } from "../../src/client/index.js";
 import { BrokerProcess } from "../../src/local-cluster/broker-process.js";
 import { freePorts } from "../../src/local-cluster/free-ports.js";
 import { openPage, withoutBrowser } from "../support/browser.js";
 import { makeCertificates } from "../support/certificates.js";
+import { InProcessBroker } from "../support/in-process-broker.js";
 import { until } from "./test-cluster.js";
 
 const PASSWORD = "the password of ada";
 const folder = mkdtempSync(join(tmpdir(), "quire-test-"));
 const auditFile = join(folder, "audit.log");
-let brokers: BrokerProcess[] = [];
+let brokers: InProcessBroker[] = [];
 let [first, second, caFile, watcherToken] = ["", "", "", ""];
 let admin: Quire;
 
@@ -43,7 +45,7 @@ before(async () => {
       ...["--tls-cert-file", certFile, "--tls-key-file", keyFile, "--tls-ca-file", caFile, "--tls-client-ca-file", caFile],
       ...(nodeId === 1 ? ["--audit-file", auditFile] : []),
     ];
-    return new BrokerProcess({ nodeId, address, flags, logFile: join(folder, `broker-${nodeId}.log`) });
+    return new InProcessBroker({ nodeId, address, flags });
   });
   [first, second] = [`https://${addresses[2]}`, `https://${addresses[5]}`];
   await Promise.all(brokers.map((broker) => broker.start()));
@@ -65,8 +67,7 @@ before(async () => {
 
 after(async () => {
   await admin?.close({ timeoutMs: 0 });
-  for (const broker of brokers) broker.signal("SIGKILL");
-  await Promise.all(brokers.map((broker) => broker.gone()));
+  await Promise.all(brokers.map((broker) => broker.stop()));
   rmSync(folder, { recursive: true, force: true });
 });
 
@@ -152,6 +153,6 @@ test("the metrics need a user who may describe the cluster, and stay available t
   await admin.security.createUser("stranger", { password: PASSWORD });
   await until("the refusal", async () => (await ask("/metrics", `Basic ${btoa(`stranger:${PASSWORD}`)}`)).status === 403);
   assert.deepEqual([(await ask("/metrics")).status, (await ask("/livez")).status], [401, 200]);
-  brokers[1]?.signal("SIGKILL");
+  await brokers[1]?.stop();
   await until("the loss of the quorum", async () => /^quire_partitions_leaderless [1-9]/m.test(await scrape()));
 });

@@ -3,7 +3,8 @@ import { test } from "node:test";
 import { text } from "../../src/client/index.js";
 import type { FoundRecord, ResetAnswer, WholeRecord } from "../../src/console/api/messages.js";
 import { resumeOf, serveApi } from "../console/api/harness.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { InProcessCluster } from "../support/in-process-cluster.js";
+import { until } from "./test-cluster.js";
 
 const RECORDS = 200_000;
 const SEARCH = "/topics/orders/records";
@@ -12,7 +13,7 @@ const idOf = (value: string): number => Number(/"id":(\d+)/.exec(value)?.[1]);
 const idsOf = (records: readonly FoundRecord[]): number[] => records.map(({ value }) => idOf(value.preview));
 
 test("the console finds records among hundreds of thousands in a real cluster", async (context) => {
-  await using cluster = await TestCluster.start();
+  await using cluster = await InProcessCluster.start();
   const quire = await cluster.connect({ compression: "gzip" });
   const topic = quire.topic<string>("orders", { serializer: text });
   await topic.create({ partitions: 6, replicas: 1 });

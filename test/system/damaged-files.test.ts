@@ -6,12 +6,13 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type Quire } from "../../src/client/index.js";
 import { resolve } from "../../src/config/resolve.js";
-import { type RunningBroker, startBroker } from "../../src/node/broker.js";
+import type { RunningBroker } from "../../src/node/broker.js";
+import { startBroker } from "../../src/node/broker-bundle.js";
 import { RandomStream } from "../../src/testing/kernel/random-stream.js";
 import { TestCluster, until } from "./test-cluster.js";
 
 /** For other and more rounds: `ROUNDS=300 SEED=7 npm test -- damaged-files`. */
-const ROUNDS = Number(process.env["ROUNDS"] ?? 12);
+const ROUNDS = Number(process.env["ROUNDS"] ?? (process.env["QUIRE_THOROUGH"] === "1" ? 12 : 5));
 const SEED = Number(process.env["SEED"] ?? 1);
 const SECTOR_BYTES = 512;
 const PARTITIONS = 3;

@@ -1,18 +1,22 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { test } from "node:test";
+import { after, test } from "node:test";
 import type { PlaygroundAnswer } from "../../src/console/api/messages.js";
 import { MetadataClient } from "../../src/kafka/client/generated/metadata.js";
 import { KafkaConnection } from "../../src/kafka/client/kafka-connection.js";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.js";
 import { freePortBase } from "../support/dev-ports.js";
+import { ReusedQuire } from "../support/reused-quire.js";
 import { type QuireResult, runQuire } from "../support/run-quire.js";
 import { until, WAIT_MS_MAX } from "../support/until.js";
+
+const commands = new ReusedQuire();
+after(() => commands.close());
 
 /** A running `quire dev`. `stop` sends SIGINT, like Ctrl-C. */
 interface Dev {
@@ -73,7 +77,7 @@ test("a user can start a local cluster, use it, lose a broker, stop the cluster,
   });
   const { portBase } = dev;
   const brokers = ["--brokers", [0, 1, 2].map((at) => `127.0.0.1:${portBase + at}`).join(",")];
-  const quire = (args: readonly string[], input?: string): Promise<QuireResult> => runQuire([...args, ...brokers], input === undefined ? {} : { input });
+  const quire = (args: readonly string[], input = ""): Promise<QuireResult> => commands.run([...args, ...brokers], { input });
   const succeed = async (args: readonly string[], input?: string): Promise<string> => {
     const { code, stdout, stderr } = await quire(args, input);
     assert.equal(code, 0, `quire ${args.join(" ")}: ${stderr}`);
@@ -152,7 +156,7 @@ test("the console of quire dev kills a broker and starts it again, and a paused 
   assert.equal(await change(1, "kill"), "stopped");
   assert.ok(!isRunning(pids[0] ?? 0));
   assert.equal(await change(1, "start"), "running");
-  assert.equal((await runQuire(isComplete)).code, 0);
+  assert.equal((await commands.run(isComplete)).code, 0);
 
   assert.equal(await change(2, "pause"), "paused");
   dev.child.kill("SIGKILL");
@@ -166,15 +170,21 @@ test("Ctrl-C during the start stops quire dev with a message", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-dev-"));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const portBase = await freePortBase();
-  for (const afterMs of [300, 900, 1_200, 1_500]) {
-    const ran = runQuire(["dev", "--data", folder, "--port-base", String(portBase)], {
-      timeoutMs: WAIT_MS_MAX,
-      onStart: (child) => setTimeout(() => child.kill("SIGINT"), afterMs),
+  const moments = {
+    "the brokers load their code": () => true,
+    "the brokers form a cluster": () => [1, 2, 3].every((nodeId) => existsSync(join(folder, `broker-${nodeId}`))),
+  };
+  for (const [when, hasCome] of Object.entries(moments)) {
+    let isStarting = false;
+    const ran = commands.run(["dev", "--data", folder, "--port-base", String(portBase)], {
+      onOutput({ stderr }) {
+        isStarting = stderr.includes("Starting");
+      },
     });
-    const { code, stdout, stderr } = await ran;
-    // On a busy machine, the signal can arrive before Node has started the program.
-    if (code === "SIGINT" && stdout === "" && stderr === "") continue;
-    assert.equal(code, 0, `after ${afterMs} ms: ${stderr}`);
+    await until(() => isStarting && hasCome(), when);
+    commands.signal("SIGINT");
+    const { code, stderr } = await ran;
+    assert.equal(code, 0, `while ${when}: ${stderr}`);
     assert.match(stderr, /Stopped/);
   }
 });
@@ -184,9 +194,9 @@ test("quire dev names a port that is in use, and how to choose others", async (t
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   t.after(() => server.close());
   const { port } = server.address() as { port: number };
-  const { code, stderr } = await runQuire(["dev", "--port-base", String(Math.min(port, 65_400)), "--data", join(tmpdir(), "quire-never")]);
+  const { code, stderr } = await commands.run(["dev", "--port-base", String(Math.min(port, 65_400)), "--data", join(tmpdir(), "quire-never")]);
   assert.equal(code, 2);
   assert.match(stderr, /port \d+ is in use; is a cluster running here already\? To start another one, choose other ports: --port-base/);
-  const forKafka = await runQuire(["dev", "--kafka-port-base", String(Math.min(port, 65_400)), "--data", join(tmpdir(), "quire-never")]);
+  const forKafka = await commands.run(["dev", "--kafka-port-base", String(Math.min(port, 65_400)), "--data", join(tmpdir(), "quire-never")]);
   assert.match(forKafka.stderr, /port \d+ is in use; .* --kafka-port-base/);
 });

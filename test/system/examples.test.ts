@@ -1,11 +1,12 @@
 /** Runs each program of examples/ twice against one cluster. `npm run test:languages` runs the one that needs Python and Go. */
+
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { after, before, describe, test } from "node:test";
 import { promisify } from "node:util";
+import { InProcessCluster } from "../support/in-process-cluster.js";
 import { WAIT_MS_MAX } from "../support/until.js";
-import { TestCluster } from "./test-cluster.js";
 
 interface Story {
   /** The lines of the first run, which is number 0, or of the second. */
@@ -77,9 +78,9 @@ const STORIES: Readonly<Record<string, Story>> = {
 };
 
 describe("the examples", { concurrency: 3 }, () => {
-  let cluster: TestCluster;
+  let cluster: InProcessCluster;
   before(async () => {
-    cluster = await TestCluster.start({ brokers: 1 });
+    cluster = await InProcessCluster.start({ brokers: 1 });
   });
   after(() => cluster[Symbol.asyncDispose]());
 

@@ -15,7 +15,7 @@ import { OffsetCommitClient } from "../../src/kafka/client/generated/offset-comm
 import { OffsetFetchClient } from "../../src/kafka/client/generated/offset-fetch.js";
 import { MemoryStore } from "../object-store/memory-store.js";
 import { KafkaCluster } from "../support/kafka-cluster.js";
-import { runQuire } from "../support/run-quire.js";
+import { ReusedQuire } from "../support/reused-quire.js";
 import { until, WAIT_MS_MAX } from "../support/until.js";
 
 const ODD_ID = 'Pay/"it"\n\u001b[31m é';
@@ -76,8 +76,9 @@ test("the command line restores the offsets of groups with any id under another 
   await commit(ODD_ID, "other", 1);
   await source.quire.groups().reset("beyond", { topics: ["shop"], to: { offset: 6 } });
   const folder = path.join(source.brokers.folder, "backups");
+  await using commands = new ReusedQuire();
   const quire = async ({ brokers }: KafkaCluster, ...args: string[]): Promise<string> => {
-    const { code, stdout, stderr } = await runQuire([...args, folder, "--brokers", brokers.addresses.join()]);
+    const { code, stdout, stderr } = await commands.run([...args, folder, "--brokers", brokers.addresses.join()]);
     assert.equal(code, 0, stderr);
     return stdout;
   };

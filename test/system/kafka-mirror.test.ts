@@ -1,4 +1,5 @@
 /** `quire mirror --source-kafka`. The Kafka listeners of a cluster with TLS and logins take the place of Kafka. */
+
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { systemClock } from "../../src/base/system-ports.js";
@@ -8,10 +9,12 @@ import { commitGroupOffsets, fetchGroupOffsets } from "../../src/kafka/client/gr
 import { KafkaCluster as KafkaClient } from "../../src/kafka/client/kafka-cluster.js";
 import { encodeSubscription } from "../../src/kafka/protocol/consumer-protocol.js";
 import { KafkaCluster } from "../support/kafka-cluster.js";
-import { type QuireResult, type RunQuireOptions, runQuire } from "../support/run-quire.js";
+import type { ReusedQuireOptions } from "../support/reused-quire.js";
+import type { QuireResult } from "../support/run-quire.js";
 import { SecuredCluster } from "../support/secured-cluster.js";
 import { until, WAIT_MS_MAX } from "../support/until.js";
 import { batchAt, offsetsOf, recordsOf } from "./copy-workload.js";
+import { makeLeader } from "./make-leader.js";
 
 const PASSWORD = "a long password";
 let old: SecuredCluster;
@@ -39,10 +42,13 @@ after(async () => {
   await Promise.all([old, fresh].map((cluster) => cluster[Symbol.asyncDispose]()));
 });
 
-function mirror(line: string, { environment, ...options }: RunQuireOptions = {}): Promise<QuireResult> {
+function mirror(line: string, { environment, ...options }: ReusedQuireOptions = {}): Promise<QuireResult> {
   const sides = ["--source-kafka", sourceAddress, "--target-brokers", fresh.brokers.addresses.join(), "--target-kafka", fresh.address(1)];
   const login = { QUIRE_SOURCE_CA_FILE: old.caFile, QUIRE_SOURCE_USER: "mover", QUIRE_SOURCE_PASSWORD: PASSWORD };
-  return runQuire([...`mirror ${line} --interval 200ms --timeout 1min`.split(" "), ...sides], { environment: { ...login, ...environment }, ...options });
+  return old.commands.run([...`mirror ${line} --interval 200ms --timeout 1min`.split(" "), ...sides], {
+    environment: { ...login, ...environment },
+    ...options,
+  });
 }
 
 test("a move keeps records, gaps, settings, and the offsets of Kafka's groups with their metadata", async () => {
@@ -74,23 +80,19 @@ test("the token of a secured target serves its Kafka listener too", async () => 
   const { secret } = await source.security.createToken({ user: "mover" });
   const sides = ["--source-kafka", fresh.address(1), "--target-brokers", old.addresses.join(), "--target-kafka", sourceAddress];
   const environment = { QUIRE_TARGET_CA_FILE: old.caFile, QUIRE_TARGET_TOKEN: secret };
-  const { code, stderr } = await runQuire([..."mirror back --once --prefix in. --timeout 1min".split(" "), ...sides], { environment });
+  const { code, stderr } = await old.commands.run([..."mirror back --once --prefix in. --timeout 1min".split(" "), ...sides], { environment });
   assert.equal(code, 0, stderr);
   assert.deepEqual(await fetchGroupOffsets(kafka.source, "returning"), [{ ...position, topic: "in.back" }]);
 });
 
 test("a running mirror follows new topics and records past the death of a leader, and spares a group with members", async (context) => {
-  const stop = new AbortController();
   let messages = "";
   const ended = mirror("live.* --source-sasl SCRAM-SHA-256", {
-    onStart(child) {
-      stop.signal.addEventListener("abort", () => child.kill("SIGTERM"));
-      child.stderr?.on("data", (chunk: Buffer) => {
-        messages += chunk;
-      });
+    onOutput({ stderr }) {
+      messages = stderr;
     },
   });
-  context.after(() => stop.abort());
+  context.after(() => old.commands.close());
   const live = source.topic<number>("live.a");
   await live.create({ partitions: 3 });
   const sendToAll = (value: number) => Promise.all([0, 1, 2].map((partition) => live.send(value, { partition })));
@@ -106,10 +108,15 @@ test("a running mirror follows new topics and records past the death of a leader
   await until(() => messages.includes("group busy: has members in the target"), "the mirror tells of the group");
   assert.deepEqual(await fetchGroupOffsets(kafka.target, "busy"), []);
 
-  await old.kill((await live.describe()).partitionStates.find(({ leader }) => leader !== 1)?.leader ?? 2);
+  await old.restartAsProcess(2);
+  await old.untilComplete(source);
+  await makeLeader(live, 0, 2);
   await sendToAll(1);
   await untilCopied(6);
-  stop.abort();
+  await old.kill(2);
+  await sendToAll(2);
+  await untilCopied(9);
+  old.commands.signal("SIGTERM");
   assert.equal((await ended).code, 0, messages);
 });
 

@@ -1,4 +1,5 @@
-/** Real brokers are lost for good, and an operator follows the commands that `quire doctor` prints. The tests depend on their order. */
+/** Brokers are lost for good, and an operator follows the commands that `quire doctor` prints. The tests depend on their order. */
+
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { join } from "node:path";
@@ -7,20 +8,23 @@ import type { Quire } from "../../src/client/index.js";
 import type { Examination } from "../../src/doctor/examine.js";
 import type { LossReport } from "../../src/doctor/recovery/loss-report.js";
 import { folderDigest } from "../doctor/folder-digest.js";
-import { type QuireResult, runQuire } from "../support/run-quire.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { InProcessCluster } from "../support/in-process-cluster.js";
+import { ReusedQuire } from "../support/reused-quire.js";
+import type { QuireResult } from "../support/run-quire.js";
+import { SpawnedBroker } from "./spawned-broker.js";
+import { until } from "./test-cluster.js";
 
-const cluster = await TestCluster.start({ flags: ["--disk-reserve-bytes", "0"] });
-after(() => cluster[Symbol.asyncDispose]());
+const cluster = await InProcessCluster.start({ flags: ["--disk-reserve-bytes", "0"] });
+const commands = new ReusedQuire();
+after(() => Promise.all([cluster[Symbol.asyncDispose](), commands.close()]));
 
 const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, at) => from + at);
-const doctor = (nodeId: number, ...words: string[]): Promise<QuireResult> =>
-  runQuire(["doctor", ...words, ...cluster.broker(nodeId).commandLine.split(" ").slice(2)]);
+const doctor = (nodeId: number, ...words: string[]): Promise<QuireResult> => commands.run(["doctor", ...words, ...cluster.broker(nodeId).flags]);
 
 /** Runs the last command that the output names. */
 function follow({ stdout, stderr }: QuireResult): Promise<QuireResult> {
   const command = [...stdout.matchAll(/^ {2}quire (doctor .*)$/gm)].at(-1)?.[1] ?? assert.fail(`no command in: ${stdout}${stderr}`);
-  return runQuire(command.split(" "));
+  return commands.run(command.split(" "));
 }
 
 async function valuesOf(quire: Quire, topic: string, partition = 0): Promise<unknown[]> {
@@ -77,7 +81,7 @@ test("with two of three brokers lost, the doctor leads to a report that changes 
   await before.topic("orders").sendAll(range(101, 150));
   await consumed(before, 49);
   await before.close();
-  await Promise.all([cluster.kill(2), cluster.kill(3)]);
+  await Promise.all([2, 3].map((nodeId) => cluster.broker(nodeId).stop()));
   const digest = folderDigest(cluster.dataFolder(1));
 
   const diagnosis = await doctor(1, "--deep");
@@ -111,10 +115,11 @@ test("with two of three brokers lost, the doctor leads to a report that changes 
 });
 
 test("the lost brokers stop if they return with their data folders", async () => {
-  await Promise.allSettled([2, 3].map((nodeId) => cluster.broker(nodeId).start()));
-  for (const nodeId of [2, 3]) {
-    await cluster.broker(nodeId).gone();
-    assert.match(fs.readFileSync(cluster.broker(nodeId).logFile, "utf8"), /has recovered the cluster without the data folder/);
+  const lost = [2, 3].map((nodeId) => new SpawnedBroker(cluster, nodeId));
+  await Promise.allSettled(lost.map((broker) => broker.start()));
+  for (const broker of lost) {
+    await broker.gone();
+    assert.match(fs.readFileSync(broker.logFile, "utf8"), /has recovered the cluster without the data folder/);
   }
 });
 
@@ -125,7 +130,7 @@ test("with empty folders they are filled, and then have every record without the
   const quire = await cluster.connect();
   await quire.topic("strict").create({ partitions: 1, replicas: 3, writeQuorum: 3, readQuorum: 2 });
   await quire.topic("strict").sendAll(range(0, 10));
-  await cluster.kill(1);
+  await cluster.broker(1).stop();
   await quire.topic("orders").send(103);
   assert.deepEqual(await valuesOf(quire, "orders"), range(0, 104));
   await quire.close();

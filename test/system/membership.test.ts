@@ -1,18 +1,56 @@
+/** The second test continues with the cluster that the first one has left. */
+
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { test } from "node:test";
+import { after, test } from "node:test";
 import type { Quire } from "../../src/client/index.js";
-import { runQuire } from "../support/run-quire.js";
+import { ReusedQuire } from "../support/reused-quire.js";
 import { CheckedLoad } from "./checked-load.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { makeLeader } from "./make-leader.js";
+import { TestCluster } from "./test-cluster.js";
 
 const PARTITIONS = 4;
 
 const incarnationOf = async (quire: Quire, nodeId: number): Promise<string> =>
   (await quire.cluster()).brokers.find((broker) => broker.nodeId === nodeId)?.incarnation ?? "";
 
+const cluster = await TestCluster.start();
+after(() => cluster[Symbol.asyncDispose]());
+
+test("a broker with a new disk returns with a new incarnation, copies all data, and replaces its former replicas", async () => {
+  await cluster.untilComplete();
+  const quire = await cluster.connect({ deliveryTimeoutMs: 60_000 });
+  const topic = quire.topic<Uint8Array>("refilled");
+  await topic.create({ partitions: PARTITIONS, replicas: 3 });
+  await using load = new CheckedLoad(topic);
+  await load.untilAcknowledged("at first");
+  // The loss of the controller's disk affects the most.
+  const lost = (await quire.cluster()).controllerNodeId;
+  const others = [1, 2, 3].filter((nodeId) => nodeId !== lost);
+  const former = await incarnationOf(quire, lost);
+
+  await cluster.kill(lost);
+  fs.rmSync(cluster.dataFolder(lost), { recursive: true });
+  await load.untilAcknowledged("while a broker is missing");
+  await using commands = new ReusedQuire();
+  const status = ["cluster", "status", "--check", "--brokers", cluster.addresses.join(",")];
+  const missing = await commands.run(status);
+  assert.deepEqual([missing.code, missing.stdout], [3, `Broker ${lost}: ${PARTITIONS + 1} replicas incomplete (broker down)\n`], missing.stderr);
+  await cluster.broker(lost).start();
+  const whole = await commands.run([...status, "--wait", "--timeout", "60s"]);
+  assert.deepEqual([whole.code, whole.stdout], [0, ""], whole.stderr);
+  assert.notEqual(await incarnationOf(quire, lost), former);
+  await load.untilAcknowledged("after the replacement");
+
+  // Two of three brokers are left, so the one with the new disk must have all data and vote.
+  await cluster.kill(others[0] ?? 0);
+  await load.untilAcknowledged("by the broker with the new disk and another one");
+  await load.stop();
+  await load.check();
+});
+
 test("a broker that joins later is listed, gets replicas of new topics, and counts in quorums after another broker dies", async () => {
-  await using cluster = await TestCluster.start();
+  await Promise.all(cluster.brokers.map((broker) => broker.isRunning || broker.start()));
   await cluster.untilComplete();
   const late = await cluster.join();
   await cluster.untilComplete(4);
@@ -26,8 +64,7 @@ test("a broker that joins later is listed, gets replicas of new topics, and coun
   const created = await topic.create({ partitions: PARTITIONS, replicas: 4 });
   assert.deepEqual([created.writeQuorum, created.readQuorum], [3, 3]);
   for (const { replicas } of created.partitionStates) assert.deepEqual([...replicas].sort(), [1, 2, 3, 4]);
-  await topic.transferLeader(0, late.nodeId);
-  await until("the late broker is the leader", async () => (await topic.partitions())[0]?.leader === late.nodeId);
+  await makeLeader(topic, 0, late.nodeId);
 
   await using load = new CheckedLoad(topic);
   await load.untilAcknowledged("by four brokers");
@@ -38,38 +75,6 @@ test("a broker that joins later is listed, gets replicas of new topics, and coun
   await Promise.all([cluster.broker(1).start(), late.start()]);
   await cluster.untilComplete(4);
   await load.untilAcknowledged("by all brokers again");
-  await load.stop();
-  await load.check();
-});
-
-test("a broker with a new disk returns with a new incarnation, copies all data, and replaces its former replicas", async () => {
-  await using cluster = await TestCluster.start();
-  await cluster.untilComplete();
-  const quire = await cluster.connect({ deliveryTimeoutMs: 60_000 });
-  const topic = quire.topic<Uint8Array>("refilled");
-  await topic.create({ partitions: PARTITIONS, replicas: 3 });
-  await using load = new CheckedLoad(topic);
-  await load.untilAcknowledged("at first", 300);
-  // The loss of the controller's disk affects the most.
-  const lost = (await quire.cluster()).controllerNodeId;
-  const others = [1, 2, 3].filter((nodeId) => nodeId !== lost);
-  const former = await incarnationOf(quire, lost);
-
-  await cluster.kill(lost);
-  fs.rmSync(cluster.dataFolder(lost), { recursive: true });
-  await load.untilAcknowledged("while a broker is missing");
-  const status = ["cluster", "status", "--check", "--brokers", cluster.addresses.join(",")];
-  const missing = await runQuire(status);
-  assert.deepEqual([missing.code, missing.stdout], [3, `Broker ${lost}: ${PARTITIONS + 1} replicas incomplete (broker down)\n`], missing.stderr);
-  await cluster.broker(lost).start();
-  const whole = await runQuire([...status, "--wait", "--timeout", "60s"]);
-  assert.deepEqual([whole.code, whole.stdout], [0, ""], whole.stderr);
-  assert.notEqual(await incarnationOf(quire, lost), former);
-  await load.untilAcknowledged("after the replacement");
-
-  // Two of three brokers are left, so the one with the new disk must have all data and vote.
-  await cluster.kill(others[0] ?? 0);
-  await load.untilAcknowledged("by the broker with the new disk and another one");
   await load.stop();
   await load.check();
 });

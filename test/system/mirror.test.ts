@@ -1,35 +1,40 @@
-/** `quire mirror` between two clusters of real brokers. */
+/** `quire mirror` between two clusters. */
 
 import assert from "node:assert/strict";
-import type { ChildProcess } from "node:child_process";
 import { after, before, type TestContext, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { MirrorReport } from "../../src/cli/mirror/mirror-report.js";
 import type { Quire } from "../../src/client/index.js";
 import { callUnary } from "../../src/wire/call.js";
 import { dial } from "../../src/wire/channel/grpc-channel.js";
 import { copyService, produceService, queueService, transactionService } from "../../src/wire/services.js";
-import { type QuireResult, runQuire } from "../support/run-quire.js";
+import { InProcessCluster } from "../support/in-process-cluster.js";
+import { ReusedQuire } from "../support/reused-quire.js";
+import type { QuireResult } from "../support/run-quire.js";
 import { callBroker, offsetsOf, recordsOf } from "./copy-workload.js";
+import { makeLeader } from "./make-leader.js";
 import { gate, numbers, sorted, untilQueue } from "./queue-workload.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { SpawnedBroker } from "./spawned-broker.js";
+import { until } from "./test-cluster.js";
 
-let a: TestCluster;
-let b: TestCluster;
+let a: InProcessCluster;
+let b: InProcessCluster;
 let source: Quire;
 let target: Quire;
+const commands = new ReusedQuire();
 before(async () => {
-  [a, b] = await Promise.all([TestCluster.start({ flags: ["--retention-check-ms", "100"] }), TestCluster.start()]);
+  [a, b] = await Promise.all([InProcessCluster.start({ flags: ["--retention-check-ms", "300"] }), InProcessCluster.start()]);
   await Promise.all([a.untilComplete(), b.untilComplete()]);
   [source, target] = await Promise.all([a.connect({ compression: "lz4" }), b.connect()]);
 });
-after(() => Promise.all([a, b].map((cluster) => cluster[Symbol.asyncDispose]())));
+after(() => Promise.all([commands, a, b].map((each) => each[Symbol.asyncDispose]())));
 
 const words = (line: string, from = a, to = b): string[] => [
   ...`mirror ${line} --interval 200ms`.split(" "),
   ...["--source-brokers", from.addresses.join(), "--target-brokers", to.addresses.join()],
 ];
 
-const once = (line: string, from = a, to = b): Promise<QuireResult> => runQuire(words(`${line} --once`, from, to));
+const once = (line: string, from = a, to = b): Promise<QuireResult> => commands.run(words(`${line} --once`, from, to));
 
 async function completes(line: string, from = a, to = b): Promise<QuireResult> {
   const result = await once(line, from, to);
@@ -38,19 +43,17 @@ async function completes(line: string, from = a, to = b): Promise<QuireResult> {
 }
 
 /** Starts a mirror that ends with the test. */
-function start(context: TestContext, line: string) {
-  let child: ChildProcess | undefined;
+function start(context: TestContext, line: string, runner = commands) {
   let reports: string[] = [];
-  const ended = runQuire(words(`${line} --json`), {
-    onStart: (started) => {
-      child = started;
-    },
-    onOutput: (_, stdout) => {
-      reports = stdout.split("\n").slice(0, -1);
-    },
+  let isRunning = true;
+  const onOutput = ({ stdout }: { readonly stdout: string }): void => {
+    reports = stdout.split("\n").slice(0, -1);
+  };
+  const ended = runner.run(words(`${line} --json`), { onOutput }).finally(() => {
+    isRunning = false;
   });
   const end = (signal: NodeJS.Signals): Promise<QuireResult> => {
-    child?.kill(signal);
+    if (isRunning) runner.signal(signal);
     return ended;
   };
   context.after(() => end("SIGKILL"));
@@ -202,9 +205,11 @@ test("mirrors in both directions do not copy each other's copies", async () => {
 test("every record is copied once, through kills of two mirrors and of leaders in both clusters", async (context) => {
   const topic = source.topic<number>("ledger");
   await topic.create({ partitions: 3 });
+  await using inSource = await SpawnedBroker.replace(a, 3);
+  await using inTarget = await SpawnedBroker.replace(b, 3);
   let isSending = true;
   const sending = (async () => {
-    for (let next = 0; isSending; next += 20) await topic.sendAll(numbers(20, next), { key: String });
+    for (let next = 0; isSending; next += 20) await Promise.all([topic.sendAll(numbers(20, next), { key: String }), sleep(100)]);
   })();
   context.after(() => {
     isSending = false;
@@ -212,14 +217,14 @@ test("every record is copied once, through kills of two mirrors and of leaders i
   });
   const steady = start(context, "ledger");
   await steady.reported(({ topics }) => topics[0]?.partitions === 3);
-  for (const [cluster, quire] of [
-    [b, target],
-    [a, source],
+  for (const [leader, quire] of [
+    [inTarget, target],
+    [inSource, source],
   ] as const) {
-    const killed = start(context, "ledger");
+    await makeLeader(quire.topic("ledger"), 0, leader.nodeId);
+    const killed = start(context, "ledger", new ReusedQuire());
     await killed.reported(({ copiedRecords }) => copiedRecords > 0);
-    const leader = (await quire.topic("ledger").partitions())[0]?.leader ?? 1;
-    await Promise.all([cluster.kill(leader), killed.end("SIGKILL")]);
+    await Promise.all([leader.kill(), killed.end("SIGKILL")]);
   }
   await topic.send(-1, { partition: 0 });
   isSending = false;

@@ -2,18 +2,18 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Quire } from "../../src/client/index.js";
-import { BrokerProcess } from "../../src/local-cluster/broker-process.js";
+import { InProcessBroker } from "../support/in-process-broker.js";
 
 export const NODE_IDS = [1, 2, 3] as const;
 
-/** Three brokers on loopback, each of which runs the released version or this one. */
+/** Three brokers on loopback, each of which runs the released version in a process of its own, or this version in the test's process. */
 export class MixedCluster implements AsyncDisposable {
   readonly folder = mkdtempSync(join(tmpdir(), "quire-test-"));
   readonly #ports: readonly number[];
   /** The main file of the released version. */
   readonly #releasedProgram: string;
   readonly #releaseHasHttp: boolean;
-  readonly #running = new Map<number, BrokerProcess>();
+  readonly #running = new Map<number, BrokerProcess | InProcessBroker>();
 
   constructor(ports: readonly number[], releasedProgram: string, { releaseHasHttp = false } = {}) {
     this.#ports = ports;
@@ -25,21 +25,21 @@ export class MixedCluster implements AsyncDisposable {
     return NODE_IDS.map((nodeId) => this.#address(nodeId));
   }
 
-  /** Starts a broker, after the present process of the same broker has stopped. */
+  /** Starts a broker, after its previous run has stopped. */
   async run(nodeId: number, version: "released" | "this"): Promise<void> {
     await this.#running.get(nodeId)?.stop();
     const peers = NODE_IDS.map((id) => `${id}@${this.#peerAddress(id)}`).join(",");
-    const broker = new BrokerProcess({
+    const options = {
       nodeId,
       address: this.#address(nodeId),
-      logFile: join(this.folder, `broker-${nodeId}.log`),
       flags: [
         ...["--node-id", String(nodeId), "--data-folder", join(this.folder, `broker-${nodeId}`), "--peers", peers],
         ...["--listen", this.#address(nodeId), "--peer-listen", this.#peerAddress(nodeId), "--log-format", "json"],
         ...(version === "this" || this.#releaseHasHttp ? ["--http-listen", "off"] : []),
       ],
-      ...(version === "released" && { program: this.#releasedProgram }),
-    });
+    };
+    const logFile = join(this.folder, `broker-${nodeId}.log`);
+    const broker = version === "this" ? new InProcessBroker(options) : new BrokerProcess({ ...options, logFile, program: this.#releasedProgram });
     this.#running.set(nodeId, broker);
     await broker.start();
   }

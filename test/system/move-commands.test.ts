@@ -1,15 +1,19 @@
 /** One cluster grows, is rebalanced and shrinks by the commands of docs/scaling.md. Each test continues with the cluster that the last one has left. */
+
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { KIB, MIB } from "../../src/base/limits.js";
 import type { Quire } from "../../src/client/index.js";
-import { type QuireResult, type RunQuireOptions, runQuire } from "../support/run-quire.js";
+import { ReusedQuire, type ReusedQuireOptions } from "../support/reused-quire.js";
+import type { QuireResult } from "../support/run-quire.js";
+import { gate } from "./queue-workload.js";
 import { TestCluster, until } from "./test-cluster.js";
 
 const RECORDS = 24;
 const HOUR_MS = 3_600_000;
 let cluster: TestCluster;
 let quire: Quire;
+const commands = new ReusedQuire();
 
 before(async () => {
   // The brokers share the disk of this machine, which may be quite full.
@@ -21,10 +25,10 @@ before(async () => {
   const value = "x".repeat(100_000);
   await Promise.all(Array.from({ length: RECORDS }, (_, at) => quire.topic("orders").send(value, { partition: at % 2 })));
 });
-after(() => cluster[Symbol.asyncDispose]());
+after(() => Promise.all([cluster[Symbol.asyncDispose](), commands.close()]));
 
-const run = (line: string, through = cluster.addresses.join(), options: RunQuireOptions = {}): Promise<QuireResult> =>
-  runQuire([...line.split(" "), "--brokers", through], options);
+const run = (line: string, through = cluster.addresses.join(), options: ReusedQuireOptions = {}): Promise<QuireResult> =>
+  commands.run([...line.split(" "), "--brokers", through], options);
 
 async function output(line: string, through?: string): Promise<string> {
   const { code, stdout, stderr } = await run(line, through);
@@ -52,9 +56,11 @@ test("Ctrl-C ends only the wait for a move, which is then listed, and can be can
   const target = [4, ...present.slice(1)].join();
   // The move cannot end while its broker is down.
   await cluster.broker(4).stop();
-  const interrupted = await run(`partition move orders --partition 0 --to ${target} --throttle 64KiB/s`, undefined, {
-    onStart: (child) => child.stderr?.once("data", () => child.kill("SIGINT")),
-  });
+  const { opened: isWaiting, open } = gate();
+  const moving = run(`partition move orders --partition 0 --to ${target} --throttle 64KiB/s`, undefined, { onOutput: ({ stderr }) => stderr && open() });
+  await isWaiting;
+  commands.signal("SIGINT");
+  const interrupted = await moving;
   assert.equal(interrupted.code, 130);
   assert.match(interrupted.stdout, /1 partition to change, 1\.2 MB to copy: about \d+ s at up to 65\.5 kB\/s/);
   assert.match(interrupted.stderr, /to cancel: quire move cancel --topic orders --partition 0/);

@@ -3,7 +3,10 @@ import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 import type { QuireError, Topic } from "../../src/client/index.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { InProcessCluster } from "../support/in-process-cluster.js";
+import { makeLeader } from "./make-leader.js";
+import { SpawnedBroker } from "./spawned-broker.js";
+import { until } from "./test-cluster.js";
 
 const MIB = 1024 * 1024;
 const RECORD_BYTES = 64 * 1024;
@@ -16,14 +19,14 @@ const DISK_BYTES_MAX = KEPT_BYTES + 2 * SEGMENT_BYTES + 4 * RECORD_BYTES;
  * Returns the segments of the topic's partition on a broker: all except those of the cluster metadata, which is replica
  * set 0.
  */
-function onDisk(cluster: TestCluster, nodeId: number): { bytes: number; files: string[] } {
+function onDisk(cluster: InProcessCluster, nodeId: number): { bytes: number; files: string[] } {
   const logs = path.join(cluster.dataFolder(nodeId), "logs");
   const files = fs.readdirSync(logs, { recursive: true, encoding: "utf8" }).filter((name) => !name.startsWith("0-") && /\.log$/.test(name));
   return { files, bytes: files.reduce((sum, name) => sum + (fs.statSync(path.join(logs, name), { throwIfNoEntry: false })?.size ?? 0), 0) };
 }
 
 /** Whether a broker has some of the partition's segments, and none that retention should have deleted. */
-function hasOnlyKept(cluster: TestCluster, nodeId: number): boolean {
+function hasOnlyKept(cluster: InProcessCluster, nodeId: number): boolean {
   const { files, bytes } = onDisk(cluster, nodeId);
   return files.length > 0 && bytes <= DISK_BYTES_MAX;
 }
@@ -68,8 +71,9 @@ async function checkKept(topic: Topic<Uint8Array>, end: number): Promise<number>
 }
 
 test("retention deletes old segments on all disks, readers of them get an error, and a broker that was down catches up", async () => {
-  await using cluster = await TestCluster.start({ flags: ["--retention-check-ms", "200ms"] });
-  await cluster.untilComplete();
+  await using cluster = await InProcessCluster.start({ flags: ["--retention-check-ms", "200ms"] });
+  const absent = 3;
+  await using killed = await SpawnedBroker.replace(cluster, absent);
   const quire = await cluster.connect({ deliveryTimeoutMs: 30_000 });
   const topic = quire.topic<Uint8Array>("short-lived");
   await topic.create({ replicas: 3, settings: { segmentBytes: SEGMENT_BYTES, retentionBytes: KEPT_BYTES } });
@@ -87,24 +91,19 @@ test("retention deletes old segments on all disks, readers of them get an error,
     },
   );
 
-  const leader = (await topic.partitions())[0]?.leader ?? 1;
-  const absent = (leader % 3) + 1;
-  await cluster.kill(absent);
+  await makeLeader(topic, 0, 1);
+  await killed.kill();
   const had = onDisk(cluster, absent).files;
   await fill(topic, 100, 220);
   assert.ok((await untilRetained(topic, 220)) > 110, "the other brokers have deleted all records of the absent broker");
-  await cluster.broker(absent).start();
+  await killed.start();
   await cluster.untilComplete();
   const replaced = (): boolean => onDisk(cluster, absent).files.every((name) => !had.includes(name));
   await until("the absent broker has replaced all its segments", () => replaced() && hasOnlyKept(cluster, absent));
 
   // The broker has all kept records and the state of the log, so it can lead with one other replica.
-  const [other = 0] = [1, 2, 3].filter((nodeId) => nodeId !== absent);
-  await until("the absent broker is the leader", async () => {
-    await topic.transferLeader(0, absent).catch(() => undefined);
-    return (await topic.partitions())[0]?.leader === absent;
-  });
-  await cluster.kill(other);
+  await makeLeader(topic, 0, absent);
+  await cluster.broker(1).stop();
   await fill(topic, 220, 225);
   assert.ok((await checkKept(topic, 225)) > 110);
 });

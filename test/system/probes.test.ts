@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { BrokerProcess } from "../../src/local-cluster/broker-process.js";
-import { freePorts } from "../../src/local-cluster/free-ports.js";
-import { runQuire } from "../support/run-quire.js";
+import { BrokerProcess } from "../../src/cli/local/broker-process.js";
+import { freePorts } from "../../src/cli/local/free-ports.js";
+import { ReusedQuire } from "../support/reused-quire.js";
 import { until } from "./test-cluster.js";
 
 /** The status and text of an answer, or undefined if the connection failed. */
@@ -36,7 +36,8 @@ test("the probes follow a broker from its start to its stop, which a browser wit
   await until("the broker answers", async () => (await probe(`${url}/livez`)) === "200 ok");
   assert.match((await probe(`${url}/readyz`)) ?? "", /^503 the broker starts: .* other founders/);
   assert.match((await probe(`${url}/api/cluster`)) ?? "", /^503 .*does not belong to a cluster yet/);
-  const health = (...flags: string[]) => runQuire(["health", "--http-listen", address(4), ...flags]);
+  await using commands = new ReusedQuire();
+  const health = (...flags: string[]) => commands.run(["health", "--http-listen", address(4), ...flags]);
   const [isLive, isComplete] = await Promise.all([health("--check", "live"), health("--check", "complete")]);
   assert.deepEqual([isLive.code, isLive.stdout, isComplete.code], [0, "ok\n", 3]);
   assert.match(isComplete.stderr, /^quire: the broker starts: /);

@@ -1,12 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import kafkajs from "kafkajs";
 import { ruleExpressions } from "../deploy/alert-scenario.js";
 import { dashboardQueries } from "../deploy/dashboard.js";
 import { metricsIn } from "../deploy/metric-names.js";
 import { withoutPrometheus } from "../deploy/promtool.js";
+import { InProcessCluster } from "../support/in-process-cluster.js";
 import { PrometheusServer } from "./prometheus-server.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { SpawnedBroker } from "./spawned-broker.js";
+import { until } from "./test-cluster.js";
 
 /** Exists only while the free space shrinks, over at least a minute. */
 const FORECAST = "quire_disk_full_seconds";
@@ -14,7 +17,7 @@ const FORECAST = "quire_disk_full_seconds";
 const EXPIRY = "quire_certificate_expiry_timestamp_seconds";
 
 /** Sends records, some in transactions, and consumes them until it is stopped. One request is refused, because refusals have no time series before the first. */
-async function load(cluster: TestCluster): Promise<() => Promise<void>> {
+async function load(cluster: InProcessCluster): Promise<() => Promise<void>> {
   const quire = await cluster.connect();
   const orders = quire.topic<string>("orders");
   await orders.create({ partitions: 3 });
@@ -28,8 +31,9 @@ async function load(cluster: TestCluster): Promise<() => Promise<void>> {
   const stop = new AbortController();
   const sent = (async () => {
     while (!stop.signal.aborted) {
-      await orders.sendAll(Array.from({ length: 100 }, () => "x".repeat(1_000)));
+      await orders.sendAll(Array.from({ length: 10 }, () => "x".repeat(1_000)));
       await quire.transaction((tx) => tx.send(orders, "x"));
+      await sleep(200);
     }
   })();
   return async () => {
@@ -61,8 +65,8 @@ async function untilEmpty(what: string, list: () => Promise<string[]>): Promise<
 }
 
 test("Prometheus watches a cluster with the files of deploy", { skip: withoutPrometheus }, async (context) => {
-  await using cluster = await TestCluster.start({ http: true, kafka: true });
-  await cluster.untilComplete();
+  await using cluster = await InProcessCluster.start({ http: true, kafka: true });
+  await using killed = await SpawnedBroker.replace(cluster, 2);
   await using prometheus = await PrometheusServer.start(cluster.folder, cluster.httpAddresses);
   const stopLoad = await load(cluster);
   const aboutAlerts = (query: { readonly expression: string }): boolean => query.expression.includes("ALERTS{");
@@ -89,11 +93,11 @@ test("Prometheus watches a cluster with the files of deploy", { skip: withoutPro
   await context.test("a killed broker is an alert and a critical problem until its return", async () => {
     const down = `QuireBrokerDown ${cluster.httpAddresses[1]}`;
     const critical = async (): Promise<boolean> => (await prometheus.series('max(quire_problems{severity="critical"}) > 0')).length > 0;
-    await cluster.kill(2);
+    await killed.kill();
     await until("an alert names the broker", async () => (await prometheus.firing()).includes(down));
     await until("the metrics count a problem", critical);
     await untilEmpty("the dashboard shows the alert", () => withoutData(prometheus, dashboardQueries.filter(aboutAlerts)));
-    await cluster.broker(2).start();
+    await killed.start();
     await until("the alert ends", async () => !(await prometheus.firing()).includes(down));
     await until("the metrics count no problem", async () => !(await critical()));
   });

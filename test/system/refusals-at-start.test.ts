@@ -4,18 +4,34 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { type TestContext, test } from "node:test";
+import { QuireError } from "../../src/base/errors.js";
+import { exitCodeOf } from "../../src/cli/command-line/exit-codes.js";
 import { encodeCheckedJson } from "../../src/storage/checked-json.js";
+import { InProcessBroker } from "../support/in-process-broker.js";
+import { InProcessCluster } from "../support/in-process-cluster.js";
 import { runQuire } from "../support/run-quire.js";
 import { WAIT_MS_MAX } from "../support/until.js";
-import { TestCluster } from "./test-cluster.js";
 
 /** Runs `quire server`, which must fail with a single line on standard error. Returns this line. */
-async function refusal(flags: readonly string[], environment: Readonly<Record<string, string>> = {}): Promise<string> {
+async function commandRefusal(flags: readonly string[], environment: Readonly<Record<string, string>> = {}): Promise<string> {
   const { code, stderr } = await runQuire(["server", ...flags], { environment, timeoutMs: WAIT_MS_MAX });
   assert.ok(code === 1 || code === 2, `exit code ${code}: ${stderr}`);
   const lines = stderr.trimEnd().split("\n");
   assert.ok(lines.length === 1 && lines[0]?.startsWith("quire: "), stderr);
   return stderr;
+}
+
+/** Like `commandRefusal`, without the cost of a process. The command prints the message of a `QuireError` as it is. */
+async function refusal(flags: readonly string[]): Promise<string> {
+  const broker = new InProcessBroker({ nodeId: 1, address: "", flags });
+  const thrown: unknown = await broker.start().then(
+    () => broker.stop(),
+    (error: unknown) => error,
+  );
+  assert.ok(thrown instanceof QuireError, `the broker ended with ${thrown}`);
+  assert.ok([1, 2].includes(exitCodeOf(thrown)), `exit code ${exitCodeOf(thrown)}: ${thrown.message}`);
+  assert.doesNotMatch(thrown.message, /\n/);
+  return thrown.message;
 }
 
 /**
@@ -32,18 +48,18 @@ function contents(folder: string): Record<string, string> {
 }
 
 /** Starts a cluster of one broker with a record in it. Returns also the flags of the broker. */
-async function startWithRecord(t: TestContext): Promise<{ cluster: TestCluster; flags: readonly string[]; folder: string; identity: string }> {
-  const cluster = await TestCluster.start({ brokers: 1 });
+async function startWithRecord(t: TestContext): Promise<{ cluster: InProcessCluster; flags: readonly string[]; folder: string; identity: string }> {
+  const cluster = await InProcessCluster.start({ brokers: 1 });
   t.after(() => cluster[Symbol.asyncDispose]());
   const topic = (await cluster.connect()).topic<string>("kept");
   await topic.create();
   await topic.send("still here");
   const folder = cluster.dataFolder(1);
-  return { cluster, flags: cluster.broker(1).commandLine.split(" ").slice(2), folder, identity: path.join(folder, "identity") };
+  return { cluster, flags: cluster.broker(1).flags, folder, identity: path.join(folder, "identity") };
 }
 
 /** Starts the broker again and checks that it has its record. */
-async function restartAndCheck(cluster: TestCluster): Promise<void> {
+async function restartAndCheck(cluster: InProcessCluster): Promise<void> {
   await cluster.broker(1).start();
   const values: unknown[] = [];
   for await (const record of (await cluster.connect()).topic<string>("kept").read({ to: "latest" })) values.push(record.value);
@@ -55,10 +71,10 @@ const withFlag = (flags: readonly string[], flag: string, value: string): string
 test("a data folder that another process uses is refused with the id of this process, which continues", async (t) => {
   const { cluster, flags, folder } = await startWithRecord(t);
   const elsewhere = withFlag(withFlag(flags, "--listen", "127.0.0.1:0"), "--peer-listen", "127.0.0.1:0");
-  const message = await refusal(elsewhere);
-  assert.ok(message.includes(folder) && message.includes(`in use by process ${cluster.broker(1).pid};`), message);
+  const message = await commandRefusal(elsewhere);
+  assert.ok(message.includes(folder) && message.includes(`in use by process ${process.pid};`), message);
   assert.match(message, /give this broker another folder/);
-  assert.equal(fs.readFileSync(path.join(folder, "broker.pid"), "utf8").trim(), String(cluster.broker(1).pid));
+  assert.equal(fs.readFileSync(path.join(folder, "broker.pid"), "utf8").trim(), String(process.pid));
   await (await cluster.connect()).topic<string>("kept").send("more");
 });
 
@@ -68,7 +84,7 @@ test("a data folder of another node or another format is refused and not changed
   const own = fs.readFileSync(identity);
   const before = contents(folder);
   const otherNode = withFlag(withFlag(flags, "--node-id", "2"), "--peers", "2@127.0.0.1:9");
-  assert.match(await refusal(otherNode), /belongs to broker 1, and this is broker 2; give each broker its own data folder, or correct nodeId/);
+  assert.match(await commandRefusal(otherNode), /belongs to broker 1, and this is broker 2; give each broker its own data folder, or correct nodeId/);
   assert.deepEqual(contents(folder), before);
 
   const later = encodeCheckedJson({ ...JSON.parse(own.toString("utf8", 9)), formatVersion: 7 });
@@ -114,7 +130,7 @@ test("a port in use is refused before any file is written", async (t) => {
   const folder = path.join(cluster.folder, "new");
   const blank = withFlag(withFlag(flags, "--data-folder", folder), "--peers", "1@127.0.0.1:9");
   const [listen = "", peerListen = ""] = ["--listen", "--peer-listen"].map((flag) => flags[flags.indexOf(flag) + 1]);
-  const taken = await refusal(withFlag(blank, "--peer-listen", "127.0.0.1:0"));
+  const taken = await commandRefusal(withFlag(blank, "--peer-listen", "127.0.0.1:0"));
   assert.ok(taken.includes(`cannot listen at ${listen}`) && taken.includes("choose another address (listen)"), taken);
   const peerTaken = await refusal(withFlag(blank, "--listen", "127.0.0.1:0"));
   assert.ok(peerTaken.includes(`cannot listen at ${peerListen}`) && peerTaken.includes("choose another address (peerListen)"), peerTaken);
@@ -128,8 +144,11 @@ test("misspelt, contradictory and invalid settings are refused by name before an
   const base = ["--data-folder", folder, "--listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0", "--http-listen", "off"];
   const file = path.join(parent, "quire.yaml");
   fs.writeFileSync(file, "nodeId: 1\ntopics:\n  retentionMS: 5d\n");
-  assert.match(await refusal([...base, "--config", file]), /quire\.yaml: setting topics\.retentionMS is not a setting; did you mean topics\.retentionMs\?/);
-  assert.match(await refusal(base, { QUIRE_NOD_ID: "1" }), /environment variable QUIRE_NOD_ID is not a setting; did you mean QUIRE_NODE_ID\?/);
+  assert.match(
+    await commandRefusal([...base, "--config", file]),
+    /quire\.yaml: setting topics\.retentionMS is not a setting; did you mean topics\.retentionMs\?/,
+  );
+  assert.match(await commandRefusal(base, { QUIRE_NOD_ID: "1" }), /environment variable QUIRE_NOD_ID is not a setting; did you mean QUIRE_NODE_ID\?/);
   assert.match(await refusal([...base, "--cache-bytes-max", "1MiB"]), /cache\.bytesMax is "1MiB" \(flag --cache-bytes-max\), which is outside 4 MiB to 64 GiB/);
   const peers = ["--node-id", "4", "--peers", "1@127.0.0.1:7,2@127.0.0.1:8,3@127.0.0.1:9"];
   assert.match(await refusal([...base, ...peers]), /nodeId 4 is not among peers \(1, 2, 3\); add 4@host:port, or set join instead/);

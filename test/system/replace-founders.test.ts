@@ -1,19 +1,21 @@
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
-import { join } from "node:path";
 import { test } from "node:test";
 import { bytes } from "../../src/client/index.js";
-import { BrokerProcess } from "../../src/local-cluster/broker-process.js";
+import { InProcessBroker } from "../support/in-process-broker.js";
+import { InProcessCluster } from "../support/in-process-cluster.js";
+import { ReusedQuire } from "../support/reused-quire.js";
 import { runQuire } from "../support/run-quire.js";
 import { WAIT_MS_MAX } from "../support/until.js";
 import { CheckedLoad } from "./checked-load.js";
-import { TestCluster, until } from "./test-cluster.js";
-
-const flagsOf = ({ commandLine }: BrokerProcess): string[] => commandLine.split(" ").slice(2);
+import { SpawnedBroker } from "./spawned-broker.js";
+import { until } from "./test-cluster.js";
 
 test("all founders are replaced under load, and a founder's node id returns only with an empty folder", async () => {
-  await using cluster = await TestCluster.start();
-  await cluster.untilComplete();
+  await using cluster = await InProcessCluster.start();
+  // The removal of a broker ends its process.
+  await using first = await SpawnedBroker.replace(cluster, 1);
+  await using commands = new ReusedQuire();
   // The client knows only the addresses of the founders.
   const quire = await cluster.connect();
   const topic = quire.topic("orders", { serializer: bytes });
@@ -24,11 +26,11 @@ test("all founders are replaced under load, and a founder's node id returns only
   const nodeIds = async (): Promise<number[]> => (await quire.cluster()).brokers.map(({ nodeId }) => nodeId);
 
   for (const founder of [1, 2, 3]) {
-    if (founder === 2) await cluster.kill(founder);
+    if (founder === 2) await cluster.broker(founder).stop();
     const { nodeId, address } = await cluster.join();
-    const { code, stderr } = await runQuire(["broker", "replace", `${founder}`, `${nodeId}`, "--yes", "--brokers", address], { timeoutMs: WAIT_MS_MAX });
+    const { code, stderr } = await commands.run(["broker", "replace", `${founder}`, `${nodeId}`, "--yes", "--brokers", address]);
     assert.equal(code, 0, stderr);
-    await until(`broker ${founder} has ended`, () => !cluster.broker(founder).isRunning);
+    await until(`broker ${founder} has ended`, () => !cluster.broker(founder).isRunning && !first.isRunning);
   }
   await load.untilAcknowledged("by the new brokers");
   await load.stop();
@@ -37,15 +39,15 @@ test("all founders are replaced under load, and a founder's node id returns only
   for (const received of offsets) assert.deepEqual(received, [...received.keys()]);
   assert.deepEqual(await nodeIds(), [4, 5, 6]);
 
-  // Broker 2 was dead when it was removed. Its `peers` name only brokers that are gone.
-  const joinFlags = flagsOf(cluster.broker(6));
-  const flags = [...flagsOf(cluster.broker(2)), "--join", joinFlags[joinFlags.indexOf("--peer-listen") + 1] ?? ""];
+  // Broker 2 was down when it was removed. Its `peers` name only brokers that are gone.
+  const joinFlags = cluster.broker(6).flags;
+  const flags = [...cluster.broker(2).flags, "--join", joinFlags[joinFlags.indexOf("--peer-listen") + 1] ?? ""];
   const { code, stdout, stderr } = await runQuire(["server", ...flags], { timeoutMs: WAIT_MS_MAX });
   assert.equal(code, 0, stderr);
   assert.match(stdout + stderr, /broker 2 was removed from the cluster/);
 
   rmSync(cluster.dataFolder(2), { recursive: true });
-  const again = new BrokerProcess({ nodeId: 2, address: cluster.broker(2).address, flags, logFile: join(cluster.folder, "again.log") });
+  const again = new InProcessBroker({ nodeId: 2, address: cluster.broker(2).address, flags });
   try {
     await again.start();
     await until("the new broker 2 is connected", async () => (await quire.cluster()).brokers.filter(({ alive }) => alive).length === 4);

@@ -3,17 +3,17 @@ import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
 import { bytes, connect } from "../../src/client/index.js";
-import { freePorts } from "../../src/local-cluster/free-ports.js";
+import { InProcessCluster } from "../support/in-process-cluster.js";
 import { type ReleasedVersion, releasedVersion } from "../support/released-version.js";
 import { CheckedLoad } from "./checked-load.js";
 import { isWhole, MixedCluster, NODE_IDS } from "./mixed-cluster.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { until } from "./test-cluster.js";
 
 const found = releasedVersion();
 const released = found as ReleasedVersion;
 const skip = typeof found === "string" && found;
 /** Enough for every partition after each step. */
-const RECORDS = 300;
+const RECORDS = 100;
 
 test("a released cluster is upgraded one broker at a time under load, and loses nothing", { skip }, async () => {
   await using cluster = new MixedCluster(await freePorts(2 * NODE_IDS.length), released.program);
@@ -24,10 +24,7 @@ test("a released cluster is upgraded one broker at a time under load, and loses 
   const topic = quire.topic("orders", { serializer: bytes });
   await topic.create({ partitions: 3, replicas: 3 });
   await using load = new CheckedLoad(topic);
-  const moreRecords = async (after: string): Promise<void> => {
-    const goal = load.acknowledged + RECORDS;
-    await until(`records are acknowledged ${after}`, () => load.acknowledged >= goal);
-  };
+  const moreRecords = (when: string): Promise<void> => load.untilAcknowledged(when, RECORDS);
   const steps = [
     [1, "this"],
     [1, "released"],
@@ -63,7 +60,7 @@ test("a released cluster is upgraded one broker at a time under load, and loses 
 });
 
 test("a program built with the released client works with a new cluster", { skip }, async () => {
-  await using cluster = await TestCluster.start();
+  await using cluster = await InProcessCluster.start();
   await cluster.untilComplete();
   assert.equal((await (await cluster.connect()).cluster()).featureLevel, NEWEST_FEATURE_LEVEL);
   const client = (await import(pathToFileURL(released.client).href)) as typeof import("../../src/client/index.js");

@@ -20,7 +20,7 @@ let cluster: SecuredCluster;
 let admin: Quire;
 
 before(async () => {
-  cluster = await SecuredCluster.start();
+  cluster = await SecuredCluster.start([], { asProcesses: true });
   admin = await cluster.connect({ tls: cluster.adminTls });
   await cluster.untilComplete(admin);
 });
@@ -78,7 +78,7 @@ async function consumeAll(topic: Topic<Uint8Array>) {
 /** Runs `quire certs`, and waits until each running broker has loaded the changed files. */
 async function rotateCertificates(args: readonly string[]): Promise<void> {
   const loadsOf = (nodeId: number): number => cluster.logOf(nodeId).filter(({ msg }) => String(msg).startsWith("loaded the changed TLS files")).length;
-  const running = NODE_IDS.filter((nodeId) => cluster.broker(nodeId).isRunning).map((nodeId) => ({ nodeId, loads: loadsOf(nodeId) }));
+  const running = NODE_IDS.filter((nodeId) => cluster.isRunning(nodeId)).map((nodeId) => ({ nodeId, loads: loadsOf(nodeId) }));
   await cluster.succeed(["certs", ...args, "--folder", cluster.folder]);
   await until(`the brokers load the files of ${args.join(" ")}`, () => running.every(({ nodeId, loads }) => loadsOf(nodeId) > loads));
 }
@@ -128,7 +128,7 @@ test("nothing acknowledged is lost while brokers are killed, and passwords, keys
     await load.untilAcknowledged(`before round ${round}`);
     await cluster.kill(nodeId);
     await Promise.all([rotatePassword(), rotateCertificates(ROTATIONS[round % ROTATIONS.length] ?? [])]);
-    await cluster.restart(nodeId);
+    await cluster.restartAsProcess(nodeId);
     await cluster.untilComplete(admin);
   }
   await load.untilAcknowledged("after the last round");

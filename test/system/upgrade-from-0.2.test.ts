@@ -4,12 +4,12 @@ import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
 import { connect, type Quire } from "../../src/client/index.js";
-import { freePorts } from "../../src/local-cluster/free-ports.js";
+import { InProcessCluster } from "../support/in-process-cluster.js";
 import { type ReleasedVersion, releasedVersion } from "../support/released-version.js";
 import { runQuire } from "../support/run-quire.js";
 import { isWhole, MixedCluster, NODE_IDS } from "./mixed-cluster.js";
 import { numbers, sorted, untilQueue } from "./queue-workload.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { until } from "./test-cluster.js";
 
 const found = releasedVersion("0.2.0");
 const released = found as ReleasedVersion;
@@ -120,7 +120,7 @@ test("a cluster of 0.2.0 keeps its jobs, schedules and groups through an upgrade
   await checkState(quire);
   await assert.rejects(cluster.run(3, "released"), /feature level 9/);
 
-  await using target = await TestCluster.start({ brokers: 1 });
+  await using target = await InProcessCluster.start({ brokers: 1 });
   await target.untilComplete(1);
   const restored = await runQuire(["restore", backup, "--brokers", target.addresses.join(), "--replicas", "1"]);
   assert.equal(restored.code, 0, restored.stderr);

@@ -1,0 +1,9 @@
+import type { Topic } from "../../src/client/index.js";
+import { until } from "../support/until.js";
+
+/** Transfers the leadership of a partition to a broker, and repeats that until the broker leads. */
+export const makeLeader = <Value>(topic: Topic<Value>, partition: number, nodeId: number): Promise<void> =>
+  until(async () => {
+    await topic.transferLeader(partition, nodeId).catch(() => undefined);
+    return (await topic.partitions())[partition]?.leader === nodeId;
+  }, `broker ${nodeId} leads partition ${partition} of ${topic.name}`);
