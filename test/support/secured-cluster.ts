@@ -31,11 +31,11 @@ export class SecuredCluster implements AsyncDisposable {
   }
 
   /** Resolves when the brokers listen. @param flags override the settings that `quire init` has written */
-  static async start(flags: readonly string[] = [], { asProcesses = false } = {}): Promise<SecuredCluster> {
+  static async start(flags: readonly string[] = []): Promise<SecuredCluster> {
     const cluster = new SecuredCluster(await freePortBase());
     try {
       await cluster.succeed(["init", "localhost", "localhost", "localhost", "--folder", cluster.folder, "--port-base", String(cluster.#portBase)]);
-      await Promise.all(NODE_IDS.map((nodeId) => (asProcesses ? cluster.restartAsProcess(nodeId, flags) : cluster.restart(nodeId, flags))));
+      await Promise.all(NODE_IDS.map((nodeId) => cluster.restart(nodeId, flags)));
       return cluster;
     } catch (error) {
       await cluster[Symbol.asyncDispose]();
@@ -70,9 +70,9 @@ export class SecuredCluster implements AsyncDisposable {
     return this.#replace(new InProcessBroker(this.#optionsOf(nodeId, flags)));
   }
 
-  /** Like `restart`, but the broker gets a process of its own. */
-  restartAsProcess(nodeId: number, flags: readonly string[] = []): Promise<void> {
-    return this.#replace(new BrokerProcess({ ...this.#optionsOf(nodeId, flags), logFile: join(this.#parent, `broker-${nodeId}.log`) }));
+  /** Stops a broker if it runs, and starts it in a process of its own. */
+  restartAsProcess(nodeId: number): Promise<void> {
+    return this.#replace(new BrokerProcess({ ...this.#optionsOf(nodeId, []), logFile: join(this.#parent, `broker-${nodeId}.log`) }));
   }
 
   /** Kills a broker that has a process of its own, and waits for its end. */

@@ -1,8 +1,14 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { makeLeader } from "./make-leader.js";
+import { SpawnedBroker } from "./spawned-broker.js";
+import { InProcessCluster } from "../support/in-process-cluster.js";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
 import { QuireError, type Topic } from "../../src/client/index.js";
-import { noSmallDisks } from "./small-disk.js";
-import { TestCluster, until } from "./test-cluster.js";
+import { noSmallDisks, SmallDisk } from "./small-disk.js";
+import { until } from "./test-cluster.js";
 
 const MIB = 1024 * 1024;
 const DISK_BYTES = 30 * MIB;
@@ -80,8 +86,16 @@ function recordOf(number: number): Buffer {
   return bytes;
 }
 
-async function start(): Promise<{ cluster: TestCluster; topic: Topic<Uint8Array>; sender: Sender }> {
-  const cluster = await TestCluster.start({ diskBytes: DISK_BYTES, flags });
+/** Starts three brokers with small disks. Broker n leads partition n - 1. */
+async function start(t: TestContext) {
+  const folder = mkdtempSync(join(tmpdir(), "quire-test-"));
+  const disks = [1, 2, 3].map((nodeId) => new SmallDisk(join(folder, String(nodeId)), DISK_BYTES));
+  const disk = (nodeId: number): SmallDisk => disks[nodeId - 1] ?? assert.fail(`there is no broker ${nodeId}`);
+  t.after(() => {
+    for (const each of disks) each.remove();
+    rmSync(folder, { recursive: true });
+  });
+  const cluster = await InProcessCluster.start({ flags, flagsOf: (nodeId) => ["--data-folder", join(folder, String(nodeId))] });
   await cluster.untilComplete();
   const quire = await cluster.connect({ deliveryTimeoutMs: DELIVERY_MS });
   const topic = quire.topic<Uint8Array>("filling");
@@ -90,13 +104,8 @@ async function start(): Promise<{ cluster: TestCluster; topic: Topic<Uint8Array>
   const moves = [0, 1, 2].map((partition) => ({ topic: topic.name, partition, target: [0, 1, 2].map((at) => ((partition + at) % 3) + 1) }));
   await quire.admin.startMoves(moves, { pin: true });
   await quire.admin.waitForMoves();
-  for (const partition of [0, 1, 2]) {
-    await until(`broker ${partition + 1} leads partition ${partition}`, async () => {
-      await topic.transferLeader(partition, partition + 1).catch(() => undefined);
-      return (await topic.partitions())[partition]?.leader === partition + 1;
-    });
-  }
-  return { cluster, topic, sender: new Sender(topic, (await cluster.connect()).topic("filling")) };
+  for (const partition of [0, 1, 2]) await makeLeader(topic, partition, partition + 1);
+  return { cluster, disk, topic, sender: new Sender(topic, (await cluster.connect()).topic("filling")) };
 }
 
 /** Checks that the error names the broker with the full disk. */
@@ -105,48 +114,54 @@ function assertFull(error: number | QuireError | undefined, brokers: string): vo
   assert.deepEqual([error.reason, error.details["brokers"]], ["DISK_FULL", brokers], String(error));
 }
 
-test("a broker with a full disk refuses records while the others continue, and catches up when it has space, also after a restart", { skip }, async () => {
-  const { cluster, sender } = await start();
+test("a broker with a full disk refuses records while the others continue, and catches up when it has space, also after a restart", { skip }, async (t) => {
+  const { cluster, disk, sender } = await start(t);
   await using _ = cluster;
-  for (const nodeId of [1, 3]) cluster.disk(nodeId).resize(LARGE_BYTES);
+  for (const nodeId of [1, 3]) disk(nodeId).resize(LARGE_BYTES);
   const [refusal] = await sender.fillUntilRefused([1]);
   assertFull(refusal, "2");
-  const untilRefused = async (): Promise<void> =>
+  const untilRefused = (hasNoRoom: () => boolean): Promise<void> =>
     until("broker 2 refuses records", async () => {
       await Promise.all([sender.send(0), sender.send(2)]);
       assert.deepEqual([typeof sender.last[0], typeof sender.last[2]], ["number", "number"], sender.last.map(String).join());
-      return cluster.logOf(2).some(({ room }) => room === "none");
+      return hasNoRoom();
     });
-  await untilRefused();
-  await cluster.kill(2);
+  await untilRefused(() => cluster.logOf(2).some(({ room }) => room === "none"));
+  await cluster.broker(2).stop();
+  await using full = new SpawnedBroker(cluster, 2);
+  await full.start();
+  await untilRefused(() => full.output.includes('"room":"none"'));
+  await full.kill();
   await cluster.broker(2).start();
-  await untilRefused();
+  await untilRefused(() => cluster.logOf(2).some(({ room }) => room === "none"));
   const quire = await cluster.connect();
   await until("broker 2 is alive and behind", async () => {
     const broker = (await quire.cluster()).brokers.find(({ nodeId }) => nodeId === 2);
     return broker?.alive === true && broker.conditions.join() === "behind";
   });
   for (let count = 0; count < 10; count++) for (const partition of [0, 2]) assert.equal(typeof (await sender.send(partition)), "number");
-  assert.ok(cluster.disk(2).freeBytes > RESERVE_BYTES / 3, `${cluster.disk(2).freeBytes} bytes are left`);
-  cluster.disk(2).resize(LARGE_BYTES);
+  assert.ok(disk(2).freeBytes > RESERVE_BYTES / 3, `${disk(2).freeBytes} bytes are left`);
+  disk(2).resize(LARGE_BYTES);
   await until("broker 2 accepts records again", async () => typeof (await sender.send(1)) === "number");
   // Without broker 1, a quorum needs broker 2, so it must have caught up.
-  await cluster.kill(1);
+  await cluster.broker(1).stop();
   for (const partition of [0, 1, 2]) await until(`partition ${partition} accepts records`, async () => typeof (await sender.send(partition)) === "number");
   await sender.check();
 });
 
-test("with all disks full, no record is lost, reads and elections continue, and retention and the deletion of a topic free space", { skip }, async () => {
-  const { cluster, topic, sender } = await start();
+test("with all disks full, no record is lost, reads and elections continue, and retention and the deletion of a topic free space", { skip }, async (t) => {
+  const { cluster, topic, sender } = await start(t);
   await using _ = cluster;
+  await using killed = await SpawnedBroker.replace(cluster, 1);
   const quire = await cluster.connect({ deliveryTimeoutMs: DELIVERY_MS });
+  await makeLeader(topic, 0, 1);
   const refusals = await sender.fillUntilRefused([0, 1, 2]);
   for (const refusal of refusals) assert.equal(refusal.reason, "DISK_FULL", String(refusal));
   await sender.check();
   await quire.topic("made-meanwhile").create({ partitions: 2, replicas: 3 });
   await quire.topic("made-meanwhile").update({ settings: { retentionMs: 60_000 } });
 
-  await cluster.kill(1);
+  await killed.kill();
   await until("partition 0 has another leader", async () => ![undefined, 1].includes((await topic.partitions())[0]?.leader ?? undefined));
   await sender.check();
   assert.equal((await refused(sender, 0)).reason, "DISK_FULL");

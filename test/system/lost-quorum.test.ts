@@ -119,7 +119,7 @@ test("the lost brokers stop if they return with their data folders", async () =>
   await Promise.allSettled(lost.map((broker) => broker.start()));
   for (const broker of lost) {
     await broker.gone();
-    assert.match(fs.readFileSync(broker.logFile, "utf8"), /has recovered the cluster without the data folder/);
+    assert.match(broker.output, /has recovered the cluster without the data folder/);
   }
 });
 

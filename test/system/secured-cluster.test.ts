@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { makeLeader } from "./make-leader.js";
 import { existsSync, readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import type { Quire, Topic } from "../../src/client/index.js";
@@ -20,7 +21,7 @@ let cluster: SecuredCluster;
 let admin: Quire;
 
 before(async () => {
-  cluster = await SecuredCluster.start([], { asProcesses: true });
+  cluster = await SecuredCluster.start();
   admin = await cluster.connect({ tls: cluster.adminTls });
   await cluster.untilComplete(admin);
 });
@@ -53,7 +54,7 @@ test("in the cluster that quire init has written, the administrator creates a us
 async function rotatingUser(user: string): Promise<{ topic: Topic<Uint8Array>; rotatePassword: () => Promise<void> }> {
   let generation = 0;
   const passwordOf = (number: number): string => `password number ${number}`;
-  await admin.topic(user).create({ partitions: 4, replicas: 3 });
+  await admin.topic(user).create({ partitions: 2, replicas: 3 });
   await admin.security.createUser(user, { password: passwordOf(generation) });
   const allowAll = (resource: "topic" | "group") => ({ principal: `user:${user}`, operation: "all", resource, name: user }) as const;
   await admin.security.changeRules({ add: [allowAll("topic"), allowAll("group")] });
@@ -125,10 +126,12 @@ test("nothing acknowledged is lost while brokers are killed, and passwords, keys
   await using consumer = await consumeAll(topic);
   for (let round = 0; round < ROUNDS; round++) {
     const nodeId = (round % NODE_IDS.length) + 1;
+    await cluster.restartAsProcess(nodeId);
+    await makeLeader(topic, 0, nodeId);
     await load.untilAcknowledged(`before round ${round}`);
     await cluster.kill(nodeId);
     await Promise.all([rotatePassword(), rotateCertificates(ROTATIONS[round % ROTATIONS.length] ?? [])]);
-    await cluster.restartAsProcess(nodeId);
+    await cluster.restart(nodeId);
     await cluster.untilComplete(admin);
   }
   await load.untilAcknowledged("after the last round");

@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { BrokerProcess } from "../../src/cli/local/broker-process.js";
 import type { InProcessCluster } from "../support/in-process-cluster.js";
@@ -18,6 +19,11 @@ export class SpawnedBroker extends BrokerProcess implements AsyncDisposable {
     await broker.start();
     await cluster.untilComplete();
     return broker;
+  }
+
+  /** The output since the last start. */
+  get output(): string {
+    return readFileSync(this.logFile, "utf8");
   }
 
   /** Kills the process and waits for its end. */
