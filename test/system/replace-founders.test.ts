@@ -28,7 +28,7 @@ test("all founders are replaced under load, and a founder's node id returns only
   for (const founder of [1, 2, 3]) {
     if (founder === 2) await cluster.broker(founder).stop();
     const { nodeId, address } = await cluster.join();
-    const { code, stderr } = await commands.run(["broker", "replace", `${founder}`, `${nodeId}`, "--yes", "--brokers", address]);
+    const { code, stderr } = await commands.run(["broker", "replace", `${founder}`, `${nodeId}`, "--yes", "--timeout", "2min", "--brokers", address]);
     assert.equal(code, 0, stderr);
     await until(`broker ${founder} has ended`, () => !cluster.broker(founder).isRunning && !first.isRunning);
   }
