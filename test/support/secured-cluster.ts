@@ -136,7 +136,11 @@ export class SecuredCluster implements AsyncDisposable {
   }
 
   #optionsOf(nodeId: number, flags: readonly string[]): InProcessBrokerOptions {
-    return { nodeId, address: `localhost:${this.portsOf(nodeId).client}`, flags: ["--config", join(this.folder, `broker-${nodeId}`, "quire.yaml"), ...TIMING, ...flags] };
+    return {
+      nodeId,
+      address: `localhost:${this.portsOf(nodeId).client}`,
+      flags: ["--config", join(this.folder, `broker-${nodeId}`, "quire.yaml"), ...TIMING, ...flags],
+    };
   }
 
   async #replace(broker: InProcessBroker | BrokerProcess): Promise<void> {

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { makeLeader } from "./make-leader.js";
-import { SpawnedBroker } from "./spawned-broker.js";
-import { InProcessCluster } from "../support/in-process-cluster.js";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { QuireError, type Topic } from "../../src/client/index.js";
+import { InProcessCluster } from "../support/in-process-cluster.js";
+import { makeLeader } from "./make-leader.js";
 import { noSmallDisks, SmallDisk } from "./small-disk.js";
+import { SpawnedBroker } from "./spawned-broker.js";
 import { until } from "./test-cluster.js";
 
 const MIB = 1024 * 1024;

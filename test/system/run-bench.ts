@@ -34,11 +34,11 @@ interface Result {
   readonly figures: Readonly<Record<string, number | readonly number[] | null>>;
 }
 
-
 export const commands = new ReusedQuire();
 after(() => commands.close());
 
-export const bench = (args: string, folder = tmpdir()): Promise<QuireResult> => commands.run(["bench", ...args.split(" ")], { environment: { TMPDIR: folder } });
+export const bench = (args: string, folder = tmpdir()): Promise<QuireResult> =>
+  commands.run(["bench", ...args.split(" ")], { environment: { TMPDIR: folder } });
 
 /** Runs a benchmark with its own cluster. It must succeed and remove its files. */
 export async function result(args: string): Promise<Result> {

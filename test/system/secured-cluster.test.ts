@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { makeLeader } from "./make-leader.js";
 import { existsSync, readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import type { Quire, Topic } from "../../src/client/index.js";
 import { NODE_IDS, SecuredCluster } from "../support/secured-cluster.js";
 import { CheckedLoad } from "./checked-load.js";
+import { makeLeader } from "./make-leader.js";
 import { until } from "./test-cluster.js";
 
 /** For a longer run: `FAULT_ROUNDS=60 npm test -- secured-cluster`. */

@@ -8,15 +8,9 @@ import { LocalCluster } from "../../src/local-cluster/local-cluster.js";
 import type { LogLine } from "../support/in-process-broker.js";
 import type { ClusterOptions } from "../support/in-process-cluster.js";
 import { WAIT_MS_MAX, until as waitUntil } from "../support/until.js";
-import { SmallDisk } from "./small-disk.js";
 
 /** Waits until `condition` returns true. @throws Error with `what` after a time limit */
 export const until = (what: string, condition: () => boolean | Promise<boolean>): Promise<void> => waitUntil(condition, what);
-
-export interface TestClusterOptions extends ClusterOptions {
-  /** The size of a disk for each broker, which only root can create. Default: the brokers use plain folders. */
-  readonly diskBytes?: number;
-}
 
 /**
  * Real broker processes with free ports on the loopback interface, and a folder that is removed after the test. Each start costs about a second of CPU time,
@@ -26,24 +20,15 @@ export class TestCluster implements AsyncDisposable {
   readonly folder: string;
   readonly #local: LocalCluster;
   readonly #clients: Quire[] = [];
-  /** In the order of the node ids; empty without `diskBytes`. */
-  readonly #disks: readonly SmallDisk[];
 
-  private constructor(folder: string, local: LocalCluster, disks: readonly SmallDisk[]) {
+  private constructor(folder: string, local: LocalCluster) {
     this.folder = folder;
     this.#local = local;
-    this.#disks = disks;
   }
 
-  static async start({ brokers = 3, flags = [], flagsOf = () => [], http = false, kafka = false, diskBytes }: TestClusterOptions = {}): Promise<TestCluster> {
+  static async start({ brokers = 3, flags = [], flagsOf = () => [], http = false, kafka = false }: ClusterOptions = {}): Promise<TestCluster> {
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), "quire-test-"));
-    const disks = diskBytes === undefined ? [] : Array.from({ length: brokers }, (_, at) => new SmallDisk(path.join(folder, `broker-${at + 1}`), diskBytes));
-    try {
-      return new TestCluster(folder, await LocalCluster.start({ folder, brokers, flags, flagsOf, http, ...(kafka && { kafkaPortBase: "free" }) }), disks);
-    } catch (error) {
-      for (const disk of disks) disk.remove();
-      throw error;
-    }
+    return new TestCluster(folder, await LocalCluster.start({ folder, brokers, flags, flagsOf, http, ...(kafka && { kafkaPortBase: "free" }) }));
   }
 
   get addresses(): string[] {
@@ -84,13 +69,6 @@ export class TestCluster implements AsyncDisposable {
     return path.join(this.folder, `broker-${nodeId}`);
   }
 
-  /** Returns the disk of a broker. @throws Error without `diskBytes` */
-  disk(nodeId: number): SmallDisk {
-    const disk = this.#disks[nodeId - 1];
-    if (disk === undefined) throw new Error(`broker ${nodeId} has no disk of its own`);
-    return disk;
-  }
-
   /** Waits until the cluster has this number of brokers, and all replicas are complete. */
   untilComplete(brokers = 3): Promise<void> {
     return untilClusterComplete(this.addresses, { brokers, timeoutMs: WAIT_MS_MAX });
@@ -113,7 +91,6 @@ export class TestCluster implements AsyncDisposable {
     await Promise.allSettled(this.#clients.map((quire) => quire.close({ timeoutMs: 1_000 })));
     for (const broker of this.brokers) broker.signal("SIGKILL");
     await Promise.all(this.brokers.map((broker) => broker.gone()));
-    for (const disk of this.#disks) disk.remove();
     fs.rmSync(this.folder, { recursive: true, force: true });
   }
 }
