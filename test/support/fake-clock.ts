@@ -2,6 +2,8 @@ import type { Clock, Timer } from "../../src/base/ports.js";
 
 interface PendingTimer {
   atMs: number;
+  /** Orders the timers with the same time. */
+  readonly sequence: number;
   readonly periodMs: number | undefined;
   readonly run: () => void;
 }
@@ -10,14 +12,16 @@ interface PendingTimer {
 export class FakeClock implements Clock {
   #nowMs: number;
   #wallAheadMs = 0;
-  readonly #waiting = new Set<PendingTimer>();
+  #created = 0;
+  /** In the order in which they fire. */
+  readonly #waiting: PendingTimer[] = [];
 
   constructor(nowMs = 1_700_000_000_000) {
     this.#nowMs = nowMs;
   }
 
   get timers(): number {
-    return this.#waiting.size;
+    return this.#waiting.length;
   }
 
   wallMs(): number {
@@ -34,11 +38,11 @@ export class FakeClock implements Clock {
   }
 
   after(delayMs: number, run: () => void): Timer {
-    return this.#wait({ atMs: this.#nowMs + delayMs, periodMs: undefined, run });
+    return this.#wait({ sequence: this.#created++, atMs: this.#nowMs + delayMs, periodMs: undefined, run });
   }
 
   every(periodMs: number, run: () => void): Timer {
-    return this.#wait({ atMs: this.#nowMs + periodMs, periodMs, run });
+    return this.#wait({ sequence: this.#created++, atMs: this.#nowMs + periodMs, periodMs, run });
   }
 
   soon(run: () => void): void {
@@ -48,35 +52,51 @@ export class FakeClock implements Clock {
   /** Simulates a paused process. Each timer that was due in the pause fires once, at its end. */
   stall(forMs: number): void {
     this.#nowMs += forMs;
-    const due = [...this.#waiting].filter(({ atMs }) => atMs <= this.#nowMs).sort((a, b) => a.atMs - b.atMs);
-    for (const waiting of due) {
-      if (waiting.periodMs === undefined) this.#waiting.delete(waiting);
-      else waiting.atMs = this.#nowMs + waiting.periodMs;
-      waiting.run();
-    }
+    for (const due of this.#waiting.filter(({ atMs }) => atMs <= this.#nowMs)) this.#fire(due, this.#nowMs);
   }
 
   /** Moves the time forwards and runs the timers that are due, in order. */
   advance(byMs: number): void {
     const untilMs = this.#nowMs + byMs;
-    for (let next = this.#next(untilMs); next !== undefined; next = this.#next(untilMs)) {
+    for (let next = this.#waiting[0]; next !== undefined && next.atMs <= untilMs; next = this.#waiting[0]) {
       this.#nowMs = Math.max(this.#nowMs, next.atMs);
-      if (next.periodMs === undefined) this.#waiting.delete(next);
-      else next.atMs += next.periodMs;
-      next.run();
+      this.#fire(next, next.atMs);
     }
     this.#nowMs = untilMs;
   }
 
-  #next(untilMs: number): PendingTimer | undefined {
-    let first: PendingTimer | undefined;
-    for (const waiting of this.#waiting) if (waiting.atMs <= untilMs && (first === undefined || waiting.atMs < first.atMs)) first = waiting;
-    return first;
+  /** Does nothing if the timer is cancelled. Its next period begins at `fromMs`. */
+  #fire(timer: PendingTimer, fromMs: number): void {
+    if (!this.#remove(timer)) return;
+    if (timer.periodMs !== undefined) {
+      timer.atMs = fromMs + timer.periodMs;
+      this.#wait(timer);
+    }
+    timer.run();
   }
 
-  #wait(waiting: PendingTimer): Timer {
-    this.#waiting.add(waiting);
-    return { cancel: () => this.#waiting.delete(waiting) };
+  #wait(timer: PendingTimer): Timer {
+    this.#waiting.splice(this.#placeOf(timer), 0, timer);
+    return { cancel: () => this.#remove(timer) };
+  }
+
+  #remove(timer: PendingTimer): boolean {
+    const at = this.#placeOf(timer);
+    if (this.#waiting[at] !== timer) return false;
+    this.#waiting.splice(at, 1);
+    return true;
+  }
+
+  /** A binary search, because a request for 10,000 partitions sets as many timers. */
+  #placeOf({ atMs, sequence }: PendingTimer): number {
+    let [low, high] = [0, this.#waiting.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      const other = this.#waiting[middle] as PendingTimer;
+      if (other.atMs < atMs || (other.atMs === atMs && other.sequence < sequence)) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 }
 
