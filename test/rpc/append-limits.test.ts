@@ -25,7 +25,7 @@ test("more than 200,000 records are appended through any broker if they need no 
 });
 
 test("200,000 results, most of them errors, fit into one response; the first error of each reason is complete", async (context) => {
-  const { view, stubs, lead } = await startEdge(context, { leaderWaitMsMax: 50 });
+  const { view, stubs, lead } = await startEdge(context, { leaderWaitMsMax: 0 });
   view.addTopic("orders", 10);
   lead("orders", 0);
   const records = manyKeys(200_000);
@@ -44,7 +44,7 @@ test("200,000 results, most of them errors, fit into one response; the first err
 });
 
 test("10,000 errors, one for each partition, fit into one response with their reasons", async (context) => {
-  const { view, stubs, lead } = await startEdge(context, { leaderWaitMsMax: 50 });
+  const { view, stubs, lead } = await startEdge(context, { leaderWaitMsMax: 0 });
   const topic = "n".repeat(249);
   view.addTopic(topic, 10_000);
   const first = partitionOfKey(keyOf(0), 10_000);

@@ -10,7 +10,7 @@ const topic = "n".repeat(249);
 
 /** A topic with the longest name and the most partitions. None has a leader, so every request for them fails. */
 async function leaderless(context: TestContext) {
-  const edge = await startEdge(context, { leaderWaitMsMax: 50 });
+  const edge = await startEdge(context, { leaderWaitMsMax: 0 });
   for (const other of [2, 3]) edge.view.setAlive(other, false);
   edge.view.addTopic(topic, PARTITIONS);
   return edge;
