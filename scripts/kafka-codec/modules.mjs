@@ -57,7 +57,7 @@ function apiModules(name, versions) {
 /** @param {string} name @param {Range} versions */
 function dataModule(name, versions) {
   const { root } = readSchema(name, versions);
-  return moduleOf(BROKER_SIDE, name, [
+  return moduleOf(FOR_TESTS, name, [
     `export const ${name}Codec: DataCodec<${name}, ${name}Init> = {\n  maxVersion: ${versions[1]},\n  read: read${name},\n  write: write${name}Init,\n};`,
     ...structsOf(root).map((struct) => readingCode(struct, (one) => one.name)),
     ...structsOf(root).map((struct) => writingCode(struct, (one) => `${one.name}Init`)),

@@ -1,8 +1,9 @@
+import { sumOf } from "../base/algorithms/sum-of.js";
 import { batchEnd } from "../base/records/copied-batch.js";
 import { encodeChunk, type StoredBatch } from "../client/backup/chunk-codec.js";
 import type { Store } from "../object-store/store.js";
 import { sha256 } from "./document.js";
-import { type Chunk, chunkKey, sumOf } from "./manifest.js";
+import { type Chunk, chunkKey } from "./manifest.js";
 
 /** Collects the batches of one partition, and writes them as chunks. */
 export class ChunkWriter {

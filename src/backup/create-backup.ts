@@ -1,4 +1,5 @@
 /** Makes a backup: captures the cluster, copies the records that the destination lacks, and writes the manifest. */
+import { sumOf } from "../base/algorithms/sum-of.js";
 import { QuireError } from "../base/errors.js";
 import { MIB } from "../base/limits.js";
 import { systemClock } from "../base/system-ports.js";
@@ -15,7 +16,6 @@ import {
   type Manifest,
   type PartitionBackup,
   type ScheduleBackup,
-  sumOf,
   type TopicBackup,
   timeOf,
 } from "./manifest.js";

@@ -101,8 +101,6 @@ export const chunksOf = ({ carried, chain, tail }: PartitionBackup): Chunk[] => 
 
 export const chunkKey = (chain: string, { from, to, sha256 }: Pick<Chunk, "from" | "to" | "sha256">): string => `chunks/${chain}/${from}-${to}-${sha256}`;
 
-export const sumOf = <Item>(items: readonly Item[], size: (item: Item) => number): number => items.reduce((sum, item) => sum + size(item), 0);
-
 /** Returns all chunks of a backup, by their keys. */
 export const filesOf = ({ topics }: Manifest): Map<string, Chunk> =>
   new Map(

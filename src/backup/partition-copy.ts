@@ -1,3 +1,4 @@
+import { sumOf } from "../base/algorithms/sum-of.js";
 import { QuireError } from "../base/errors.js";
 import { WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
 import { batchEnd, type Range } from "../base/records/copied-batch.js";
@@ -7,7 +8,7 @@ import type { BackupCalls, BackupPartition, CapturedPartition, ExportedPage } fr
 import type { TopicDescription } from "../client/index.js";
 import type { Store } from "../object-store/store.js";
 import { ChunkWriter } from "./chunk-writer.js";
-import { type Chain, type Chains, type Chunk, chainName, chunkKey, type PartitionBackup, sumOf } from "./manifest.js";
+import { type Chain, type Chains, type Chunk, chainName, chunkKey, type PartitionBackup } from "./manifest.js";
 import type { UnfinishedJobs } from "./unfinished-jobs.js";
 import { mayLackTombstone, usableChain } from "./usable-chain.js";
 

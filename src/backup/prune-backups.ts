@@ -1,6 +1,7 @@
+import { sumOf } from "../base/algorithms/sum-of.js";
 import type { Destination } from "./destination.js";
 import { forEachLimited } from "./for-each-limited.js";
-import { chunkKey, filesOf, sumOf, timeOf } from "./manifest.js";
+import { chunkKey, filesOf, timeOf } from "./manifest.js";
 import { type CheckLock, withLock } from "./with-lock.js";
 
 /** A backup stays if it is one of the newest `count`, which is at least 1, or if it was made after `afterMs`. */

@@ -1,5 +1,6 @@
 /** Decides what a restore does, and finds what would stop it, without changing anything. */
 
+import { sumOf } from "../base/algorithms/sum-of.js";
 import { QuireError } from "../base/errors.js";
 import { KAFKA_LEVEL, WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
 import { checkTopicName } from "../base/names.js";
@@ -9,7 +10,7 @@ import type { Destination } from "./destination.js";
 import { sha256 } from "./document.js";
 import { forEachLimited } from "./for-each-limited.js";
 import { kafkaGroupsOf, kafkaGroupText } from "./kafka-offsets.js";
-import { type AccessBackup, chainName, chunkKey, sumOf } from "./manifest.js";
+import { type AccessBackup, chainName, chunkKey } from "./manifest.js";
 import { Milestone } from "./milestones.js";
 import { namePatterns } from "./name-patterns.js";
 import type { PartitionPoint, PointChunk, RestorePoint, TopicPoint } from "./restore-point.js";

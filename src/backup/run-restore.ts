@@ -1,4 +1,5 @@
 /** Carries out the plan of a restore. Every step can be repeated, so the same command continues after an interruption. README.md explains the order. */
+import { sumOf } from "../base/algorithms/sum-of.js";
 import { QuireError } from "../base/errors.js";
 import { WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
 import { QUEUE_NUMBERS } from "../base/queues/queue-settings.js";
@@ -8,7 +9,7 @@ import type { Quire } from "../client/index.js";
 import type { Destination } from "./destination.js";
 import { forEachLimited } from "./for-each-limited.js";
 import { restoreKafkaOffsets } from "./kafka-offsets.js";
-import { chainName, type QueueBackup, sumOf } from "./manifest.js";
+import { chainName, type QueueBackup } from "./manifest.js";
 import { addMilestone, Milestone } from "./milestones.js";
 import { restorableJobs } from "./restorable-jobs.js";
 import { restoreAccess } from "./restore-access.js";

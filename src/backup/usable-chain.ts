@@ -1,9 +1,10 @@
 /** Decides which chunks of an earlier backup a new one keeps. */
 
+import { sumOf } from "../base/algorithms/sum-of.js";
 import { KIB, MIB } from "../base/limits.js";
 import { compactionOf } from "../base/topics/cleanup.js";
 import type { TopicDescription } from "../client/index.js";
-import { type Chain, type Chunk, sumOf } from "./manifest.js";
+import type { Chain, Chunk } from "./manifest.js";
 
 /** A last chunk below this size is read again with the new records. Frequent backups would otherwise leave many tiny files. */
 const SMALL_BYTES = 256 * KIB;

@@ -1,7 +1,8 @@
+import { sumOf } from "../base/algorithms/sum-of.js";
 import { QuireError } from "../base/errors.js";
 import { type Destination, damageOf } from "./destination.js";
 import { forEachLimited } from "./for-each-limited.js";
-import { filesOf, sumOf } from "./manifest.js";
+import { filesOf } from "./manifest.js";
 
 export interface Verified {
   readonly id: string;

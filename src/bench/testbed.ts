@@ -4,6 +4,7 @@ import { assert } from "../base/assert.js";
 import { freeBytesOf } from "../base/cluster/disk-room.js";
 import { QuireError } from "../base/errors.js";
 import { systemClock, systemRandom } from "../base/system-ports.js";
+import { pause } from "../base/waiting.js";
 import { type CreateTopicOptions, connect, type Quire, type Topic } from "../client/index.js";
 import { LocalCluster } from "../local-cluster/local-cluster.js";
 import { checkFreeSpace, createBenchFolder } from "./bench-folder.js";
@@ -183,15 +184,7 @@ export class Testbed implements AsyncDisposable {
   /** @throws the signal's reason if the benchmark is interrupted */
   async wait(ms: number): Promise<void> {
     this.signal.throwIfAborted();
-    await new Promise<void>((done) => {
-      const finish = (): void => {
-        timer.cancel();
-        this.signal.removeEventListener("abort", finish);
-        done();
-      };
-      const timer = systemClock.after(ms, finish);
-      this.signal.addEventListener("abort", finish);
-    });
+    await pause(systemClock, ms, this.signal);
     this.signal.throwIfAborted();
   }
 

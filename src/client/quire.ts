@@ -1,4 +1,5 @@
 import { checkTopicName } from "../base/names.js";
+import { aborted, pause } from "../base/waiting.js";
 import { Admin } from "./admin/admin.js";
 import type { ClusterDescription } from "./admin/cluster-description.js";
 import { Groups } from "./admin/groups.js";
@@ -37,7 +38,6 @@ import { Requester } from "./request/requester.js";
 import { Responders } from "./request/responders.js";
 import { SCHEMA_NAMES, type SchemaTopicOptions } from "./schema/schema-options.js";
 import { TopicSchema } from "./schema/topic-schema.js";
-import { aborted, pause } from "./shared/abortable.js";
 import type { ClientPorts } from "./shared/client-ports.js";
 import { json, type Serializer } from "./shared/serializers.js";
 import { Topic } from "./topic.js";

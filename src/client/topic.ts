@@ -1,3 +1,4 @@
+import { abortable } from "../base/waiting.js";
 import type { Admin } from "./admin/admin.js";
 import type { CreateTopicOptions, DescribeTopicOptions, PartitionDescription, TopicDescription, UpdateTopicOptions } from "./admin/topic-description.js";
 import type { CallLimits } from "./connection/calls.js";
@@ -37,7 +38,6 @@ import type { RequestHandler, RequestOptions, RespondOptions } from "./request/r
 import type { Requester } from "./request/requester.js";
 import { isOverdue, refuseRequest, respond, workOptionsOf } from "./request/responder.js";
 import type { Responders } from "./request/responders.js";
-import { abortable } from "./shared/abortable.js";
 import type { Serializer } from "./shared/serializers.js";
 import { Table } from "./table/table.js";
 import type { TableOptions } from "./table/table-options.js";

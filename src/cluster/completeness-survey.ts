@@ -1,5 +1,6 @@
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
+import { delay } from "../base/waiting.js";
 import { allTopics } from "./all-topics.js";
 import type { CompletenessReport, IncompleteReplica } from "./completeness.js";
 import { type Goals, judge, type ReplicaSetMembers, Reports } from "./completeness-judge.js";
@@ -80,7 +81,7 @@ export class CompletenessSurvey {
     let incomplete = await this.#judgeAll(sets, about, goals);
     const before = missingBytes(incomplete);
     for (let pauseMs = PAUSE_MS_MIN; incomplete.some(mayReach) && clock.monotonicMs() - beganMs < REACH_MS_MAX; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
-      await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
+      await delay(clock, pauseMs);
       const open = new Set(incomplete.map(({ replicaSetId }) => replicaSetId));
       const rest = sets.filter(({ replicaSetId }) => open.has(replicaSetId));
       incomplete = await this.#judgeAll(rest, [...open], goals);

@@ -1,7 +1,7 @@
 import { Slots } from "../base/algorithms/slots.js";
 import { QuireError } from "../base/errors.js";
+import { pause } from "../base/waiting.js";
 import type { QueueDescription, TopicDescription } from "../client/index.js";
-import { pause } from "../client/shared/abortable.js";
 import { FinishedJobsReader } from "./finished-jobs.js";
 import { GroupMirror } from "./group-mirror.js";
 import { at, attempt, type MirrorContext, sideError } from "./mirror-context.js";

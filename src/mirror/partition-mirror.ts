@@ -1,8 +1,8 @@
 import { type QuireError, toQuireError } from "../base/errors.js";
 import { formatCount } from "../base/text/format.js";
+import { pause } from "../base/waiting.js";
 import type { CopiedPartition, ReadCopyOptions, ReadRange } from "../client/copy/copier.js";
 import type { CopyWriter } from "../client/copy/copy-writer.js";
-import { pause } from "../client/shared/abortable.js";
 import { checkSameHistory, lostRecords } from "./check-same-history.js";
 import { at, type MirrorContext } from "./mirror-context.js";
 import { prepareHiddenJobs } from "./prepare-hidden-jobs.js";

@@ -4,6 +4,7 @@ import { QuireError } from "../base/errors.js";
 import type { Clock } from "../base/ports.js";
 import { retryDelayMs } from "../base/retry.js";
 import { holdProcess, systemClock, systemRandom } from "../base/system-ports.js";
+import { delay } from "../base/waiting.js";
 import { checkedResponse, S3Refusal } from "./s3-refusal.js";
 import { byKey, checkedKey, type Store, type StoredFile } from "./store.js";
 
@@ -103,7 +104,7 @@ export class S3Store implements Store {
         const delayMs = retryDelayMs(attempt, DELAYS, systemRandom) + Math.max(0, Math.min(refusal?.retryAfterMs ?? 0, DELAYS.retryDelayMsMax));
         // Timers do not keep the process alive, and some commands have no connection that would.
         const release = holdProcess();
-        await new Promise<void>((resolve) => this.#clock.after(delayMs, resolve));
+        await delay(this.#clock, delayMs);
         release();
       }
     }

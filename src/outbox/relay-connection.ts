@@ -1,6 +1,6 @@
 import { QuireError } from "../base/errors.js";
 import type { Clock } from "../base/ports.js";
-import { abortable } from "../client/shared/abortable.js";
+import { abortable } from "../base/waiting.js";
 import type { SqlClient, SqlPool, SqlPoolClient } from "./sql-client.js";
 
 /** Without a limit, a connection to a machine that has failed would hang until TCP gives up. */

@@ -1,5 +1,5 @@
 /**
- * The log port: the entries of one replica in log order. `segments/segmented-log.ts` stores them in files, `memory-log.ts` in memory. Both pass the contract
+ * The log port: the entries of one replica in log order. `segments/segmented-log.ts` stores them in files, a log of the tests in memory. Both pass the contract
  * suite in `test/storage/log-contract.ts`.
  */
 

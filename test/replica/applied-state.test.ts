@@ -5,7 +5,7 @@ import { logIndex, offset, term } from "../../src/base/ids.js";
 import { installedModules } from "../../src/broker/installed-modules.js";
 import { PartitionState } from "../../src/broker/partition/partition-state.js";
 import { AppliedState } from "../../src/replica/applied-state.js";
-import { MemoryLog } from "../../src/storage/memory-log.js";
+import { MemoryLog } from "../storage/memory-log.js";
 import { FakeClock, settle } from "../support/fake-clock.js";
 import { frames } from "../support/frames.js";
 import { MemoryStore } from "../support/memory-store.js";

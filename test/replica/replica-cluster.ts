@@ -10,7 +10,7 @@ import type { LocalReplica } from "../../src/replica/replica.js";
 import { LocalReplicaManager, type ReplicaManagerOptions } from "../../src/replica/replica-manager.js";
 import type { Committed, Proposal, ReplicaEnvelope } from "../../src/replica/replica-ports.js";
 import type { LogSettings } from "../../src/storage/log.js";
-import { MemoryLog } from "../../src/storage/memory-log.js";
+import { MemoryLog } from "../storage/memory-log.js";
 import { FakeClock, settle } from "../support/fake-clock.js";
 import { MemoryMetrics } from "../support/memory-metrics.js";
 import { MemoryStore } from "../support/memory-store.js";

@@ -7,7 +7,7 @@ import { installedModules } from "../../src/broker/installed-modules.js";
 import { PartitionState } from "../../src/broker/partition/partition-state.js";
 import { LocalReplicaManager } from "../../src/replica/replica-manager.js";
 import type { Log } from "../../src/storage/log.js";
-import { MemoryLog } from "../../src/storage/memory-log.js";
+import { MemoryLog } from "../storage/memory-log.js";
 import { FakeClock, settle } from "../support/fake-clock.js";
 import { MemoryStore } from "../support/memory-store.js";
 import { wallTime } from "../support/wall-time.js";

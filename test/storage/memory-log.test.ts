@@ -1,8 +1,8 @@
 import { after } from "node:test";
 import { systemClock } from "../../src/base/system-ports.js";
-import { MemoryLog } from "../../src/storage/memory-log.js";
 import { wallTime } from "../support/wall-time.js";
 import { logContract } from "./log-contract.js";
+import { MemoryLog } from "./memory-log.js";
 
 const logs: MemoryLog[] = [];
 after(() => Promise.all(logs.map((log) => log.close())));

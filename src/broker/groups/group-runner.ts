@@ -1,6 +1,7 @@
 import { type QuireError, toQuireError } from "../../base/errors.js";
 import type { NodeId, ReplicaSetId } from "../../base/ids.js";
 import type { Clock, ClusterTime, Counter, Logger } from "../../base/ports.js";
+import { delay } from "../../base/waiting.js";
 import type { AssignmentStrategy, GroupChange, GroupInfo, GroupMemberInfo, GroupsAdmin, GroupsView } from "../../cluster/group-info.js";
 import type { ClusterView } from "../../cluster/view.js";
 import { assign, type TargetAssignment } from "./assignment.js";
@@ -161,7 +162,7 @@ export class GroupRunner {
     this.#isEnding = true;
     this.#wake?.();
     const { admin, clock, time } = this.#parts;
-    while (this.#running) await new Promise<void>((resolve) => clock.after(5, resolve));
+    while (this.#running) await delay(clock, 5);
     if (this.#closed) return;
     this.#closed = true;
     const group = this.#group;

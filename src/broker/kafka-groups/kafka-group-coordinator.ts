@@ -1,3 +1,4 @@
+import { sumOf } from "../../base/algorithms/sum-of.js";
 import { QuireError } from "../../base/errors.js";
 import type { ReplicaSetId, Term } from "../../base/ids.js";
 import { kafkaGroupLimits } from "../../base/limits.js";
@@ -25,7 +26,7 @@ import type {
 } from "./kafka-groups-port.js";
 import type { Membership, MembershipClass, MembershipHost } from "./membership.js";
 import { membershipClasses } from "./membership-classes.js";
-import { offsetBytes, sumOf } from "./stored-group.js";
+import { offsetBytes } from "./stored-group.js";
 import { StoredGroups } from "./stored-groups.js";
 
 export interface KafkaGroupServices extends ConfirmOptions {

@@ -1,3 +1,4 @@
+import { sumOf } from "../../base/algorithms/sum-of.js";
 import type { ReplicaSetId } from "../../base/ids.js";
 import type { GroupType, OffsetToCommit } from "./kafka-groups-port.js";
 
@@ -35,12 +36,6 @@ export const textBytes = (text: string): number => ITEM_BYTES + Buffer.byteLengt
 export const offsetBytes = ({ metadata }: OffsetToCommit): number => (metadata === "" ? ITEM_BYTES : textBytes(JSON.stringify(metadata)));
 
 export const memberBytes = (memberId: string, json: string): number => textBytes(memberId) + Buffer.byteLength(json);
-
-export function sumOf<Item>(items: Iterable<Item>, bytesOf: (item: Item) => number): number {
-  let sum = 0;
-  for (const item of items) sum += bytesOf(item);
-  return sum;
-}
 
 export const membershipBytes = (membership: StoredMembership | undefined): number =>
   membership === undefined ? 0 : memberBytes(membership.protocolType, membership.head) + sumOf(membership.members, ([id, json]) => memberBytes(id, json));

@@ -1,3 +1,4 @@
+import { sumOf } from "../../base/algorithms/sum-of.js";
 import type { ReplicaSetId } from "../../base/ids.js";
 import { kafkaGroupLimits } from "../../base/limits.js";
 import type { Frame } from "../../base/records/frame.js";
@@ -17,7 +18,6 @@ import {
   offsetBytes,
   type StoredGroup,
   type StoredOffset,
-  sumOf,
   textBytes,
   toRow,
 } from "./stored-group.js";

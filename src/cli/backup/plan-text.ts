@@ -1,9 +1,9 @@
 /** The plan of a restore, for programs and for people. */
 
 import { kafkaGroupsOf } from "../../backup/kafka-offsets.js";
-import { sumOf } from "../../backup/manifest.js";
 import { consumerGroupsOf, type RestorePlan } from "../../backup/restore-plan.js";
 import type { RestorePoint } from "../../backup/restore-point.js";
+import { sumOf } from "../../base/algorithms/sum-of.js";
 import { formatBytes } from "../../base/text/format.js";
 import { paragraph, plural, table } from "../output/print.js";
 import { timeText } from "./summary.js";

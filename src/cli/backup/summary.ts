@@ -1,4 +1,5 @@
-import { chunksOf, type Manifest, sumOf } from "../../backup/manifest.js";
+import { chunksOf, type Manifest } from "../../backup/manifest.js";
+import { sumOf } from "../../base/algorithms/sum-of.js";
 
 /** The facts about a backup that `create` and `list` print. */
 export function summaryOf({ id, timeMs, clusterId, topics, writtenBytes }: Manifest) {

@@ -10,7 +10,7 @@ import { splitAddresses } from "../access/profile.js";
 import { command } from "../command-line/command.js";
 import { withoutMark } from "../command-line/operands.js";
 import { interruption, onStopSignal, surviveClosedOutput } from "../command-line/signals.js";
-import { endedOrAborted } from "../live/interruptible.js";
+import { endedOrAborted } from "../live/ended-or-aborted.js";
 import { sideConnection, withSide } from "../mirror/mirror-connection.js";
 import { runMirror } from "../mirror/run-mirror.js";
 import { timeoutMs } from "../options/connection.js";

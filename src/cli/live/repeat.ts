@@ -1,5 +1,6 @@
 import type { Clock } from "../../base/ports.js";
-import { endedOrAborted, pause } from "./interruptible.js";
+import { pause } from "../../base/waiting.js";
+import { endedOrAborted } from "./ended-or-aborted.js";
 
 export interface Timing {
   readonly clock: Clock;

@@ -1,5 +1,6 @@
+import { pause } from "../../base/waiting.js";
+import { endedOrAborted } from "./ended-or-aborted.js";
 import { Frame } from "./frame.js";
-import { endedOrAborted, pause } from "./interruptible.js";
 import type { Timing } from "./repeat.js";
 import type { Line } from "./styled-line.js";
 import type { Terminal } from "./terminal.js";

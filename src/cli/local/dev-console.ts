@@ -1,5 +1,7 @@
 /** The console of `quire dev`, which can kill, pause and start the brokers. */
+
 import { systemClock } from "../../base/system-ports.js";
+import { delay } from "../../base/waiting.js";
 import type { PlaygroundAction } from "../../console/playground.js";
 import { startConsoleServer } from "../../console/server/console-server.js";
 import type { BrokerProcess } from "../../local-cluster/broker-process.js";
@@ -34,7 +36,7 @@ export async function startDevConsole(cluster: LocalCluster): Promise<DevConsole
   return {
     url: `http://${server.address}`,
     // Requests of the console may wait for brokers that are down.
-    close: () => Promise.race([server.close(), new Promise<void>((resolve) => systemClock.after(CLOSE_MS_MAX, resolve))]),
+    close: () => Promise.race([server.close(), delay(systemClock, CLOSE_MS_MAX)]),
   };
 }
 

@@ -1,7 +1,9 @@
 /** Runs a mirror until it has caught up or is stopped, and prints its state. */
+
 import { QuireError } from "../../base/errors.js";
+import { pause } from "../../base/waiting.js";
 import type { Mirror } from "../../mirror/mirror.js";
-import { endedOrAborted, pause } from "../live/interruptible.js";
+import { endedOrAborted } from "../live/ended-or-aborted.js";
 import { repeat } from "../live/repeat.js";
 import { plural, print } from "../output/print.js";
 import { type MirrorReport, reportOf, statusLine, summary } from "./mirror-report.js";

@@ -1,5 +1,6 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-ports.js";
+import { delay } from "../../base/waiting.js";
 import type { ClusterDescription, Quire } from "../../client/index.js";
 import { plural } from "../output/print.js";
 import { isComplete, missingInCluster } from "./incomplete-replicas.js";
@@ -47,7 +48,7 @@ export async function untilComplete(quire: Quire, options: UntilCompleteOptions 
       if (retry === "never" && (status === "UNAUTHENTICATED" || status === "PERMISSION_DENIED")) throw thrown;
       missing = message;
     }
-    await new Promise<void>((resolve) => systemClock.after(pauseMs, resolve));
+    await delay(systemClock, pauseMs);
   }
   throw new QuireError("NOT_READY", `the cluster is not complete after ${timeoutMs / 1_000} s:\n${missing}`);
 }

@@ -5,6 +5,7 @@ import { limits as bounds } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
 import { operationsNotEnabled } from "../../base/refusals.js";
 import { shown } from "../../base/shown.js";
+import { pause } from "../../base/waiting.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { PartitionTargetMessage, PlanMovesRequest } from "../../wire/messages/operations-messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
@@ -12,7 +13,6 @@ import { operationsService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, refuse } from "../options/option-checks.js";
-import { pause } from "../shared/abortable.js";
 import {
   type BrokerProgress,
   brokerProgress,

@@ -1,5 +1,6 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { mayRetryRead, retryDelayMs } from "../../base/retry.js";
+import { abortable, pause } from "../../base/waiting.js";
 import { callUnary } from "../../wire/call.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
@@ -7,7 +8,6 @@ import type { Connections } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
 import { Transfers } from "../connection/transfers.js";
 import type { ClientOptions } from "../options/connect-options.js";
-import { abortable, pause } from "../shared/abortable.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 
 interface Place {

@@ -1,12 +1,12 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { mayRetryRead, retryDelayMs } from "../../base/retry.js";
+import { abortable, pause, withAnySignal } from "../../base/waiting.js";
 import { callUnary } from "../../wire/call.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import { isGrpcLimit } from "../../wire/status.js";
 import { isUnreachable } from "../access/refusal.js";
 import type { ClientOptions } from "../options/connect-options.js";
-import { abortable, pause, withAnySignal } from "../shared/abortable.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import { type Connections, closedError, type Purpose } from "./connections.js";
 

@@ -1,12 +1,12 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { topicNotFound } from "../../base/refusals.js";
+import { abortable, pause } from "../../base/waiting.js";
 import type { TopicMetadata } from "../../wire/messages/admin-messages.js";
 import type { Init, PartitionLeaderMessage } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import { clusterService } from "../../wire/services.js";
 import { isRefusal } from "../access/refusal.js";
 import type { ClientOptions } from "../options/connect-options.js";
-import { abortable, pause } from "../shared/abortable.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import { type CallLimits, Calls } from "./calls.js";
 import type { Connections, Purpose } from "./connections.js";

@@ -1,7 +1,7 @@
 import { QuireError, type Reason } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
+import { pause } from "../../base/waiting.js";
 import { copyService } from "../../wire/services.js";
-import { pause } from "../shared/abortable.js";
 import type { CallLimits } from "./calls.js";
 import type { Metadata } from "./metadata.js";
 

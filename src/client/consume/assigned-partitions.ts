@@ -1,7 +1,7 @@
 import type { QuireError } from "../../base/errors.js";
+import { pause } from "../../base/waiting.js";
 import { isRefusal } from "../access/refusal.js";
 import { closedError } from "../connection/connections.js";
-import { pause } from "../shared/abortable.js";
 import { type ClaimParts, claimPartitions, type StartOffset } from "./claim-partitions.js";
 import type { OffsetCommitter } from "./offset-committer.js";
 import type { OwnedPartition, PartitionCommits } from "./partition-commits.js";

@@ -1,6 +1,7 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { retryDelayMs } from "../../base/retry.js";
+import { pause } from "../../base/waiting.js";
 import type { OffsetFetchAnswer } from "../../wire/messages/group-messages.js";
 import type { PositionMessage } from "../../wire/messages/messages.js";
 import { groupService } from "../../wire/services.js";
@@ -9,7 +10,6 @@ import { isRefusal } from "../access/refusal.js";
 import type { Metadata } from "../connection/metadata.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import { atOffset, earliest } from "../read/topic-position.js";
-import { pause } from "../shared/abortable.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import type { OwnedPartition } from "./partition-commits.js";
 

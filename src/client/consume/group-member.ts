@@ -2,6 +2,7 @@ import type * as grpc from "@grpc/grpc-js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import type { Clock, Random, Timer } from "../../base/ports.js";
 import { retryDelayMs } from "../../base/retry.js";
+import { abortable, pause } from "../../base/waiting.js";
 import { openBidi } from "../../wire/call.js";
 import type { JoinRequest, JoinResponse, OwnedPartitionMessage } from "../../wire/messages/group-messages.js";
 import type { Init } from "../../wire/messages/messages.js";
@@ -9,7 +10,6 @@ import { groupService } from "../../wire/services.js";
 import { fromGrpcError } from "../../wire/status.js";
 import { isUnreachable } from "../access/refusal.js";
 import type { Connections } from "../connection/connections.js";
-import { abortable, pause } from "../shared/abortable.js";
 import { HangDetector } from "./handler-activity.js";
 import { type MemberEvent, type MemberOptions, type MemberPlan, toErrorMessage } from "./member-messages.js";
 

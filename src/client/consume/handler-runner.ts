@@ -1,9 +1,9 @@
 import type { Logger } from "../../base/ports.js";
 import { retryDelayMs } from "../../base/retry.js";
+import { pause } from "../../base/waiting.js";
 import { type Handler, type HandlerContext, HandlerFailure, isThenable, messageOf } from "../handlers/handler.js";
 import type { ReceivedRecord } from "../read/received-record.js";
 import type { TopicSchema } from "../schema/topic-schema.js";
-import { pause } from "../shared/abortable.js";
 import { calendarOf } from "../shared/calendar-of.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import type { Transaction } from "../transaction/transaction.js";

@@ -2,6 +2,7 @@ import { assert } from "../../base/assert.js";
 import { type QuireError, toQuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { retryDelayMs } from "../../base/retry.js";
+import { abortable } from "../../base/waiting.js";
 import { callUnary } from "../../wire/call.js";
 import type { CommitAnswer, CommitOffsetsResponse } from "../../wire/messages/group-messages.js";
 import { groupService } from "../../wire/services.js";
@@ -10,7 +11,6 @@ import { isRefusal } from "../access/refusal.js";
 import { type Connections, closedError } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
 import type { ClientOptions } from "../options/connect-options.js";
-import { abortable } from "../shared/abortable.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import { type OwnedPartition, PartitionCommits } from "./partition-commits.js";
 

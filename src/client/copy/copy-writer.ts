@@ -2,13 +2,13 @@ import { QuireError } from "../../base/errors.js";
 import { limits as sharedLimits } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
 import { batchEnd, type CopiedBatch, copyLimits, type QueuePosition } from "../../base/records/copied-batch.js";
+import { pause } from "../../base/waiting.js";
 import type { WriteCopyRequest } from "../../wire/messages/copy-messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import { copyService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
 import { Transfers } from "../connection/transfers.js";
-import { pause } from "../shared/abortable.js";
 import type { CopiedPartition, CopiedRange } from "./copier.js";
 
 const WRITE_MS = 30_000;

@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
+import { abortable } from "../../base/waiting.js";
 import { checkNames, refuse } from "../options/option-checks.js";
-import { abortable } from "../shared/abortable.js";
 import type { Serializer } from "../shared/serializers.js";
 import type { AddHeaders } from "../tracing/tracing.js";
 import type { Completion } from "./outgoing-batch.js";

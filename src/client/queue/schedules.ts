@@ -1,12 +1,12 @@
 import { queueLimits } from "../../base/limits.js";
 import { checkScheduleName } from "../../base/names.js";
+import { abortable } from "../../base/waiting.js";
 import type { ScheduleMessage } from "../../wire/messages/queue-messages.js";
 import { queueService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import { type Headers, type Key, writeRequest } from "../produce/send-options.js";
-import { abortable } from "../shared/abortable.js";
 import type { Serializer } from "../shared/serializers.js";
 import { deleteOnce } from "./queue.js";
 

@@ -1,11 +1,11 @@
 import { QuireError } from "../../base/errors.js";
 import type { Timer } from "../../base/ports.js";
+import { abortable } from "../../base/waiting.js";
 import { queueService } from "../../wire/services.js";
 import { closedError } from "../connection/connections.js";
 import type { MemberHandles } from "../consume/member-handles.js";
 import { checkedJobs } from "../schema/checked-reading.js";
 import { schemaOf } from "../schema/topic-schema.js";
-import { abortable } from "../shared/abortable.js";
 import type { Serializer } from "../shared/serializers.js";
 import type { Tracing } from "../tracing/tracing.js";
 import { checkTransactionsEnabled } from "../transaction/check-transactions-enabled.js";

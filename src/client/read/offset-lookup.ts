@@ -1,12 +1,12 @@
 import { QuireError } from "../../base/errors.js";
 import { mayRetryRead, retryDelayMs } from "../../base/retry.js";
+import { pause } from "../../base/waiting.js";
 import type { PositionMessage } from "../../wire/messages/messages.js";
 import { fetchService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
 import type { ClientOptions } from "../options/connect-options.js";
-import { pause } from "../shared/abortable.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import { type ReadOptions, startTimeOf } from "./read-options.js";
 import { atOffset, earliest, latest } from "./topic-position.js";

@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
+import { abortable, withAnySignal } from "../../base/waiting.js";
 import { BodyDecompressor } from "../compression/body-decompressor.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Connections } from "../connection/connections.js";
@@ -8,7 +9,6 @@ import type { TopicRoute } from "../connection/metadata-cache.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import { checkedBatches } from "../schema/checked-reading.js";
 import { schemaOf, type TopicSchema } from "../schema/topic-schema.js";
-import { abortable, withAnySignal } from "../shared/abortable.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import type { Serializer } from "../shared/serializers.js";
 import { OffsetLookup } from "./offset-lookup.js";

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { QuireError } from "../../base/errors.js";
 import { checkSubjectName } from "../../base/names.js";
+import { pause, withAnySignal } from "../../base/waiting.js";
 import type { CallLimits } from "../connection/calls.js";
 import { checkNames, checkNumber } from "../options/option-checks.js";
-import { pause, withAnySignal } from "../shared/abortable.js";
 import type { Topic } from "../topic.js";
 import { checkCompatibilityName, compare, isSameText, toStored } from "./compatibility.js";
 import type { Compatibility, CompatibilityReport, SchemaSource, SchemaVersion, StoredSchema, SubjectDescription } from "./schema-description.js";

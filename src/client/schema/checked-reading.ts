@@ -1,11 +1,11 @@
 /** Puts the schema of a topic between its records and the program. */
 import { type QuireError, toQuireError } from "../../base/errors.js";
 import type { Logger } from "../../base/ports.js";
+import { abortable } from "../../base/waiting.js";
 import type { Handler } from "../handlers/handler.js";
 import type { Job, JobResult } from "../queue/job.js";
 import type { ResolvedWorkOptions } from "../queue/work-options.js";
 import type { ReceivedBatch, ReceivedRecord } from "../read/received-record.js";
-import { abortable } from "../shared/abortable.js";
 import { warnVisibly } from "../shared/warn-visibly.js";
 import type { TopicSchema, Verdict } from "./topic-schema.js";
 

@@ -1,12 +1,12 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { limits, transactionLimits } from "../../base/limits.js";
 import { retryDelayMs } from "../../base/retry.js";
+import { pause } from "../../base/waiting.js";
 import { transactionService } from "../../wire/services.js";
 import { isRefusal } from "../access/refusal.js";
 import type { Metadata } from "../connection/metadata.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import type { ProducerEpochs } from "../produce/sequence-counter.js";
-import { pause } from "../shared/abortable.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import type { EndStreams } from "./end-streams.js";
 

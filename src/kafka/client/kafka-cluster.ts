@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
+import { delay } from "../../base/waiting.js";
 import { MetadataClient, type MetadataResponse, type MetadataResponseTopic } from "./generated/metadata.js";
 import { type KafkaAccess, KafkaBrokers } from "./kafka-brokers.js";
 
@@ -100,7 +101,7 @@ export class KafkaCluster {
   }
 
   pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => this.clock.after(delayMs, resolve));
+    return delay(this.clock, delayMs);
   }
 
   /** Ends all requests with CANCELLED. */

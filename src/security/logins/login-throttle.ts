@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
+import { delay } from "../../base/waiting.js";
 import { FailureCounts } from "./failure-counts.js";
 
 /** Delayed calls count towards the broker's limit of calls in progress, so strangers may occupy only a part of it. */
@@ -29,7 +30,7 @@ export class LoginThrottle {
   /** Waits as long as the recent failures of the source or the user demand. */
   async delay(source: string, user?: string): Promise<void> {
     const delayMs = Math.max(this.#bySource.delayMs(source), user === undefined ? 0 : this.#byUser.delayMs(user));
-    if (delayMs > 0) await new Promise<void>((resolve) => this.#clock.after(delayMs, resolve));
+    if (delayMs > 0) await delay(this.#clock, delayMs);
   }
 
   /** Runs a check that may wait. @throws QuireError THROTTLED if the source is slowed down and too many checks of such sources are waiting */

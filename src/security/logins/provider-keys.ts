@@ -1,5 +1,6 @@
 import type { JWK } from "jose";
 import type { Clock, Logger } from "../../base/ports.js";
+import { delay } from "../../base/waiting.js";
 import { fetchProviderKeys, type KeySource } from "./fetch-provider-keys.js";
 
 /** Keys in use are fetched again after this time, so that a withdrawn key stops working. */
@@ -58,7 +59,7 @@ export class ProviderKeys {
   refresh(): Promise<boolean> {
     this.#next ??= this.#running.then(async () => {
       const waitMs = this.#startedMs + DISTANCE_MS - this.#clock.monotonicMs();
-      if (waitMs > 0) await new Promise<void>((resolve) => this.#clock.after(waitMs, resolve));
+      if (waitMs > 0) await delay(this.#clock, waitMs);
       this.#next = undefined;
       const download = this.#download();
       this.#running = download;

@@ -2,6 +2,7 @@ import type { CallContext } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
+import { delay } from "../../base/waiting.js";
 import { RateBucket } from "./rate-bucket.js";
 
 /** A request that would wait longer is refused, which bounds the requests that wait. */
@@ -36,7 +37,7 @@ export class ProducerIdRate {
       throw new QuireError("THROTTLED", message, { details: { limit }, retryAfterMs: waitMs - WAIT_MS_MAX });
     }
     bucket.take(count, nowMs);
-    if (waitMs > 0) await new Promise<void>((resolve) => this.#clock.after(waitMs, resolve));
+    if (waitMs > 0) await delay(this.#clock, waitMs);
   }
 
   #sweep(nowMs: number): void {

@@ -1,5 +1,6 @@
 import type { NodeId } from "../../base/ids.js";
 import type { Clock, Timer } from "../../base/ports.js";
+import { delay } from "../../base/waiting.js";
 import { runSliced } from "../../broker/groups/sliced.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { Snapshot } from "../snapshot.js";
@@ -75,7 +76,7 @@ export class HistoryRecorder {
     if (isLate || !view.ready || view.controller === undefined) return;
     let state = await snapshot();
     if (state.traffic === undefined) {
-      await new Promise<void>((resolve) => clock.after(REPEAT_MS, resolve));
+      await delay(clock, REPEAT_MS);
       state = await snapshot();
     }
     await runSliced(clock, history.record(step, state));

@@ -2,6 +2,7 @@ import fs from "node:fs";
 import fsp from "node:fs/promises";
 import { freeBytesOf, sizeBytesOf } from "../../base/cluster/disk-room.js";
 import { holdProcess, systemClock } from "../../base/system-ports.js";
+import { delay } from "../../base/waiting.js";
 import { type Files, firstBytesOf, type OpenFile, type OpenMode, totalBytes } from "../files.js";
 import { BLOCK_BYTES } from "./aligned-buffers.js";
 import { DirectReader } from "./direct-read.js";
@@ -152,7 +153,7 @@ async function whenUnused(change: () => Promise<void>): Promise<void> {
       if (!IN_USE_CODES.has((error as NodeJS.ErrnoException).code)) throw error;
     }
     const release = holdProcess();
-    await new Promise<void>((resolve) => systemClock.after(pauseMs, resolve));
+    await delay(systemClock, pauseMs);
     release();
   }
   await change();

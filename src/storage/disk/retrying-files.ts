@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
+import { delay } from "../../base/waiting.js";
 import type { FileSystemSpace, Files, OpenFile, OpenMode } from "../files.js";
 
 /** The pauses before the second, third and fourth attempt to read. */
@@ -81,7 +82,7 @@ export class RetryingFiles implements Files {
       } catch (error) {
         if (!isTransient(error)) throw asDamage(error);
       }
-      await new Promise<void>((resolve) => this.#clock.after(pauseMs, resolve));
+      await delay(this.#clock, pauseMs);
     }
     return read().catch((error: unknown) => Promise.reject(asDamage(error)));
   }

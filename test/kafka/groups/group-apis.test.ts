@@ -20,13 +20,13 @@ import { OffsetFetchClient } from "../../../src/kafka/client/generated/offset-fe
 import { SyncGroupClient } from "../../../src/kafka/client/generated/sync-group.js";
 import { groupApis } from "../../../src/kafka/groups/group-apis.js";
 import type { ClientCodec } from "../../../src/kafka/protocol/api-codec.js";
-import { encodeSubscription } from "../../../src/kafka/protocol/consumer-protocol.js";
 import { errorNameOf } from "../../../src/kafka/protocol/error-codes.js";
 import { encodeRequest, encodeResponse, LENGTH_BYTES, readRequestBody, readRequestHeader, readResponseBody } from "../../../src/kafka/protocol/headers.js";
 import { KafkaReader } from "../../../src/kafka/protocol/reader.js";
 import type { KafkaCall, KafkaEdge } from "../../../src/kafka/server/api.js";
 import { fixture } from "../../broker/fixture.js";
 import { FakeReplica } from "../../support/fake-replica.js";
+import { encodeSubscription } from "../protocol/consumer-protocol.js";
 
 const GROUP = "Billing / été";
 const metadata = encodeSubscription({ topics: ["orders"] });

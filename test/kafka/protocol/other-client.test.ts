@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 import { test } from "node:test";
-import { decodeAssignment } from "../../../src/kafka/protocol/consumer-protocol.js";
 import { JoinGroup } from "../../../src/kafka/protocol/generated/join-group.js";
 import { Metadata } from "../../../src/kafka/protocol/generated/metadata.js";
 import { OffsetCommit } from "../../../src/kafka/protocol/generated/offset-commit.js";
 import { OffsetFetch } from "../../../src/kafka/protocol/generated/offset-fetch.js";
 import { encodeResponse, readRequestBody, readRequestHeader } from "../../../src/kafka/protocol/headers.js";
 import { KafkaReader } from "../../../src/kafka/protocol/reader.js";
+import { decodeAssignment } from "./consumer-protocol.js";
 
 const kafkajs = (path: string) => createRequire(import.meta.url)(`kafkajs/src/${path}`);
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription } from "../../../src/kafka/protocol/consumer-protocol.js";
 import { encodeRequest, encodeResponse, readRequestBody, readRequestHeader, readResponseBody } from "../../../src/kafka/protocol/headers.js";
 import { KafkaReader } from "../../../src/kafka/protocol/reader.js";
+import { decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription } from "./consumer-protocol.js";
 import { ALL_CODECS } from "./generated/all-codecs.js";
 import { messageOf, versionsOf } from "./messages.js";
 

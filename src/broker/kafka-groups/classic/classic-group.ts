@@ -10,8 +10,8 @@
  *
  * Cooperative rebalancing needs nothing more: its members keep their partitions while they join, and start a second rebalance themselves.
  */
+import { sumOf } from "../../../base/algorithms/sum-of.js";
 import type { Committer, Refusal } from "../kafka-groups-port.js";
-import { sumOf } from "../stored-group.js";
 import { checkGroupBytes, checkJoin } from "./check-join.js";
 import type { ClassicEffect, SaveCause } from "./classic-effects.js";
 import type { JoinAnswer, Joined, JoinRequest, MemberName, MemberOfGeneration, MemberProfile, SavedGroup, SyncAnswer, SyncRequest } from "./classic-port.js";

@@ -1,5 +1,5 @@
+import { sumOf } from "../../../base/algorithms/sum-of.js";
 import type { Refusal } from "../kafka-groups-port.js";
-import { sumOf } from "../stored-group.js";
 import type { MemberName, MemberProfile, Opaque, Protocol } from "./classic-port.js";
 
 /** Identifies a request that waits for its answer. */

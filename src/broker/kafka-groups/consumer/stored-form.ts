@@ -1,6 +1,7 @@
 /** Converts a group to the JSON that its coordinator stores, and back. */
+import { sumOf } from "../../../base/algorithms/sum-of.js";
 import type { MembersChange } from "../group-steps.js";
-import { memberBytes, type StoredMembership, sumOf } from "../stored-group.js";
+import { memberBytes, type StoredMembership } from "../stored-group.js";
 import type { ConsumerGroup, Member, TopicShape } from "./consumer-group.js";
 
 interface Head extends Pick<ConsumerGroup, "epoch" | "assignor"> {

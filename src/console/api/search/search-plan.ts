@@ -1,4 +1,5 @@
 import type { Clock } from "../../../base/ports.js";
+import { delay } from "../../../base/waiting.js";
 import type { Topic } from "../../../client/index.js";
 import type { OneAtATime } from "../one-at-a-time.js";
 import { PartitionCursor } from "./partition-cursor.js";
@@ -88,6 +89,6 @@ export async function partitionsOfTopic(
     const states = await topic.partitions({ signal });
     const leaderless = states.filter(({ leader }) => leader === undefined).map(({ partition }) => partition);
     if (leaderless.length === 0 || clock.monotonicMs() >= deadlineMs) return { count: states.length, leaderless: new Set(leaderless) };
-    await new Promise<void>((resolve) => clock.after(LEADERS_RETRY_MS, resolve));
+    await delay(clock, LEADERS_RETRY_MS);
   }
 }

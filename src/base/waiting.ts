@@ -1,8 +1,10 @@
-import { onAbort } from "../../base/on-abort.js";
-import type { Clock } from "../../base/ports.js";
+import { onAbort } from "./on-abort.js";
+import type { Clock } from "./ports.js";
 
 /** About 25 days. Node runs a timer with a longer delay after 1 ms. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
+
+export const delay = (clock: Pick<Clock, "after">, delayMs: number): Promise<void> => new Promise((resolve) => clock.after(delayMs, resolve));
 
 /** Resolves after `delayMs`, at most `DELAY_MS_MAX`, or as soon as `signal` is aborted. Never rejects. */
 export function pause(clock: Pick<Clock, "after">, delayMs: number, signal: AbortSignal): Promise<void> {

@@ -1,14 +1,14 @@
-import { assert } from "../base/assert.js";
-import { QuireError } from "../base/errors.js";
-import { type LogIndex, logIndex, type Offset, offset, type Term, term } from "../base/ids.js";
-import type { Clock, ClusterTime, Moment } from "../base/ports.js";
-import { EntryKind } from "../base/records/entry-kind.js";
-import { endOffsetOf, type Frame } from "../base/records/frame.js";
-import { frameBytes } from "../base/records/frame-codec.js";
-import type { Doubt, LogPosition, TermRun } from "../consensus/types.js";
-import { dropped, type Log, type LogCallbacks, type LogSettings, type ReadDetail, type SegmentInfo } from "./log.js";
-import { LogState } from "./segments/log-state.js";
-import { SEGMENT_HEADER_BYTES } from "./segments/segment.js";
+import { assert } from "../../src/base/assert.js";
+import { QuireError } from "../../src/base/errors.js";
+import { type LogIndex, logIndex, type Offset, offset, type Term, term } from "../../src/base/ids.js";
+import type { Clock, ClusterTime, Moment } from "../../src/base/ports.js";
+import { EntryKind } from "../../src/base/records/entry-kind.js";
+import { endOffsetOf, type Frame } from "../../src/base/records/frame.js";
+import { frameBytes } from "../../src/base/records/frame-codec.js";
+import type { Doubt, LogPosition, TermRun } from "../../src/consensus/types.js";
+import { dropped, type Log, type LogCallbacks, type LogSettings, type ReadDetail, type SegmentInfo } from "../../src/storage/log.js";
+import { LogState } from "../../src/storage/segments/log-state.js";
+import { SEGMENT_HEADER_BYTES } from "../../src/storage/segments/segment.js";
 
 interface MemoryLogOptions {
   readonly clock: Clock;
