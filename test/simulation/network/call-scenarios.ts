@@ -66,10 +66,10 @@ export const unaryScenarios: readonly Scenario[] = [
       (echo) => ({ ask: (call) => echo().watchServer(call) }),
       async (echo, transport) => {
         let answer = "";
-        // On a slow machine, the deadline may pass before the call arrives. Then another call gets more time.
+        // On a slow machine, the deadline may pass before the call arrives. Then another call gets more time, and both may arrive.
         for (let ms = 100; echo.arrived === 0; ms *= 4) answer = await echo.ask("hello", { deadline: transport.wallMs() + ms });
-        await until(transport, () => echo.atServer.length > 0);
-        return [answer, echo.atServer];
+        await until(transport, () => echo.atServer.length === echo.arrived);
+        return [answer, [...new Set(echo.atServer)]];
       },
     ),
     expected: ["4 DEADLINE Deadline exceeded", ["cancelled"]],
