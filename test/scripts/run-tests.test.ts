@@ -50,6 +50,12 @@ test("no async hook follows the promises of a test", () => {
   assert.match(stdout, /^followed: false$/m);
 });
 
+test("the tests run without hooks on promises", { skip: !process.version.startsWith("v20.") && "checked for Node 20" }, () => {
+  const code = `import { executionAsyncResource } from "node:async_hooks";
+    test("t", async () => { await null; console.log("tracked:", executionAsyncResource() instanceof Promise); });`;
+  assert.match(run({ a: code }).stdout, /^tracked: false$/m);
+});
+
 test("each kind of failure is reported with its file, and the other files still run", () => {
   const failures = {
     thrown: `test("t", () => { throw new Error("thrown!"); });`,
