@@ -58,7 +58,7 @@ test("positions in the broker's bundle, in modules and in packages map to their 
     .findIndex((line) => line.startsWith("function checkBatch("));
   const fileOf = (url: string): string => sources.frameOf({ url, lineNumber, functionName: "f" }).file;
   assert.equal(fileOf(bundle.href), "broker/write/check-batch.ts");
-  assert.equal(fileOf("file:///q/dist/src/cli/bench/probes/probe-program.js?port=1"), "bench/probes/probe-program.ts");
+  assert.equal(fileOf("file:///q/dist/src/bench/probes/probe-program.js?port=1"), "bench/probes/probe-program.ts");
   assert.equal(fileOf("/q/node_modules/@grpc/grpc-js/build/src/server.js"), "npm:@grpc/grpc-js/server.js");
 });
 
@@ -76,7 +76,7 @@ function timeOf(cpuSeconds: number, threads: readonly ThreadTime[]): Recordings[
     children,
     callFrame: { functionName, url, scriptId: "0", lineNumber: 0, columnNumber: 0 },
   });
-  const check = node(2, "checkBatch", 100, "file:///q/dist/src/broker/check-batch.js", [3]);
+  const check = node(2, "checkBatch", 100, "file:///q/dist/src/broker/write/check-batch.js", [3]);
   const nodes = [node(1, "(root)", 0, "", [2, 4, 5]), check, node(3, "crc32", 200), node(4, "(garbage collector)", 100), node(5, "(idle)", 600)];
   return { profile: { nodes }, intervalSeconds: 0.001, cpuSeconds, threads };
 }
@@ -107,7 +107,7 @@ test("the mean of the brokers is shown per batch and byte of the whole cluster",
   assert.deepEqual(text.match(/^== [^;]+/gm), ["== mean of the brokers: 80.0 % of a core"]);
   assert.match(text, /300\.0 +3\.00 +37\.5 +check\n/);
   assert.match(text, /800\.0 +8\.00 +100\.0 +total\n/);
-  assert.match(text, /Time by site\n200\.0 +2\.00 +25\.0 +check +crc32 < checkBatch \(broker\/check-batch\.ts\)$/);
+  assert.match(text, /Time by site\n200\.0 +2\.00 +25\.0 +check +crc32 < checkBatch \(broker\/write\/check-batch\.ts\)$/);
 });
 
 test("no figures per batch are shown if a broker has ended with its count", () => {
@@ -149,5 +149,5 @@ test("the built modules declare the functions that the probe wraps", () => {
       .slice(1)
       .map((call) => call.slice(0, call.indexOf("(")));
   assert.deepEqual(["base/algorithms/crc32.js", "client/client-bundle.js", "node/broker-bundle.js"].map(wrapped), [["crc32"], ["crc32"], ["checkBatch"]]);
-  assert.throws(() => withWrappers("file:///q/dist/src/base/crc32.js", "export const other = 1;"), /does not declare crc32 any more/);
+  assert.throws(() => withWrappers("file:///q/dist/src/base/algorithms/crc32.js", "export const other = 1;"), /does not declare crc32 any more/);
 });
