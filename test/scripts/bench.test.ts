@@ -81,3 +81,10 @@ test("docs/performance.md has the rows and commands that --table prints", () => 
 test("--table prints no row whose figure is missing", () => {
   assert.throws(() => formatManualTable(new Map([["end-to-end-100", roundsOf(5)]])), /end-to-end-100 has not measured "peak memory/);
 });
+
+test("the README repeats the first figure of docs/performance.md", () => {
+  const inTable = /\| ([\d,]+) records\/s/.exec(readFileSync("docs/performance.md", "utf8"))?.[1];
+  const inReadme = /([\d,]+)\s+small\s+records\s+a\s+second/.exec(readFileSync("README.md", "utf8"))?.[1];
+
+  assert.equal(inReadme, inTable ?? assert.fail("the table has no rate"));
+});
