@@ -12,6 +12,7 @@ import { connect } from "node:net";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { createInterface } from "node:readline";
 import { PassThrough, type Writable } from "node:stream";
+import { isMainThread } from "node:worker_threads";
 import { unreachable } from "../../base/assert.js";
 import type { ProbeFigures, ProbeHello, ProbeRequest } from "./probe-messages.js";
 
@@ -143,15 +144,20 @@ function answer(request: ProbeRequest): object {
   }
 }
 
-const socket = connect(Number(new URL(import.meta.url).searchParams.get("port")), "127.0.0.1");
-socket.unref();
-socket.setNoDelay(true);
-// The process must continue if the benchmark ends first.
-socket.on("error", () => {});
-const hello: ProbeHello = { pid: process.pid };
-socket.write(`${JSON.stringify(hello)}\n`);
-const lines = createInterface({ input: socket });
-lines.on("error", () => {});
-lines.on("line", (line) => {
-  socket.write(`${JSON.stringify(answer(JSON.parse(line) as ProbeRequest))}\n`);
-});
+function serve(): void {
+  const socket = connect(Number(new URL(import.meta.url).searchParams.get("port")), "127.0.0.1");
+  socket.unref();
+  socket.setNoDelay(true);
+  // The process must continue if the benchmark ends first.
+  socket.on("error", () => {});
+  const hello: ProbeHello = { pid: process.pid };
+  socket.write(`${JSON.stringify(hello)}\n`);
+  const lines = createInterface({ input: socket });
+  lines.on("error", () => {});
+  lines.on("line", (line) => {
+    socket.write(`${JSON.stringify(answer(JSON.parse(line) as ProbeRequest))}\n`);
+  });
+}
+
+// A worker thread, such as that of the console, inherits `--import`. Its probe would have the same process id, and replace this one.
+if (isMainThread) serve();
