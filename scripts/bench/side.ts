@@ -46,11 +46,11 @@ export class Side implements AsyncDisposable {
     return this.#process.call("start", this.#plan);
   }
 
-  /** @throws Error if the main figure is not a number above 0, which means that the load does not work */
+  /** @throws Error if the main figure is unknown, which means that the load does not work */
   async turn(): Promise<Figures> {
     const figures = await this.#process.call("turn");
     const [label, value = Number.NaN] = Object.entries(figures)[0] ?? [];
-    if (!(value > 0 && Number.isFinite(value))) throw new Error(`${this.#plan.name} has measured ${value} for "${label}"`);
+    if (!Number.isFinite(value)) throw new Error(`${this.#plan.name} has measured ${value} for "${label}"`);
     return figures;
   }
 

@@ -51,6 +51,8 @@ const phaseOf = ({ phases }: BenchResult, wanted: string): NamedPhase | undefine
 const isBroker = ({ name }: { readonly name: string }): boolean => name.startsWith("broker");
 
 function steadyFigures(result: BenchResult): Readonly<Record<string, unknown>> {
+  // On a busy machine, the short phase of `--smoke` may have a rate of 0 although the load works.
+  if (result.totals.acknowledged === 0) throw new Error("no record was acknowledged");
   const { seconds = 0, acknowledged, consumed, acknowledgementMs, endToEndMs, processes = [] } = phaseOf(result, "measured") ?? {};
   // If there is a consumer, records count only when it has read them.
   const rate = consumed ?? acknowledged;
