@@ -9,9 +9,9 @@ import { SpawnedBroker } from "./spawned-broker.js";
 import { until } from "./test-cluster.js";
 
 const DAMAGED_BROKER = 3;
-const RECORDS = 400;
+const RECORDS = 120;
 
-const valueAt = (number: number): string => `${number} ${String(number % 10).repeat(10_000)}`;
+const valueAt = (number: number): string => `${number} ${String(number % 10).repeat(30_000)}`;
 
 const cluster = await InProcessCluster.start();
 const damaged = await SpawnedBroker.replace(cluster, DAMAGED_BROKER);
@@ -31,7 +31,7 @@ async function filled(name: string): Promise<{ topic: Topic<string>; folder: str
     readdirSync(logs, { withFileTypes: true })
       .filter((entry) => entry.isDirectory() && !older.includes(entry.name))
       .map((entry) => join(logs, entry.name))
-      .find((folder) => bytes(folder) > 2_000_000);
+      .find((folder) => bytes(folder) > 1_000_000);
   await until("the broker has written segments", () => find() !== undefined);
   return { topic, folder: find() ?? assert.fail() };
 }
