@@ -91,7 +91,7 @@ run_steps() {
   esac
 
   trap print_times EXIT
-  step build npm run build
+  step "install and build" node scripts/build.mjs
   if [ $# -gt 0 ] && [ "$1" != --release ]; then
     for name in "$@"; do
       hash=$(fingerprint "$name")

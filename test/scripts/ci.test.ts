@@ -11,6 +11,7 @@ const RUN = `set -euo pipefail
 source .ci/steps.sh
 source .ci/install.sh
 npm() { :; }
+node() { :; }
 suite slow src ':!src/console' docs/manual.md
 slow() {
   needs \${NEEDS-bash}
