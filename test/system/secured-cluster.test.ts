@@ -127,7 +127,7 @@ test("nothing acknowledged is lost while brokers are killed, and passwords, keys
   for (let round = 0; round < ROUNDS; round++) {
     const nodeId = (round % NODE_IDS.length) + 1;
     await cluster.restartAsProcess(nodeId);
-    await makeLeader(topic, 0, nodeId);
+    await makeLeader(admin.topic(topic.name), 0, nodeId);
     await load.untilAcknowledged(`before round ${round}`);
     await cluster.kill(nodeId);
     await Promise.all([rotatePassword(), rotateCertificates(ROTATIONS[round % ROTATIONS.length] ?? [])]);
