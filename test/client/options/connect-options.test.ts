@@ -31,7 +31,7 @@ test("wrong options are refused with a remedy, and missing ones have their defau
 });
 
 test("the comment of each numeric option states its default and its limits", () => {
-  const declarations = readFileSync(new URL("../../src/client/connect-options.d.ts", import.meta.url), "utf8");
+  const declarations = readFileSync(new URL("../../../src/client/options/connect-options.d.ts", import.meta.url), "utf8");
   const options = [...declarations.matchAll(/\/\*\*([\s\S]*?)\*\/\s*readonly (\w+): \{/g)];
   assert.ok(options.length > 10);
   for (const [, comment = "", name = ""] of options) {
