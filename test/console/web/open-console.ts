@@ -14,7 +14,7 @@ export const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, is
 interface OpenConsole {
   readonly page: Page;
   readonly server: MockServer;
-  /** Loads the page at another path, and waits until it shows its data. */
+  /** Goes to another path, and waits until it shows its data. */
   readonly open: (path: string) => Promise<void>;
 }
 
@@ -24,6 +24,13 @@ async function atFixedTime(opening: Promise<Page>): Promise<Page> {
   const page = await opening;
   await page.clock.setFixedTime(NOW_MS);
   return page;
+}
+
+/** Changes the page like a link, which is much cheaper than loading the document again. Resolves when the title of the former page is gone. */
+async function navigate(page: Page, path: string): Promise<void> {
+  const title = await page.getByRole("heading", { level: 1 }).elementHandle();
+  await page.evaluate(`history.pushState(null, "", ${JSON.stringify(path)}); dispatchEvent(new PopStateEvent("popstate"))`);
+  await title?.waitForElementState("hidden");
 }
 
 const widePage = new SharedPage((browser) => atFixedTime(browser.newPage({ ...ZONE, ...WIDE })));
@@ -41,8 +48,10 @@ export async function openConsole(t: TestContext, path: string | undefined, mock
   const server = await startMockServer({ now: () => NOW_MS, port, ...mock });
   // A hook would be skipped after an error of the page, and the next test needs the port.
   t.signal.addEventListener("abort", () => void server.close());
+  let isLoaded = false;
   const open = async (other: string): Promise<void> => {
-    await page.goto(server.url + other);
+    await (isLoaded ? navigate(page, other) : page.goto(server.url + other));
+    isLoaded = true;
     await page.getByRole("heading", { level: 1 }).waitFor();
     await page.getByRole("status", { name: "Loading" }).first().waitFor({ state: "detached" });
   };
