@@ -51,10 +51,11 @@ export class LocalCluster {
     const peers = ports.map(({ peer }, at) => `${at + 1}@127.0.0.1:${peer}`).join(",");
     const cluster = new LocalCluster(options);
     for (const one of ports) cluster.#add(one, ["--peers", peers]);
+    // Empty folders mean a new cluster here, even if a broker that had joined the last one still runs. An older program may not know the flag.
+    const once = options.program === undefined ? ["--new-cluster", "true"] : [];
     try {
       // The first failure ends the wait, because the founders of a new cluster would wait for the missing one for ever.
-      // Empty folders mean a new cluster here, even if a broker that had joined the last one still runs.
-      await Promise.all(cluster.brokers.map((broker) => broker.start(["--new-cluster", "true"])));
+      await Promise.all(cluster.brokers.map((broker) => broker.start(once)));
       return cluster;
     } catch (thrown) {
       await cluster.stop();
