@@ -32,8 +32,8 @@ test("members share the partitions, also after members leave or die and after th
   const [a, b, c] = [join("a", LONG_SESSION_MS), join("b", LONG_SESSION_MS), join("c", LONG_SESSION_MS)];
   try {
     await until("each member has its share", () => shares([a, b, c]).join() === "4,4,4");
-    const expected = JSON.stringify(Array(3).fill([["billing", STABLE, a.coordinator]]));
-    await until("all brokers return the same group", async () => JSON.stringify(await listedEverywhere(addresses)) === expected);
+    const expected = (): string => JSON.stringify(Array(3).fill([["billing", STABLE, a.coordinator]]));
+    await until("all brokers return the same group", async () => JSON.stringify(await listedEverywhere(addresses)) === expected());
 
     const changes = [a.changes, b.changes];
     const coordinator = a.coordinator;

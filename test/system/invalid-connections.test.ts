@@ -7,6 +7,7 @@ import { after, before, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import * as grpc from "@grpc/grpc-js";
 import type { Topic } from "../../src/client/index.js";
+import { STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { WAIT_MS_MAX } from "../support/until.js";
 import { memoryOf, TestCluster, until } from "./test-cluster.js";
 
@@ -22,7 +23,7 @@ let pid = 0;
 let memoryBefore = 0;
 
 before(async () => {
-  cluster = await TestCluster.start();
+  cluster = await TestCluster.start({ flags: STEADY_LEADERS });
   await cluster.untilComplete();
   topic = (await cluster.connect({ deliveryTimeoutMs: 5_000 })).topic<string>("served");
   await topic.create({ partitions: 3 });

@@ -116,7 +116,7 @@ test("a Kafka group and a Quire group with the same name are reset, listed and d
 
 test("the members and the lag of a group with any name appear as text in the client, the command line and the metrics", async () => {
   const name = 'Pay/"it"\n\u001b[31m';
-  const { nodeId } = await heartbeat(name, "~ member", JOIN);
+  await heartbeat(name, "~ member", JOIN);
   assert.equal(await commit(name, "~ member", 1), ErrorCode.NONE);
   const { partitions, memberList, kafka } = await cluster.quire.groups().describe(name, { kafka: true });
   assert.deepEqual(kafka, { protocol: "consumer", protocolType: "consumer", assignor: "uniform" });
@@ -134,7 +134,11 @@ test("the members and the lag of a group with any name appear as text in the cli
   assert.match(stdout, /kind +kafka consumer\n.*lag +7 records/s);
   assert.ok(!stdout.includes("\u001b"));
   const series = 'quire_kafka_group_lag_records{group="Pay/\\"it\\"\\n\u001b[31m",topic="orders",partition="0"} 7';
-  await until(async () => (await (await fetch(`http://${cluster.brokers.httpAddresses[nodeId - 1]}/metrics`)).text()).includes(series), "the lag is exported");
+  const isExportedAt = async (address: string): Promise<boolean> => (await (await fetch(`http://${address}/metrics`)).text()).includes(series);
+  await until(async () => {
+    const { nodeId } = await atCoordinator(async (connection) => (await connection.send(ConsumerGroupDescribeClient, 1, { groupIds: [name] })).groups[0]);
+    return await isExportedAt(cluster.brokers.httpAddresses[nodeId - 1] ?? "");
+  }, "the coordinator exports the lag");
 });
 
 /** Makes a stable classic group whose only member, of the client `till`, has partition 1 and has committed offset 3 of partition 0. Returns a function that removes the member. */

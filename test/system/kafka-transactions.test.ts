@@ -202,16 +202,18 @@ test("wrong requests get the codes that Kafka's clients expect", async () => {
         ?.errorCode;
     });
   assert.deepEqual([await init(900_001), await init(MINUTES_MS)], [ErrorCode.INVALID_TRANSACTION_TIMEOUT, ErrorCode.NONE]);
-  const added = await (await cluster.connect(await coordinatorOf("transaction", transactionalId))).send(AddPartitionsToTxnClient, 3, {
-    v3AndBelowTransactionalId: transactionalId,
-    v3AndBelowProducerId: instance.producerId,
-    v3AndBelowProducerEpoch: instance.producerEpoch,
-    v3AndBelowTopics: [{ name: "input", partitions: [0, 1] }],
+  let added: number[] = [];
+  await coordinator(async (connection) => {
+    const { resultsByTopicV3AndBelow } = await connection.send(AddPartitionsToTxnClient, 3, {
+      v3AndBelowTransactionalId: transactionalId,
+      v3AndBelowProducerId: instance.producerId,
+      v3AndBelowProducerEpoch: instance.producerEpoch,
+      v3AndBelowTopics: [{ name: "input", partitions: [0, 1] }],
+    });
+    added = resultsByTopicV3AndBelow[0]?.resultsByPartition.map(({ partitionErrorCode }) => partitionErrorCode) ?? [];
+    return added[0];
   });
-  assert.deepEqual(
-    added.resultsByTopicV3AndBelow[0]?.resultsByPartition.map(({ partitionErrorCode }) => partitionErrorCode),
-    [ErrorCode.OPERATION_NOT_ATTEMPTED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
-  );
+  assert.deepEqual(added, [ErrorCode.OPERATION_NOT_ATTEMPTED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]);
   assert.deepEqual(
     [await end({}), await end({ producerEpoch: 9 }), await end({ producerId: 2 ** 40 }), await hold({})],
     [ErrorCode.INVALID_TXN_STATE, ErrorCode.PRODUCER_FENCED, ErrorCode.INVALID_PRODUCER_ID_MAPPING, ErrorCode.INVALID_TXN_STATE],
