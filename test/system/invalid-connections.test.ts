@@ -182,13 +182,14 @@ test("thousands of silent connections are accepted and closed after a time limit
   };
   const descriptors = (): number => fs.readdirSync(`/proc/${pid}/fd`).length;
   const before = descriptors();
-  for (let wave = 0; wave < 20; wave++) {
+  // On a slow machine, the first connections reach their time limit meanwhile, and further waves replace them.
+  await until("the broker has more than 1,900 connections", async () => {
     // Half of the connections send the beginning of the HTTP/2 preface.
-    for (const port of ports()) for (let at = 0; at < 50; at++) connectOne(port, at % 2 === 0 ? Buffer.alloc(0) : PREFACE.subarray(0, 10));
+    for (const port of ports()) for (let at = 0; at < 200; at++) connectOne(port, at % 2 === 0 ? Buffer.alloc(0) : PREFACE.subarray(0, 10));
     // Waits, because the system queues only a limited number of connections for a listener.
     await until("the broker has accepted the connections", () => descriptors() >= before + open - 20);
-  }
-  assert.ok(open > 1_900, `${open} connections are open`);
+    return open > 1_900;
+  });
   await checkService();
   await until("all connections are closed", () => open === 0);
   await checkService();
