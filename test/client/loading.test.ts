@@ -67,5 +67,5 @@ test("connect uses the options as they were at its call", async (context) => {
 test("with source maps, a stack trace names the TypeScript files of the client", async () => {
   const program = 'require("quiremq").connect({ unknown: true }).catch((error) => console.log(error.stack))';
   const { stdout } = await promisify(execFile)(process.execPath, ["--enable-source-maps", "--eval", program]);
-  assert.match(stdout, /src.client.connect-options\.ts:\d+/);
+  assert.match(stdout, /src.client.options.connect-options\.ts:\d+/);
 });
