@@ -5,7 +5,7 @@ import { committedBatches } from "../../src/kafka/client/committed-batches.js";
 import { toCopiedBatches } from "../../src/kafka/client/to-copied-batches.js";
 import { encodeRequest, encodeResponse, LENGTH_BYTES, readRequestBody, readRequestHeader, readResponseBody } from "../../src/kafka/protocol/headers.js";
 import { KafkaReader } from "../../src/kafka/protocol/reader.js";
-import { decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription } from "../kafka/protocol/consumer-protocol.js";
+import { decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription } from "../kafka/consumer-protocol.js";
 import { ALL_CODECS } from "../kafka/protocol/generated/all-codecs.js";
 import { messageOf, versionsOf } from "../kafka/protocol/messages.js";
 import { kafkaBatch, kafkaRecord, resealed } from "../support/kafka-records.js";

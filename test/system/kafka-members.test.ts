@@ -13,7 +13,7 @@ import { OffsetFetchClient } from "../../src/kafka/client/generated/offset-fetch
 import { SyncGroupClient } from "../../src/kafka/client/generated/sync-group.js";
 import type { KafkaConnection } from "../../src/kafka/client/kafka-connection.js";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.js";
-import { encodeAssignment, encodeSubscription } from "../kafka/protocol/consumer-protocol.js";
+import { encodeAssignment, encodeSubscription } from "../kafka/consumer-protocol.js";
 import { openPage, withoutBrowser } from "../support/browser.js";
 import { KafkaCluster } from "../support/kafka-cluster.js";
 import { ReusedQuire } from "../support/reused-quire.js";

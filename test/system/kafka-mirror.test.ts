@@ -7,7 +7,7 @@ import type { Quire } from "../../src/client/index.js";
 import { JoinGroupClient } from "../../src/kafka/client/generated/join-group.js";
 import { commitGroupOffsets, fetchGroupOffsets } from "../../src/kafka/client/group-offsets.js";
 import { KafkaCluster as KafkaClient } from "../../src/kafka/client/kafka-cluster.js";
-import { encodeSubscription } from "../kafka/protocol/consumer-protocol.js";
+import { encodeSubscription } from "../kafka/consumer-protocol.js";
 import { KafkaCluster } from "../support/kafka-cluster.js";
 import type { ReusedQuireOptions } from "../support/reused-quire.js";
 import type { QuireResult } from "../support/run-quire.js";

@@ -26,7 +26,7 @@ import { KafkaReader } from "../../../src/kafka/protocol/reader.js";
 import type { KafkaCall, KafkaEdge } from "../../../src/kafka/server/api.js";
 import { fixture } from "../../broker/fixture.js";
 import { FakeReplica } from "../../support/fake-replica.js";
-import { encodeSubscription } from "../protocol/consumer-protocol.js";
+import { encodeSubscription } from "../consumer-protocol.js";
 
 const GROUP = "Billing / été";
 const metadata = encodeSubscription({ topics: ["orders"] });

@@ -8,7 +8,7 @@ import { OffsetCommit } from "../../../src/kafka/protocol/generated/offset-commi
 import { OffsetFetch } from "../../../src/kafka/protocol/generated/offset-fetch.js";
 import { encodeResponse, readRequestBody, readRequestHeader } from "../../../src/kafka/protocol/headers.js";
 import { KafkaReader } from "../../../src/kafka/protocol/reader.js";
-import { decodeAssignment } from "./consumer-protocol.js";
+import { decodeAssignment } from "../consumer-protocol.js";
 
 const kafkajs = (path: string) => createRequire(import.meta.url)(`kafkajs/src/${path}`);
 

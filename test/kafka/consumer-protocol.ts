@@ -1,18 +1,19 @@
 /** What the members of a classic group of the protocol type "consumer" put into their opaque bytes: a version, then a structure. */
-import type { DataCodec } from "../../../src/kafka/protocol/api-codec.js";
+
+import type { DataCodec } from "../../src/kafka/protocol/api-codec.js";
+import { MalformedMessageError } from "../../src/kafka/protocol/malformed-message-error.js";
+import { KafkaReader } from "../../src/kafka/protocol/reader.js";
+import { KafkaWriter } from "../../src/kafka/protocol/writer.js";
 import {
   type ConsumerProtocolAssignment,
   ConsumerProtocolAssignmentCodec,
   type ConsumerProtocolAssignmentInit,
-} from "../../../src/kafka/protocol/generated/consumer-protocol-assignment.js";
+} from "./protocol/generated/consumer-protocol-assignment.js";
 import {
   type ConsumerProtocolSubscription,
   ConsumerProtocolSubscriptionCodec,
   type ConsumerProtocolSubscriptionInit,
-} from "../../../src/kafka/protocol/generated/consumer-protocol-subscription.js";
-import { MalformedMessageError } from "../../../src/kafka/protocol/malformed-message-error.js";
-import { KafkaReader } from "../../../src/kafka/protocol/reader.js";
-import { KafkaWriter } from "../../../src/kafka/protocol/writer.js";
+} from "./protocol/generated/consumer-protocol-subscription.js";
 
 /** Returns undefined if the bytes are something else, which is a member's right. */
 export const decodeSubscription = (bytes: Uint8Array): ConsumerProtocolSubscription | undefined => decode(ConsumerProtocolSubscriptionCodec, bytes);
