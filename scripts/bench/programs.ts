@@ -14,7 +14,10 @@ export type Program = ChildProcessByStdio<Writable, Readable, null>;
 type Functions<Calls> = { readonly [Name in keyof Calls]: (...parameters: never) => unknown };
 
 const running = new Set<Program>();
+const workers: { kill(): void }[] = [];
 process.on("exit", () => {
+  // Workers end first, because they would report the end of their servers as an error.
+  for (const worker of workers) worker.kill();
   for (const program of running) signalProgram(program, "SIGKILL");
 });
 
@@ -47,8 +50,11 @@ export async function runProgram(command: string, args: readonly string[], envir
 }
 
 /** Starts a module that calls `serveParent`. The name is its argument, and appears in profiles. */
-export const startWorker = <Calls extends Functions<Calls>>(module: URL, name: string, nodeArguments = CLIENT_NODE_ARGUMENTS): WorkerProcess<Calls> =>
-  new WorkerProcess<Calls>({ name, program: fileURLToPath(module), programArguments: [name], nodeArguments });
+export function startWorker<Calls extends Functions<Calls>>(module: URL, name: string, nodeArguments = CLIENT_NODE_ARGUMENTS): WorkerProcess<Calls> {
+  const worker = new WorkerProcess<Calls>({ name, program: fileURLToPath(module), programArguments: [name], nodeArguments });
+  workers.push(worker);
+  return worker;
+}
 
 /** Creates a folder inside the side's temporary folder, which is removed with the side. */
 export const createFolder = (name: string): string => mkdtempSync(join(tmpdir(), `${name}-`));
