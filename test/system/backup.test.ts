@@ -36,10 +36,7 @@ before(async () => {
   [source, target] = await Promise.all([clusters[0].connect(), clusters[1].connect()]);
   stubs = new Stubs(clusters[0].addresses[0] as string);
 });
-after(async () => {
-  stubs.close();
-  await Promise.all([commands, ...clusters].map((each) => each[Symbol.asyncDispose]()));
-});
+after(() => Promise.all([stubs.close(), commands.close(), ...clusters.map((cluster) => cluster[Symbol.asyncDispose]())]));
 
 class Backups extends Destination {
   readonly #topics: string[];
