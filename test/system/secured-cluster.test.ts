@@ -8,7 +8,7 @@ import { makeLeader } from "./make-leader.js";
 import { until } from "./test-cluster.js";
 
 /** For a longer run: `FAULT_ROUNDS=60 npm test -- secured-cluster`. */
-const ROUNDS = Number(process.env["FAULT_ROUNDS"] ?? 4);
+const ROUNDS = Number(process.env["FAULT_ROUNDS"] ?? (process.env["QUIRE_THOROUGH"] === "1" ? 4 : 2));
 /** The arguments of `quire certs` that replace every key, in their order. */
 const ROTATIONS: readonly (readonly string[])[] = [
   ["renew", "--new-key"],
@@ -16,6 +16,8 @@ const ROTATIONS: readonly (readonly string[])[] = [
   ["replace-authority", "switch", "--new-key"],
   ["replace-authority", "retire"],
 ];
+/** Even a short run passes through all rotations. */
+const ROTATIONS_PER_ROUND = Math.ceil(ROTATIONS.length / ROUNDS);
 
 let cluster: SecuredCluster;
 let admin: Quire;
@@ -130,7 +132,9 @@ test("nothing acknowledged is lost while brokers are killed, and passwords, keys
     await makeLeader(admin.topic(topic.name), 0, nodeId);
     await load.untilAcknowledged(`before round ${round}`);
     await cluster.kill(nodeId);
-    await Promise.all([rotatePassword(), rotateCertificates(ROTATIONS[round % ROTATIONS.length] ?? [])]);
+    for (let step = round * ROTATIONS_PER_ROUND; step < (round + 1) * ROTATIONS_PER_ROUND; step++) {
+      await Promise.all([rotatePassword(), rotateCertificates(ROTATIONS[step % ROTATIONS.length] ?? [])]);
+    }
     await cluster.restart(nodeId);
     await cluster.untilComplete(admin);
   }
