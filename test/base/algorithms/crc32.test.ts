@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -21,10 +21,10 @@ test("the fast checksum equals zlib's at any length and alignment, also after ea
 test("without the fast package, checksums continue with zlib", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-crc32-"));
   t.after(() => rmSync(folder, { recursive: true }));
-  copyFileSync(new URL("../../../src/base/algorithms/crc32.js", import.meta.url), join(folder, "crc32.js"));
+  cpSync(new URL("../../../src/base/algorithms/crc32.js", import.meta.url), join(folder, "algorithms", "crc32.js"));
   writeFileSync(join(folder, "errors.js"), "export const QuireError = Error;");
   writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
-  const program = `import { crc32, loadFastCrc32 } from "./crc32.js"; console.log(await loadFastCrc32(), crc32(Buffer.alloc(1000, 7)));`;
+  const program = `import { crc32, loadFastCrc32 } from "./algorithms/crc32.js"; console.log(await loadFastCrc32(), crc32(Buffer.alloc(1000, 7)));`;
   const env = { ...process.env, FORCE_COLOR: "0" };
   const output = execFileSync(process.execPath, ["--input-type=module", "--eval", program], { cwd: folder, env, encoding: "utf8" });
   assert.equal(output, `false ${zlib.crc32(Buffer.alloc(1000, 7))}\n`);
