@@ -2,9 +2,9 @@
 import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { brotliCompressSync, gzipSync } from "node:zlib";
+import { root } from "../lib/project.mjs";
 import { keepOnly, write } from "./files.mjs";
 import { licencesOf } from "./generate.mjs";
-import { root } from "../lib/project.mjs";
 
 const source = "src/console/web";
 const target = `dist/${source}`;

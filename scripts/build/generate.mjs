@@ -1,10 +1,10 @@
 // The files that tsc does not write. A `.d.ts` in src declares each such module of dist. Each writer returns the paths of its files.
 import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { root, startTool } from "../lib/project.mjs";
 import { bundleBroker, bundleClient, bundleTesting } from "./bundles.mjs";
 import { bundleCommonJs } from "./commonjs-bundle.mjs";
 import { filesIn, keepOnly, write } from "./files.mjs";
-import { root, startTool } from "../lib/project.mjs";
 
 const PUBLIC_FILES = ["admin", "backup", "cluster", "copy", "fetch", "group", "operations", "produce", "queue", "security", "statistics", "transaction"].map(
   (name) => `quire/v1/${name}.proto`,
