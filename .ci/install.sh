@@ -1,19 +1,8 @@
-# Installs the programs that some tests need. Without a program, its tests are skipped visibly, and its name is added to `missing`.
+# Installs the programs that some tests need. Without a program, its tests are skipped visibly.
 
 tools="${XDG_CACHE_HOME:-$HOME/.cache}/quire"
-missing=""
 
-lacks() {
-  echo "$1 is missing: the tests that need it are skipped"
-  missing+=" $1"
-}
-
-needs() {
-  local program
-  for program in "$@"; do command -v "$program" > /dev/null || lacks "$program"; done
-}
-
-needs_root() { [ "$EUID" -eq 0 ] || lacks root; }
+lacks() { echo "skipped: the tests that need $1, which could not be installed"; }
 
 apt_install() { { apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -yqq --no-install-recommends "$1"; } > /dev/null || lacks "$1"; }
 

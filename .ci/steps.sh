@@ -40,16 +40,17 @@ fingerprint() {
 
 has_passed() { grep -qsxF "$1 $2" .ci/passed; }
 
-# run_suite NAME FINGERPRINT
+# run_suite NAME FINGERPRINT. A suite skips the parts for which the machine lacks something, and then has not passed as a whole.
 run_suite() {
-  missing=""
-  step "$1" "$1"
-  if [ -n "$missing" ]; then
-    echo "$1 is not noted as passed, because this machine lacks:$missing"
+  step "$1" keep_output "$1"
+  if grep -Eq '^skipped:| skipped: |^ℹ skipped [1-9]' "$output"; then
+    echo "$1 is not noted as passed, because it has skipped a part"
   else
     { grep -sv "^$1 " .ci/passed || true; echo "$1 $2"; } | LC_ALL=C sort -o .ci/passed
   fi
 }
+
+keep_output() { "$@" 2>&1 | tee "$output"; }
 
 # step NAME COMMAND…
 step() {
@@ -90,7 +91,8 @@ run_steps() {
       ;;
   esac
 
-  trap print_times EXIT
+  output=$(mktemp)
+  trap 'rm -f "$output"; print_times' EXIT
   step "install and build" node scripts/build.mjs
   if [ $# -gt 0 ] && [ "$1" != --release ]; then
     for name in "$@"; do

@@ -9,12 +9,10 @@ const skip = spawnSync("bash", ["-c", "git rev-parse HEAD"]).status !== 0 && "ne
 
 const RUN = `set -euo pipefail
 source .ci/steps.sh
-source .ci/install.sh
 npm() { :; }
 node() { :; }
 suite slow src ':!src/console' docs/manual.md
 slow() {
-  needs \${NEEDS-bash}
   \${SLOW-true}
   echo "slow ended"
 }
@@ -33,7 +31,7 @@ function project(t: TestContext) {
   };
   for (const file of ["src/a.ts", "docs/manual.md", "package-lock.json"]) write(file, "first");
   write(".ci/run", RUN);
-  for (const file of [".ci/steps.sh", ".ci/install.sh"]) cpSync(file, join(folder, file));
+  cpSync(".ci/steps.sh", join(folder, ".ci/steps.sh"));
   spawnSync("git", ["init"], { cwd: folder });
   const run = (args: string[] = [], env = {}) => spawnSync("bash", [".ci/run", ...args], { cwd: folder, env: { ...process.env, ...env }, encoding: "utf8" });
   return { folder, write, run, runsSlow: () => run().stdout.includes("slow ended") };
@@ -54,13 +52,15 @@ test("a slow suite runs again only after a change of its files or commands", { s
   assert.deepEqual([runsSlow(), runsSlow()], [true, false]);
 });
 
-test("a suite that fails ends the run with its time, and neither it nor one that lacks a program is noted as passed", { skip }, (t) => {
+test("a suite that fails ends the run with its time, and neither it nor one that skips a part is noted as passed", { skip }, (t) => {
   const { run, runsSlow } = project(t);
   const failed = run([], { SLOW: "false" });
   assert.equal(failed.status, 1);
   assert.match(failed.stdout, /\d s {2}checks\n +\d+ s {2}slow: FAILED\n/);
   assert.doesNotMatch(failed.stdout, /ended/);
-  assert.match(run([], { NEEDS: "no-such-program" }).stdout, /slow is not noted as passed, because this machine lacks: no-such-program/);
+  for (const line of ["skipped: all faults (needs root)", "python 2.16 skipped: needs pip", "ℹ skipped 2"]) {
+    assert.match(run([], { SLOW: `echo ${line}` }).stdout, /slow is not noted as passed/, line);
+  }
   assert.equal(runsSlow(), true);
 });
 
