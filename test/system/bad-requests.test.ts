@@ -14,7 +14,7 @@ import { until } from "./test-cluster.js";
 const TOPIC = "target";
 /** The number of concurrent requests. */
 const CONCURRENCY = 8;
-/** The leader gets every case. The broker that forwards gets one in this many, because it runs the same checks. */
+/** The leader gets every case. The broker that forwards gets every invalid one, and one in this many of the others, because it runs the same checks. */
 const FORWARD_EVERY = process.env["QUIRE_THOROUGH"] === "1" ? 1 : 5;
 const body = encode("quire.v1.Records", { records: [{ value: Buffer.from("x") }] });
 const batch = { base_timestamp_ms: 1_700_000_000_000, max_timestamp_ms: 1_700_000_000_000, record_count: 1, uncompressed_bytes: body.length, records: body };
@@ -244,7 +244,7 @@ for (const [name, valid] of Object.entries(requests)) {
     let unknown = 0;
     const problems: string[] = [];
     const cases = [...casesOf(requestTypeOf(method), valid)].flatMap((each, number) =>
-      (number % FORWARD_EVERY === 0 ? clients : [first]).map((client) => ({ client, ...each })),
+      (each.isInvalid || number % FORWARD_EVERY === 0 ? clients : [first]).map((client) => ({ client, ...each })),
     );
     const worker = async (): Promise<void> => {
       for (let next = cases.pop(); next !== undefined; next = cases.pop()) {

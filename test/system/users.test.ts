@@ -167,6 +167,8 @@ test("credentials survive a restart and work on a broker without a controller, a
     }),
   );
   await Promise.all([cluster.broker(2).stop(), cluster.broker(3).stop()]);
+  // The others may have handed the metadata log to broker 1, which gives it up without a quorum.
+  await until("broker 1 knows no controller", async () => !(await at(1).ask("ClusterService.GetMetadata", {})).metadata.controllerNodeId);
   for (const headers of credentials) assert.equal(await userAt(1, headers), "lasting");
   await refusal("NOT_READY", () => userAt(1, basic("lasting:hunter2 newest")));
 

@@ -35,22 +35,23 @@ test("a connection is closed if it is silent before its HTTP/2 settings", async 
   await until(() => silent.every((socket) => socket.closed), "the silent connections are closed");
 });
 
-test("the HTTP/2 settings of a connection end its limit for silence", async (t) => {
-  const createServer = t.mock.method(http2, "createServer");
-  const server = new GrpcServer({ ...peerServerOptions, silenceMsMax: 600_000 });
+test("a connection that has sent its HTTP/2 settings may be silent", async (t) => {
+  const server = new GrpcServer({ ...peerServerOptions, silenceMsMax: 100 });
   t.after(() => server.forceShutdown());
   const port = await listen(server, 0);
-  // A short limit would race with the settings, so the test reads the limit of the session.
-  const limitsMs: unknown[] = [];
-  createServer.mock.calls[0]?.result?.on("session", (accepted) => {
-    const noteLimit = (): number => limitsMs.push(Reflect.get(accepted, "timeout"));
-    noteLimit();
-    accepted.once("remoteSettings", noteLimit);
-  });
-  const session = http2.connect(`http://127.0.0.1:${port}`).on("error", () => {});
+  // A stall can close a connection before its settings arrive. The answer to a ping shows that they have.
+  const open = async (): Promise<http2.ClientHttp2Session> => {
+    const opened = http2.connect(`http://127.0.0.1:${port}`).on("error", () => {});
+    const isOpen = await new Promise((resolve) => opened.once("close", resolve).once("connect", () => opened.ping((error) => resolve(error === null))));
+    return isOpen ? opened : open();
+  };
+  const session = await open();
   t.after(() => session.close());
-  await until(() => limitsMs.length === 2, "the settings have arrived");
-  assert.deepEqual(limitsMs, [600_000, 0]);
+  // This connection opens after the session and is closed after the same silence, so the session's limit has passed too.
+  const later = net.connect(port, "127.0.0.1").on("error", () => {});
+  later.resume();
+  await until(() => later.closed, "a later silent connection is closed");
+  assert.equal(session.closed || session.destroyed, false);
 });
 
 test("a stream sends its messages in order, and needs no turn of the event loop for each", async () => {
