@@ -51,7 +51,7 @@ export class TestReport {
 
   #addTest(file: string, { type, data }: Result): void {
     if (type === "test:fail") {
-      console.log(`  ✖ ${data.name}`);
+      console.log(`  ✖ ${data.name}\n${indented(data.details.error.message.split("\n")[0] ?? "")}`);
       this.#addFailure(`${file}: ${data.name}`, data.details.error);
     } else if (data.skip !== undefined) {
       this.#counts.skipped += 1;

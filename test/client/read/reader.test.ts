@@ -199,7 +199,7 @@ test("a broker sends no more than readAheadBytes until the program takes records
 });
 
 test("the memory stays bounded if the program takes no records and the stream breaks again and again", async (context) => {
-  const { cluster, quire } = await connected(context, { readAheadBytes: 65_536 });
+  const { cluster, quire, clock } = await connected(context, { readAheadBytes: 65_536 });
   cluster.createTopic("t");
   const topic = quire.topic<Uint8Array>("t", { serializer: bytes });
   for (let at = 0; at < 100; at++) await topic.send(new Uint8Array(10_000));
@@ -207,8 +207,11 @@ test("the memory stays bounded if the program takes no records and the stream br
   for await (const _ of topic.read({ to: "latest" })) {
     read += 1;
     if (read > 1) continue;
+    // Bytes that a break destroys on their way are rightly sent again, so the first stream may deliver all of its own.
+    await until(() => cluster.broker(1).sentBytes >= 65_536, "the credit is used");
+    await clock.sleep(100);
     for (let breaks = 0; breaks < 8; breaks++) {
-      await new Promise((resolve) => setTimeout(resolve, 30));
+      await clock.sleep(30);
       cluster.broker(1).proxy.drop();
     }
     const { sentBytes } = cluster.broker(1);

@@ -13,6 +13,7 @@ test("reads name the open transaction that holds them up, and pass over its reco
   await orders.send("first");
   const id = await open(Array(30).fill("aborted"), "billing");
   await orders.send("last");
+  await until(async () => ((await quire.transactions().list()).open[0]?.openMs ?? 0) >= 1_000, "the transaction is old enough to be named");
 
   const [search, record] = await clock.hurry(Promise.all([api.search("/topics/orders/records"), api.get("/topics/orders/records/0/31")]));
   for (const answer of [search.end, record.json]) assert.match(JSON.stringify(answer), new RegExp(`orders/0 wait for transaction ${id} of billing`));

@@ -1,7 +1,7 @@
 /**
  * Chooses the seeds for `random-run.ts`, and checks that the runs tested enough.
  *
- * `QUIRE_SEED=17 node --test dist/test/replica/random-faults.test.js` repeats one seed with each kind of `flush`;
+ * `QUIRE_SEED=17 node --test dist/test/replica/random-faults.slow.test.js` repeats one seed with each kind of `flush`;
  * `QUIRE_SEEDS=500` runs 500 seeds with `batch`, and the first quarter of them with `interval` too.
  */
 import assert from "node:assert/strict";
