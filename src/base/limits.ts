@@ -59,6 +59,8 @@ export const limits = {
    * Maximum number of connections to each server of a broker: one server is for clients, one for other brokers. Further connections are closed immediately.
    */
   connectionsPerServer: 10_000,
+  /** Maximum time of a TLS handshake with a broker. */
+  tlsHandshakeMs: 10_000,
   pageSize: 1_000,
   /** Number of the newest batches that a partition remembers for each idempotent producer. A retry of a remembered batch gets the original offset. */
   producerBatchesKept: 5,

@@ -1,9 +1,9 @@
 import type * as grpc from "@grpc/grpc-js";
 import { QuireError } from "../base/errors.js";
-import { MIB } from "../base/limits.js";
+import { limits, MIB } from "../base/limits.js";
 import type { Clock, Timer } from "../base/ports.js";
 import { openBidi } from "../wire/call.js";
-import { EXPECTED_NODE, peerChannelOptions } from "../wire/channel-options.js";
+import { EXPECTED_NODE, ON_TLS_HANDSHAKE, peerChannelOptions } from "../wire/channel-options.js";
 import type { Serialized } from "../wire/protobuf/message-parts.js";
 import { fromGrpcError } from "../wire/status.js";
 import type { Channel, Dial } from "../wire/transport.js";
@@ -47,7 +47,7 @@ export class OutgoingStream {
   readonly #events: OutgoingStreamEvents;
   readonly #channel: Channel;
   readonly #call: grpc.ClientDuplexStream<Uint8Array, Buffer>;
-  readonly #handshake: Timer;
+  #handshake: Timer;
   #peer: Hello | undefined;
   #closed = false;
   /** The number of ticks since the last heartbeat. */
@@ -69,15 +69,17 @@ export class OutgoingStream {
     this.#events = events;
     const { heartbeatMs, bulkHeartbeatMs } = options.timing;
     this.#heartbeatTicksMax = options.kind === "control" ? 1 : Math.floor(bulkHeartbeatMs / heartbeatMs);
-    this.#channel = options.dial(options.address, { ...peerChannelOptions, [EXPECTED_NODE]: options.hello.toNodeId });
+    this.#channel = options.dial(options.address, {
+      ...peerChannelOptions,
+      [EXPECTED_NODE]: options.hello.toNodeId,
+      [ON_TLS_HANDSHAKE]: () => this.#extendHandshake(),
+    });
     this.#call = openBidi(this.#channel, options.kind === "bulk" ? peerService.Bulk : peerService.Control);
     this.#call.on("data", (bytes: Buffer) => this.#received(bytes));
     this.#call.on("error", (error) => this.fail(fromGrpcError(error)));
     this.#call.on("end", () => this.fail(new QuireError("BROKER_UNREACHABLE", "the peer ended the stream")));
     this.outbox = new PeerOutbox(OUTBOX_BYTES_MAX[options.kind], (message, taken) => this.#write(message, taken));
-    this.#handshake = options.clock.after(options.timing.handshakeMs, () => {
-      this.fail(new QuireError("BROKER_UNREACHABLE", `the peer did not answer within ${options.timing.handshakeMs} ms`));
-    });
+    this.#handshake = this.#failAfter(options.timing.handshakeMs);
     this.#write(encodePeerMessage({ hello: options.hello }), () => {});
   }
 
@@ -146,6 +148,20 @@ export class OutgoingStream {
     if (this.#closed) return;
     this.close();
     this.#events.onClosed(error);
+  }
+
+  /**
+   * Adds the time for a TLS handshake, which a busy machine may not finish within `handshakeMs`, however often it begins again. A peer that accepts no
+   * connection keeps the short limit, so a repaired network is noticed early.
+   */
+  #extendHandshake(): void {
+    if (this.#closed || this.#peer !== undefined) return;
+    this.#handshake.cancel();
+    this.#handshake = this.#failAfter(limits.tlsHandshakeMs + this.#options.timing.handshakeMs);
+  }
+
+  #failAfter(ms: number): Timer {
+    return this.#options.clock.after(ms, () => this.fail(new QuireError("BROKER_UNREACHABLE", `the peer did not answer within ${ms} ms`)));
   }
 
   #write(message: Serialized, taken: () => void): void {

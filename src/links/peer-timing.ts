@@ -17,7 +17,7 @@ export interface PeerTiming {
    * without an answer to its heartbeats. Closed streams are dialled again.
    */
   readonly cutMs: number;
-  /** The maximum time until the Hello of the peer arrives on a new stream. */
+  /** The maximum time until the Hello of the peer arrives on a new stream. A TLS handshake adds its own limit. */
   readonly handshakeMs: number;
   /** The pause before the first redial. It doubles up to `backoffMsMax`, and half of it is random. */
   readonly backoffMsMin: number;

@@ -1,12 +1,13 @@
 import type { Socket } from "node:net";
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from "node:tls";
 import { CallCredentials, ChannelCredentials, type ChannelOptions, type experimental } from "@grpc/grpc-js";
+import { limits } from "../base/limits.js";
 import type { Clock } from "../base/ports.js";
 import { securityOf } from "../tls/connection-security.js";
 import { explainHandshake } from "../tls/explain-failure.js";
 import type { ReportFailure } from "../tls/failure-log.js";
 import { contextOptions, type MaterialSource, type TlsMaterial } from "../tls/tls-material.js";
-import { EXPECTED_NODE } from "../wire/channel-options.js";
+import { EXPECTED_NODE, ON_TLS_HANDSHAKE } from "../wire/channel-options.js";
 
 export interface BrokerCredentialsOptions {
   readonly source: MaterialSource;
@@ -14,8 +15,6 @@ export interface BrokerCredentialsOptions {
   readonly onFailure: ReportFailure;
 }
 
-/** grpc-js has no limit for a handshake, and a channel would wait for it forever. */
-const HANDSHAKE_MS_MAX = 10_000;
 const CLOSED_AFTER_HANDSHAKE = "the other broker closed the connection after the handshake; its log says whether it has refused this broker's certificate";
 
 /**
@@ -49,6 +48,7 @@ export class BrokerCredentials extends ChannelCredentials {
     return {
       connect: async (socket) => {
         inHandshake.add(socket);
+        options[ON_TLS_HANDSHAKE]?.();
         try {
           const secured = await this.#handshake(socket, options[EXPECTED_NODE]);
           // With TLS 1.3, a server judges the client's certificate after the client has finished its handshake.
@@ -77,7 +77,8 @@ export class BrokerCredentials extends ChannelCredentials {
         timer.cancel();
         reject(new Error(why));
       };
-      const timer = this.#options.clock.after(HANDSHAKE_MS_MAX, () => fail(`the handshake did not end within ${HANDSHAKE_MS_MAX} ms`));
+      // grpc-js has no limit for a handshake, and a channel would wait for it forever.
+      const timer = this.#options.clock.after(limits.tlsHandshakeMs, () => fail(`the handshake did not end within ${limits.tlsHandshakeMs} ms`));
       // Nothing is sent before `problemOf` has judged the certificate. Node's own check would compare host names.
       const verification = { rejectUnauthorized: false, checkServerIdentity: () => undefined };
       const secured = connect({ socket, secureContext: this.#secureContext(), ALPNProtocols: ["h2"], ...verification }, () => {

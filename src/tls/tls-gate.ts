@@ -1,6 +1,6 @@
 import type { Server, Socket } from "node:net";
 import { createServer, type TLSSocket, type Server as TlsServer } from "node:tls";
-import { KIB } from "../base/limits.js";
+import { KIB, limits } from "../base/limits.js";
 import type { Clock, Timer } from "../base/ports.js";
 import { type Audience, securityOf } from "./connection-security.js";
 import { explainHandshake } from "./explain-failure.js";
@@ -34,7 +34,7 @@ export interface TlsGateOptions extends PortTls {
   readonly refusePlaintext: (socket: Socket) => void;
 }
 
-const LIMITS: GateLimits = { handshakeMs: 10_000, connectionsPerStage: 1_000, refusalMs: 2_000 };
+const LIMITS: GateLimits = { handshakeMs: limits.tlsHandshakeMs, connectionsPerStage: 1_000, refusalMs: 2_000 };
 /** The type of the record with which every TLS connection begins. No request of HTTP begins with this byte. */
 const HANDSHAKE_RECORD = 0x16;
 /** A client sends only its first message before the server answers. That message has a few KiB. */

@@ -32,6 +32,9 @@ export const peerChannelOptions = {
 /** The option of a channel with the node id that the certificate of the other broker must name. Without it, any broker of the cluster may answer. */
 export const EXPECTED_NODE = "quire.expected_node_id";
 
+/** The option of a channel with a function that is called when the other broker has accepted a connection, and the TLS handshake begins. */
+export const ON_TLS_HANDSHAKE = "quire.on_tls_handshake";
+
 /** The option of a channel with the time in milliseconds from `close` until its remaining sockets are destroyed. Without it, they are left to grpc-js. */
 export const DESTROY_SOCKETS_MS = "quire.destroy_sockets_ms";
 

@@ -12,11 +12,6 @@ import type { QuireResult } from "./run-quire.js";
 import { WAIT_MS_MAX } from "./until.js";
 
 export const NODE_IDS = [1, 2, 3] as const;
-/**
- * A link gets two election timeouts for its handshake. On a busy machine, the TLS handshakes of three brokers in one thread can take longer than the default,
- * again and again. A broker that ends closes its connections, so its successor does not wait for this time.
- */
-const TIMING = ["--timing-election-timeout-ms", "5s"];
 
 /**
  * Three brokers on loopback, with the files that `quire init` has written: TLS and logins are required, and `admin` has a certificate. A broker runs in this
@@ -139,7 +134,7 @@ export class SecuredCluster implements AsyncDisposable {
     return {
       nodeId,
       address: `localhost:${this.portsOf(nodeId).client}`,
-      flags: ["--config", join(this.folder, `broker-${nodeId}`, "quire.yaml"), ...TIMING, ...flags],
+      flags: ["--config", join(this.folder, `broker-${nodeId}`, "quire.yaml"), ...flags],
     };
   }
 
