@@ -8,7 +8,7 @@ import type { Measured } from "./result.js";
 import { catchUpSpeed, type FollowerSize } from "./statistics.js";
 import type { Timing } from "./steady-load.js";
 import type { Testbed } from "./testbed.js";
-import { measurePhase, watchLoad } from "./watch-load.js";
+import { measurePhase, watchForSamples, watchLoad } from "./watch-load.js";
 import type { ProduceJob } from "./workers/worker-messages.js";
 
 interface CatchUpPlan {
@@ -35,7 +35,7 @@ export async function measureCatchUp(testbed: Testbed, { topic, timing: { warmUp
   const load = await Load.start(testbed, producing);
   const watch = (what: string, timeoutMs: number, share?: () => number) => watchLoad(testbed, load, { what, timeoutMs, ...(share !== undefined && { share }) });
   await watch("warming up", warmUpMs);
-  const before = await measurePhase(testbed, load, "before", () => watch("before", measuredMs));
+  const before = await measurePhase(testbed, load, "before", () => watchForSamples(testbed, load, "before", measuredMs));
   follower.signal("SIGKILL");
   await follower.gone();
   const bytesBefore = largestOther(testbed, follower);

@@ -6,7 +6,7 @@ import { Load } from "./load.js";
 import type { Measured, NamedPhase } from "./result.js";
 import { fillTopic, type Timing } from "./steady-load.js";
 import type { Testbed } from "./testbed.js";
-import { measurePhase, showDuring, watchLoad } from "./watch-load.js";
+import { measurePhase, showDuring, watchForSamples, watchLoad } from "./watch-load.js";
 import type { ConsumeJob, ProduceJob } from "./workers/worker-messages.js";
 
 interface ConsumePlan {
@@ -51,7 +51,7 @@ export async function measureConsume(testbed: Testbed, { topic, timing, bytes, f
 /** Measures producers without consumers, for comparison. */
 async function measureProducers(testbed: Testbed, load: Load, { warmUpMs, measuredMs }: Timing): Promise<NamedPhase> {
   await watchLoad(testbed, load, { what: "warming up", timeoutMs: warmUpMs });
-  return await measurePhase(testbed, load, "before", () => watchLoad(testbed, load, { what: "before", timeoutMs: measuredMs }));
+  return await measurePhase(testbed, load, "before", () => watchForSamples(testbed, load, "before", measuredMs));
 }
 
 /**

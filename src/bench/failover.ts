@@ -4,7 +4,7 @@ import type { Measured, NamedPhase } from "./result.js";
 import { median } from "./statistics.js";
 import type { Timing } from "./steady-load.js";
 import type { Testbed } from "./testbed.js";
-import { measurePhase, showDuring, watchLoad } from "./watch-load.js";
+import { measurePhase, showDuring, watchForSamples, watchLoad } from "./watch-load.js";
 import type { ProduceJob } from "./workers/worker-messages.js";
 
 interface FailoverPlan {
@@ -42,7 +42,7 @@ async function failoverRound(testbed: Testbed, jobs: readonly ProduceJob[], name
   const [state] = await testbed.topic.partitions({ signal: testbed.signal });
   const leader = testbed.cluster.broker(state?.leader ?? 1);
   const phase = await measurePhase(testbed, load, name, async () => {
-    await watchLoad(testbed, load, { what: `${name}, before`, timeoutMs: measuredMs / 3 });
+    await watchForSamples(testbed, load, `${name}, before`, measuredMs / 3);
     leader.signal("SIGKILL");
     await watchLoad(testbed, load, { what: `${name}, broker ${leader.nodeId} killed`, timeoutMs: (measuredMs * 2) / 3 });
   });

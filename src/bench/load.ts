@@ -100,6 +100,15 @@ export class Load {
     return this.#workers.length > 0;
   }
 
+  /** Whether the producers, and the consumers if there are any, have reported a timed record in the current phase. Also true after a failed send. */
+  get hasSamples(): boolean {
+    const hasGrown = (worker: LoadWorker, field: "records" | "failed"): boolean =>
+      (worker.last?.[field] ?? 0) > (this.#reportsAtStart.get(worker)?.[field] ?? 0);
+    const isSampled = (kind: Kind): boolean =>
+      this.#latencies[kind].summary !== undefined && this.#workersOf(kind).some((worker) => hasGrown(worker, "records"));
+    return this.#workers.some((worker) => hasGrown(worker, "failed")) || this.#workers.every(({ kind }) => isSampled(kind));
+  }
+
   /** Returns the numbers of records and bytes in the latest reports, and the latencies of the current phase. */
   now(kind: Kind): { readonly records: number; readonly bytes: number; readonly latency: LatencySummary | undefined } {
     const reports = this.#workersOf(kind).flatMap(({ last }) => last ?? []);

@@ -8,7 +8,7 @@ import { Load } from "./load.js";
 import type { Measured } from "./result.js";
 import { fillTopic, type Timing } from "./steady-load.js";
 import type { Testbed } from "./testbed.js";
-import { measurePhase, watchLoad } from "./watch-load.js";
+import { measurePhase, watchForSamples, watchLoad } from "./watch-load.js";
 import type { ProduceJob } from "./workers/worker-messages.js";
 
 interface ReplacePlan {
@@ -42,7 +42,7 @@ export async function measureReplace(
   const filled = await fillTopic(testbed, filling, bytes);
   const load = await Load.start(testbed, producing);
   await watchLoad(testbed, load, { what: "warming up", timeoutMs: timing.warmUpMs });
-  const before = await measurePhase(testbed, load, "before", () => watchLoad(testbed, load, { what: "before", timeoutMs: timing.measuredMs }));
+  const before = await measurePhase(testbed, load, "before", () => watchForSamples(testbed, load, "before", timing.measuredMs));
   const lost = cluster.broker(cluster.brokers.length);
   lost.signal("SIGKILL");
   await lost.gone();

@@ -2,7 +2,7 @@ import type { CreateTopicOptions } from "../client/index.js";
 import { Load, type Totals } from "./load.js";
 import type { Measured } from "./result.js";
 import type { Testbed } from "./testbed.js";
-import { measurePhase, watchLoad } from "./watch-load.js";
+import { measurePhase, watchForSamples, watchLoad } from "./watch-load.js";
 import type { Job } from "./workers/worker-messages.js";
 
 const FILL_TIMEOUT_MS = 3_600_000;
@@ -34,7 +34,7 @@ export async function measureSteady(testbed: Testbed, { topic, timing, jobs, rat
 export async function measureSteadyLoad(testbed: Testbed, jobs: readonly Job[], { warmUpMs, measuredMs }: Timing, rate = 0): Promise<Measured> {
   const load = await Load.start(testbed, jobs);
   await watchLoad(testbed, load, { what: "warming up", timeoutMs: warmUpMs });
-  const phase = await measurePhase(testbed, load, "measured", () => watchLoad(testbed, load, { what: "measuring", timeoutMs: measuredMs }));
+  const phase = await measurePhase(testbed, load, "measured", () => watchForSamples(testbed, load, "measuring", measuredMs));
   const figures = rate > 0 && phase.acknowledged !== undefined ? { acknowledgedOfWanted: phase.acknowledged.recordsPerSecond / rate } : {};
   return { phases: [phase], totals: await load.end(), figures };
 }

@@ -60,6 +60,13 @@ export async function watchLoad(testbed: Testbed, load: Load, { what, timeoutMs,
   }
 }
 
+/** Waits for `ms`, and then until the phase has samples, but for at most `STALLED_MS_MAX` more. A phase without samples would measure nothing. */
+export async function watchForSamples(testbed: Testbed, load: Load, what: string, ms: number): Promise<void> {
+  await watchLoad(testbed, load, { what, timeoutMs: ms });
+  const endMs = systemClock.monotonicMs() + STALLED_MS_MAX;
+  while (!load.hasSamples && systemClock.monotonicMs() < endMs) await testbed.wait(POLL_MS);
+}
+
 function stalled(what: string, { freeBytes }: Testbed): QuireError {
   const space = freeBytes === undefined ? "" : `; the brokers' disk has ${inMegabytes(freeBytes)} free`;
   return new QuireError("NOT_READY", `${what}: no record was acknowledged or consumed for ${STALLED_MS_MAX / 1e3} s${space}`);

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { InProcessCluster } from "../support/in-process-cluster.js";
+import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { until } from "../support/until.js";
 import { bench, commands, named, namesOf, only, result } from "./run-bench.js";
 
@@ -37,6 +37,14 @@ test("latency: measures acknowledgements and end-to-end times of producers in se
   assert.ok(acknowledged !== null && acknowledged.recordsPerSecond > 0, JSON.stringify(acknowledged));
   assert.ok(acknowledgementMs !== null && endToEndMs !== null && acknowledgementMs.samples > 0 && endToEndMs.samples > 0);
   assert.equal(totals.consumed, totals.acknowledged);
+});
+
+test("a phase lasts until a record is acknowledged and consumed, even if the first one is due after the duration", async () => {
+  await using cluster = await InProcessCluster.start({ brokers: 1 });
+  const { phases } = await result(`end-to-end --rate 1 --duration 100ms --warm-up 0ms --partitions 1 --brokers ${cluster.addresses.join()}`);
+  const { acknowledged, consumed, acknowledgementMs, endToEndMs } = only(phases);
+  assert.ok(Number(acknowledged?.recordsPerSecond) > 0 && Number(consumed?.recordsPerSecond) > 0);
+  assert.ok(acknowledgementMs !== null && endToEndMs !== null);
 });
 
 test("produce with one record at a time: counts an answer for each record, and writes the requested profiles", async () => {
@@ -98,7 +106,7 @@ test("impossible options are refused before a broker starts, and an interrupted 
 });
 
 test("end-to-end without acknowledgements: records in flight at the end of the producers do not count as missing", async () => {
-  await using cluster = await InProcessCluster.start();
+  await using cluster = await InProcessCluster.start({ flags: STEADY_LEADERS });
   await cluster.untilComplete();
   const { totals } = await result(`end-to-end --acks none --record-bytes 1KiB --duration 300ms --warm-up 0ms --brokers ${cluster.addresses.join()}`);
   assert.ok(totals.acknowledged > 0);

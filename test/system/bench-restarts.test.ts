@@ -1,12 +1,12 @@
 /** The benchmarks in which brokers end and start again. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { test } from "node:test";
-import { until } from "../support/until.js";
-import { bench, namesOf, only, result } from "./run-bench.js";
+import { runQuire } from "../support/run-quire.js";
+import { namesOf, only, result } from "./run-bench.js";
 
 test("consume: reads all prepared records from disk while producers write", async () => {
   const { phases, totals, figures } = await result("consume --cluster 1 --cold --bytes 2MB --rate 100 --duration 1s --warm-up 500ms --record-bytes 1KiB");
@@ -52,32 +52,14 @@ test("catch-up: measures until a follower that was down has all records", async 
   assert.ok(Number(figures["caughtUpMs"]) >= 0);
 });
 
-/** The records of a broker are in its journal or, if a busy machine has made their batches large, in its segments. */
-function recordBytesOf(broker: string): number {
-  const namesIn = (folder: string): string[] => (existsSync(folder) ? readdirSync(folder).map((name) => join(folder, name)) : []);
-  const files = [
-    ...namesIn(join(broker, "journal")),
-    ...namesIn(join(broker, "logs"))
-      .filter((each) => /\d-\d+$/.test(each))
-      .flatMap(namesIn),
-  ];
-  return files.reduce((sum, file) => sum + (statSync(file, { throwIfNoEntry: false })?.size ?? 0), 0);
-}
-
 test("a benchmark removes the files of a killed one, and reports a broker that ends during the run", async () => {
   const folder = mkdtempSync(join(tmpdir(), "quire-bench-test-"));
   try {
     const { pid = 0 } = spawnSync(process.execPath, ["-e", ""]);
     const kept = join(folder, `quire-bench-elsewhere-${pid}-a`);
     for (const left of [kept, join(folder, `quire-bench-${hostname()}-${pid}-a`), join(folder, `quire-bench-${hostname()}-${process.pid}-a`)]) mkdirSync(left);
-    const running = bench(`produce --cluster 3 --data ${folder} --duration 4s --warm-up 0ms --rate 20 --record-bytes 64KiB`);
-    const withRecords = (): string | undefined =>
-      readdirSync(folder)
-        .map((name) => join(folder, name, "broker-3"))
-        .find((each) => existsSync(join(each, "broker.pid")) && recordBytesOf(each) > 300_000);
-    await until(() => withRecords() !== undefined, "broker 3 has received records");
-    process.kill(Number.parseInt(readFileSync(join(withRecords() ?? "", "broker.pid"), "utf8"), 10), "SIGKILL");
-    const { code, stderr } = await running;
+    const environment = { NODE_OPTIONS: `--import=${new URL("kill-in-phase-program.js", import.meta.url)}` };
+    const { code, stderr } = await runQuire(`bench produce --cluster 3 --data ${folder} --duration 200ms --warm-up 0ms --rate 20`.split(" "), { environment });
     assert.equal(code, 1, stderr);
     assert.match(stderr, /Broker 3 ended with SIGKILL during the benchmark/);
     assert.deepEqual(readdirSync(folder).sort(), [basename(kept), `quire-bench-${hostname()}-${process.pid}-a`].sort());

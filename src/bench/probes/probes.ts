@@ -4,8 +4,8 @@ import { createInterface } from "node:readline";
 import { systemClock } from "../../base/system-ports.js";
 import type { ProbeFigures, ProbeHello, ProbeRequest } from "./probe-messages.js";
 
-/** The maximum time to wait for a probe's answer. Processes that are paused or too busy to answer are left out of the figures. */
-const ANSWER_TIMEOUT_MS = 3_000;
+/** A process whose probe does not answer in this time hangs, and is left out of the figures. A busy one may need seconds, and its figures matter most. */
+const ANSWER_TIMEOUT_MS = 60_000;
 
 interface Connection {
   readonly socket: Socket;
