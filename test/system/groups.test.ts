@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { InProcessCluster } from "../support/in-process-cluster.js";
+import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { Stubs } from "../support/stubs.js";
 import { ownedPartitions, RawMember, shares } from "./raw-member.js";
 import { TestCluster, until } from "./test-cluster.js";
@@ -46,9 +46,13 @@ test("members share the partitions, also after members leave or die and after th
     await c.leave();
     await until("the other members have its partitions", () => shares([a, b]).join() === "6,6");
     await b.leave();
-    const d = join("d", SHORT_SESSION_MS);
+    const d = join("d", LONG_SESSION_MS);
     await until("the new member has its share", () => shares([a, d]).join() === "6,6");
     d.vanish();
+    // The member gets its short session only now, when the test waits for nothing but its end.
+    const dying = join("d", SHORT_SESSION_MS);
+    await until("the member has the short session", () => dying.entries > 0);
+    dying.vanish();
     await until("the last member has all partitions", () => a.owned.size === 12);
 
     const alive = new Stubs(addresses[a.coordinator - 1] ?? "");
@@ -91,7 +95,7 @@ test("a broker that stops gracefully hands over its groups, and no member loses 
 });
 
 test("owners commit the offsets of a group, all brokers return them, and a reset or deletion needs an empty group", async () => {
-  await using cluster = await InProcessCluster.start();
+  await using cluster = await InProcessCluster.start({ flags: STEADY_LEADERS });
   const [first = "", second = "", third = ""] = cluster.addresses;
   const stubs = new Stubs(second);
   await new Stubs(first).ask("AdminService.CreateTopic", topic(4));

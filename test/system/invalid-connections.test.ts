@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import fs from "node:fs";
+import { once } from "node:events";
 import http2 from "node:http2";
 import net from "node:net";
 import { after, before, test } from "node:test";
@@ -9,7 +9,7 @@ import * as grpc from "@grpc/grpc-js";
 import type { Topic } from "../../src/client/index.js";
 import { STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { WAIT_MS_MAX } from "../support/until.js";
-import { memoryOf, TestCluster, until } from "./test-cluster.js";
+import { memoryOf, TestCluster } from "./test-cluster.js";
 
 const MIB = 1024 * 1024;
 /** The broker that gets the invalid connections. */
@@ -25,7 +25,7 @@ let memoryBefore = 0;
 before(async () => {
   cluster = await TestCluster.start({ flags: STEADY_LEADERS });
   await cluster.untilComplete();
-  topic = (await cluster.connect({ deliveryTimeoutMs: 5_000 })).topic<string>("served");
+  topic = (await cluster.connect()).topic<string>("served");
   await topic.create({ partitions: 3 });
   pid = cluster.broker(TARGET).pid;
   await topic.transferLeader(0, TARGET);
@@ -171,27 +171,35 @@ test("messages above the size limit are refused without using memory, whether th
   await checkService();
 });
 
-test("thousands of silent connections are accepted and closed after a time limit", async () => {
-  let open = 0;
-  const connectOne = (port: number, bytes: Buffer): void => {
-    const socket = net.connect(port, "127.0.0.1");
-    open += 1;
-    socket.on("error", () => {}).once("close", () => (open -= 1));
-    socket.resume();
-    socket.write(bytes);
-  };
-  const descriptors = (): number => fs.readdirSync(`/proc/${pid}/fd`).length;
-  const before = descriptors();
-  // On a slow machine, the first connections reach their time limit meanwhile, and further waves replace them.
-  await until("the broker has more than 1,900 connections", async () => {
-    // Half of the connections send the beginning of the HTTP/2 preface.
-    for (const port of ports()) for (let at = 0; at < 200; at++) connectOne(port, at % 2 === 0 ? Buffer.alloc(0) : PREFACE.subarray(0, 10));
-    // Waits, because the system queues only a limited number of connections for a listener.
-    await until("the broker has accepted the connections", () => descriptors() >= before + open - 20);
-    return open > 1_900;
-  });
+/** Opens a connection and sends bytes. Resolves when the broker has accepted it, which its HTTP/2 settings show. */
+async function connectAndSend(port: number, bytes: Buffer): Promise<{ socket: net.Socket; closed: Promise<unknown> }> {
+  const socket = net.connect(port, "127.0.0.1").on("error", () => {});
+  const closed = new Promise((resolve) => socket.once("close", resolve));
+  socket.write(bytes);
+  await once(socket, "data");
+  return { socket: socket.resume(), closed };
+}
+
+/** Opens 200 connections to each port. A system queues only a limited number of connections for a listener. */
+const connectMany = (bytes: Buffer) => Promise.all(ports().flatMap((port) => Array.from({ length: 200 }, () => connectAndSend(port, bytes))));
+
+test("thousands of idle connections are accepted, and disturb no client", async (t) => {
+  // A connection that has sent its settings has no time limit, so all of them are open at once on a machine of any speed.
+  const greeting = Buffer.concat([PREFACE, frame(4, 0, 0, Buffer.alloc(0))]);
+  const sockets: net.Socket[] = [];
+  t.after(() => sockets.map((socket) => socket.destroy()));
+  while (sockets.length < 2_000) sockets.push(...(await connectMany(greeting)).map(({ socket }) => socket));
   await checkService();
-  await until("all connections are closed", () => open === 0);
+  const open = sockets.filter(({ closed }) => !closed).length;
+  assert.ok(open > 1_900, `${open} connections are open`);
+});
+
+test("silent connections are accepted and closed after a time limit", async () => {
+  const startMs = performance.now();
+  const connections = [...(await connectMany(Buffer.alloc(0))), ...(await connectMany(PREFACE.subarray(0, 10)))];
+  await Promise.race(connections.map(({ closed }) => closed));
+  assert.ok(performance.now() - startMs > 4_000, "no connection is closed long before the limit of 5 s");
+  await Promise.all(connections.map(({ closed }) => closed));
   await checkService();
 });
 

@@ -8,6 +8,7 @@ import { MIB } from "../../src/base/limits.js";
 import { FindCoordinatorClient } from "../../src/kafka/client/generated/find-coordinator.js";
 import { HeartbeatClient } from "../../src/kafka/client/generated/heartbeat.js";
 import { JoinGroupClient } from "../../src/kafka/client/generated/join-group.js";
+import { LeaveGroupClient } from "../../src/kafka/client/generated/leave-group.js";
 import { OffsetCommitClient } from "../../src/kafka/client/generated/offset-commit.js";
 import { OffsetFetchClient } from "../../src/kafka/client/generated/offset-fetch.js";
 import { SyncGroupClient } from "../../src/kafka/client/generated/sync-group.js";
@@ -113,7 +114,7 @@ test("consumers of kafkajs share a topic and survive the death of their coordina
   // kafkajs looks for another coordinator only when its retries are used up. It then restarts as a new member, even while it is being stopped.
   let isRunning = true;
   const restarting = { ...retry, retries: 2, restartOnFailure: async () => isRunning };
-  const options = { groupId, sessionTimeout: 2_000, heartbeatInterval: 200, maxWaitTimeInMs: 100, retry: restarting };
+  const options = { groupId, sessionTimeout: 600_000, heartbeatInterval: 200, maxWaitTimeInMs: 100, retry: restarting };
   const consumers: Consumer[] = [kafka.consumer(options), kafka.consumer(options)];
   const stop = (clients: readonly { disconnect(): Promise<void> }[]): Promise<unknown> => {
     isRunning = false;
@@ -122,13 +123,23 @@ test("consumers of kafkajs share a topic and survive the death of their coordina
   t.after(() => stop([producer, admin, ...consumers]));
   const received = new Set<string>();
   const shares = [0, 0];
-  const isShared = (): boolean => shares.every((count) => count === PARTITIONS / 2);
+  // The sessions outlast the test, and a consumer that has lost its coordinator cannot leave. The test removes its member, like an administrator.
+  const stopped: string[] = [];
+  const untilInGroup = (condition: () => boolean | Promise<boolean>, what: string): Promise<void> =>
+    until(async () => {
+      for (const memberId of stopped.splice(0)) await ask(groupId, (to) => to.send(LeaveGroupClient, 2, { groupId, memberId }));
+      return await condition();
+    }, what);
+  const untilShared = (): Promise<void> => untilInGroup(() => shares.every((count) => count === PARTITIONS / 2), "the consumers have equal shares");
   await Promise.all(
     consumers.map(async (consumer, at) => {
+      const memberIds = new Set<string>();
       consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => {
+        memberIds.add(payload.memberId);
         shares[at] = payload.memberAssignment[TOPIC]?.length ?? 0;
       });
       consumer.on(consumer.events.STOP, () => {
+        stopped.push(...memberIds);
         shares[at] = 0;
       });
       await consumer.connect();
@@ -136,12 +147,12 @@ test("consumers of kafkajs share a topic and survive the death of their coordina
       await consumer.run({ eachMessage: async ({ message }) => void received.add(String(message.value)) });
     }),
   );
-  await Promise.all([producer.connect(), admin.connect(), until(isShared)]);
+  await Promise.all([producer.connect(), admin.connect(), untilShared()]);
   const sendAndCommit = async (round: number): Promise<void> => {
     const messages = Array.from({ length: PARTITIONS }, (_, partition) => ({ partition, value: `${round}/${partition}` }));
     // A retry of kafkajs skips the brokers that have answered, so one call for all messages loses those whose partition has moved to such a broker.
     for (const message of messages) await producer.send({ topic: TOPIC, messages: [message] });
-    await until(async () => {
+    await untilInGroup(async () => {
       const { topics } = await ask(groupId, (to) => to.send(OffsetFetchClient, 7, { groupId, topics: null }));
       const committed = topics[0]?.partitions.filter(({ committedOffset }) => committedOffset >= round) ?? [];
       return committed.length === PARTITIONS && received.size === round * PARTITIONS;
@@ -159,9 +170,9 @@ test("consumers of kafkajs share a topic and survive the death of their coordina
   await assertContinues(member);
   await sendAndCommit(2);
 
-  await until(isShared);
+  await untilShared();
   await stop(consumers);
-  await until(async () => (await admin.describeGroups([groupId])).groups[0]?.state === "Empty");
+  await untilInGroup(async () => (await admin.describeGroups([groupId])).groups[0]?.state === "Empty", "the group is empty");
   await admin.deleteGroups([groupId]);
   assert.deepEqual((await ask(groupId, (to) => to.send(OffsetFetchClient, 7, { groupId, topics: null }))).topics, []);
 });

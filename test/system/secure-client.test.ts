@@ -1,4 +1,4 @@
-/** The client at a real broker that requires TLS and logins. Each test has users and topics of its own, so they run together. */
+/** The client at a real broker that requires TLS and logins. Each test has users and topics of its own. */
 import assert from "node:assert/strict";
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
@@ -6,9 +6,11 @@ import { after, describe, test } from "node:test";
 import { inspect } from "node:util";
 import type { ConnectOptions, Quire, QuireError, RuleOptions } from "../../src/client/index.js";
 import { MockProvider, signingKey } from "../security/logins/mock-provider.js";
-import { type CertificateFiles, makeCertificates } from "../support/certificates.js";
+import { makeCertificates } from "../support/certificates.js";
 import { startSecureBroker } from "./secure-broker.js";
 import { until } from "./test-cluster.js";
+
+const HOUR_MS = 3_600_000;
 
 const key = await signingKey("key");
 const provider = await MockProvider.start(key);
@@ -62,18 +64,6 @@ async function checkUninterrupted(quire: Quire, name: string, isDone: () => Prom
     );
   assert.equal(await Promise.race([...ends, new Promise((resolve) => setImmediate(resolve, "open"))]), "open");
   await quire.close();
-}
-
-/** Connects with a certificate that expires soon. On a slow machine, this takes a longer one. */
-async function connectUntilSoon(user: string, expiresInMs: number): Promise<{ quire: Quire; files: CertificateFiles; endMs: number }> {
-  const files = await certificates.issue({ user, expiresInMs });
-  const endMs = Date.now() + expiresInMs;
-  try {
-    return { files, endMs, quire: await connect({ tls: { ...tls, ...files } }) };
-  } catch (thrown) {
-    if ((thrown as QuireError).reason !== "CREDENTIALS_EXPIRED") throw thrown;
-    return await connectUntilSoon(user, 2 * expiresInMs);
-  }
 }
 
 describe("refusals", { concurrency: true, timeout: 120_000 }, () => {
@@ -142,7 +132,8 @@ describe("refusals", { concurrency: true, timeout: 120_000 }, () => {
   }
 });
 
-describe("renewals", { concurrency: true, timeout: 120_000 }, () => {
+// The broker and its clients share `Date`. It stands still in the tests of expiry, so that a credential expires only when a test moves it.
+describe("renewals", { timeout: 120_000 }, () => {
   test("all streams continue when the function has a new token for a revoked one", async () => {
     await setUp("rotated");
     const tokens = await Promise.all([1, 2].map(() => security.createToken({ user: "rotated" })));
@@ -155,23 +146,47 @@ describe("renewals", { concurrency: true, timeout: 120_000 }, () => {
     });
   });
 
-  test("all streams outlive their JWTs", async () => {
+  test("all streams outlive their JWTs", async ({ mock: { timers } }) => {
     await setUp("expiring", "user:oidc:expiring");
-    let asked = 0;
-    const jwt = (): Promise<string> => {
-      asked += 1;
-      return jwtOf("expiring", 4_000);
+    timers.enable({ apis: ["Date"], now: Date.now() });
+    const lifetimeMs = 4_000;
+    const issued: string[] = [];
+    const jwt = async (): Promise<string> => {
+      const next = await jwtOf("expiring", lifetimeMs);
+      issued.push(next);
+      return next;
     };
-    // Each JWT is replaced after half of its time, so the fourth comes after the end of the first.
-    await checkUninterrupted(await connect({ jwt }), "expiring", () => asked >= 4);
+    // The client replaces each JWT after half of its time. That time passes only once for each new JWT, so the newest one never expires.
+    let [seen, halves] = [0, 0];
+    await checkUninterrupted(await connect({ jwt }), "expiring", () => {
+      if (issued.length === seen) return false;
+      seen = issued.length;
+      timers.tick(lifetimeMs / 2);
+      return ++halves >= 4;
+    });
+    await assert.rejects(connect({ jwt: issued[0] ?? "" }), { reason: "CREDENTIALS_EXPIRED" });
   });
 
-  test("all streams continue with a renewed certificate when the former one expires", async () => {
+  test("all streams continue with a renewed certificate when the former one expires", async ({ mock: { timers } }) => {
     await setUp("renewed");
-    const renewed = await certificates.issue({ user: "renewed" });
-    const { quire, files, endMs } = await connectUntilSoon("renewed", 3_000);
+    // TLS checks a certificate by the real clock, so the certificate is valid for an hour, and `Date` jumps to shortly before its end.
+    const expiring = { user: "renewed", expiresInMs: HOUR_MS };
+    const startMs = Date.now();
+    const [files, unrenewed, renewed] = await Promise.all([
+      certificates.issue(expiring),
+      certificates.issue(expiring),
+      certificates.issue({ user: "renewed" }),
+    ]);
+    const endMs = Date.now() + HOUR_MS;
+    timers.enable({ apis: ["Date"], now: startMs + HOUR_MS - 2_000 });
+    const quire = await connect({ tls: { ...tls, ...files } });
     copyFileSync(renewed.keyFile, files.keyFile);
     copyFileSync(renewed.certFile, files.certFile);
-    await checkUninterrupted(quire, "renewed", () => Date.now() > endMs + 1_000);
+    await checkUninterrupted(quire, "renewed", () => {
+      const hasExpired = Date.now() >= endMs;
+      timers.setTime(endMs);
+      return hasExpired;
+    });
+    await assert.rejects(connect({ tls: { ...tls, ...unrenewed } }), { reason: "CREDENTIALS_EXPIRED" });
   });
 });
