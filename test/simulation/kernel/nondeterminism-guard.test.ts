@@ -33,6 +33,16 @@ for (const [name, use] of FORBIDDEN) {
   });
 }
 
+test("a real timer from before the run may read the clock", async () => {
+  const world = new World({ seed: 1 });
+  let nowMs = 0;
+  setTimeout(() => (nowMs = Date.now()));
+  const repeat = (): void => void (nowMs === 0 && world.after(0, "wait", repeat));
+  repeat();
+  await world.run(1);
+  assert.ok(nowMs > 0);
+});
+
 test("dates that do not depend on the current time can be created", async () => {
   const world = new World({ seed: 1 });
   world.after(1, "use", () => {

@@ -34,9 +34,10 @@ const UNCAUGHT = ["unhandledRejection", "uncaughtException"] as const;
 
 let isInstalled = false;
 let isActive = false;
+let isSuspended = false;
 
 function throwIfActive(what: string): void {
-  if (isActive) throw new Error(`${what} was called in a simulation; use the clock and random numbers of the ports (base/ports)`);
+  if (isActive && !isSuspended) throw new Error(`${what} was called in a simulation; use the clock and random numbers of the ports (base/ports)`);
 }
 
 /**
@@ -79,9 +80,15 @@ export function forbidNondeterminism(onUncaught: (error: unknown) => void): () =
   if (isActive) throw new Error("one simulation runs at a time in a process");
   if (!isInstalled) install();
   isActive = true;
+  isSuspended = false;
   for (const event of UNCAUGHT) process.on(event, onUncaught);
   return () => {
     for (const event of UNCAUGHT) process.off(event, onUncaught);
     isActive = false;
   };
+}
+
+/** Allows the functions between two turns of a run. Only foreign code runs then, such as a timer that a library has kept from an earlier test. */
+export function suspendGuard(suspends: boolean): void {
+  isSuspended = suspends;
 }

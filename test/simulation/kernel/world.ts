@@ -1,7 +1,7 @@
 import { assert } from "../../../src/base/assert.js";
 import type { Actor, SimEvent } from "../../../src/testing/kernel/event-queue.js";
 import { Timeline } from "../../../src/testing/kernel/timeline.js";
-import { forbidNondeterminism, real } from "./nondeterminism-guard.js";
+import { forbidNondeterminism, real, suspendGuard } from "./nondeterminism-guard.js";
 
 /** Events per turn of the real event loop. Between turns, Node handles signals. */
 const TURN_EVENTS = 256;
@@ -70,6 +70,7 @@ export class World extends Timeline {
    */
   #turn(running: Running): void {
     if (this.#running !== running) return;
+    suspendGuard(true);
     const next = (): void => this.#next(running);
     for (let left = Math.min(TURN_EVENTS, running.eventsLeft + 1); left > 0; left--) real.setImmediate(next);
     real.setImmediate(() => this.#turn(running));
@@ -77,6 +78,7 @@ export class World extends Timeline {
 
   #next(running: Running): void {
     if (this.#running !== running) return;
+    suspendGuard(false);
     const before = running.event;
     running.event = undefined;
     try {
