@@ -5,6 +5,7 @@ type Result = Extract<TestEvent, { type: "test:pass" | "test:fail" }>;
 
 const SLOWEST_FILES = 10;
 const SUMMARY = /^(tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) [\d.]+$/;
+const RUNNER_FRAMES = /\n +at .*node:(internal\/test_runner|async_hooks)[^)\n]*\)?/g;
 
 const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
 const indented = (text: string): string => text.replace(/^/gm, "    ");
@@ -33,7 +34,7 @@ export class TestReport {
   /** Returns whether tests ran, and all of them passed. */
   end(elapsedMs: number): boolean {
     const { passed, failed, skipped } = this.#counts;
-    console.log(`\nThe slowest of ${this.#files.length} files, which took ${seconds(elapsedMs)} together:`);
+    console.log(`\nThe run took ${seconds(elapsedMs)}. The slowest files:`);
     for (const { name, ms } of this.#files.sort((a, b) => b.ms - a.ms).slice(0, SLOWEST_FILES)) console.log(`${seconds(ms).padStart(10)}  ${name}`);
     for (const failure of this.#failures) console.log(`\n${failure}`);
     console.log(`\n${passed} passed, ${failed} failed, ${skipped} skipped`);
@@ -66,6 +67,6 @@ export class TestReport {
     // The failed subtest has been reported with its own error.
     if ("failureType" in error && error.failureType === "subtestsFailed" && this.#counts.failed > 0) return;
     this.#counts.failed += 1;
-    this.#failures.push(`✖ ${title}\n${indented(inspect(error.cause instanceof Object ? error.cause : error))}`);
+    this.#failures.push(`✖ ${title}\n${indented(inspect(error.cause instanceof Object ? error.cause : error).replace(RUNNER_FRAMES, ""))}`);
   }
 }

@@ -18,6 +18,15 @@ test("the links and source maps in the package lead to files of the package", ()
   assert.deepEqual([...links, ...sources], []);
 });
 
+test("the package contains every module that one of its modules imports", () => {
+  const modules = [...packed].filter((file) => /^dist\/.*\.c?js$/.test(file) && !file.includes("/assets/"));
+  assert.ok(modules.includes("dist/src/cli/quire.js"));
+  assert.deepEqual(
+    modules.flatMap((file) => missingTargets(file, /(?:from |import |import\(|require\(|new URL\()"(\.\.?\/[^"]+\.c?js)"/g)),
+    [],
+  );
+});
+
 test("the package contains exactly the Kafka codecs that its modules import", () => {
   const isCodec = (file: string): boolean => /^dist\/src\/kafka\/.*\/generated\/.*\.js$/.test(file);
   const modules = [...packed].filter((file) => /^src\/.*\.ts$/.test(file));

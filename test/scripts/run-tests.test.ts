@@ -38,7 +38,7 @@ test("files share a process, but each has its own hooks, and skipped tests are n
   assert.equal(status, 0, stdout);
   assert.match(stdout, /^before,one,afterEach,after,two,suite ended$/m);
   assert.match(stdout, /- three \(skipped: needs a tool\)/);
-  assert.match(stdout, /The slowest of 2 files.*\n.* s {2}test\/x\/[ab].test.ts\n/);
+  assert.match(stdout, /The slowest files:\n.* s {2}test\/x\/[ab].test.ts\n/);
   assert.match(stdout, / passed, 0 failed, 1 skipped\n$/);
 });
 
