@@ -10,7 +10,8 @@ const MAIN = fileURLToPath(new URL("../../scripts/bench/main.js", import.meta.ur
 const stagesOf = (table: Table | undefined): string[] => (table?.stages ?? []).filter(({ perByte = 0 }) => perByte > 0).map(({ stage }) => stage);
 
 test("the profile of a scenario shows time by stage, allocations and copies for the brokers and for each client", async () => {
-  const { stdout } = await promisify(execFile)(process.execPath, [MAIN, "end-to-end-1k", "--profile", "--warm-up", "2", "--seconds", "2", "--json"]);
+  // A low, steady rate. At full speed, the producer may wait for acknowledgements during a whole recording.
+  const { stdout } = await promisify(execFile)(process.execPath, [MAIN, "latency", "--smoke", "--profile", "--seconds", "12", "--json"]);
   const { processes } = JSON.parse(stdout) as Report;
   const [consumer, brokers, producer] = ["consumer 1", "mean of the brokers", "producer 1"].map((name) => processes.find((each) => each.name === name));
 
