@@ -15,6 +15,8 @@ export interface ClusterOptions {
   readonly flags?: readonly string[];
   /** Further flags for one broker. */
   readonly flagsOf?: (nodeId: number) => readonly string[];
+  /** Default: a folder that is removed with the cluster. */
+  readonly dataFolderOf?: (nodeId: number) => string;
   /** Whether the brokers serve their console, metrics and probes. Default: false. */
   readonly http?: boolean;
   /** Whether the brokers listen for Kafka clients. Default: false. */
@@ -94,7 +96,7 @@ export class InProcessCluster implements AsyncDisposable {
   }
 
   dataFolder(nodeId: number): string {
-    return path.join(this.folder, `broker-${nodeId}`);
+    return this.#options.dataFolderOf?.(nodeId) ?? path.join(this.folder, `broker-${nodeId}`);
   }
 
   /** Waits until the cluster has this number of brokers, and all replicas are complete. */

@@ -95,7 +95,7 @@ async function start(t: TestContext) {
     for (const each of disks) each.remove();
     rmSync(folder, { recursive: true });
   });
-  const cluster = await InProcessCluster.start({ flags, flagsOf: (nodeId) => ["--data-folder", join(folder, String(nodeId))] });
+  const cluster = await InProcessCluster.start({ flags, dataFolderOf: (nodeId) => join(folder, String(nodeId)) });
   await cluster.untilComplete();
   const quire = await cluster.connect({ deliveryTimeoutMs: DELIVERY_MS });
   const topic = quire.topic<Uint8Array>("filling");
