@@ -13,16 +13,16 @@ export interface TestSelection {
   readonly withSlow: boolean;
   /** The folder that contains the compiled folder `test`. Default: `dist`. */
   readonly folder?: string;
+  /** Only ends tests that hang. Default: 10 minutes. */
+  readonly timeoutMsPerFile?: number;
 }
 
 const DIST = fileURLToPath(new URL("../..", import.meta.url));
-/** Only ends tests that hang. */
-const TIMEOUT_MS_PER_FILE = 10 * 60_000;
 /** Many tests wait for timers or other processes, so one process for each core would leave the cores partly idle. */
 const PROCESSES = Math.min(availableParallelism() + 1, 8);
 
 /** Runs the tests and prints the report. Returns whether all passed. */
-export async function runTests({ parts, withSlow, folder = DIST }: TestSelection): Promise<boolean> {
+export async function runTests({ parts, withSlow, folder = DIST, timeoutMsPerFile = 10 * 60_000 }: TestSelection): Promise<boolean> {
   const files = testFilesIn(folder).filter((file) => (parts.length === 0 || parts.some((part) => file.includes(part))) && (withSlow || !isSlow(file)));
   if (files.length === 0) {
     console.error(parts.length === 0 ? "there are no tests" : `no path of a test contains ${parts.join(" or ")}`);
@@ -39,9 +39,9 @@ export async function runTests({ parts, withSlow, folder = DIST }: TestSelection
 
   const startMs = performance.now();
   const report = new TestReport({ namesEachTest: parts.length > 0 });
-  const programs = groupsOf(files).map((group) => writeProgram(group, { compiled: folder, scratch }));
+  const programs = groupsOf(files).map((group) => writeProgram(scratch, { files: compiledFiles(folder, group), timeoutMsPerFile }));
   // The longer limit also ends a process that a test has kept alive.
-  for await (const event of run({ files: programs, concurrency: PROCESSES, timeout: 1.5 * TIMEOUT_MS_PER_FILE })) report.add(event);
+  for await (const event of run({ files: programs, concurrency: PROCESSES, timeout: 1.5 * timeoutMsPerFile })) report.add(event);
   if (!withSlow) console.log("\ntest/system and *.slow.test.ts were left out; `npm test -- --all` includes them, as CI does.");
   return report.end(performance.now() - startMs);
 }
@@ -53,12 +53,12 @@ function testFilesIn(folder: string): string[] {
     .map((file) => `test/${file.replaceAll("\\", "/").replace(/\.js$/, ".ts")}`);
 }
 
+const compiledFiles = (folder: string, files: readonly string[]): Group["files"] =>
+  Object.fromEntries(files.map((file) => [file, join(folder, file.replace(/\.ts$/, ".js"))]));
+
 /** Writes the program that runs a group, and returns its path. The report shows that path if the process itself fails, so it names the first file. */
-function writeProgram(files: readonly string[], { compiled, scratch }: { compiled: string; scratch: string }): string {
-  const group: Group = {
-    files: Object.fromEntries(files.map((file) => [file, join(compiled, file.replace(/\.ts$/, ".js"))])),
-    timeoutMsPerFile: TIMEOUT_MS_PER_FILE,
-  };
+function writeProgram(scratch: string, group: Group): string {
+  const files = Object.keys(group.files);
   const program = join(scratch, `${files[0]}-and-${files.length - 1}-more.mjs`);
   mkdirSync(dirname(program), { recursive: true });
   writeFileSync(program, `import { runGroup } from ${JSON.stringify(new URL("run-group.js", import.meta.url))};\nrunGroup(${JSON.stringify(group)});\n`);

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { groupsOf } from "../../scripts/test/groups.js";
 
 /** Runs test files, which are given as their code, in one group. */
-function run(files: Record<string, string>) {
+function run(files: Record<string, string>, options = {}) {
   const folder = mkdtempSync(join(tmpdir(), "quire-runner-"));
   try {
     mkdirSync(join(folder, "test/x"), { recursive: true });
@@ -16,7 +16,7 @@ function run(files: Record<string, string>) {
       writeFileSync(join(folder, `test/x/${name}.test.js`), `import { after, afterEach, before, describe, test } from "node:test";\n${code}`);
     }
     const main = `import { runTests } from ${JSON.stringify(new URL("../../scripts/test/run-tests.js", import.meta.url))};
-      process.exitCode = (await runTests({ parts: [], withSlow: true, folder: ${JSON.stringify(folder)} })) ? 0 : 1;`;
+      process.exitCode = (await runTests({ parts: [], withSlow: true, ...${JSON.stringify({ folder, ...options })} })) ? 0 : 1;`;
     writeFileSync(join(folder, "main.js"), main);
     return spawnSync(process.execPath, [join(folder, "main.js")], { encoding: "utf8", env: { ...process.env, NODE_TEST_CONTEXT: undefined } });
   } finally {
@@ -50,12 +50,6 @@ test("no async hook follows the promises of a test", () => {
   assert.match(stdout, /^followed: false$/m);
 });
 
-test("the tests run without hooks on promises", { skip: !process.version.startsWith("v20.") && "checked for Node 20" }, () => {
-  const code = `import { executionAsyncResource } from "node:async_hooks";
-    test("t", async () => { await null; console.log("tracked:", executionAsyncResource() instanceof Promise); });`;
-  assert.match(run({ a: code }).stdout, /^tracked: false$/m);
-});
-
 test("each kind of failure is reported with its file, and the other files still run", () => {
   const failures = {
     thrown: `test("t", () => { throw new Error("thrown!"); });`,
@@ -75,7 +69,6 @@ test("each kind of failure is reported with its file, and the other files still 
 
 for (const [what, body] of Object.entries({
   "ends its process": "process.exit(0)",
-  "never ends": "new Promise(() => {})",
   "throws after its end": "void setTimeout(() => { throw new Error(); }, 50)",
 })) {
   test(`a test that ${what} fails the run`, () => {
@@ -84,6 +77,14 @@ for (const [what, body] of Object.entries({
     assert.match(stdout, /passed, [1-9]\d* failed/);
   });
 }
+
+test("a test that never ends fails the run, whether or not it keeps its process alive", () => {
+  for (const body of ["new Promise(() => {})", "new Promise(() => setInterval(() => {}, 100))"]) {
+    const { status, stdout } = run({ a: `test("t", () => ${body});` }, { timeoutMsPerFile: 500 });
+    assert.equal(status, 1, stdout);
+    assert.match(stdout, /0 passed, [1-9]\d* failed/);
+  }
+});
 
 test("groups stay within a folder, have even sizes, and follow the slow files", () => {
   const broker = Array.from({ length: 50 }, (_, at) => `test/broker/${100 + at}.test.ts`);
