@@ -50,10 +50,18 @@ export function runGroup({ files, timeoutMsPerFile }: Group): void {
       const uncaught = new Promise((_, reject) => {
         failFile = reject;
       });
-      await Promise.race([uncaught, runFile(t, file)]).finally(() => unfinished--);
+      t.signal.addEventListener("abort", () => {
+        if (--unfinished === 0) setTimeout(endLeakingProcess, timeoutMsPerFile).unref();
+      });
+      await Promise.race([uncaught, runFile(t, file)]);
     });
   }
   collectDeclarations();
+}
+
+function endLeakingProcess(): void {
+  console.error(`the tests have ended, but their process is kept alive by: ${process.getActiveResourcesInfo().join(", ")}`);
+  process.exit(1);
 }
 
 async function runFile(t: TestContext, file: string): Promise<void> {

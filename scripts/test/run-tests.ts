@@ -40,7 +40,7 @@ export async function runTests({ parts, withSlow, folder = DIST, timeoutMsPerFil
   const startMs = performance.now();
   const report = new TestReport({ namesEachTest: parts.length > 0 });
   const programs = groupsOf(files).map((group) => writeProgram(scratch, { files: compiledFiles(folder, group), timeoutMsPerFile }));
-  // The longer limit also ends a process that a test has kept alive.
+  // The longer limit also ends a process that is stuck in a loop.
   for await (const event of run({ files: programs, concurrency: PROCESSES, timeout: 1.5 * timeoutMsPerFile })) report.add(event);
   if (!withSlow) console.log("\ntest/system and *.slow.test.ts were left out; `npm test -- --all` includes them, as CI does.");
   return report.end(performance.now() - startMs);
