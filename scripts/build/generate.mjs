@@ -30,8 +30,8 @@ export async function writeKafkaCodecs() {
 
 /** Writes the descriptors that the reflection service sends. */
 export async function writeDescriptorSets() {
-  const [protocol, health] = ["dist/src/rpc/protocol.binpb", "dist/src/rpc/health.binpb"];
-  mkdirSync(dist("rpc"), { recursive: true });
+  const [protocol, health] = ["dist/src/protocols/grpc/protocol.binpb", "dist/src/protocols/grpc/health.binpb"];
+  mkdirSync(dist("protocols/grpc"), { recursive: true });
   await startTool("buf", ["build", "proto", "--path=proto/quire/v1", "--path=proto/google/rpc", `--output=${protocol}`]);
   await startTool("buf", ["build", "node_modules/grpc-health-check/proto", `--output=${health}`]);
   return [protocol, health];

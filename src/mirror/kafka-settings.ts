@@ -1,7 +1,7 @@
 /** Translates the settings of a Kafka topic that decide which records it keeps. */
 import { type NumberBounds, topicBounds } from "../base/topics/number-bounds.js";
 import type { TopicSettings } from "../client/index.js";
-import type { TopicConfigs } from "../kafka/client/topic-configs.js";
+import type { TopicConfigs } from "../protocols/kafka/client/topic-configs.js";
 
 /** `max.message.bytes` is not among them, because a converted batch can be larger than its original. */
 export const COPIED_CONFIGS = ["cleanup.policy", "retention.ms", "retention.bytes", "min.compaction.lag.ms", "delete.retention.ms"];

@@ -1,13 +1,13 @@
 import { createHash } from "node:crypto";
 import { QuireError } from "../base/errors.js";
 import { limits } from "../base/limits.js";
-import type { MetadataResponseTopic } from "../kafka/client/generated/metadata.js";
-import { commitGroupOffsets, fetchGroupOffsets, listGroups } from "../kafka/client/group-offsets.js";
-import type { KafkaCluster } from "../kafka/client/kafka-cluster.js";
-import { errorOf } from "../kafka/client/kafka-error.js";
-import { PartitionReader } from "../kafka/client/partition-reader.js";
-import { type TopicConfigs, topicConfigs } from "../kafka/client/topic-configs.js";
-import { ZERO_UUID } from "../kafka/protocol/empty-values.js";
+import type { MetadataResponseTopic } from "../protocols/kafka/client/generated/metadata.js";
+import { commitGroupOffsets, fetchGroupOffsets, listGroups } from "../protocols/kafka/client/group-offsets.js";
+import type { KafkaCluster } from "../protocols/kafka/client/kafka-cluster.js";
+import { errorOf } from "../protocols/kafka/client/kafka-error.js";
+import { PartitionReader } from "../protocols/kafka/client/partition-reader.js";
+import { type TopicConfigs, topicConfigs } from "../protocols/kafka/client/topic-configs.js";
+import { ZERO_UUID } from "../protocols/kafka/protocol/empty-values.js";
 import { COPIED_CONFIGS, settingsOfKafkaTopic } from "./kafka-settings.js";
 import type { MirroredGroups, MirrorSource, SourceTopic } from "./mirror-source.js";
 

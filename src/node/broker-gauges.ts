@@ -2,8 +2,8 @@ import type { LocalDataPlane } from "../broker/data-plane.js";
 import { ReplicationSurvey } from "../cluster/replication-survey.js";
 import type { ClusterView } from "../cluster/view.js";
 import type { PeerNetwork } from "../links/peer-network.js";
+import type { PublicServer } from "../protocols/grpc/server.js";
 import type { ReplicaManager } from "../replica/replica-ports.js";
-import type { PublicServer } from "../rpc/server.js";
 import type { BrokerContext } from "./broker-context.js";
 
 interface BrokerGaugesParts {

@@ -1,11 +1,11 @@
 import { limits } from "../base/limits.js";
+import { auditChanges } from "../protocols/grpc/security/audit-changes.js";
+import { authenticate } from "../protocols/grpc/security/authenticate.js";
+import { authorize } from "../protocols/grpc/security/authorize.js";
+import { enforceQuotas } from "../protocols/grpc/security/enforce-quotas.js";
+import { refusePlaintextSecrets } from "../protocols/grpc/security/refuse-plaintext-secrets.js";
+import { PublicServer } from "../protocols/grpc/server.js";
 import type { Routing } from "../routing/routing.js";
-import { auditChanges } from "../rpc/security/audit-changes.js";
-import { authenticate } from "../rpc/security/authenticate.js";
-import { authorize } from "../rpc/security/authorize.js";
-import { enforceQuotas } from "../rpc/security/enforce-quotas.js";
-import { refusePlaintextSecrets } from "../rpc/security/refuse-plaintext-secrets.js";
-import { PublicServer } from "../rpc/server.js";
 import type { BrokerContext } from "./broker-context.js";
 import { diskLimitsOf } from "./create-auto-balancer.js";
 import type { ClientGuards } from "./create-client-guards.js";

@@ -2,8 +2,8 @@ import type { LocalDataPlane } from "../broker/data-plane.js";
 import type { GroupCoordinator } from "../broker/groups/group-coordinator.js";
 import type { LocalView } from "../cluster/local-view.js";
 import { ForwardedCalls } from "../links/forwarded-calls.js";
+import { GrpcRemoteBroker } from "../protocols/grpc/grpc-remote-broker.js";
 import { createRouting, type Routing } from "../routing/routing.js";
-import { GrpcRemoteBroker } from "../rpc/grpc-remote-broker.js";
 import type { BrokerContext } from "./broker-context.js";
 import type { ControlPlane } from "./create-control-plane.js";
 

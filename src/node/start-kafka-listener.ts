@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import type { KafkaListener } from "../kafka/server/listener.js";
+import type { KafkaListener } from "../protocols/kafka/server/listener.js";
 import type { ReplicaManager } from "../replica/replica-ports.js";
 import type { Routing } from "../routing/routing.js";
 import type { BrokerContext } from "./broker-context.js";
@@ -21,7 +21,7 @@ export async function startKafkaListener(
 ): Promise<KafkaListener | undefined> {
   const { kafka, config, transport, logger, metrics, audit } = context;
   if (kafka === undefined) return undefined;
-  const { KafkaListener } = await import("../kafka/server/listener.js");
+  const { KafkaListener } = await import("../protocols/kafka/server/listener.js");
   const { logins, quotas } = guards;
   const { mode, allowPlaintext, administrators } = config.auth;
   const listener = new KafkaListener({

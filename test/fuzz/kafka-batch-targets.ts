@@ -1,8 +1,8 @@
 /** The parsers of Kafka's record batches, and the conversion of Quire's records to them. */
-import { offerKafkaBatch } from "../../src/kafka/records/offer-kafka-batch.js";
-import { RecordsToKafka } from "../../src/kafka/records/records-to-kafka.js";
+import { offerKafkaBatch } from "../../src/protocols/kafka/records/offer-kafka-batch.js";
+import { RecordsToKafka } from "../../src/protocols/kafka/records/records-to-kafka.js";
 import { kafkaToRecords, plainKafkaToRecords } from "../../src/wire/kafka-batches/kafka-to-records.js";
-import { kafkaRecords } from "../kafka/records/record-arbitraries.js";
+import { kafkaRecords } from "../protocols/kafka/records/record-arbitraries.js";
 import { kafkaBatch, type Packing, resealed } from "../support/kafka-records.js";
 import { samples, type Target } from "./target.js";
 

@@ -1,13 +1,20 @@
 /** The parsers of Kafka's protocol. */
 import fc from "fast-check";
 import { assignedPartitions, subscribedTopics } from "../../src/broker/kafka-groups/classic/consumer-bytes.js";
-import { committedBatches } from "../../src/kafka/client/committed-batches.js";
-import { toCopiedBatches } from "../../src/kafka/client/to-copied-batches.js";
-import { encodeRequest, encodeResponse, LENGTH_BYTES, readRequestBody, readRequestHeader, readResponseBody } from "../../src/kafka/protocol/headers.js";
-import { KafkaReader } from "../../src/kafka/protocol/reader.js";
-import { decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription } from "../kafka/consumer-protocol.js";
-import { ALL_CODECS } from "../kafka/protocol/generated/all-codecs.js";
-import { messageOf, versionsOf } from "../kafka/protocol/messages.js";
+import { committedBatches } from "../../src/protocols/kafka/client/committed-batches.js";
+import { toCopiedBatches } from "../../src/protocols/kafka/client/to-copied-batches.js";
+import {
+  encodeRequest,
+  encodeResponse,
+  LENGTH_BYTES,
+  readRequestBody,
+  readRequestHeader,
+  readResponseBody,
+} from "../../src/protocols/kafka/protocol/headers.js";
+import { KafkaReader } from "../../src/protocols/kafka/protocol/reader.js";
+import { decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription } from "../protocols/kafka/consumer-protocol.js";
+import { ALL_CODECS } from "../protocols/kafka/protocol/generated/all-codecs.js";
+import { messageOf, versionsOf } from "../protocols/kafka/protocol/messages.js";
 import { kafkaBatch, kafkaRecord, resealed } from "../support/kafka-records.js";
 import { samples, type Target } from "./target.js";
 

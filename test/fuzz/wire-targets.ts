@@ -9,8 +9,8 @@ import { completenessReportCodec, completenessRequestCodec } from "../../src/lin
 import { decodePeerMessage, encodePeerMessage, parcelsOf } from "../../src/links/peer-message-codec.js";
 import { SnapshotAssembler } from "../../src/links/snapshot-assembler.js";
 import { recordCodec } from "../../src/node/record-codec.js";
-import { decodePageToken, encodePageToken } from "../../src/rpc/page-token.js";
-import { jobToken, parseJobToken } from "../../src/rpc/queues/job-token.js";
+import { decodePageToken, encodePageToken } from "../../src/protocols/grpc/page-token.js";
+import { jobToken, parseJobToken } from "../../src/protocols/grpc/queues/job-token.js";
 import { readBatch, readStatus, writeBatch, writeStatusFields } from "../../src/wire/codecs/batch-codec.js";
 import { fetchRequestCodec, fetchResponseCodec } from "../../src/wire/codecs/fetch-codec.js";
 import { produceRequestCodec, produceResponseCodec } from "../../src/wire/codecs/produce-codec.js";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KIB } from "../../src/base/limits.js";
-import type { FetchRequest } from "../../src/kafka/client/generated/fetch.js";
-import type { KafkaCluster } from "../../src/kafka/client/kafka-cluster.js";
 import { kafkaSource } from "../../src/mirror/kafka-source.js";
+import type { FetchRequest } from "../../src/protocols/kafka/client/generated/fetch.js";
+import type { KafkaCluster } from "../../src/protocols/kafka/client/kafka-cluster.js";
 import { FakeClock } from "../support/fake-clock.js";
 import { kafkaBatch, kafkaRecord } from "../support/kafka-records.js";
 

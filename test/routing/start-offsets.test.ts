@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { QuireError } from "../../src/base/errors.js";
-import { startEdge } from "../rpc/edge-fixture.js";
+import { startEdge } from "../protocols/grpc/edge-fixture.js";
 import type { Stream } from "../support/stubs.js";
 
 const LATEST = { named: 2 };

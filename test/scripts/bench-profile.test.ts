@@ -18,7 +18,7 @@ const built = (path: string): URL => new URL(`../../src/${path}`, import.meta.ur
 const ARRIVAL = ["write npm:@grpc/grpc-js/stream-decoder.js", "onStreamRead node:internal/stream_base_commons"];
 
 test("the innermost function with a rule gives the stage, and shared code belongs to its caller", () => {
-  const produce = ["produce broker/write/produce.ts", "receive rpc/produce-stream.ts", ...ARRIVAL];
+  const produce = ["produce broker/write/produce.ts", "receive protocols/grpc/produce-stream.ts", ...ARRIVAL];
   const cached = ["copy node:buffer", "frame storage/cache/tail-ring.ts", "read storage/segments/segmented-log.ts"];
   const expected: [string, string[]][] = [
     ["receive", ["concat node:buffer", ...ARRIVAL]],
@@ -30,8 +30,8 @@ test("the innermost function with a rule gives the stage, and shared code belong
     ["read", [...cached, "next broker/read/cursor.ts"]],
     ["apply", [...cached, "apply replica/applier.ts", "step replica/core-runner.ts"]],
     ["append", ["mergeRecords broker/merge/merge-records.ts", "synced replica/replica.ts"]],
-    ["answer", ["#flush rpc/produce-stream.ts"]],
-    ["send", ["writev", "writevGeneric node:internal/stream_base_commons", "#flush rpc/produce-stream.ts"]],
+    ["answer", ["#flush protocols/grpc/produce-stream.ts"]],
+    ["send", ["writev", "writevGeneric node:internal/stream_base_commons", "#flush protocols/grpc/produce-stream.ts"]],
     ["append", ["writeBuffers", "writev node:fs", "#write storage/disk/node-files.ts"]],
     ["other code", ["listOnTimeout node:internal/timers"]],
   ];

@@ -28,7 +28,7 @@ test("the package contains every module that one of its modules imports", () => 
 });
 
 test("the package contains exactly the Kafka codecs that its modules import", () => {
-  const isCodec = (file: string): boolean => /^dist\/src\/kafka\/.*\/generated\/.*\.js$/.test(file);
+  const isCodec = (file: string): boolean => /^dist\/src\/protocols\/kafka\/.*\/generated\/.*\.js$/.test(file);
   const modules = [...packed].filter((file) => /^src\/.*\.ts$/.test(file));
   const imported = modules.flatMap((file) =>
     [...readFileSync(file, "utf8").matchAll(/from "(\.[^"]+)"/g)].map(([, path = ""]) => posix.join("dist", posix.dirname(file), path)),

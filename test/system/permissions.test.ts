@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { QuireError } from "../../src/base/errors.js";
 import type { Quire } from "../../src/client/index.js";
-import { methodTable } from "../../src/rpc/security/method-table.js";
+import { methodTable } from "../../src/protocols/grpc/security/method-table.js";
 import { fromStatus } from "../../src/wire/status.js";
 import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { type Message, Stubs } from "../support/stubs.js";

@@ -33,19 +33,19 @@ const RULES: readonly Rule[] = [
   ["garbage collection", /^$/, /^\(garbage collector\)$/],
   ["Node's native code", /^$/, /^\(program\)$/],
   ["load", /^(bench\/(?!probes)|scripts\/bench\/(?!profile))/],
-  ["queues", /^(broker|routing|rpc)\/queues\/|^client\/queue\//],
-  ["transactions", /^(broker|routing|rpc)\/transactions\/|^client\/transaction\//],
+  ["queues", /^(broker|routing|protocols\/grpc)\/queues\/|^client\/queue\//],
+  ["transactions", /^(broker|routing|protocols\/grpc)\/transactions\/|^client\/transaction\//],
   ["decode", /^(wire\/codecs|links)\/[\w-]+-codec\.ts$/, /^(read|decode|deserialize)/],
   ["decode", /^client\/(read\/received-record|compression\/body-decompressor)/],
   ["encode", /^(wire\/codecs|links)\/[\w-]+-codec\.ts$/, /^(write|encode|serialize)/],
   ["encode", /^client\/(produce\/outgoing-batch|compression\/batch-compressor)/],
-  ["check", /^(broker\/(write\/check-batch|producers\/)|rpc\/(validate|security\/)|security\/)/],
-  ["answer", /^(rpc\/produce-stream|broker\/write\/produce)\.ts$/, /answer|success|refusal|flush|settle/i],
-  ["answer", /^(rpc\/append-answer|replica\/(waiting-proposals|pending-requests))/],
-  ["receive", /^(rpc\/produce-stream|links\/incoming-stream)/],
+  ["check", /^(broker\/(write\/check-batch|producers\/)|protocols\/grpc\/(validate|security\/)|security\/)/],
+  ["answer", /^(protocols\/grpc\/produce-stream|broker\/write\/produce)\.ts$/, /answer|success|refusal|flush|settle/i],
+  ["answer", /^(protocols\/grpc\/append-answer|replica\/(waiting-proposals|pending-requests))/],
+  ["receive", /^(protocols\/grpc\/produce-stream|links\/incoming-stream)/],
   ["receive", /^links\//, /^#?(received|onMessage)/],
   ["apply", /^(replica\/applie[rd]|broker\/partition\/partition-(state|snapshot))/],
-  ["read", /^(broker\/(read\/|readable-range)|rpc\/(subscri|fetch)|routing\/fetch|client\/(read|consume)\/)/],
+  ["read", /^(broker\/(read\/|readable-range)|protocols\/grpc\/(subscri|fetch)|routing\/fetch|client\/(read|consume)\/)/],
   // Both replication and consumers read the log, so reads belong to their callers. Appends to the cache have a caller in storage.
   ["append", /^storage\/(?!cache\/|disk\/direct-read|segments\/(log-read|segment-walk|segmented-log))/],
   ["append", /^storage\//, /append/i],
@@ -58,7 +58,7 @@ const RULES: readonly Rule[] = [
 
 /** For stacks that no rule fits: callbacks of Node for sockets and files, before they reach code with a rule. */
 const LAST_RESORTS: readonly Rule[] = [
-  ["receive", /^(npm:@grpc\/|node:internal\/(stream_base_commons|streams\/readable|http2\/)|rpc\/server-stream)/],
+  ["receive", /^(npm:@grpc\/|node:internal\/(stream_base_commons|streams\/readable|http2\/)|protocols\/grpc\/server-stream)/],
   ["append", /^(storage\/|node:(internal\/)?fs)/],
 ];
 

@@ -4,12 +4,12 @@ import { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
 import { holdProcess, systemClock } from "../../base/system-ports.js";
 import type { Quire } from "../../client/index.js";
-import type { KafkaAccess } from "../../kafka/client/kafka-brokers.js";
-import { KafkaCluster } from "../../kafka/client/kafka-cluster.js";
-import type { SaslLogin } from "../../kafka/client/sasl-login.js";
 import { kafkaSource } from "../../mirror/kafka-source.js";
 import { type Side, sideError } from "../../mirror/mirror-context.js";
 import type { MirrorSource } from "../../mirror/mirror-source.js";
+import type { KafkaAccess } from "../../protocols/kafka/client/kafka-brokers.js";
+import { KafkaCluster } from "../../protocols/kafka/client/kafka-cluster.js";
+import type { SaslLogin } from "../../protocols/kafka/client/sasl-login.js";
 import type { ChosenCluster } from "../access/choose-cluster.js";
 
 export interface KafkaSides {

@@ -7,7 +7,7 @@ import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../src/base/t
 import { ClassicMembership } from "../../../src/broker/kafka-groups/classic/classic-membership.js";
 import { kafkaCoordinatorOf } from "../../../src/broker/kafka-groups/kafka-groups-port.js";
 import { OpenTransactions } from "../../../src/broker/transactions/participant/open-transactions.js";
-import { encodeAssignment, encodeSubscription } from "../../kafka/consumer-protocol.js";
+import { encodeAssignment, encodeSubscription } from "../../protocols/kafka/consumer-protocol.js";
 import { settle } from "../../support/fake-clock.js";
 import { FakeReplica } from "../../support/fake-replica.js";
 import { fixture } from "../fixture.js";

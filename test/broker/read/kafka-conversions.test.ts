@@ -6,7 +6,7 @@ import { KIB, MIB } from "../../../src/base/limits.js";
 import { BodyFormat, type Frame } from "../../../src/base/records/frame.js";
 import { Compression } from "../../../src/base/records/record-batch.js";
 import type { FetchRequest, FetchResult } from "../../../src/broker/data-plane-port.js";
-import { offerKafkaBatch } from "../../../src/kafka/records/offer-kafka-batch.js";
+import { offerKafkaBatch } from "../../../src/protocols/kafka/records/offer-kafka-batch.js";
 import { countDiskReads } from "../../support/count-disk-reads.js";
 import { type BatchOptions, type KafkaRecord, kafkaBatch, kafkaRecord } from "../../support/kafka-records.js";
 import { AT, CompactedCluster } from "../compaction/compacted-cluster.js";

@@ -10,7 +10,7 @@ export const brokerMutants: readonly Mutant[] = [
     ["broker/read/cursor.js", "const through = this.#lastReadableIndex(replica);", "const through = replica.log.lastIndex;"],
   ),
   leftTo(
-    "test/rpc/produce-stream.test.ts",
+    "test/protocols/grpc/produce-stream.test.ts",
     mutant("the broker accepts batches of a run after a refused one", ["routing/runs.js", "if (run.isBroken)", "if (false)"]),
   ),
   leftTo(

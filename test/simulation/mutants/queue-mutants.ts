@@ -56,7 +56,7 @@ const inState: readonly Mutant[] = [
 ];
 
 const inLeases: readonly Mutant[] = [
-  mutant("a dead worker counts as one that has left", ["rpc/queues/work-stream.js", "this.#stop(false);", "this.#stop(true);"]),
+  mutant("a dead worker counts as one that has left", ["protocols/grpc/queues/work-stream.js", "this.#stop(false);", "this.#stop(true);"]),
   mutant("a worker is not reminded of leases that it has not received", [
     "broker/queues/dispatch/reminders.js",
     "taker.remind({ partition, leaseId, offsets });",
@@ -76,7 +76,7 @@ const inLeases: readonly Mutant[] = [
     ["client/queue/job-runner.js", "!lease.source.isConfirmed(nowMs) || ", ""],
     ["client/queue/held-jobs.js", " || !source.isConfirmed(nowMs)", ""],
   ),
-  leftTo(LEASE_SCENARIOS, mutant("leases are not renewed", ["rpc/queues/work-stream.js", "queue.renew(this.workerId);", ""])),
+  leftTo(LEASE_SCENARIOS, mutant("leases are not renewed", ["protocols/grpc/queues/work-stream.js", "queue.renew(this.workerId);", ""])),
   leftTo(LEASE_SCENARIOS, mutant("a new leader adds no grace period", [WATCH, "leaseMs + GRACE_MS", "leaseMs"])),
   leftTo(
     LEASE_SCENARIOS,

@@ -1,0 +1,96 @@
+import { type CallContext, maySee } from "../../base/call-context.js";
+import { QuireError } from "../../base/errors.js";
+import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
+import { backupLimits } from "../../base/limits.js";
+import { metadataNotRead } from "../../base/refusals.js";
+import type { CopyTarget } from "../../broker/copies/copies-port.js";
+import type { FinishedJobs } from "../../broker/queues/state/queue-steps.js";
+import * as commits from "../../routing/transactions/pause-commits.js";
+import type * as messages from "../../wire/messages/backup-messages.js";
+import type { Empty, Init } from "../../wire/messages/messages.js";
+import type { Edge } from "./edge.js";
+import { parseDeadLetter } from "./parse-dead-letter.js";
+import { count, integer, offsetField, partitionNumber, refuseField, required, topicName } from "./validate.js";
+
+export async function pauseCommits(edge: Edge, request: messages.PauseCommitsRequest, context: CallContext): Promise<Init<messages.PauseCommitsResponse>> {
+  const pauseMs = integer(request.pauseMs, "pause_ms", 1, backupLimits.pauseMsMax);
+  checkLevel(edge);
+  return { token: await commits.pauseCommits(edge, pauseMs, context) };
+}
+
+export async function resumeCommits(edge: Edge, { token }: messages.ResumeCommitsRequest, context: CallContext): Promise<Init<messages.ResumeCommitsResponse>> {
+  checkLevel(edge);
+  return { undisturbed: (await commits.resumeCommits(edge, context)) === token && token !== "" };
+}
+
+export async function capturePartitions(
+  edge: Edge,
+  request: messages.CapturePartitionsRequest,
+  context: CallContext,
+): Promise<Init<messages.CapturePartitionsResponse>> {
+  count(request.partitions, "partitions", 1, backupLimits.partitionsAtOnce);
+  const wanted = request.partitions.map((each, at) => parsePartition(each, `partitions[${at}]`));
+  checkLevel(edge);
+  const captured = await Promise.all(wanted.map((at) => edge.dataPlane.backup.capture(at)));
+  const partitions = captured.map((each) => ({ ...each, groups: each.groups.filter(({ group }) => maySee(context, "group", group)) }));
+  return { partitions, timeMs: Math.ceil(edge.time.now().latestMs) };
+}
+
+export async function captureJobs(edge: Edge, request: messages.CaptureJobsRequest): Promise<Init<messages.CaptureJobsResponse>> {
+  const [group, partition] = parseQueue(request);
+  const from = offsetField(request.offset, "offset");
+  checkLevel(edge);
+  const { finished, deadLetters, next } = await edge.dataPlane.backup.captureJobs(group, partition, from, request);
+  return { finished: finished.map(([first, to]) => ({ from: first, to })), deadLetters, nextOffset: next };
+}
+
+export async function restoreJobs(edge: Edge, request: messages.RestoreJobsRequest): Promise<Empty> {
+  const [group, partition] = parseQueue(request);
+  const jobs = parseJobs(request);
+  checkLevel(edge);
+  await edge.dataPlane.backup.restoreJobs(group, partition, jobs);
+  return {};
+}
+
+export async function exportBatches(edge: Edge, request: messages.ExportBatchesRequest, context: CallContext): Promise<Init<messages.ExportBatchesResponse>> {
+  const at = parsePartition(required(request.partition, "partition"), "partition");
+  const offset = offsetField(request.offset, "offset");
+  const endOffset = integer(request.endOffset, "end_offset", offset, Number.MAX_SAFE_INTEGER);
+  checkLevel(edge);
+  return await edge.dataPlane.backup.export(at, { offset, endOffset, carried: request.carried, withHidden: request.withHidden }, context.signal);
+}
+
+const parsePartition = ({ topic, topicId, partition }: messages.BackupPartition, field: string): CopyTarget => ({
+  topic: topicName(topic, `${field}.topic`),
+  topicId,
+  partition: partitionNumber(partition, `${field}.partition`),
+});
+
+const parseQueue = ({ queueId, partition }: Pick<messages.CaptureJobsRequest, "queueId" | "partition">): [group: number, partition: number] => [
+  integer(queueId, "queue_id", 1, Number.MAX_SAFE_INTEGER),
+  partitionNumber(partition, "partition"),
+];
+
+function parseJobs(request: messages.RestoreJobsRequest): FinishedJobs {
+  count(request.finished, "finished", 0, backupLimits.rangesAtOnce);
+  count(request.deadLetters, "dead_letters", 0, backupLimits.deadLettersAtOnce);
+  const finished = request.finished.map(({ from, to }, at): [number, number] => [
+    integer(from, `finished[${at}].from`, request.finished[at - 1]?.to ?? 0, Number.MAX_SAFE_INTEGER),
+    integer(to, `finished[${at}].to`, from + 1, Number.MAX_SAFE_INTEGER),
+  ]);
+  const deadLetters = request.deadLetters.map((letter, at) => {
+    const { offset } = letter;
+    const field = `dead_letters[${at}]`;
+    if (!finished.some(([from, to]) => from <= offset && offset < to)) refuseField(`${field}.offset`, `is ${offset}`, "it must be in a range of finished");
+    return parseDeadLetter(letter, field);
+  });
+  return { finished, deadLetters };
+}
+
+/** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
+function checkLevel({ view: { featureLevel, ready, self } }: Edge): void {
+  if (featureLevel >= OPERATIONS_LEVEL) return;
+  if (!ready) throw metadataNotRead(self);
+  const message = `backups need feature level ${OPERATIONS_LEVEL}, and the cluster has ${featureLevel}; upgrade every broker, and run quire cluster upgrade`;
+  throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel } });
+}

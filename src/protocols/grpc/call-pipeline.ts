@@ -1,0 +1,125 @@
+import type { handleBidiStreamingCall, handleServerStreamingCall, handleUnaryCall } from "@grpc/grpc-js";
+import { type CallContext, countdown } from "../../base/call-context.js";
+import { QuireError } from "../../base/errors.js";
+import { toServiceError } from "../../wire/status.js";
+import { ActiveCall } from "./active-call.js";
+import { answerOf, type Edge } from "./edge.js";
+import { BidiStream, ServerStream } from "./server-stream.js";
+
+/**
+ * A function that runs for every call, unary or stream, before the handler of the call. It may throw a `QuireError` to refuse the call, return a promise to
+ * delay it, and use `ActiveCall.onEnd` to learn how the call ends.
+ */
+export type CallStep = (call: ActiveCall) => void | Promise<void>;
+
+export interface UnaryOptions {
+  /** The time until the deadline if the client has set none. */
+  readonly deadlineMs: number;
+  /** Whether the call changes something. Its outcome is then unknown if the deadline passes. */
+  readonly writes: boolean;
+}
+
+/**
+ * The time that a call continues after its deadline. The data plane has the same deadline, and can then still answer with a more precise error. Has no effect
+ * if the client has set the deadline, because grpc-js then ends the call at the deadline.
+ */
+const OVERTIME_MS = 200;
+
+/**
+ * Makes gRPC handlers from the functions and streams that implement the public services. Every call gets a `CallContext` and passes the same steps. Any error
+ * becomes a status with details.
+ */
+export class CallPipeline {
+  readonly #edge: Pick<Edge, "clock" | "logger">;
+  readonly #steps: readonly CallStep[];
+  readonly #streams = new Set<{ shutdown(reason: QuireError): void }>();
+  #isClosed = false;
+
+  constructor(edge: Pick<Edge, "clock" | "logger">, steps: readonly CallStep[]) {
+    this.#edge = edge;
+    this.#steps = steps;
+  }
+
+  get openStreams(): number {
+    return this.#streams.size;
+  }
+
+  unary<Request, Answer>(
+    { deadlineMs, writes }: UnaryOptions,
+    handle: (request: Request, context: CallContext) => Promise<Answer>,
+  ): handleUnaryCall<Request, Answer> {
+    return (call, callback) => {
+      const { clock } = this.#edge;
+      const clientMs = Number(call.getDeadline()) - clock.wallMs();
+      const remainingMs = countdown(clock, Number.isFinite(clientMs) ? clientMs : deadlineMs);
+      const active = new ActiveCall(call, { isStream: false, request: call.request, remainingMs });
+      const timer = clock.after(remainingMs() + OVERTIME_MS, () => active.end(overdue(writes)));
+      active.onEnd((error) => {
+        timer.cancel();
+        if (error !== undefined) callback(toServiceError(error));
+      });
+      call.on("cancelled", () => active.cancel());
+      this.#run(active, () => handle(active.request as Request, active.context)).then(
+        (answer) => {
+          if (active.hasEnded) return;
+          active.answer = answer;
+          active.end();
+          callback(null, answer);
+        },
+        (thrown: unknown) => {
+          if (!active.hasEnded) active.end(answerOf(thrown, this.#edge));
+        },
+      );
+    };
+  }
+
+  serverStream<Request, Response>(open: (stream: ServerStream<Response>, request: Request) => void): handleServerStreamingCall<Request, Response> {
+    return (call) => {
+      const active = new ActiveCall(call, { ...STREAM, request: call.request });
+      this.#open(active, new ServerStream(call, active, this.#edge), (stream) => open(stream, active.request as Request));
+    };
+  }
+
+  bidi<Request, Response>(open: (stream: BidiStream<Request, Response>) => void): handleBidiStreamingCall<Request, Response> {
+    return (call) => {
+      const active = new ActiveCall(call, STREAM);
+      this.#open(active, new BidiStream(call, active, this.#edge), open);
+    };
+  }
+
+  /** Refuses new streams and ends the open ones. Unary calls continue. */
+  closeStreams(): void {
+    this.#isClosed = true;
+    for (const stream of [...this.#streams]) stream.shutdown(shuttingDown());
+  }
+
+  #open<Stream extends ServerStream<never>>(active: ActiveCall, stream: Stream, open: (stream: Stream) => void): void {
+    if (this.#isClosed) return stream.fail(shuttingDown());
+    this.#streams.add(stream);
+    active.onEnd(() => this.#streams.delete(stream));
+    this.#run(active, async () => open(stream)).catch((thrown: unknown) => stream.fail(thrown));
+  }
+
+  /** Runs the steps and then the handler. The handler starts in the same turn of the event loop, unless a step returns a promise. */
+  async #run<Answer>(active: ActiveCall, handle: () => Promise<Answer>): Promise<Answer> {
+    for (const step of this.#steps) {
+      const waiting = step(active);
+      if (waiting === undefined) continue;
+      await waiting;
+      active.context.signal.throwIfAborted();
+    }
+    const answer = await handle();
+    if (active.beforeAnswer !== undefined && !active.hasEnded) await active.beforeAnswer(answer);
+    return answer;
+  }
+}
+
+const STREAM = { isStream: true, remainingMs: () => Number.POSITIVE_INFINITY } as const;
+
+export const shuttingDown = (): QuireError =>
+  new QuireError("SHUTTING_DOWN", "this broker is shutting down; its partitions move to other brokers", { retryAfterMs: 100 });
+
+const overdue = (writes: boolean): QuireError =>
+  writes
+    ? new QuireError("WRITE_OUTCOME_UNKNOWN", "there was no result before the deadline; the request may or may not have been carried out")
+    : new QuireError("DEADLINE", "there was no result before the deadline; try again, or set a later deadline");

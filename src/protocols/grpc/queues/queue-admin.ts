@@ -1,0 +1,97 @@
+/** The RPCs about queue groups as a whole. */
+
+import { type CallContext, maySee } from "../../../base/call-context.js";
+import { checkQueueNumbers, QUEUE_NUMBERS, type QueueSettings } from "../../../base/queues/queue-settings.js";
+import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
+import { allAnswered, askPartitions } from "../../../routing/queues/peer-requests.js";
+import * as routing from "../../../routing/queues/queue-groups.js";
+import { checkReady } from "../../../routing/topics.js";
+import type { Empty, Init } from "../../../wire/messages/messages.js";
+import type * as messages from "../../../wire/messages/queue-messages.js";
+import type { Edge } from "../edge.js";
+import { ListPage } from "../list-page.js";
+import { stepRefusal } from "../security/authorize-step.js";
+import { streamSteps } from "../security/method-table.js";
+import { count, groupName, integer, topicName } from "../validate.js";
+import { newestQueueNamed, queueNamed } from "./queue-fields.js";
+
+const GROUPS_PER_PAGE = 100;
+const RENEWALS_MAX = 10_000;
+const SETTING_NAMES = [...Object.keys(QUEUE_NUMBERS), "orderByKey", "holdKeys", "deadLetterTopic", "discardExpired", "strict", "paused"];
+
+export async function configureQueue(
+  edge: Edge,
+  request: messages.ConfigureQueueRequest,
+  context: CallContext,
+): Promise<Init<messages.ConfigureQueueResponse>> {
+  const given = Object.entries(request.settings ?? {}).filter(([name, value]) => SETTING_NAMES.includes(name) && value !== undefined);
+  const settings: Partial<QueueSettings> = Object.fromEntries(given);
+  checkQueueNumbers(settings);
+  const group = await routing.configureQueue(
+    edge,
+    {
+      topic: topicName(request.topic, "topic"),
+      name: groupName(request.group, "group"),
+      create: request.mustExist ? undefined : request.fromLatest ? "latest" : "earliest",
+      settings,
+    },
+    context,
+  );
+  return { queue: queueMessage(group) };
+}
+
+export async function describeQueue(edge: Edge, request: messages.DescribeQueueRequest, context: CallContext): Promise<Init<messages.DescribeQueueResponse>> {
+  const [queue] = await withStatus(edge, [await queueNamed(edge, request, context)], context);
+  return { queue };
+}
+
+export async function listQueues(edge: Edge, request: messages.ListQueuesRequest, context: CallContext): Promise<Init<messages.ListQueuesResponse>> {
+  const { topic, group } = request;
+  if (topic !== "") topicName(topic, "topic");
+  if (group !== "") groupName(group, "group");
+  integer(request.pageSize, "page_size", 0, GROUPS_PER_PAGE);
+  const page = new ListPage(request, `${topic} ${group}`);
+  checkReady(edge.view);
+  const named = edge.queues.view.groups().filter((info) => (topic === "" || info.topic === topic) && (group === "" || info.name === group));
+  const selected = named.filter((info) => maySee(context, "topic", info.topic) && maySee(context, "group", info.name));
+  const { items, nextPageToken } = page.ofNames(
+    selected,
+    (info) => `${info.topic} ${info.name}`,
+    () => 0,
+  );
+  return { queues: await withStatus(edge, items, context), nextPageToken };
+}
+
+export async function deleteQueue(edge: Edge, { topic, group }: messages.DeleteQueueRequest, context: CallContext): Promise<Empty> {
+  await routing.changeQueues(edge, { kind: "delete-queue", topic: topicName(topic, "topic"), name: groupName(group, "group") }, context);
+  return {};
+}
+
+export async function drainQueue(edge: Edge, request: messages.DrainQueueRequest, context: CallContext): Promise<Init<messages.DrainQueueResponse>> {
+  const group = await newestQueueNamed(edge, request, context);
+  // An empty request first, so that a partition without a leader refuses the call before anything is discarded.
+  allAnswered(await askPartitions(edge, routing.forPartitions(edge, group, { kind: "begin" }), context));
+  const counts = allAnswered(await askPartitions(edge, routing.forPartitions(edge, group, { kind: "drain" }), context));
+  return { discarded: counts.reduce((sum, discarded) => sum + discarded, 0) };
+}
+
+export async function renewLeases(edge: Edge, { workers }: messages.RenewLeasesRequest, context: CallContext): Promise<Empty> {
+  count(workers, "workers", 1, RENEWALS_MAX);
+  const { queues } = edge;
+  for (const worker of workers) {
+    if (queues.view.group(worker.queueId) === undefined || stepRefusal(context, streamSteps.Work.open, worker, edge) !== undefined) continue;
+    queues.queue(worker.queueId).renew(worker.workerId);
+  }
+  return {};
+}
+
+const queueMessage = ({ id, topic, name, settings }: QueueGroupInfo): Init<messages.QueueMessage> => ({ id, topic, group: name, settings });
+
+async function withStatus(edge: Edge, groups: readonly QueueGroupInfo[], context: CallContext): Promise<Init<messages.QueueMessage>[]> {
+  const reports = await routing.reportQueues(edge, groups, context);
+  return groups.map((group, at) => {
+    const report = reports[at];
+    const unreportedPartitions = Math.max(0, (edge.view.topic(group.topic)?.partitions ?? 0) - (report?.partitions.length ?? 0));
+    return { ...queueMessage(group), status: { ...report, unreportedPartitions } };
+  });
+}

@@ -1,0 +1,40 @@
+/** Checks of the fields that several requests about queue groups have. */
+
+import type { CallContext } from "../../../base/call-context.js";
+import { queueLimits } from "../../../base/limits.js";
+import type { Settlement } from "../../../broker/queues/queues-port.js";
+import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
+import { catchUpWithTopic } from "../../../routing/newest-topic.js";
+import { findQueue } from "../../../routing/queues/queue-groups.js";
+import { type JobResult, OUTCOMES } from "../../../wire/messages/queue-messages.js";
+import type { Edge } from "../edge.js";
+import { groupName, integer, integerOr, refuseField, topicName } from "../validate.js";
+
+export interface QueueName {
+  readonly topic: string;
+  readonly group: string;
+}
+
+export const queueNamed = (edge: Edge, { topic, group }: QueueName, context: CallContext, create?: "earliest"): Promise<QueueGroupInfo> =>
+  findQueue(edge, topicName(topic, "topic"), groupName(group, "group"), context, create);
+
+/** Like `queueNamed`, for requests about jobs, which must reach the present group of that name and all of its partitions. */
+export async function newestQueueNamed(edge: Edge, name: QueueName, context: CallContext): Promise<QueueGroupInfo> {
+  groupName(name.group, "group");
+  await catchUpWithTopic(edge, topicName(name.topic, "topic"), context);
+  return await queueNamed(edge, name, context);
+}
+
+export const queueIdField = (value: number, field: string): number => integer(value, field, 1, Number.MAX_SAFE_INTEGER);
+
+export const leaseMsField = (value: number, field: string, otherwise: number): number =>
+  integerOr(value, field, queueLimits.leaseMsMin, queueLimits.leaseMsMax, otherwise);
+
+/** @param field the path of the message */
+export function resultFields(result: Omit<JobResult, "token">, field: string): Pick<Settlement, "outcome" | "error" | "delayMs" | "progress"> {
+  const { error, progress } = result;
+  const outcome = OUTCOMES[result.outcome] ?? refuseField(`${field}.outcome`, `is ${result.outcome}`, `use a value from 0 to ${OUTCOMES.length - 1}`);
+  if (progress !== undefined && !(progress >= 0 && progress <= 1)) refuseField(`${field}.progress`, `is ${progress}`, "it must be from 0 to 1");
+  const delayMs = integer(result.delayMs, `${field}.delay_ms`, 0, queueLimits.delayMs);
+  return { outcome, error: error.slice(0, queueLimits.errorLength), delayMs, progress };
+}

@@ -1,0 +1,105 @@
+/** Take and Settle, for workers without a stream. */
+
+import { type CallContext, countdown } from "../../../base/call-context.js";
+import { QuireError } from "../../../base/errors.js";
+import { limits, queueLimits } from "../../../base/limits.js";
+import type { LeaseDelivery, PartitionRequest, Verdict } from "../../../broker/queues/queues-port.js";
+import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
+import { askPartitions } from "../../../routing/queues/peer-requests.js";
+import { take as takeLeases } from "../../../routing/queues/take.js";
+import { RecordsCursor } from "../../../wire/codecs/records-codec.js";
+import type { Init } from "../../../wire/messages/messages.js";
+import type { JobMessage, JobResult, SettleRequest, SettleResponse, TakeRequest, TakeResponse } from "../../../wire/messages/queue-messages.js";
+import { toStatus } from "../../../wire/status.js";
+import { type Edge, partRefused } from "../edge.js";
+import { count, integer, integerOr } from "../validate.js";
+import { jobToken, parseJobToken } from "./job-token.js";
+import { leaseMsField, queueNamed, resultFields } from "./queue-fields.js";
+
+const LEASE_MS = 30_000;
+const WAIT_MS_MAX = 60_000;
+const LEASE_REMEDY = "use a longer lease_ms, or extend it with OUTCOME_PROGRESS";
+/** The deadline of a call without one. It leaves room for the longest wait. */
+export const TAKE_DEADLINE_MS = 70_000;
+
+export async function take(edge: Edge, request: TakeRequest, context: CallContext): Promise<Init<TakeResponse>> {
+  const countMax = integerOr(request.maxJobs, "max_jobs", 1, queueLimits.jobsAtOnce, 1);
+  const leaseMs = leaseMsField(request.leaseMs, "lease_ms", LEASE_MS);
+  const waitMs = integer(request.maxWaitMs, "max_wait_ms", 0, WAIT_MS_MAX);
+  const known = await queueNamed(edge, request, context, "earliest");
+  const waitMsLeft = countdown(edge.clock, waitMs);
+  const takeFrom = async (group: QueueGroupInfo): Promise<Init<TakeResponse>> => {
+    const leases = await takeLeases(edge, group, { countMax, leaseMs, waitMs: waitMsLeft() }, context);
+    return { jobs: leases.flatMap((lease) => jobsOf(group.id, lease)) };
+  };
+  try {
+    return await takeFrom(known);
+  } catch (thrown) {
+    if (!(thrown instanceof QuireError && thrown.reason === "GROUP_NOT_FOUND")) throw thrown;
+    // The group may have been created again before the request. It is not created here, because that would undo a deletion during the wait.
+    return await takeFrom(await queueNamed(edge, request, context));
+  }
+}
+
+function jobsOf(group: number, lease: LeaseDelivery): Init<JobMessage>[] {
+  const { partition, leaseId } = lease;
+  const cursor = new RecordsCursor(lease.records);
+  return lease.offsets.map((offset, at) => {
+    cursor.next();
+    return {
+      token: jobToken({ group, partition, leaseId, offset }),
+      partition,
+      offset,
+      key: cursor.key,
+      value: cursor.value,
+      headers: cursor.headers(),
+      timestampMs: (lease.baseTimestampsMs[at] ?? 0) + cursor.timestampDeltaMs,
+      attempt: (lease.earlierAttempts[at] ?? 0) + 1,
+      priority: lease.priorities[at],
+      jobId: lease.jobIds[at],
+    };
+  });
+}
+
+export async function settle(edge: Edge, { results }: SettleRequest, context: CallContext): Promise<Init<SettleResponse>> {
+  count(results, "results", 1, Math.min(queueLimits.jobsAtOnce, limits.offsetsPerRequest));
+  const requests = results.map((result, at) => settleRequest(edge, result, `results[${at}]`));
+  const asked = requests.flatMap((request) => (request instanceof QuireError ? [] : request));
+  const answers = await askPartitions(edge, asked, context);
+  let next = 0;
+  const outcomes = requests.map((request) => (request instanceof QuireError ? request : (answers[next++] as Verdict | QuireError)));
+  const errors = outcomes.map((outcome, at) => (outcome instanceof QuireError ? outcome : refusalIn(outcome, requests[at] as PartitionRequest<"settle">)));
+  const [first] = errors;
+  if (first !== undefined && errors.every((error) => error?.reason === first.reason)) throw first;
+  return {
+    verdicts: outcomes.map((outcome, at) => {
+      const error = errors[at];
+      return error === undefined ? { late: (outcome as Verdict).late.length > 0 } : { error: toStatus(partRefused(error, edge)) };
+    }),
+  };
+}
+
+/** Returns GROUP_NOT_FOUND instead of throwing it, because the other results may belong to other groups. */
+function settleRequest({ queues }: Edge, result: JobResult, field: string): PartitionRequest<"settle"> | QuireError {
+  const { group, partition, leaseId, offset } = parseJobToken(result.token, `${field}.token`);
+  const fields = resultFields(result, field);
+  try {
+    return { kind: "settle", topic: queues.queue(group).info.topic, group, partition, leaseId, offsets: [offset], ...fields };
+  } catch (thrown) {
+    if (thrown instanceof QuireError && thrown.reason === "GROUP_NOT_FOUND") return thrown;
+    throw thrown;
+  }
+}
+
+function refusalIn({ lost, settled, cancelled }: Verdict, { topic, partition, offsets: [offset = 0] }: PartitionRequest<"settle">): QuireError | undefined {
+  const job = `the job at offset ${offset} of ${topic}/${partition}`;
+  const details = { partition, offset };
+  if (cancelled.length > 0) return new QuireError("JOB_CANCELLED", `${job} was cancelled; stop it, and settle it with OUTCOME_RELEASE`, { details });
+  if (settled.length > 0) {
+    // The state does not tell a repeated result from one whose job was leased again.
+    const message = `${job} has a result already, or another worker has got it, so this result changes nothing; if the lease has ended, ${LEASE_REMEDY}`;
+    return new QuireError("LEASE_LOST", message, { details });
+  }
+  if (lost.length === 0) return undefined;
+  return new QuireError("LEASE_LOST", `${job} is not leased with this token, and runs again; ${LEASE_REMEDY}`, { details });
+}

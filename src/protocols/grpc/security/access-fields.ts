@@ -1,0 +1,91 @@
+/** Checks of the fields of SecurityService. An error never repeats a field that may hold a secret by mistake. */
+import { type AccessRule, OPERATIONS, type Quota, RESOURCES } from "../../../base/access/access.js";
+import { isJwtName, isStoredName, JWT_PREFIX } from "../../../base/access/access-names.js";
+import { isRuleName } from "../../../base/access/rule-names.js";
+import { accessLimits } from "../../../base/limits.js";
+import { isTokenId } from "../../../security/logins/api-token.js";
+import type { ChangeRulesRequest, SetQuotaRequest } from "../../../wire/messages/security-messages.js";
+import { count, integer, refuseField, required } from "../validate.js";
+
+const STORED_NAMES = `1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @`;
+const ANY_NAMES = `${STORED_NAMES}, or ${JWT_PREFIX} and the exact name in a JWT`;
+const CLIENT_ID = /^[\x20-\x7e]*$/;
+
+const shown = (text: string): string => `is ${JSON.stringify(text.slice(0, 150))}`;
+const isAnyName = (name: string): boolean => isStoredName(name) || isJwtName(name);
+
+/** Checks the name of a stored user or of its role. @throws QuireError INVALID_NAME */
+export function storedName(name: string, field: string): string {
+  if (name.startsWith(JWT_PREFIX)) refuseField(field, shown(name), "the OpenID Connect provider manages such users and roles", "INVALID_NAME");
+  return isStoredName(name) ? name : refuseField(field, shown(name), `use ${STORED_NAMES}`, "INVALID_NAME");
+}
+
+export function rolesField(names: readonly string[], field: string): string[] {
+  count(names, field, 0, accessLimits.rolesPerUser);
+  return [...new Set(names.map((name, at) => storedName(name, `${field}[${at}]`)))].sort();
+}
+
+export function passwordField(password: string, field: string): string {
+  const { passwordLengthMin, passwordBytes } = accessLimits;
+  if (Buffer.byteLength(password) > passwordBytes) refuseField(field, "is too long", `use at most ${passwordBytes} bytes`);
+  if ([...password].length < passwordLengthMin) refuseField(field, "is too short", `use at least ${passwordLengthMin} characters`);
+  // RFC 7617 forbids them. The usual cause is the end of a line in a file.
+  if (/\p{Cc}/u.test(password)) refuseField(field, "has a control character, such as a line break", "remove it");
+  return password;
+}
+
+export function descriptionField(description: string, field: string): string {
+  const { tokenDescriptionLength } = accessLimits;
+  if (description.length > tokenDescriptionLength) refuseField(field, `has ${description.length} characters`, `use at most ${tokenDescriptionLength}`);
+  if (/\p{Cc}/u.test(description)) refuseField(field, "has a control character, such as a line break", "remove it");
+  return description;
+}
+
+export const tokenIdField = (id: string, field: string): string =>
+  isTokenId(id) ? id : refuseField(field, "is not the id of a token", 'use the 16 hexadecimal digits that "quire token list" shows');
+
+export function principalField(principal: string, field: string): string {
+  const isValid = principal === "user:*" || (/^(user|role):/.test(principal) && isAnyName(principal.slice("user:".length)));
+  return isValid ? principal : refuseField(field, shown(principal), `use user:NAME, role:NAME or user:*; a name has ${ANY_NAMES}`);
+}
+
+export function rulesField(messages: ChangeRulesRequest["add"], field: string): AccessRule[] {
+  count(messages, field, 0, accessLimits.rulesPerRequest);
+  return messages.map((message, at) => {
+    const path = `${field}[${at}]`;
+    const principal = principalField(message.principal, `${path}.principal`);
+    const operation = oneOf([...OPERATIONS, "all" as const], message.operation, `${path}.operation`);
+    const resource = oneOf(RESOURCES, message.resource, `${path}.resource`);
+    return { principal, deny: message.deny, operation, resource, name: resourceName(resource, message.name, `${path}.name`) };
+  });
+}
+
+function resourceName(resource: AccessRule["resource"], name: string, field: string): string {
+  if (isRuleName(resource, name)) return name;
+  if (resource === "cluster") return refuseField(field, shown(name), "leave it empty, because the cluster has no name");
+  return refuseField(field, shown(name), `use the name of a ${resource}, the beginning of names followed by *, or * alone for all names`);
+}
+
+const oneOf = <Word extends string>(words: readonly Word[], text: string, field: string): Word =>
+  words.find((word) => word === text) ?? refuseField(field, shown(text), `use one of ${words.join(", ")}`);
+
+export function quotaField(message: SetQuotaRequest["quota"], field: string): Quota {
+  const quota = required(message, field);
+  const { user, clientId } = quota;
+  if (user === "" && clientId === "") refuseField(field, "has neither a user nor a client id", "set at least one; * stands for each");
+  if (user !== "" && user !== "*" && !isAnyName(user)) refuseField(`${field}.user`, shown(user), `use *, or ${ANY_NAMES}`, "INVALID_NAME");
+  if (clientId.length > accessLimits.clientIdLength || !CLIENT_ID.test(clientId)) {
+    refuseField(`${field}.client_id`, shown(clientId), `use at most ${accessLimits.clientIdLength} printable ASCII characters`);
+  }
+  const limit = (value: number, name: string): number => integer(value, `${field}.${name}`, 0, Number.MAX_SAFE_INTEGER);
+  return {
+    user,
+    clientId,
+    bytesInPerSecond: limit(quota.bytesInPerSecond, "bytes_in_per_second"),
+    bytesOutPerSecond: limit(quota.bytesOutPerSecond, "bytes_out_per_second"),
+    recordsInPerSecond: limit(quota.recordsInPerSecond, "records_in_per_second"),
+    recordsOutPerSecond: limit(quota.recordsOutPerSecond, "records_out_per_second"),
+    requestsPerSecond: limit(quota.requestsPerSecond, "requests_per_second"),
+    connections: limit(quota.connections, "connections"),
+  };
+}

@@ -1,0 +1,80 @@
+import type { Throttle } from "../../../base/access/access.js";
+import type { CountedConnection } from "../../../security/quotas/connection-counts.js";
+import type { Meter, Usage } from "../../../security/quotas/meter.js";
+import type { Quotas } from "../../../security/quotas/quotas.js";
+import { acceptsNotices, throttleHeaders } from "../../../wire/codecs/throttle.js";
+import type { ActiveCall } from "../active-call.js";
+import type { CallStep } from "../call-pipeline.js";
+import { clientIdOf } from "./client-id.js";
+import { isExempt, type MethodUsage, usageOf } from "./method-usage.js";
+import { StreamQuota } from "./stream-quota.js";
+
+/** The part of its deadline that a call keeps for its work: one half, up to this time. */
+const WORK_MS = 1_000;
+/** The longest wait of a server stream for its first message. Clients give up a silent stream soon after. */
+const OPENING_WAIT_MS_MAX = 10_000;
+
+/** Delays or refuses the calls of clients that exceed their quotas. Forwarded requests do not pass this step, because they were counted where they arrived. */
+export const enforceQuotas =
+  (quotas: Quotas, whenDisconnected: (address: string, closed: () => void) => void): CallStep =>
+  (call) => {
+    if (!call.isStream && (quotas.isEmpty || isExempt(call.method))) return undefined;
+    const { principal, address } = call.context.caller;
+    const meter = quotas.meter({ user: principal, clientId: clientIdOf(call) });
+    const connection: CountedConnection = { address, whenClosed: (closed) => whenDisconnected(address, closed) };
+    const throttled = (throttle: Throttle): void => call.sendHeaders(throttleHeaders(throttle));
+    quotas.connect(meter, connection, throttled);
+    if (call.isStream) call.onEnd(quotas.follow(meter, connection));
+    const isBidi = call.isStream && call.request === undefined;
+    const usage = usageOf(call.method, isBidi);
+    if (isBidi) {
+      const quota = new StreamQuota({ meter, usage, room: quotas.room, acceptsNotices: acceptsNotices(call.headers) });
+      call.quota = quota;
+      return call.onEnd(() => quota.close());
+    }
+    if (!meter.isLimited) return undefined;
+    const turn: Turn = (amounts) => awaitTurn(quotas, call, meter, amounts, throttled);
+    if (usage.pacesResponse === true) return admitAndPace(call, meter, usage, turn);
+    call.onEnd(() => meter.charge(usageOfAnswer(usage, call.answer)));
+    return turn(usage.request(call.request) ?? {});
+  };
+
+type Turn = (usage: Usage) => Promise<void> | undefined;
+
+/**
+ * Of the calls that were admitted together, the first response uses their turn, and the others wait for a further one. If the first waited too, a stream that
+ * shares the quota could overtake it in every attempt.
+ */
+async function admitAndPace(call: ActiveCall, meter: Meter, usage: MethodUsage, turn: Turn): Promise<void> {
+  await turn(usage.request(call.request) ?? {});
+  const countResponses = (): number => meter.rates.reduce((sum, { account }) => sum + account.pacedResponses, 0);
+  const before = countResponses();
+  call.beforeAnswer = (answer) => {
+    const amounts = usageOfAnswer(usage, answer);
+    if (countResponses() !== before) return turn(amounts);
+    if (amounts.bytesOutPerSecond !== undefined) for (const { account } of meter.rates) account.pacedResponses += 1;
+    meter.charge(amounts);
+    return undefined;
+  };
+}
+
+function usageOfAnswer(usage: MethodUsage, answer: unknown): Usage {
+  const amount = answer === undefined ? undefined : usage.response?.(answer);
+  return amount === undefined || amount.records === 0 ? {} : { bytesOutPerSecond: amount.bytes, recordsOutPerSecond: amount.records };
+}
+
+/** Returns undefined if the call need not wait. */
+function awaitTurn({ room }: Quotas, call: ActiveCall, meter: Meter, usage: Usage, throttled: (throttle: Throttle) => void): Promise<void> | undefined {
+  const remainingMs = call.context.remainingMs();
+  const waitMsMax = call.isStream ? OPENING_WAIT_MS_MAX : remainingMs - Math.min(WORK_MS, remainingMs / 2);
+  let settle: (error?: Error) => void = () => {};
+  const cancel = room.enter(meter, usage, { waitMsMax, throttled, done: (error) => settle(error) });
+  if (cancel === undefined) return undefined;
+  return new Promise((resolve, reject) => {
+    settle = (error) => (error === undefined ? resolve() : reject(error));
+    call.onEnd(() => {
+      cancel();
+      resolve();
+    });
+  });
+}

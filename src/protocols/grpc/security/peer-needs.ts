@@ -1,0 +1,126 @@
+/** The permissions for the requests that a broker sends to another one on behalf of a user. A broker's own requests need none. */
+
+import type { Permission } from "../../../base/access/access.js";
+import { unreachable } from "../../../base/assert.js";
+import type { Caller } from "../../../base/call-context.js";
+import type { PartitionRequest } from "../../../broker/queues/queues-port.js";
+import type { TransactionRequest } from "../../../broker/transactions/transactions-port.js";
+import type { AccessCommand } from "../../../cluster/access-info.js";
+import type { QueueCommand } from "../../../cluster/queue-info.js";
+import type { KafkaGroupRequest } from "../../../routing/kafka-groups/group-requests.js";
+import type { PeerRequest } from "../../../routing/queues/peer-requests.js";
+import type { TransactionPeerRequest } from "../../../routing/transactions/peer-requests.js";
+import {
+  asProducer,
+  type Lookup,
+  onCluster,
+  onGroup,
+  onQueue,
+  onTopic,
+  queueOf,
+  toConfigureQueue,
+  toCreateToken,
+  toDeleteToken,
+  toListJobs,
+  toSetUser,
+} from "./needs.js";
+
+/** For the requests that no call of a user causes. */
+const BROKERS_ONLY = [onCluster("alter")];
+
+export function toAskQueues(request: PeerRequest, lookup: Lookup): Permission[] {
+  switch (request.kind) {
+    case "change":
+      return toChange(request.command, lookup);
+    case "partitions":
+      return request.requests.flatMap((each) => toAskPartition(each, lookup));
+    case "report":
+      return request.groups.filter((id) => lookup.queues.view.group(id) !== undefined).flatMap((id) => onQueue("describe", queueOf(lookup, id)));
+    case "peek":
+    case "take":
+      return onQueue("read", queueOf(lookup, request.group));
+    case "borrow":
+      return BROKERS_ONLY;
+    default:
+      return unreachable(request);
+  }
+}
+
+function toChange(command: QueueCommand, lookup: Lookup): Permission[] {
+  switch (command.kind) {
+    case "configure-queue":
+      return toConfigureQueue(command, lookup);
+    case "delete-queue":
+      return onQueue("delete", { topic: command.topic, group: command.name });
+    case "set-schedule":
+      return [onTopic("write", command.schedule.topic)];
+    case "delete-schedule":
+      return [onTopic("write", command.topic)];
+    default:
+      return unreachable(command);
+  }
+}
+
+const OPERATION_OF = { begin: "describe", settle: "read", cancel: "alter", resolve: "alter", drain: "delete" } as const;
+
+function toAskPartition({ kind, group }: PartitionRequest, lookup: Lookup): Permission[] {
+  const queue = queueOf(lookup, group);
+  return kind === "list" ? toListJobs(queue) : onQueue(OPERATION_OF[kind], queue);
+}
+
+export function toAskTransactions(request: TransactionPeerRequest, lookup: Lookup): Permission[] {
+  switch (request.kind) {
+    case "partitions":
+      return request.requests.flatMap((each) => toAskLeader(each, lookup));
+    case "kafka-groups":
+      return request.requests.flatMap(toAskKafkaGroups);
+    case "report":
+      return [onCluster("describe")];
+    case "create-coordinators":
+    case "create-group-coordinators":
+      return [];
+    default:
+      return unreachable(request);
+  }
+}
+
+function toAskKafkaGroups(request: KafkaGroupRequest): Permission[] {
+  // The broker that asks leaves out the groups that its caller may not see.
+  if (request.kind === "list") return [];
+  if (request.kind === "lag") return [onTopic("describe", request.topic)];
+  if (request.kind === "reset") return [onGroup("read", request.group), ...request.offsets.map(({ topic }) => onTopic("read", topic))];
+  return [onGroup(request.kind, request.group)];
+}
+
+function toAskLeader(request: TransactionRequest, lookup: Lookup): Permission[] {
+  switch (request.kind) {
+    case "register":
+      return asProducer(lookup, request.named?.producerId ?? 0);
+    case "fence":
+      return asProducer(lookup, request.producerId);
+    case "end":
+      // The coordinator compares the user with the owner of the producer.
+      return [];
+    case "describe":
+      return [onCluster("describe")];
+    case "pause":
+    case "resume":
+      return [onCluster("alter")];
+    case "hold-offset":
+      return onQueue("read", request);
+    case "hold-jobs":
+      return onQueue("read", queueOf(lookup, request.group));
+    case "admit":
+    case "outcome":
+    case "marker":
+      return BROKERS_ONLY;
+    default:
+      return unreachable(request);
+  }
+}
+
+export function toChangeAccess(command: AccessCommand, caller: Caller): Permission[] {
+  if (command.kind === "set-user") return toSetUser({ user: command.user, setsRoles: command.roles !== undefined }, caller);
+  if (command.kind === "create-token") return toCreateToken(command.user, caller);
+  return command.kind === "delete-token" ? toDeleteToken(command.user, caller) : [onCluster("alter")];
+}

@@ -1,0 +1,58 @@
+import { checkTopicName } from "../../../../base/names.js";
+import { newestTopic } from "../../../../routing/newest-topic.js";
+import { updateTopic } from "../../../../routing/topics.js";
+import type { AlterConfigsRequest, AlterConfigsResponse } from "../../protocol/generated/alter-configs.js";
+import type { IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse } from "../../protocol/generated/incremental-alter-configs.js";
+import type { KafkaCall, KafkaEdge } from "../../server/api.js";
+import { answerEach, audited, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
+import { outcomeOf, refuse, SUCCESS, shortened } from "../refusal.js";
+import { auditedConfigs, type ConfigEdit, changeOf, replacingEdits } from "./config-change.js";
+import type { ConfigRefusalLog } from "./config-refusal-log.js";
+import { type ConfigResource, keyOfResource, kindOf } from "./config-resource.js";
+import { defaultState } from "./topic-configs.js";
+
+interface Alteration<Config> {
+  readonly resources: readonly (ConfigResource & { readonly configs: readonly Config[] })[];
+  readonly validateOnly: boolean;
+}
+
+export const alterConfigs = (edge: KafkaEdge, request: AlterConfigsRequest, call: KafkaCall, logRefusal: ConfigRefusalLog): Promise<AlterConfigsResponse> =>
+  alter(edge, request, replacingEdits, call, logRefusal);
+
+export const incrementalAlterConfigs = (
+  edge: KafkaEdge,
+  request: IncrementalAlterConfigsRequest,
+  call: KafkaCall,
+  logRefusal: ConfigRefusalLog,
+): Promise<IncrementalAlterConfigsResponse> => alter(edge, request, (edits) => edits, call, logRefusal);
+
+async function alter<Config extends Omit<ConfigEdit, "configOperation">>(
+  { routing, settings }: KafkaEdge,
+  { resources, validateOnly }: Alteration<Config>,
+  editsOf: (configs: readonly Config[]) => readonly ConfigEdit[],
+  call: KafkaCall,
+  logRefusal: ConfigRefusalLog,
+): Promise<AlterConfigsResponse> {
+  checkCount(resources.length, "resources");
+  const responses = await answerEach(routing.clock, distinct(resources, keyOfResource), async ({ item: { configs, ...resource }, isRepeated }) => {
+    const { resourceName: name } = resource;
+    try {
+      if (isRepeated) refuseRepeated(name);
+      if (kindOf(resource) === "broker") refuse("INVALID_REQUEST", "a broker reads its settings when it starts; change its settings file, and restart it");
+      await need(call, "alter", "topic", name);
+      await audited(call, validateOnly ? undefined : { topic: { name: shortened(name), configs: auditedConfigs(configs) } }, async () => {
+        checkTopicName(name);
+        // Some edits depend on the present settings, such as an append to a list.
+        const topic = await newestTopic(routing, name, call);
+        const change = changeOf(editsOf(configs), topic, defaultState({ replicas: topic.replicas, settings: settings.topicDefaults }));
+        if (!validateOnly && Object.keys(change).length > 0) await updateTopic(routing, name, change, call);
+      });
+      return { ...resource, ...SUCCESS };
+    } catch (thrown) {
+      const outcome = outcomeOf(thrown);
+      logRefusal(call, name, outcome);
+      return { ...resource, ...outcome };
+    }
+  });
+  return { responses };
+}

@@ -1,0 +1,89 @@
+/** What the handlers of Kafka's APIs receive from the listener, and what they give to it. */
+import type { Operation, Resource } from "../../../base/access/access.js";
+import type { CallContext } from "../../../base/call-context.js";
+import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
+import type { Logger, Metrics } from "../../../base/ports.js";
+import type { TopicSettings } from "../../../cluster/view.js";
+import type { ProducerIds } from "../../../routing/producer-ids.js";
+import type { Routing } from "../../../routing/routing.js";
+import type { Usage } from "../../../security/quotas/meter.js";
+import type { Rate } from "../../../security/quotas/precedence.js";
+import type { Statistics } from "../../../statistics/statistics.js";
+import type { ApiCodec } from "../protocol/api-codec.js";
+
+/** The settings of the broker that handlers use. */
+export interface KafkaSettings {
+  readonly recordBytesMax: number;
+  readonly batchBytesMax: number;
+  /** Whether a Metadata request may create a topic. */
+  readonly autoCreateTopics: boolean;
+  readonly topicDefaults: TopicSettings;
+  readonly dataFolder: string;
+  /** Whether a connection without TLS may set passwords. */
+  readonly allowPlaintext: boolean;
+}
+
+export interface KafkaAddress {
+  /** An IPv6 address has no brackets. */
+  readonly host: string;
+  readonly port: number;
+}
+
+/** The parts of a broker that handlers use. */
+export interface KafkaEdge {
+  readonly routing: Routing;
+  readonly settings: KafkaSettings;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly producerIds: ProducerIds;
+  readonly statistics: Pick<Statistics, "cluster" | "partitions" | "history">;
+  /** Aborted when the listener stops. */
+  readonly stopped: AbortSignal;
+  /** Returns the size of this broker's replica; undefined if it has none. */
+  logBytesOf(replicaSetId: ReplicaSetId): number | undefined;
+  /** Returns the address at which Kafka's clients reach a broker; undefined if it has none, or is not connected. Metadata lists exactly these brokers. */
+  addressOf(nodeId: NodeId): KafkaAddress | undefined;
+}
+
+/**
+ * One request. All members are own properties that need no `this`, so `{ ...call, remainingMs }` is a call with another deadline.
+ *
+ * `signal` belongs to the connection and outlives the request, so a handler must remove its listeners, and must not use `permissions.watch`. It is aborted when
+ * the client closes the connection or the listener stops. The signal of a Produce request ignores the client, because `acks=0` does not wait before it closes.
+ * `remainingMs` counts down from 30 seconds; no timer ends the request.
+ */
+export interface KafkaCall extends CallContext {
+  readonly version: number;
+  /** The same object for all requests of a connection, as a key for what a handler keeps between them. */
+  readonly connection: object;
+  /** Aborted when this request holds up a later one of its connection. A wait for new records should end then. Like `signal`, it outlives the request. */
+  readonly interrupt: AbortSignal;
+  /** Empty if the client names none. */
+  readonly clientId: string;
+  readonly isEncrypted: boolean;
+  /**
+   * Whether the caller has a permission. Asks the controller for new rules and writes the audit log before it says no. The name is empty for the cluster.
+   * `permissions?.allows` is the check without either, for lists and for hot paths.
+   */
+  may(operation: Operation, resource: Resource, name: string): Promise<boolean>;
+  /**
+   * Counts bytes and records for the caller's quotas; the listener counts the request itself. If a quota is exceeded, the listener sets `throttleTimeMs` in the
+   * response, and delays the next request of the connection.
+   */
+  charge(usage: Usage): void;
+  /** Returns the caller's lowest limit of a rate, or Infinity. A response above one second of it makes the client pause for longer than that. */
+  perSecond(rate: Rate): number;
+  /** Writes an administrative change to the audit log. @param outcome `OK`, or the reason of the error */
+  auditChange(object: Readonly<Record<string, unknown>>, outcome: string): void;
+}
+
+/** Reports errors inside its response. An error that it throws closes the connection. The response `undefined` sends nothing. */
+export type Handler<Request, Response> = (request: Request, call: KafkaCall) => Promise<Response | undefined> | Response | undefined;
+
+export interface ServedApi {
+  readonly codec: ApiCodec<unknown, unknown>;
+  readonly handle: Handler<unknown, unknown>;
+}
+
+export const serve = <Request, Response>(codec: ApiCodec<Request, Response>, handle: Handler<Request, NoInfer<Response>>): ServedApi =>
+  ({ codec, handle }) as ServedApi;

@@ -1,0 +1,40 @@
+import { KIB, limits, MIB } from "../../../base/limits.js";
+import { STRANGER_CONNECTIONS_MAX } from "../../../wire/server/stranger-limits.js";
+
+export interface ListenerLimits {
+  readonly connections: number;
+  /** The number of connections that must log in and have not done so. A further one closes the oldest. */
+  readonly strangers: number;
+  /** The time for a login. It includes the delays after failed logins. */
+  readonly loginMs: number;
+  /** A connection is closed after this time without a request in progress, or without progress of its responses. */
+  readonly idleMs: number;
+  /** The time from the length of a request to its last byte. */
+  readonly requestMs: number;
+  readonly produceRequestBytes: number;
+  /** The size of the requests of all connections, from their first byte until they are handled. See `RequestBudget`. */
+  readonly unfinishedBytes: number;
+  /** The size of the unsent responses of all connections above which memory counts as short. */
+  readonly unsentBytes: number;
+  /** While memory is short, a connection is closed after this time without reading its responses, or without a further byte of its request. */
+  readonly stalledMs: number;
+}
+
+/** A request of this size never waits for memory, so heartbeats pass. It is also the limit before a login, which a JWT with many roles fits. */
+export const SMALL_REQUEST_BYTES = 32 * KIB;
+/** The limit for all requests but Produce. Their fields become objects, which need many times their size. */
+export const REQUEST_BYTES_MAX = 8 * MIB;
+
+export const listenerLimits: ListenerLimits = {
+  connections: limits.connectionsPerServer,
+  strangers: STRANGER_CONNECTIONS_MAX,
+  loginMs: 30_000,
+  // Kafka's default. Java clients close their idle connections a minute earlier.
+  idleMs: 600_000,
+  requestMs: 30_000,
+  // Kafka's default, up to which sarama and franz-go fill a request.
+  produceRequestBytes: 100 * MIB,
+  unfinishedBytes: 64 * MIB,
+  unsentBytes: 256 * MIB,
+  stalledMs: 5_000,
+};
