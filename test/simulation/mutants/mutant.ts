@@ -27,6 +27,7 @@ export const PARTS = [
   "transactions",
   "compaction",
   "operations",
+  "streams",
 ] as const;
 export type Part = (typeof PARTS)[number];
 
