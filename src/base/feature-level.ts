@@ -57,3 +57,6 @@ export const WHOLE_COPIES_LEVEL = 9;
 
 /** Brokers with this feature level obey the delay of a job that a worker returns without beginning it. Older ones would offer the job again at once. */
 export const DELAYED_RELEASE_LEVEL = 9;
+
+/** Brokers serve the streams of the public API at their peer address, so that a client can write, follow and work through any broker. */
+export const RELAY_LEVEL = 9;

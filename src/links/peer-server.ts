@@ -1,6 +1,7 @@
 import type { ServiceDefinition, UntypedServiceImplementation } from "@grpc/grpc-js";
 import type { Clock } from "../base/ports.js";
 import { peerServerOptions } from "../wire/channel-options.js";
+import { isForwardable } from "../wire/forwarding.js";
 import { bindServer, stopServer } from "../wire/server/grpc-server.js";
 import type { CreateServer, RpcServer } from "../wire/transport.js";
 import { createPeerHandlers, type PeerHandlersOptions } from "./peer-handlers.js";
@@ -25,12 +26,10 @@ export class PeerServer {
     await bindServer(this.#server, listen, "peerListen");
   }
 
-  /**
-   * Serves the unary methods of a public service for requests that other brokers forward. Streams are never forwarded.
-   */
+  /** Serves a public service for the requests and streams that other brokers forward. */
   addService(service: ServiceDefinition, handlers: UntypedServiceImplementation): void {
-    const unary = Object.entries(service).filter(([, { requestStream, responseStream }]) => !requestStream && !responseStream);
-    this.#server.addService(Object.fromEntries(unary), handlers);
+    const forwardable = Object.entries(service).filter(([, method]) => isForwardable(method));
+    this.#server.addService(Object.fromEntries(forwardable), handlers);
   }
 
   stop(graceMs: number): Promise<void> {

@@ -7,6 +7,7 @@ import { LocalView } from "../cluster/local-view.js";
 import { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
 import { OwnLeaderships } from "../cluster/own-leaderships.js";
 import { LinkCalls } from "../links/link-calls.js";
+import { PeerStreams } from "../links/peer-streams.js";
 import type { PublicServer } from "../protocols/grpc/server.js";
 import type { KafkaListener } from "../protocols/kafka/server/listener.js";
 import type { Outcome } from "../routing/peer-outcome.js";
@@ -63,7 +64,8 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   const dataPlane = createDataPlane(context, { view, metadata, producerUses: controlPlane.producerUses, replicas, hasRoomAt, ...toCluster });
   const groupsLogger = logger.child({ part: "groups" });
   const coordinator = new GroupCoordinator({ view, groups: view, admin: controlPlane.groups, clock, time: disk.time, logger: groupsLogger, metrics });
-  const routing = createRequestRouting(context, { view, controlPlane, dataPlane, coordinator });
+  const peerStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view });
+  const routing = createRequestRouting(context, { view, controlPlane, dataPlane, coordinator, peerStreams });
   const statistics = createStatistics(context, { view, replicas, dataPlane, routing, clientServer: () => clientServer });
   const guards = createClientGuards(context, routing);
   const clientServer: PublicServer = createClientServer(context, { routing, controlPlane, statistics, ...guards });
@@ -71,7 +73,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   addMoveGauges(metrics, view, controlPlane.controller);
   addStatisticsGauges(metrics, { view, traffic: dataPlane.traffic, statistics, clock });
   addBrokerGauges(context, { view, replicas, network, dataPlane, clientServer });
-  return { metadata, view, network, replicas, controlPlane, dataPlane, coordinator, routing, statistics, guards, clientServer, hasRoomAt };
+  return { metadata, view, network, replicas, controlPlane, dataPlane, coordinator, peerStreams, routing, statistics, guards, clientServer, hasRoomAt };
 }
 
 /** A broker that belongs to a cluster. `start` and `stop` define the order in which its parts start and stop. */
@@ -125,13 +127,14 @@ export class BrokerNode {
 
   /** Moves leaderships to other brokers, waits a limited time for running requests, and stops all parts. */
   async stop(): Promise<void> {
-    const { view, network, replicas, controlPlane, dataPlane, coordinator, clientServer } = this.parts;
+    const { view, network, replicas, controlPlane, dataPlane, coordinator, peerStreams, clientServer } = this.parts;
     this.#backgroundJobs?.stop();
     await endAll([
       () => coordinator.close(),
       () => handOverAll(this.#context, { view, replicas }),
       () => dataPlane.close(),
       async () => void (await Promise.all([clientServer.stop(STREAM_GRACE_MS), this.#kafkaListener?.stop(STREAM_GRACE_MS)])),
+      () => peerStreams.close(),
       () => controlPlane.reconciler.stop(),
       () => network.stop(),
       () => replicas.stop(),

@@ -2,6 +2,7 @@ import type { LocalDataPlane } from "../broker/data-plane.js";
 import type { GroupCoordinator } from "../broker/groups/group-coordinator.js";
 import type { LocalView } from "../cluster/local-view.js";
 import { ForwardedCalls } from "../links/forwarded-calls.js";
+import type { PeerStreams } from "../links/peer-streams.js";
 import { GrpcRemoteBroker } from "../protocols/grpc/grpc-remote-broker.js";
 import { createRouting, type Routing } from "../routing/routing.js";
 import type { BrokerContext } from "./broker-context.js";
@@ -12,6 +13,7 @@ interface RequestRoutingParts {
   readonly controlPlane: ControlPlane;
   readonly dataPlane: LocalDataPlane;
   readonly coordinator: GroupCoordinator;
+  readonly peerStreams: PeerStreams;
 }
 
 /** The maximum time that a request waits for a leader while there is none. */

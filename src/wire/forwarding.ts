@@ -16,6 +16,12 @@ const ROLES_KEY = "quire-caller-roles-bin";
 /** Present if the original caller may have further roles. */
 const UNKNOWN_ROLES_KEY = "quire-caller-unknown-roles";
 
+/** The streams that need a particular broker. Any broker serves the others. */
+const FORWARDED_STREAMS = /\/(Produce|Subscribe|Join|Work|WatchJobs|EndTransactions)$/;
+
+export const isForwardable = ({ path, responseStream }: { readonly path: string; readonly responseStream: boolean }): boolean =>
+  !responseStream || FORWARDED_STREAMS.test(path);
+
 export function forwardingHeaders(caller?: Caller): Metadata {
   const headers = new Metadata();
   headers.set(FORWARDED_KEY, "1");

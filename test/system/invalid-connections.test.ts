@@ -126,7 +126,7 @@ test("invalid requests to the port for brokers are refused, and each reason is l
     assert.notEqual(await call(peerPort, `${service}/RegisterBroker`, Buffer.from([10, 2, 8, 0])), 0);
     assert.equal(await call(peerPort, `${service}/Nothing`, randomBytes(10)), grpc.status.UNIMPLEMENTED);
     // Brokers forward only unary requests to this port.
-    assert.equal(await call(peerPort, "/quire.v1.FetchService/Subscribe", Buffer.alloc(0)), grpc.status.UNIMPLEMENTED);
+    assert.equal(await call(peerPort, "/quire.v1.ClusterService/WatchMetadata", Buffer.alloc(0)), grpc.status.UNIMPLEMENTED);
   }
   const cutOff = cluster.logOf(TARGET).filter(({ msg }) => msg === "refused an invalid stream on the port for brokers");
   assert.deepEqual(cutOff.map(({ reason }) => reason).sort(), ["CLUSTER_MISMATCH", "INVALID_FIELD"]);

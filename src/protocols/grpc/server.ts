@@ -46,6 +46,7 @@ export class PublicServer {
   readonly #limitCalls: CallStep;
   readonly #subscribeMemory = new SubscribeMemory();
   readonly #forwardedRequests = new ForwardedRequestDrain();
+  #forwardedCalls: CallPipeline | undefined;
   #address: string | undefined;
 
   constructor(options: PublicServerOptions) {
@@ -111,7 +112,10 @@ export class PublicServer {
 
   /** Adds the public services to the server for brokers, to which other brokers forward requests. */
   addForwardedServices(server: Pick<RpcServer, "addService">): void {
-    const calls = new CallPipeline(this.#edge, [this.#forwardedRequests.step, this.#limitCalls, acceptForwarded, ...(this.#options.forwardedSteps ?? [])]);
+    // A stream has passed the limit of the broker that forwards it. If it counted here too, clients could lock other brokers out.
+    const limitUnary: CallStep = (call) => (call.isStream ? undefined : this.#limitCalls(call));
+    const calls = new CallPipeline(this.#edge, [this.#forwardedRequests.step, limitUnary, acceptForwarded, ...(this.#options.forwardedSteps ?? [])]);
+    this.#forwardedCalls = calls;
     const edge = { ...this.#edge, metrics: new EdgeMetrics(noOpMetrics) };
     addPublicServices(server, edge, calls, this.#subscribeMemory);
     addPeerServices(server, edge, calls);
@@ -125,6 +129,7 @@ export class PublicServer {
     this.#health.drain();
     this.#calls.closeStreams();
     this.#reflectionCalls.closeStreams();
+    this.#forwardedCalls?.closeStreams();
     const { clock } = this.#edge;
     await Promise.all([this.#forwardedRequests.close(clock, graceMs), stopServer(this.#server, clock, graceMs)]);
   }

@@ -61,5 +61,5 @@ test("other brokers reach the unary methods at the peer address, and their reque
   finish();
   await deletion;
   await stopping;
-  await assert.rejects(peer.open("ClusterService.WatchMetadata", {}).next(), /does not implement/, "streams are for clients");
+  await assert.rejects(peer.open("ClusterService.WatchMetadata", {}).next(), /does not implement/, "every broker has the metadata");
 });
