@@ -5,10 +5,12 @@ import { QuireError } from "../base/errors.js";
 import { type NodeId, nodeId } from "../base/ids.js";
 import type { FoundingPeer } from "../cluster/formation/peer-list.js";
 import type { BrokerInfo } from "../cluster/view.js";
+import type { ProtocolName } from "../config/listeners.js";
 import type { Config } from "../config/settings.js";
 import type { BrokerPorts } from "./broker-ports.js";
 
-export interface KafkaAddresses {
+export interface ListenerAddresses {
+  readonly name: ProtocolName;
   readonly listen: string;
   readonly advertise: string;
 }
@@ -18,8 +20,8 @@ export interface Addresses {
   readonly peerListen: string;
   readonly advertise: string;
   readonly peerAdvertise: string;
-  /** Undefined if `kafka.listen` is off. */
-  readonly kafka: KafkaAddresses | undefined;
+  /** Only the listeners that are on. */
+  readonly listeners: readonly ListenerAddresses[];
   /** The founders of a new cluster. Only this broker if neither `peers` nor `join` is set. Empty if `join` is set. */
   readonly founders: readonly FoundingPeer[];
 }
@@ -38,14 +40,14 @@ export async function resolveAddresses(config: Config, freeAddress: BrokerPorts[
     peerListen,
     advertise: config.advertise || listen,
     peerAdvertise,
-    kafka: config.kafka.listen === "off" ? undefined : kafkaAddresses(config, await freeAddress("kafka.listen", config.kafka.listen)),
+    listeners: config.kafka.listen === "off" ? [] : [kafkaAddresses(config, await freeAddress("kafka.listen", config.kafka.listen))],
     founders: alone ? [{ nodeId: self, peerAddress: peerAdvertise }] : founders,
   };
 }
 
-export function kafkaAddresses(config: Config, listen: string): KafkaAddresses {
+export function kafkaAddresses(config: Config, listen: string): ListenerAddresses {
   const reachable = isWildcard(listen) ? `${hostOf(config.advertise || config.listen)}:${portOf(listen)}` : listen;
-  return { listen, advertise: config.kafka.advertise || reachable };
+  return { name: "kafka", listen, advertise: config.kafka.advertise || reachable };
 }
 
 export const brokerInfoOf = (config: Config, incarnation: string, { advertise, peerAdvertise }: Addresses): BrokerInfo => ({

@@ -63,7 +63,10 @@ export class BackgroundJobs {
 }
 
 /** Creates the job that keeps this broker's addresses and rack in the cluster metadata up to date. */
-function createRegistration({ self, kafka, config, formationPeers, ports, logger, fatal }: BrokerContext, { view }: BackgroundJobsParts): Registration {
+function createRegistration(
+  { self, listeners: [kafka], config, formationPeers, ports, logger, fatal }: BrokerContext,
+  { view }: BackgroundJobsParts,
+): Registration {
   return new Registration({
     // The founding record never has the Kafka address, because founders may run an earlier release.
     self: { ...self, ...(kafka !== undefined && { kafkaAddress: kafka.advertise }) },

@@ -5,7 +5,7 @@ import type { Config } from "../config/settings.js";
 import type { GrpcFormationPeers } from "../links/grpc-formation-peers.js";
 import type { PeerClient } from "../links/peer-client.js";
 import type { Audit } from "../security/audit.js";
-import type { KafkaAddresses } from "./addresses.js";
+import type { ListenerAddresses } from "./addresses.js";
 import type { BrokerPorts } from "./broker-ports.js";
 import type { BrokerTransport } from "./broker-transport.js";
 import type { Disk } from "./disk.js";
@@ -20,8 +20,8 @@ export interface BrokerContext {
   readonly listen: string;
   /** The address at which browsers reach this broker's console (`host:port`). Empty if this broker serves no HTTP. */
   readonly httpAddress: string;
-  /** Undefined if this broker has no listener for Kafka's clients. */
-  readonly kafka: KafkaAddresses | undefined;
+  /** The listeners that are on. */
+  readonly listeners: readonly ListenerAddresses[];
   readonly disk: Disk;
   /** Use it in place of `ports.dial` and `ports.createServer`. Its `certificateExpiries` says when the loaded certificates expire. */
   readonly transport: BrokerTransport;

@@ -9,7 +9,6 @@ import { OwnLeaderships } from "../cluster/own-leaderships.js";
 import { LinkCalls } from "../links/link-calls.js";
 import { PeerStreams } from "../links/peer-streams.js";
 import type { PublicServer } from "../protocols/grpc/server.js";
-import type { KafkaListener } from "../protocols/kafka/server/listener.js";
 import type { Outcome } from "../routing/peer-outcome.js";
 import { queueCluster } from "../routing/queues/queue-cluster.js";
 import type { Routing } from "../routing/routing.js";
@@ -30,11 +29,11 @@ import { createStatistics } from "./create-statistics.js";
 import { endAll } from "./end-all.js";
 import { followBrokers } from "./follow-brokers.js";
 import { handOverAll } from "./hand-over.js";
+import { Listeners } from "./listeners.js";
 import { addMoveGauges } from "./move-gauges.js";
 import { addPartitionGauges } from "./partition-gauges.js";
 import { raiseDataFormat } from "./raise-data-format.js";
 import { recordCodec } from "./record-codec.js";
-import { startKafkaListener } from "./start-kafka-listener.js";
 import { addStatisticsGauges } from "./statistics-gauges.js";
 import { explainUnusable } from "./unusable-folder.js";
 
@@ -80,8 +79,8 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
 export class BrokerNode {
   readonly parts: ReturnType<typeof createParts>;
   readonly #context: BrokerContext;
+  readonly #listeners = new Listeners();
   #backgroundJobs: BackgroundJobs | undefined;
-  #kafkaListener: KafkaListener | undefined;
 
   constructor(context: BrokerContext, observer?: ReplicaManagerObserver) {
     this.#context = context;
@@ -99,7 +98,7 @@ export class BrokerNode {
 
   /** Opens all replicas on this broker's disk, and then serves clients. */
   async start(): Promise<void> {
-    const { config, membership, self, kafka, disk, logger } = this.#context;
+    const { config, membership, self, listeners, disk, logger } = this.#context;
     const { metadata, view, network, replicas, controlPlane, clientServer } = this.parts;
     announceDiskRoom(this.#context, network);
     raiseDataFormat(disk.folder, metadata, logger);
@@ -119,9 +118,13 @@ export class BrokerNode {
     disk.time.start(network);
     await controlPlane.reconciler.start();
     await clientServer.start();
-    this.#kafkaListener = await startKafkaListener(this.#context, this.parts);
+    await this.#listeners.start(this.#context, this.parts);
     this.#backgroundJobs = new BackgroundJobs(this.#context, this.parts);
-    const addresses = { address: self.address, peerAddress: self.peerAddress, ...(kafka && { kafkaAddress: kafka.advertise }) };
+    const addresses = {
+      address: self.address,
+      peerAddress: self.peerAddress,
+      ...Object.fromEntries(listeners.map(({ name, advertise }) => [`${name}Address`, advertise])),
+    };
     logger.info({ nodeId: self.nodeId, clusterId: membership.founding.clusterId, ...addresses }, "serving");
   }
 
@@ -133,7 +136,7 @@ export class BrokerNode {
       () => coordinator.close(),
       () => handOverAll(this.#context, { view, replicas }),
       () => dataPlane.close(),
-      async () => void (await Promise.all([clientServer.stop(STREAM_GRACE_MS), this.#kafkaListener?.stop(STREAM_GRACE_MS)])),
+      async () => void (await Promise.all([clientServer.stop(STREAM_GRACE_MS), this.#listeners.stop(STREAM_GRACE_MS)])),
       () => peerStreams.close(),
       () => controlPlane.reconciler.stop(),
       () => network.stop(),

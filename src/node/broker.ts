@@ -113,7 +113,7 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
     const membership = await formation.form(signal);
     await disk.folder.joinCluster(membership.founding.clusterId);
     const shared = { disk, transport, peerClient, formationPeers, ports, logger, metrics, durations, audit };
-    const context = { ...shared, config, membership, self, listen: addresses.listen, httpAddress, kafka: addresses.kafka, fatal: fail };
+    const context = { ...shared, config, membership, self, listen: addresses.listen, httpAddress, listeners: addresses.listeners, fatal: fail };
     const created = new BrokerNode(context, options.observer);
     node = created;
     created.parts.clientServer.addForwardedServices(peerServer);

@@ -8,7 +8,8 @@ import { resolveAddresses } from "../../src/node/addresses.js";
 const configOf = (content: object): Config => resolve({ file: { name: "quire.yaml", content } }).config;
 
 test("Kafka's clients get an address that they can dial", async () => {
-  const advertised = async (kafka: object) => (await resolveAddresses(configOf({ advertise: "one:9701", kafka }), async (_setting, at) => at)).kafka?.advertise;
+  const advertised = async (kafka: object) =>
+    (await resolveAddresses(configOf({ advertise: "one:9701", kafka }), async (_setting, at) => at)).listeners[0]?.advertise;
   assert.equal(await advertised({}), undefined);
   assert.equal(await advertised({ listen: "10.0.0.1:9092" }), "10.0.0.1:9092");
   assert.equal(await advertised({ listen: "0.0.0.0:9092" }), "one:9092");
