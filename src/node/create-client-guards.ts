@@ -1,4 +1,5 @@
 import type { Routing } from "../routing/routing.js";
+import { Authorizer } from "../security/authorizer.js";
 import { Logins } from "../security/logins/logins.js";
 import { Quotas } from "../security/quotas/quotas.js";
 import type { BrokerContext } from "./broker-context.js";
@@ -7,6 +8,7 @@ import type { BrokerContext } from "./broker-context.js";
 export interface ClientGuards {
   /** Undefined if `auth.mode` is off. */
   readonly logins: Logins | undefined;
+  readonly authorizer: Authorizer;
   readonly quotas: Quotas;
 }
 
@@ -14,10 +16,12 @@ export function createClientGuards({ config, logger, metrics, audit }: BrokerCon
   // Calls that wait for a quota leave half of the limit on calls to other clients.
   const waitingCallsMax = config.streams.perBrokerMax / 2;
   const quotas = new Quotas({ access: view.access, clock, logger: logger.child({ part: "quotas" }), metrics, waitingCallsMax });
-  if (config.auth.mode === "off") return { logins: undefined, quotas };
+  const catchUp = (): Promise<boolean> => accessCatchUp.run();
+  const authorizer = new Authorizer({ view, catchUp, administrators: config.auth.administrators, audit });
+  if (config.auth.mode === "off") return { logins: undefined, authorizer, quotas };
   const logins = new Logins({
     view,
-    catchUp: () => accessCatchUp.run(),
+    catchUp,
     administrators: config.auth.administrators,
     jwt: config.jwt,
     clock,
@@ -26,5 +30,5 @@ export function createClientGuards({ config, logger, metrics, audit }: BrokerCon
     metrics,
     logger: logger.child({ part: "logins" }),
   });
-  return { logins, quotas };
+  return { logins, authorizer, quotas };
 }

@@ -18,10 +18,10 @@ interface ClientServerParts extends ClientGuards {
   readonly statistics: BrokerStatistics;
 }
 
-export function createClientServer(context: BrokerContext, { routing, controlPlane, statistics, logins, quotas }: ClientServerParts): PublicServer {
+export function createClientServer(context: BrokerContext, { routing, controlPlane, statistics, logins, authorizer, quotas }: ClientServerParts): PublicServer {
   const { config, listen, transport, logger, metrics, audit } = context;
   const { view } = routing;
-  const authorization = config.auth.mode === "off" ? [] : [authorize(routing, { administrators: config.auth.administrators, audit })];
+  const authorization = config.auth.mode === "off" ? [] : [authorize(routing, authorizer)];
   const whenDisconnected = (address: string, closed: () => void): void => server.whenDisconnected(address, closed);
   const quotaStep = enforceQuotas(quotas, whenDisconnected);
   const server: PublicServer = new PublicServer({

@@ -9,3 +9,10 @@ export interface AuditEvent {
 }
 
 export type Audit = (event: AuditEvent) => void;
+
+/** @param outcome `OK`, or the reason of the error */
+export const changeEvent = (caller: Caller, method: string, object: object, outcome: string): AuditEvent => ({
+  event: "change",
+  caller,
+  fields: { method, object, outcome },
+});

@@ -47,16 +47,20 @@ export class UserPermissions implements Permissions {
     return isHidden ? permissionDenied(caller, { ...missing, name: "" }) : error;
   }
 
-  watch(changed: () => void): void {
+  watch(changed: () => void): () => void {
     const { access, signal } = this.#options;
-    if (signal.aborted) return;
+    if (signal.aborted) return () => {};
     let known = this.#current();
     const unwatch = access.watch(() => {
       if (this.#current() === known) return;
       known = this.#current();
       changed();
     });
-    onAbort(signal, unwatch);
+    const unlisten = onAbort(signal, unwatch);
+    return () => {
+      unlisten();
+      unwatch();
+    };
   }
 
   #current(): readonly (readonly AccessRule[])[] {

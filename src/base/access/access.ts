@@ -28,8 +28,8 @@ export interface Permissions {
   allows(permission: Permission): boolean;
   /** Returns PERMISSION_DENIED for the first permission that the user lacks, and records it in the audit log. */
   refusal(needed: readonly Permission[]): QuireError | undefined;
-  /** Calls `changed` after each change of the user's rules or roles, until the call ends. */
-  watch(changed: () => void): void;
+  /** Calls `changed` after each change of the user's rules or roles, until the call ends or the returned function is called. */
+  watch(changed: () => void): () => void;
 }
 
 /** Allows or denies an operation. A request needs a rule that allows it, and no rule that denies it. */

@@ -2,6 +2,9 @@ import { setMaxListeners } from "node:events";
 import type { Metadata, ServerUnaryCall } from "@grpc/grpc-js";
 import type { CallContext } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
+import { FULL_ACCESS } from "../../security/authorizer.js";
+import { NO_QUOTA } from "../../security/quotas/call-quota.js";
+import type { SessionCall } from "../../security/session-call.js";
 import type { ConnectionSecurity } from "../../tls/connection-security.js";
 import { connectionOf } from "../../wire/server/call-connection.js";
 import type { StreamQuota } from "./security/stream-quota.js";
@@ -28,8 +31,10 @@ export class ActiveCall {
   answer: unknown;
   /** A step may set this to delay or refuse the response of a unary call. */
   beforeAnswer: ((answer: unknown) => Promise<void> | undefined) | undefined;
-  /** The quotas of a bidirectional stream, if a step has set them. */
+  /** The quotas of a stream, if a step has set them. */
   quota: StreamQuota | undefined;
+  /** The members of `session` that the steps have set. */
+  guards: Partial<SessionCall> | undefined;
   readonly #call: ReceivedCall;
   readonly #abort = new AbortController();
   readonly #endListeners: ((error: QuireError | undefined) => void)[] = [];
@@ -50,6 +55,11 @@ export class ActiveCall {
   /** The connection on which the call has arrived. For a forwarded request, this is the connection of the broker that forwards it. */
   get connection(): ConnectionSecurity {
     return connectionOf(this.headers);
+  }
+
+  /** The call for functions that check permissions and charge quotas themselves. Read it after the last step. */
+  get session(): SessionCall {
+    return { ...FULL_ACCESS, ...NO_QUOTA, auditChange() {}, ...this.guards, ...this.context };
   }
 
   get hasEnded(): boolean {

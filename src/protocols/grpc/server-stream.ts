@@ -4,6 +4,7 @@ import { assert } from "../../base/assert.js";
 import type { CallContext } from "../../base/call-context.js";
 import type { QuireError } from "../../base/errors.js";
 import type { Outflow } from "../../security/quotas/outflow.js";
+import type { SessionCall } from "../../security/session-call.js";
 import { toServiceError } from "../../wire/status.js";
 import type { ActiveCall } from "./active-call.js";
 import { answerOf, type Edge } from "./edge.js";
@@ -40,6 +41,7 @@ export class ServerStream<Response> {
   readonly #active: ActiveCall;
   readonly #edge: Pick<Edge, "clock" | "logger">;
   #handler: StreamHandler | undefined;
+  #session: SessionCall | undefined;
   #waitingBytes = 0;
   #waitingBytesMax = 0;
   #isFull = false;
@@ -58,6 +60,12 @@ export class ServerStream<Response> {
 
   get context(): CallContext {
     return this.#active.context;
+  }
+
+  /** For the functions of `routing/streams`, which check permissions and charge quotas themselves. The notice of a delay travels with the next message. */
+  get session(): SessionCall {
+    this.#session ??= this.#active.session;
+    return this.#session;
   }
 
   /** Whether another message may be written. This message may exceed the limit on waiting bytes, so that messages of any size can be sent. */
@@ -83,6 +91,8 @@ export class ServerStream<Response> {
   serve(handler: StreamHandler, waitingBytesMax: number): void {
     this.#handler = handler;
     this.#waitingBytesMax = waitingBytesMax;
+    const { quota } = this.#active;
+    if (quota !== undefined) quota.stream = { wake: () => this.wake(), notify: () => this.#notify() };
     this.#call.on("drain", () => {
       this.#isFull = false;
       this.wake();
@@ -135,6 +145,11 @@ export class ServerStream<Response> {
     if (this.writable) this.#handler?.writable();
   }
 
+  #notify(): void {
+    // Every field of a response may be left out.
+    if (this.writable) this.write({} as Response, NOTICE_BYTES);
+  }
+
   /** Ends the stream after the client has cancelled it or the connection is lost. No status can be sent then. */
   #lost(): void {
     this.#hasEnded = true;
@@ -170,10 +185,10 @@ export class BidiStream<Request, Response> extends ServerStream<Response> {
     super.serve(handler, waitingBytesMax);
     readOneAhead(this.#call);
     const { quota } = this.#active;
-    if (quota !== undefined) quota.stream = { release: () => this.#release(handler), wake: () => this.wake(), notify: () => this.#notify() };
+    const release = (): void => this.#release(handler);
     this.#call.on("data", (message: Request) => {
       if (this.hasEnded) return;
-      if (quota?.holds(message) !== true) return this.#pass(handler, message);
+      if (quota?.holds(message, release) !== true) return this.#pass(handler, message);
       this.#held = message;
       this.#call.pause();
     });
@@ -207,11 +222,6 @@ export class BidiStream<Request, Response> extends ServerStream<Response> {
     if (this.hasEnded) return;
     if (this.#isHalfClosed) handler.halfClosed();
     else this.read(this.#isWanted);
-  }
-
-  #notify(): void {
-    // Every field of a response may be left out.
-    if (this.writable) this.write({} as Response, NOTICE_BYTES);
   }
 }
 

@@ -1,4 +1,4 @@
-import type { Audit } from "../../../security/audit.js";
+import { type Audit, changeEvent } from "../../../security/audit.js";
 import type { CallStep } from "../call-pipeline.js";
 import { methodTable } from "./method-table.js";
 
@@ -6,8 +6,10 @@ import { methodTable } from "./method-table.js";
 export const auditChanges =
   (audit: Audit): CallStep =>
   (call) => {
+    if (call.isStream)
+      call.guards = { ...call.guards, auditChange: (object, outcome) => audit(changeEvent(call.context.caller, call.method, object, outcome)) };
     const row = methodTable.get(call.method);
     const object = row === undefined || "steps" in row ? undefined : row.change?.(call.request as never);
     if (object === undefined) return;
-    call.onEnd((error) => audit({ event: "change", caller: call.context.caller, fields: { method: call.method, object, outcome: error?.reason ?? "OK" } }));
+    call.onEnd((error) => audit(changeEvent(call.context.caller, call.method, object, error?.reason ?? "OK")));
   };

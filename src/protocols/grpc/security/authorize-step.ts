@@ -1,6 +1,7 @@
 /** Applies the rows of `streamSteps`. */
 import type { CallContext } from "../../../base/call-context.js";
 import type { QuireError } from "../../../base/errors.js";
+import { checkPermissions, whenWithdrawn } from "../../../security/authorizer.js";
 import type { Needs } from "./method-row.js";
 import type { Lookup } from "./needs.js";
 
@@ -18,10 +19,6 @@ export function authorizeStream<Step>(
   const { permissions, caller } = stream.context;
   if (permissions === undefined) return;
   const needed = needs(step, lookup, caller);
-  const refusal = permissions.refusal(needed);
-  if (refusal !== undefined) throw refusal;
-  permissions.watch(() => {
-    const withdrawn = permissions.refusal(needed);
-    if (withdrawn !== undefined) stream.fail(withdrawn);
-  });
+  checkPermissions(permissions, needed);
+  whenWithdrawn(permissions, needed, (refusal) => stream.fail(refusal));
 }

@@ -1,4 +1,5 @@
 import type { Throttle } from "../../../base/access/access.js";
+import { awaitTurn, callQuota } from "../../../security/quotas/call-quota.js";
 import type { CountedConnection } from "../../../security/quotas/connection-counts.js";
 import type { Meter, Usage } from "../../../security/quotas/meter.js";
 import type { Quotas } from "../../../security/quotas/quotas.js";
@@ -6,7 +7,7 @@ import { acceptsNotices, throttleHeaders } from "../../../wire/codecs/throttle.j
 import type { ActiveCall } from "../active-call.js";
 import type { CallStep } from "../call-pipeline.js";
 import { clientIdOf } from "./client-id.js";
-import { isExempt, type MethodUsage, usageOf } from "./method-usage.js";
+import { isExempt, type MethodUsage, NEVER_WAITS, usageOf } from "./method-usage.js";
 import { StreamQuota } from "./stream-quota.js";
 
 /** The part of its deadline that a call keeps for its work: one half, up to this time. */
@@ -27,13 +28,16 @@ export const enforceQuotas =
     if (call.isStream) call.onEnd(quotas.follow(meter, connection));
     const isBidi = call.isStream && call.request === undefined;
     const usage = usageOf(call.method, isBidi);
-    if (isBidi) {
-      const quota = new StreamQuota({ meter, usage, room: quotas.room, acceptsNotices: acceptsNotices(call.headers) });
+    const { signal } = call.context;
+    if (call.isStream) {
+      const quota = new StreamQuota({ meter, usage: isBidi ? usage : NEVER_WAITS, room: quotas.room, acceptsNotices: acceptsNotices(call.headers) });
       call.quota = quota;
-      return call.onEnd(() => quota.close());
+      call.guards = { ...call.guards, ...callQuota(quotas.room, meter, { signal, throttled: (throttle) => quota.tell(throttle) }) };
+      call.onEnd(() => quota.close());
+      if (isBidi) return undefined;
     }
     if (!meter.isLimited) return undefined;
-    const turn: Turn = (amounts) => awaitTurn(quotas, call, meter, amounts, throttled);
+    const turn: Turn = (amounts) => awaitTurn(quotas.room, meter, amounts, { signal, throttled, waitMsMax: waitMsMaxOf(call) });
     if (usage.pacesResponse === true) return admitAndPace(call, meter, usage, turn);
     call.onEnd(() => meter.charge(usageOfAnswer(usage, call.answer)));
     return turn(usage.request(call.request) ?? {});
@@ -63,18 +67,7 @@ function usageOfAnswer(usage: MethodUsage, answer: unknown): Usage {
   return amount === undefined || amount.records === 0 ? {} : { bytesOutPerSecond: amount.bytes, recordsOutPerSecond: amount.records };
 }
 
-/** Returns undefined if the call need not wait. */
-function awaitTurn({ room }: Quotas, call: ActiveCall, meter: Meter, usage: Usage, throttled: (throttle: Throttle) => void): Promise<void> | undefined {
-  const remainingMs = call.context.remainingMs();
-  const waitMsMax = call.isStream ? OPENING_WAIT_MS_MAX : remainingMs - Math.min(WORK_MS, remainingMs / 2);
-  let settle: (error?: Error) => void = () => {};
-  const cancel = room.enter(meter, usage, { waitMsMax, throttled, done: (error) => settle(error) });
-  if (cancel === undefined) return undefined;
-  return new Promise((resolve, reject) => {
-    settle = (error) => (error === undefined ? resolve() : reject(error));
-    call.onEnd(() => {
-      cancel();
-      resolve();
-    });
-  });
+function waitMsMaxOf({ isStream, context }: ActiveCall): number {
+  const remainingMs = context.remainingMs();
+  return isStream ? OPENING_WAIT_MS_MAX : remainingMs - Math.min(WORK_MS, remainingMs / 2);
 }

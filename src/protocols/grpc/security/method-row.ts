@@ -21,6 +21,12 @@ export interface StreamRow {
   readonly steps: Readonly<Record<string, Needs<never> | "follows">>;
 }
 
+/**
+ * The row of a server stream, or a step of a bidirectional stream, whose handler passes `stream.session` to `routing/streams`. Those functions check permissions
+ * and charge quotas. The pipeline only logs the caller in and counts its connection, unless `method-usage.ts` lists the method.
+ */
+export const bySession = { needs: (): readonly Permission[] => [] };
+
 export type ServiceRows<Service> = {
   readonly [Name in keyof Service]: Service[Name] extends BidiMethod<infer _Request, infer _Response>
     ? StreamRow

@@ -65,7 +65,7 @@ const USAGES: Readonly<Record<string, MethodUsage>> = {
 
 const ONE_REQUEST: MethodUsage = { request: () => REQUEST };
 /** The messages of Join, Work and EndTransactions keep sessions and leases alive, or finish work. A wait would also hold up the heartbeats behind them. */
-const NEVER_WAITS: MethodUsage = { request: () => undefined };
+export const NEVER_WAITS: MethodUsage = { request: () => undefined };
 
 export const isExempt = (method: string): boolean => EXEMPT.has(method);
 

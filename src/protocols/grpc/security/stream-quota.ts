@@ -8,8 +8,6 @@ import type { MethodUsage } from "./method-usage.js";
 const NOTICE_DELAY_MS_MIN = 100;
 
 export interface ThrottledStream {
-  /** Called when the message that `holds` has held back may be handled. */
-  release(): void;
   /** Called when the outflow has opened. */
   wake(): void;
   /** Writes an empty message, which carries the notice. */
@@ -24,7 +22,7 @@ export interface StreamQuotaOptions {
   readonly acceptsNotices: boolean;
 }
 
-/** The quotas of one bidirectional stream. Every such stream has this object, because a quota can be set while the stream is open. */
+/** The quotas of one stream. Every stream has this object, because a quota can be set while the stream is open. */
 export class StreamQuota {
   readonly outflow: Outflow;
   /** Set when the stream has its handler. */
@@ -35,15 +33,15 @@ export class StreamQuota {
 
   constructor(options: StreamQuotaOptions) {
     this.#options = options;
-    this.outflow = new Outflow(options.meter, options.room, { throttled: (throttle) => this.#tell(throttle), opened: () => this.stream?.wake() });
+    this.outflow = new Outflow(options.meter, options.room, { throttled: (throttle) => this.tell(throttle), opened: () => this.stream?.wake() });
   }
 
   /** Counts a message of the client, and returns whether it must wait for `release`. No further message may be read meanwhile. */
-  holds(message: unknown): boolean {
+  holds(message: unknown, release: () => void): boolean {
     const { meter, room, usage } = this.#options;
     const used = meter.isLimited ? usage.request(message) : undefined;
     if (used === undefined) return false;
-    this.#cancelWait = room.enter(meter, used, { throttled: (throttle) => this.#tell(throttle), done: () => this.stream?.release() });
+    this.#cancelWait = room.enter(meter, used, { throttled: (throttle) => this.tell(throttle), done: release });
     return this.#cancelWait !== undefined;
   }
 
@@ -63,7 +61,8 @@ export class StreamQuota {
     this.outflow.close();
   }
 
-  #tell(throttle: Throttle): void {
+  /** Sends the notice of a delay. */
+  tell(throttle: Throttle): void {
     this.#notice = throttle;
     if (this.#options.acceptsNotices && throttle.delayMs >= NOTICE_DELAY_MS_MIN) this.stream?.notify();
   }

@@ -1,0 +1,60 @@
+import type { AccessRule, Quota } from "../../src/base/access/access.js";
+import { QuireError } from "../../src/base/errors.js";
+import type { Clock } from "../../src/base/ports.js";
+import { type AuditEvent, changeEvent } from "../../src/security/audit.js";
+import { Authorizer } from "../../src/security/authorizer.js";
+import { callQuota } from "../../src/security/quotas/call-quota.js";
+import type { Usage } from "../../src/security/quotas/meter.js";
+import { Quotas } from "../../src/security/quotas/quotas.js";
+import type { SessionCall } from "../../src/security/session-call.js";
+import { FakeAccess } from "./fake-access.js";
+import { FakeClock } from "./fake-clock.js";
+import { MemoryMetrics } from "./memory-metrics.js";
+import { NO_LIMITS } from "./quotas.js";
+import { recordingLogger } from "./recording-logger.js";
+
+const USER = "ada";
+type Denial = Pick<AccessRule, "operation" | "resource" | "name">;
+
+/** A stream of a user who may do everything, until the test denies something or sets a quota. Permissions and quotas are the real ones, on `clock`. */
+export function fakeSessionCall(clock: Clock = new FakeClock()) {
+  const access = new FakeAccess();
+  const addRules = (deny: boolean, rules: readonly Denial[]): void =>
+    void access.apply({ kind: "change-rules", add: rules.map((rule) => ({ ...rule, principal: `user:${USER}`, deny })), remove: [] });
+  addRules(
+    false,
+    (["topic", "group", "producer"] as const).map((resource) => ({ operation: "all", resource, name: "*" })),
+  );
+  const audited: AuditEvent[] = [];
+  const audit = (event: AuditEvent): void => void audited.push(event);
+  const ended = new AbortController();
+  const caller = { principal: USER, address: "client:1" };
+  const context = { caller, forwarded: false, signal: ended.signal, remainingMs: () => Number.POSITIVE_INFINITY };
+  const view = { access, controller: undefined, ready: true, self: 1 } as unknown as ConstructorParameters<typeof Authorizer>[0]["view"];
+  const quotas = new Quotas({ access, clock, metrics: new MemoryMetrics(), logger: recordingLogger([]), waitingCallsMax: 100 });
+  const quota = callQuota(quotas.room, quotas.meter({ user: USER, clientId: "" }), { signal: ended.signal, throttled() {} });
+  /** The arguments of `turn` and `charge`. */
+  const usages: Usage[] = [];
+  const call: SessionCall = {
+    ...context,
+    ...new Authorizer({ view, catchUp: async () => {}, administrators: [], audit }).accessOf(context, "test"),
+    ...quota,
+    turn(usage) {
+      usages.push(usage);
+      return quota.turn(usage);
+    },
+    charge(usage) {
+      usages.push(usage);
+      quota.charge(usage);
+    },
+    auditChange: (object, outcome) => audit(changeEvent(caller, "test", object, outcome)),
+  };
+  return {
+    call,
+    audited,
+    usages,
+    deny: (denial: Denial): void => addRules(true, [denial]),
+    setQuota: (limits: Partial<Quota>): void => void access.apply({ kind: "set-quota", quota: { user: USER, clientId: "", ...NO_LIMITS, ...limits } }),
+    end: (why = new QuireError("CANCELLED", "the call has ended")): void => ended.abort(why),
+  };
+}
