@@ -52,6 +52,9 @@ export const RATE_MEMORY_LEVEL = 9;
 /** The setting `abandonAfterMs` of queue groups, and the steps `unused` and `abandon`. */
 export const ABANDONED_QUEUES_LEVEL = 9;
 
+/** Filters of subscriptions, fetches, consumer groups and queue groups. Brokers of lower levels would ignore a filter, and deliver all records. */
+export const FILTERS_LEVEL = 9;
+
 /** A copy takes finished jobs after the first unfinished one, dead letters that hold keys, hidden batches, and milestones (copy.proto). */
 export const WHOLE_COPIES_LEVEL = 9;
 

@@ -128,6 +128,24 @@ export const queueLimits = {
   jobIdsPerPartition: 1_000_000,
 } as const;
 
+/** The limits of filters. With them, a byte of a key or header takes fewer than 100 steps, and a record fewer than 10,000 more. */
+export const filterLimits = {
+  keyBytes: KIB,
+  /** The states of a pattern are the bits of one integer. */
+  keyLevels: 30,
+  whereBytes: 4 * KIB,
+  /** Maximum nesting of parentheses and NOT. */
+  depth: 16,
+  /** A list of IN counts as one comparison, and each of its items as a value. */
+  comparisons: 32,
+  values: 256,
+  /** Maximum number of the patterns of LIKE, and their size together. */
+  likes: 16,
+  likeBytes: 512,
+  /** The work of a matcher after which its caller yields to the event loop: a few milliseconds at most. */
+  stepsPerTurn: 1_000_000,
+} as const;
+
 /** The limits of transactions. */
 export const transactionLimits = {
   /** Default time from the first write of a transaction until the cluster aborts it. */

@@ -3,6 +3,7 @@ export type { AccessRule, CredentialKind, Operation, Quota, Resource } from "../
 export type { BrokerStateName } from "../base/cluster/broker-state.js";
 export type { ReplicaCondition } from "../base/cluster/replica-condition.js";
 export { QuireError, type Reason } from "../base/errors.js";
+export type { Filter } from "../base/filters/filter.js";
 export type { AcksName, CompressionName } from "../base/records/record-batch.js";
 export type { ClusterDescription, IncompleteReplica, ReplicaDescription } from "./admin/cluster-description.js";
 export type {

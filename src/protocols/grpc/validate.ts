@@ -1,10 +1,16 @@
 /** Checks of request fields. `field` is the name of the field in the `.proto` file. A check throws INVALID_FIELD, unless its comment names another reason. */
+
 import { QuireError, type Reason } from "../../base/errors.js";
+import { FILTERS_LEVEL } from "../../base/feature-level.js";
+import { compileFilter, type RecordMatcher } from "../../base/filters/compile-filter.js";
+import { normalFilter } from "../../base/filters/filter.js";
 import { type NodeId, nodeId, type Offset, offset } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import { checkGroupName, checkProducerName, checkTopicName } from "../../base/names.js";
 import { Acks, type AcksName } from "../../base/records/record-batch.js";
+import { filtersNotEnabled } from "../../base/refusals.js";
 import type { Position } from "../../broker/data-plane-port.js";
+import type { FilterMessage } from "../../wire/messages/messages.js";
 import { NamedPosition, type PositionMessage } from "../../wire/messages/messages.js";
 
 export function refuseField(field: string, problem: string, remedy: string, reason: Reason = "INVALID_FIELD"): never {
@@ -98,4 +104,12 @@ export function required<T>(value: T | null | undefined, field: string): T {
 /** Checks the number of items of a repeated field. */
 export function count(items: readonly unknown[], field: string, min: number, max: number): void {
   if (items.length < min || items.length > max) refuseField(field, `has ${items.length} items`, `it must have ${min} to ${max}`);
+}
+
+/** Returns the compiled filter of a request, or undefined if it has none. @throws QuireError INVALID_FIELD, FEATURE_LEVEL_UNSUPPORTED */
+export function filterField(message: FilterMessage | null | undefined, field: string, featureLevel: number): RecordMatcher | undefined {
+  const filter = normalFilter(message);
+  if (filter === undefined) return undefined;
+  if (featureLevel < FILTERS_LEVEL) throw filtersNotEnabled(featureLevel);
+  return compileFilter(filter, field);
 }

@@ -73,6 +73,12 @@ export interface PartitionLeaderMessage {
   readonly topicId: string;
 }
 
+export interface FilterMessage {
+  readonly key: string;
+  readonly separator: string;
+  readonly where: string;
+}
+
 export const NamedPosition = { unspecified: 0, earliest: 1, latest: 2 } as const;
 
 export type PositionMessage =
