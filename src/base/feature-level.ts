@@ -49,6 +49,9 @@ export const DISTINCT_KEYS_LEVEL = 9;
 /** The grants of a queue group with a rate name their time, from which a new controller continues. */
 export const RATE_MEMORY_LEVEL = 9;
 
+/** The controller answers whether it has issued an id. A controller of a lower level does not know the request. */
+export const ISSUED_IDS_LEVEL = 9;
+
 /** The setting `abandonAfterMs` of queue groups, and the steps `unused` and `abandon`. */
 export const ABANDONED_QUEUES_LEVEL = 9;
 

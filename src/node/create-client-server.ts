@@ -1,4 +1,5 @@
 import { limits } from "../base/limits.js";
+import { awaitNamedIds } from "../protocols/grpc/await-named-ids.js";
 import { auditChanges } from "../protocols/grpc/security/audit-changes.js";
 import { authenticate } from "../protocols/grpc/security/authenticate.js";
 import { authorize } from "../protocols/grpc/security/authorize.js";
@@ -24,6 +25,7 @@ export function createClientServer(context: BrokerContext, { routing, controlPla
   const authorization = config.auth.mode === "off" ? [] : [authorize(routing, authorizer)];
   const whenDisconnected = (address: string, closed: () => void): void => server.whenDisconnected(address, closed);
   const quotaStep = enforceQuotas(quotas, whenDisconnected);
+  const idsStep = awaitNamedIds(routing);
   const server: PublicServer = new PublicServer({
     routing,
     completeness: controlPlane.completeness.survey,
@@ -35,8 +37,8 @@ export function createClientServer(context: BrokerContext, { routing, controlPla
     createServer: transport.createClientServer,
     metrics,
     login: logins && authenticate(logins, { isRequired: config.auth.mode === "required", allowPlaintext: config.auth.allowPlaintext, whenDisconnected }),
-    steps: [...(config.auth.allowPlaintext ? [] : [refusePlaintextSecrets]), quotaStep, ...authorization, auditChanges(audit)],
-    forwardedSteps: authorization,
+    steps: [...(config.auth.allowPlaintext ? [] : [refusePlaintextSecrets]), quotaStep, idsStep, ...authorization, auditChanges(audit)],
+    forwardedSteps: [idsStep, ...authorization],
     limits: {
       recordBytesMax: config.produce.recordBytesMax,
       batchBytesMax: config.produce.batchBytesMax,

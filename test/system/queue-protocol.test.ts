@@ -6,7 +6,6 @@ import type { Quire } from "../../src/client/index.js";
 import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { type Message, type Stream, Stubs } from "../support/stubs.js";
 import { createJobs, GROUP, numbers, untilQueue } from "./queue-workload.js";
-import { until } from "./test-cluster.js";
 
 const Outcome = { fail: 1, deadLetter: 3, release: 4, progress: 5 };
 let cluster: InProcessCluster;
@@ -185,11 +184,5 @@ test("a small number in place of a lease finishes no job, also in a group that i
   const { id } = (await atLeader.ask("QueueService.ConfigureQueue", { topic: "unleased", group: GROUP })).queue;
   await topic.send(0);
   await untilQueue(queue, ({ waiting }) => waiting === 1);
-  // The broker that gets the result may not have applied the creation of the group yet.
-  let reason = "";
-  await until("the broker knows the group", async () => {
-    reason = await settle({ token: `${id}.0.1.0` }).then(JSON.stringify, (error: Message) => error.reason);
-    return reason !== "NOT_READY";
-  });
-  assert.equal(reason, "LEASE_LOST");
+  await assert.rejects(settle({ token: `${id}.0.1.0` }), { reason: "LEASE_LOST" });
 });

@@ -97,7 +97,8 @@ export class LocalQueues implements QueuePartitionOwner {
     const info = queues.group(id);
     if (info !== undefined) return this.groupOf(info);
     if (queues.isDeleted(id)) throw deleted(`with the id ${id}`);
-    throw new QuireError("NOT_READY", `broker ${this.#options.view.self} does not know a queue group with the id ${id} yet`, { retryAfterMs: 50 });
+    const remedy = "use an id from ConfigureQueue or a token from Take, and try again";
+    throw new QuireError("NOT_READY", `broker ${this.#options.view.self} does not know a queue group with the id ${id} yet; ${remedy}`, { retryAfterMs: 50 });
   }
 
   /** @throws QuireError as `queue`, and the errors of a partition that this broker does not serve */

@@ -31,6 +31,8 @@ export class ActiveCall {
   answer: unknown;
   /** A step may set this to delay or refuse the response of a unary call. */
   beforeAnswer: ((answer: unknown) => Promise<void> | undefined) | undefined;
+  /** A step may set this to delay a message of a bidirectional stream, and with it all later ones. The promise must not reject. */
+  beforeMessage: ((message: unknown) => Promise<void> | undefined) | undefined;
   /** The quotas of a stream, if a step has set them. */
   quota: StreamQuota | undefined;
   /** The members of `session` that the steps have set. */

@@ -170,7 +170,7 @@ export class ServerStream<Response> {
 export class BidiStream<Request, Response> extends ServerStream<Response> {
   readonly #call: ServerDuplexStream<Request, Response>;
   readonly #active: ActiveCall;
-  /** The message that waits for the client's quota. */
+  /** The message that waits for `ActiveCall.beforeMessage` or for the client's quota. */
   #held: Request | undefined;
   #isWanted = true;
   #isHalfClosed = false;
@@ -188,9 +188,13 @@ export class BidiStream<Request, Response> extends ServerStream<Response> {
     const release = (): void => this.#release(handler);
     this.#call.on("data", (message: Request) => {
       if (this.hasEnded) return;
-      if (quota?.holds(message, release) !== true) return this.#pass(handler, message);
+      const delay = this.#active.beforeMessage?.(message);
+      if (delay === undefined && quota?.holds(message, release) !== true) return this.#pass(handler, message);
       this.#held = message;
       this.#call.pause();
+      void delay?.then(() => {
+        if (!this.hasEnded && quota?.holds(message, release) !== true) release();
+      });
     });
     this.#call.on("end", () => {
       this.#isHalfClosed = true;

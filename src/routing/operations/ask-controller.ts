@@ -9,6 +9,7 @@ import { brokerProgress } from "./broker-progress.js";
 import { type Answers, type ControllerRequest, isRead, type TopicVersion } from "./controller-request.js";
 import { cancelMoves, movePage, startMoves } from "./moves.js";
 import { setBrokerState } from "./set-broker-state.js";
+import { showsIds } from "./shows-ids.js";
 
 /** The maximum time for the answer of the controller and for the missing changes together. */
 export const CATCH_UP_MS_MAX = 2_000;
@@ -74,6 +75,10 @@ export async function answerAsController(routing: Routing, request: ControllerRe
       return null;
     case "group-version":
       return await admin.newestGroupVersion(request.name);
+    case "issued-ids":
+      // Throws unless this broker is the controller and has applied the changes of its predecessors.
+      routing.queuesAdmin.controllerTerm();
+      return showsIds(routing, request);
     case "topic-version":
       if (request.confirmed === true) await routing.queuesAdmin.confirmController();
       return topicVersion(routing, request.name);

@@ -6,6 +6,7 @@ import type { MoveRequest } from "../../cluster/move-info.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import type { BrokerProgress } from "./broker-progress.js";
 import type { MovePage, MoveSelection } from "./moves.js";
+import type { IssuedIds } from "./shows-ids.js";
 
 export type ControllerRequest =
   | ({ readonly kind: "set-broker-state"; readonly nodeId: NodeId; readonly state: BrokerState } & RemovalOptions)
@@ -16,6 +17,8 @@ export type ControllerRequest =
   | ({ readonly kind: "cancel-moves" } & MoveSelection)
   | { readonly kind: "throttle-moves"; readonly bytesPerSecond: number }
   | { readonly kind: "group-version"; readonly name: string }
+  /** From feature level 9 on. */
+  | ({ readonly kind: "issued-ids" } & IssuedIds)
   /** With `confirmed`, a controller that has been replaced does not answer. Earlier releases ignore it. */
   | { readonly kind: "topic-version"; readonly name: string; readonly confirmed?: true };
 
@@ -35,9 +38,11 @@ export interface Answers {
   readonly "cancel-moves": { readonly cancelled: number; readonly continuing: number };
   readonly "throttle-moves": null;
   readonly "group-version": GroupVersion;
+  readonly "issued-ids": boolean;
   /** Null if the topic does not exist. */
   readonly "topic-version": TopicVersion | null;
 }
 
-export const isRead = ({ kind }: ControllerRequest): boolean =>
-  kind === "check-removal" || kind === "broker-progress" || kind === "list-moves" || kind === "group-version" || kind === "topic-version";
+const READS: readonly ControllerRequest["kind"][] = ["check-removal", "broker-progress", "list-moves", "group-version", "issued-ids", "topic-version"];
+
+export const isRead = ({ kind }: ControllerRequest): boolean => READS.includes(kind);

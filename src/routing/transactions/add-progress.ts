@@ -8,6 +8,7 @@ import type { TopicPartition } from "../../cluster/view.js";
 import { changeGroup } from "../change-group.js";
 import { newestGroup } from "../newest-group.js";
 import type { Routing } from "../routing.js";
+import { isMissing } from "../topic-lookup.js";
 import { checkReady, findTopic } from "../topics.js";
 import { askLeader, askLeaders } from "./peer-requests.js";
 
@@ -45,12 +46,18 @@ async function holdAll(routing: Routing, id: TransactionId, { offsets, jobs }: P
   const asked = holds.filter((hold): hold is Hold => !(hold instanceof QuireError));
   const answers = askLeaders<Hold["kind"]>(routing, asked, context).map(async (answer, at) => {
     const first = await answer;
-    const isElsewhere =
-      first instanceof QuireError && (first.retry === "refresh" || first.reason === "TOPIC_NOT_FOUND" || first.reason === "PARTITION_NOT_FOUND");
-    return isElsewhere ? await askLeader<Hold["kind"]>(routing, asked[at] as Hold, context).catch(toQuireError) : first;
+    const hold = asked[at] as Hold;
+    return first instanceof QuireError && mayBeLag(hold, first) ? await askLeader<Hold["kind"]>(routing, hold, context).catch(toQuireError) : first;
   });
   const outcomes = (await Promise.all(answers)).values();
   return holds.map((hold) => (hold instanceof QuireError ? hold : (outcomes.next().value as Held | QuireError)));
+}
+
+/** Whether a refusal may come from the cluster view of this broker or of the leader, or from a leader that is just beginning. */
+function mayBeLag({ kind }: Hold, refusal: QuireError): boolean {
+  // A leader that refuses an offset and names its group has waited already, for the generation or for another transaction.
+  if (refusal.reason === "NOT_READY") return kind === "hold-jobs" || refusal.details["group"] === undefined;
+  return refusal.retry === "refresh" || isMissing(refusal);
 }
 
 /** The offsets without a member get the last generation of their group, because each topic that is new to the group begins another one. */

@@ -12,6 +12,9 @@ const TOKEN = /^(\d{1,15})\.(\d{1,4})\.(\d{1,15})\.(\d{1,15})$/;
 
 export const jobToken = ({ group, partition, leaseId, offset }: TokenContent): string => [group, partition, leaseId, offset].join(".");
 
+/** Returns the id of the queue group, or 0 for an invalid token. */
+export const queueOfToken = (token: string): number => Number(TOKEN.exec(token)?.[1] ?? 0);
+
 /** @throws QuireError INVALID_FIELD */
 export function parseJobToken(token: string, field: string): TokenContent {
   const [group, partition = 0, leaseId = 0, offset = 0] = TOKEN.exec(token)?.slice(1).map(Number) ?? [];

@@ -223,7 +223,7 @@ const OperationsPeerService = {
 
 function toOperate(request: ControllerRequest): Permission[] {
   // The asking broker only compares the version with its cluster view. The caller never sees it.
-  if (request.kind === "group-version" || request.kind === "topic-version") return [];
+  if (request.kind === "group-version" || request.kind === "topic-version" || request.kind === "issued-ids") return [];
   if (request.kind === "check-removal") return [onCluster("alter")];
   return [request.kind === "list-moves" ? toListMoves(request.topic) : onCluster(isRead(request) ? "describe" : "alter")];
 }
