@@ -6,9 +6,21 @@ import { bundleBroker, bundleClient, bundleTesting } from "./bundles.mjs";
 import { bundleCommonJs } from "./commonjs-bundle.mjs";
 import { filesIn, keepOnly, write } from "./files.mjs";
 
-const PUBLIC_FILES = ["admin", "backup", "cluster", "copy", "fetch", "group", "operations", "produce", "queue", "security", "statistics", "transaction"].map(
-  (name) => `quire/v1/${name}.proto`,
-);
+const PUBLIC_FILES = [
+  "admin",
+  "backup",
+  "cluster",
+  "connection",
+  "copy",
+  "fetch",
+  "group",
+  "operations",
+  "produce",
+  "queue",
+  "security",
+  "statistics",
+  "transaction",
+].map((name) => `quire/v1/${name}.proto`);
 const dist = (/** @type {string} */ path) => join(root, "dist", "src", path);
 
 /** Writes the types of the public messages, which `src/wire/messages/generated-message.ts` refines. */

@@ -1,4 +1,5 @@
 import type { CredentialKind, Permissions } from "./access/access.js";
+import type { SubscriptionLog } from "./connections/subscription-log.js";
 import type { Clock } from "./ports.js";
 
 /** The client that made a call, or the broker itself for its own calls. */
@@ -23,6 +24,8 @@ export interface CallContext {
   readonly caller: Caller;
   /** Absent if the caller may do everything. */
   readonly permissions?: Permissions;
+  /** The subscriptions of the caller's connection. Absent for a forwarded request, and for the calls of a broker itself. */
+  readonly subscriptions?: SubscriptionLog;
   /** Whether another broker forwarded the request. This broker answers or refuses a forwarded request, and never forwards it again. */
   readonly forwarded: boolean;
   /** Aborted when the call ends, for example because the caller cancels it or its deadline has passed. */

@@ -132,6 +132,7 @@ export const REASONS = {
   SCHEDULE_NOT_FOUND: row("NOT_FOUND", "never", "topic schedule"),
   SCHEMA_NOT_FOUND: row("NOT_FOUND", "never", "subject version"),
   BROKER_NOT_FOUND: row("NOT_FOUND", "never", "nodeId"),
+  CONNECTION_NOT_FOUND: row("NOT_FOUND", "never", "id"),
   USER_NOT_FOUND: row("NOT_FOUND", "never", "user"),
   TOKEN_NOT_FOUND: row("NOT_FOUND", "never", "user id"),
   USER_ALREADY_EXISTS: row("ALREADY_EXISTS", "never", "user"),

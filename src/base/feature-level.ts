@@ -66,3 +66,6 @@ export const DELAYED_RELEASE_LEVEL = 9;
 
 /** Brokers serve the streams of the public API at their peer address, so that a client can write, follow and work through any broker. */
 export const RELAY_LEVEL = 9;
+
+/** Brokers with this feature level list and close the connections of their clients. The level of the cluster does not matter, because nothing is stored. */
+export const CONNECTIONS_LEVEL = 9;

@@ -217,6 +217,24 @@ export const accessLimits = {
   clientIdLength: 128,
 } as const;
 
+/** The limits of the list of connections. */
+export const connectionLimits = {
+  /** The period in which a broker samples the counters of its connections. A rate covers one to two periods. */
+  sampleMs: 5_000,
+  /** Maximum number of listed subscriptions of a connection. */
+  subscriptions: 100,
+  /** The subscription of a single request is listed for at least this time, which is the longest wait of a fetch. */
+  requestListedMs: 60_000,
+  /** Maximum number of listed users of a connection, besides the latest. */
+  otherUsers: 10,
+  /** Maximum length of a text that selects connections. */
+  selectionLength: 255,
+  /** A broker that has not listed its connections within this time is reported as missing. */
+  reportMs: 2_000,
+  /** The time in which the calls of a closed connection can finish. */
+  closeGraceMs: 1_000,
+} as const;
+
 /** A certificate is reported from this time before it expires. deploy/alerts.yml has the same time. */
 export const CERTIFICATE_WARNING_MS = 30 * 86_400_000;
 

@@ -2,9 +2,17 @@
 export type { AccessRule, CredentialKind, Operation, Quota, Resource } from "../base/access/access.js";
 export type { BrokerStateName } from "../base/cluster/broker-state.js";
 export type { ReplicaCondition } from "../base/cluster/replica-condition.js";
+export type {
+  ConnectionDescription,
+  ConnectionOrder,
+  ConnectionRates,
+  ConnectionSelection,
+  ConnectionSubscription,
+} from "../base/connections/connection-description.js";
 export { QuireError, type Reason } from "../base/errors.js";
 export type { Filter } from "../base/filters/filter.js";
 export type { AcksName, CompressionName } from "../base/records/record-batch.js";
+export type { ClientConnections, ConnectionPage, ListConnectionsOptions } from "./admin/client-connections.js";
 export type { ClusterDescription, IncompleteReplica, ReplicaDescription } from "./admin/cluster-description.js";
 export type {
   GroupDescription,

@@ -1,6 +1,7 @@
 import { checkTopicName } from "../base/names.js";
 import { aborted, pause } from "../base/waiting.js";
 import { Admin } from "./admin/admin.js";
+import { ClientConnections } from "./admin/client-connections.js";
 import type { ClusterDescription } from "./admin/cluster-description.js";
 import { Groups } from "./admin/groups.js";
 import { Operations } from "./admin/operations.js";
@@ -265,6 +266,11 @@ export class Quire implements AsyncDisposable {
   /** Returns the object that copies partitions with their offsets. @internal */
   copier(): Copier {
     return new Copier(this.#metadata, this.#ports);
+  }
+
+  /** Returns the object that lists and closes the connections of all clients of the cluster. */
+  connections(): ClientConnections {
+    return new ClientConnections(this.#metadata);
   }
 
   /** Returns the object that lists and aborts open transactions. */

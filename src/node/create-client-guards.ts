@@ -1,3 +1,4 @@
+import { ConnectionRegistry } from "../listener/connections/connection-registry.js";
 import type { Routing } from "../routing/routing.js";
 import { Authorizer } from "../security/authorizer.js";
 import { Logins } from "../security/logins/logins.js";
@@ -10,15 +11,17 @@ export interface ClientGuards {
   readonly logins: Logins | undefined;
   readonly authorizer: Authorizer;
   readonly quotas: Quotas;
+  readonly connections: ConnectionRegistry;
 }
 
-export function createClientGuards({ config, logger, metrics, audit }: BrokerContext, { view, accessCatchUp, clock, time }: Routing): ClientGuards {
+export function createClientGuards({ config, logger, metrics, audit }: BrokerContext, { view, accessCatchUp, clock, time, random }: Routing): ClientGuards {
   // Calls that wait for a quota leave half of the limit on calls to other clients.
   const waitingCallsMax = config.streams.perBrokerMax / 2;
   const quotas = new Quotas({ access: view.access, clock, logger: logger.child({ part: "quotas" }), metrics, waitingCallsMax });
   const catchUp = (): Promise<boolean> => accessCatchUp.run();
   const authorizer = new Authorizer({ view, catchUp, administrators: config.auth.administrators, audit });
-  if (config.auth.mode === "off") return { logins: undefined, authorizer, quotas };
+  const connections = new ConnectionRegistry({ nodeId: view.self, clock, random });
+  if (config.auth.mode === "off") return { logins: undefined, authorizer, quotas, connections };
   const logins = new Logins({
     view,
     catchUp,
@@ -30,5 +33,5 @@ export function createClientGuards({ config, logger, metrics, audit }: BrokerCon
     metrics,
     logger: logger.child({ part: "logins" }),
   });
-  return { logins, authorizer, quotas };
+  return { logins, authorizer, quotas, connections };
 }

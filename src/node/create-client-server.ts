@@ -19,7 +19,8 @@ interface ClientServerParts extends ClientGuards {
   readonly statistics: BrokerStatistics;
 }
 
-export function createClientServer(context: BrokerContext, { routing, controlPlane, statistics, logins, authorizer, quotas }: ClientServerParts): PublicServer {
+export function createClientServer(context: BrokerContext, parts: ClientServerParts): PublicServer {
+  const { routing, controlPlane, statistics, logins, authorizer, quotas, connections } = parts;
   const { config, listen, transport, logger, metrics, audit } = context;
   const { view } = routing;
   const authorization = config.auth.mode === "off" ? [] : [authorize(routing, authorizer)];
@@ -28,6 +29,7 @@ export function createClientServer(context: BrokerContext, { routing, controlPla
   const idsStep = awaitNamedIds(routing);
   const server: PublicServer = new PublicServer({
     routing,
+    connections,
     completeness: controlPlane.completeness.survey,
     statistics: statistics.cluster,
     diskLimits: diskLimitsOf(config),

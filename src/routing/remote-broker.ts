@@ -1,4 +1,6 @@
 import type { CallContext } from "../base/call-context.js";
+import type { ConnectionDescription } from "../base/connections/connection-description.js";
+import type { ConnectionQuery, SelectedConnections } from "../base/connections/connection-query.js";
 import type { QuireError } from "../base/errors.js";
 import type { NodeId, Offset } from "../base/ids.js";
 import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../broker/copies/copies-port.js";
@@ -69,6 +71,10 @@ export interface RemoteBroker {
   askController(request: ControllerRequest): Promise<unknown>;
   /** Resolves when the other broker has these versions, or has waited long enough. Requires feature level 4. */
   awaitVersions(versions: ViewVersions): Promise<void>;
+
+  /** These two concern the other broker's own clients. It must support feature level 9. */
+  listConnections(query: ConnectionQuery): Promise<SelectedConnections>;
+  closeConnection(id: string): Promise<ConnectionDescription>;
 }
 
 /** Prepares requests to another broker on behalf of one call. Sends nothing yet. */

@@ -7,6 +7,7 @@ import { subscribeRequestCodec, subscribeResponseCodec } from "./codecs/subscrib
 import { workRequestCodec, workResponseCodec } from "./codecs/work-codec.js";
 import type * as admin from "./messages/admin-messages.js";
 import type * as backup from "./messages/backup-messages.js";
+import type * as connection from "./messages/connection-messages.js";
 import type * as copy from "./messages/copy-messages.js";
 import type * as data from "./messages/data-messages.js";
 import type * as group from "./messages/group-messages.js";
@@ -141,6 +142,12 @@ export type TransactionService = {
   readonly ListTransactions: UnaryMethod<messages.Empty, transaction.ListTransactionsResponse>;
 };
 export const transactionService = service<TransactionService>("quire.v1.TransactionService", { Transact: { decodeRequest: decodeTransactRequest } });
+
+export type ConnectionService = {
+  readonly ListConnections: UnaryMethod<connection.ListConnectionsRequest, connection.ListConnectionsResponse>;
+  readonly CloseConnection: UnaryMethod<connection.CloseConnectionRequest, connection.CloseConnectionResponse>;
+};
+export const connectionService = service<ConnectionService>("quire.v1.ConnectionService");
 
 export type SecurityService = {
   readonly GetCaller: UnaryMethod<messages.Empty, security.GetCallerResponse>;

@@ -35,9 +35,23 @@ export interface ChannelTls {
 /** Creates a channel to `address`, a `host:port`. Only clients pass `tls`. */
 export type Dial = (address: string, options: ChannelOptions, tls?: ClientTls) => Channel;
 
+/** A connection that a server has accepted. */
+export interface ServerConnection {
+  /** The peer of its calls. */
+  readonly address: string;
+  readonly isEncrypted: boolean;
+  readonly traffic: { readonly bytesRead: number; readonly bytesWritten: number };
+  /** Refuses new calls, and closes the connection after the last one, unless the client keeps its side open. */
+  close(): void;
+  destroy(): void;
+  onClose(closed: () => void): void;
+}
+
 export interface RpcServer extends Pick<Server, "addService" | "bindAsync" | "tryShutdown" | "forceShutdown"> {
   /** The number of open connections. */
   readonly connections: number;
+  /** Sets the function that receives each new connection, before its first call. */
+  onConnection(accepted: (connection: ServerConnection) => void): void;
   /** Calls `closed` when the connection from `address`, the peer of a call, is closed. Absent if the network has no lasting connections. */
   whenDisconnected?(address: string, closed: () => void): void;
   /** Exempts the connection from `address` from the limit on connections without a login. */

@@ -60,6 +60,8 @@ function remoteBroker(routing: Routing, { caller, signal, remainingMs }: CallCon
     awaitVersions: (versions) => awaitVersions(routing, versions, context),
     changeAccess: (command) => routing.accessAdmin.changeAccess(command),
     newestAccessVersion: () => routing.accessAdmin.newestAccessVersion(),
+    listConnections: () => Promise.reject(noAnswer),
+    closeConnection: () => Promise.reject(noAnswer),
   };
 }
 

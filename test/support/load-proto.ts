@@ -16,6 +16,7 @@ export const publicProtoFiles = [
   "quire/v1/cluster.proto",
   "quire/v1/admin.proto",
   "quire/v1/operations.proto",
+  "quire/v1/connection.proto",
   "quire/v1/statistics.proto",
   "quire/v1/backup.proto",
 ] as const;

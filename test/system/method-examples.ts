@@ -91,6 +91,8 @@ const adminExamples: Example[] = [
   ["OperationsService.ListMoves", { topic }, ["describe topic shop"]],
   ["OperationsService.CancelMoves", { all: true }, ["alter cluster"]],
   ["OperationsService.ThrottleMoves", {}, ["alter cluster"]],
+  ["ConnectionService.ListConnections", {}, ["describe cluster"]],
+  ["ConnectionService.CloseConnection", { id: "1-000000-999999" }, ["alter cluster"]],
   ["StatisticsService.GetClusterStatistics", {}, ["describe cluster"]],
   ["StatisticsService.ListTopicStatistics", {}, []],
   ["StatisticsService.ListPartitionStatistics", { topic }, ["describe topic shop"]],

@@ -69,6 +69,11 @@ const transactionCommands: Commands = {
   abort: async () => (await import("../commands/transaction-abort.js")).transactionAbortCommand,
 };
 
+const connectionCommands: Commands = {
+  list: async () => (await import("../commands/connection-list.js")).connectionListCommand,
+  close: async () => (await import("../commands/connection-close.js")).connectionCloseCommand,
+};
+
 const clusterCommands: Commands = {
   status: async () => (await import("../commands/cluster-status.js")).clusterStatusCommand,
   rebalance: async () => (await import("../commands/cluster-rebalance.js")).clusterRebalanceCommand,
@@ -161,6 +166,7 @@ const commands: Commands = {
   schedule: async (args) => commandGroup("schedule", "Show, set and delete repeating jobs", await load("schedule", scheduleCommands, args)),
   schema: async (args) => commandGroup("schema", "Keep schemas, and check their changes", await load("schema", schemaCommands, args)),
   transaction: async (args) => commandGroup("transaction", "Show and abort open transactions", await load("transaction", transactionCommands, args)),
+  connection: async (args) => commandGroup("connection", "Show and close the connections of clients", await load("connection", connectionCommands, args)),
   cluster: async (args) => commandGroup("cluster", "Show and rebalance the cluster, and finish an upgrade", await load("cluster", clusterCommands, args)),
   broker: async (args) => commandGroup("broker", "Drain, remove and replace brokers", await load("broker", brokerCommands, args)),
   partition: async (args) => commandGroup("partition", "Move a partition to other brokers", await load("partition", partitionCommands, args)),

@@ -3,7 +3,7 @@ import { toQuireError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-ports.js";
 import type { Quire } from "../../client/index.js";
 import { type ConnectionArgs, withQuire } from "../options/connection.js";
-import { print, printJson, printMessage } from "../output/print.js";
+import { jsonText, print, printJson, printMessage } from "../output/print.js";
 import { Latest } from "./latest.js";
 import { repeat } from "./repeat.js";
 import { runLive } from "./run-live.js";
@@ -65,7 +65,7 @@ async function watch<Data>(quire: Quire, { isJson, signal, ...report }: WatchJob
       terminal.close();
     }
   }
-  const show = (data: Data): void => print(isJson ? JSON.stringify(report.json(data)) : `${report.text(data)}\n`);
+  const show = (data: Data): void => print(isJson ? jsonText(report.json(data)) : `${report.text(data)}\n`);
   show(first);
   await repeat(timing, async () => {
     try {

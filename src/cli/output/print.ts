@@ -52,7 +52,12 @@ export function properties(rows: readonly (readonly [name: string, value: string
 export const print = (text: string): void => {
   process.stdout.write(`${text}\n`);
 };
-export const printJson = (value: unknown): void => print(JSON.stringify(value, null, 2));
+
+/** Also escapes the control characters that JSON allows in a string, because terminals obey some of them. */
+export const jsonText = (value: unknown, indent?: number): string =>
+  String(JSON.stringify(value, null, indent)).replace(/[\u007f-\u009f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`);
+
+export const printJson = (value: unknown): void => print(jsonText(value, 2));
 
 /** Prints a message for people on standard error, so that standard output contains results only. */
 export const printMessage = (text: string): void => {

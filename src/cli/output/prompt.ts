@@ -11,6 +11,9 @@ interface Confirmation {
   readonly yes: boolean;
 }
 
+/** Whether `isConfirmed` asks its question. */
+export const isAsked = (yes: boolean): boolean => !yes && process.stdin.isTTY === true;
+
 /**
  * Asks a user to confirm a change that cannot be undone. If standard input is not a terminal, for example in a cron
  * job, the change counts as confirmed.
@@ -18,7 +21,7 @@ interface Confirmation {
  * @returns whether to make the change. If not, the function has printed a message and set the exit code.
  */
 export async function isConfirmed({ question, word, yes }: Confirmation): Promise<boolean> {
-  if (yes || process.stdin.isTTY !== true) return true;
+  if (!isAsked(yes)) return true;
   if ((await answerTo(`${question}\nType ${word} to confirm: `)).trim() === word) return true;
   printMessage("Not confirmed: nothing was changed.");
   process.exitCode = ExitCode.interrupted;

@@ -69,9 +69,14 @@ export class Calls {
     return this.#call(method, request, limits, { onOutcomeUnknown });
   }
 
-  /** Like `call`, for a read that brokers of older releases do not know. During an upgrade, a broker that knows it answers. */
-  callUpgraded<Request, Response>(method: UnaryMethod<Request, Response>, request: Init<Request>, limits: CallLimits = {}): Promise<Response> {
-    return this.#call(method, request, limits, { older: new Set() });
+  /** Like `call`, for a request that brokers of older releases do not know. During an upgrade, a broker that knows it answers. */
+  callUpgraded<Request, Response>(
+    method: UnaryMethod<Request, Response>,
+    request: Init<Request>,
+    limits: CallLimits = {},
+    onOutcomeUnknown?: () => void,
+  ): Promise<Response> {
+    return this.#call(method, request, limits, { older: new Set(), onOutcomeUnknown });
   }
 
   /** Like `call`, for a request with much data that may be repeated. The first attempt goes to the broker at `address`, which saves the forwarding. */

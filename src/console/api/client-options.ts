@@ -21,6 +21,7 @@ export function clientOptions(brokers: readonly string[], { brokerTls, allowPlai
   return {
     brokers,
     connectTimeoutMs: CONNECT_TIMEOUT_MS,
+    clientId: "console",
     readAheadBytes: READ_AHEAD_BYTES,
     ...(usesTls && { tls: brokerTls.caFile === "" ? true : { caFile: brokerTls.caFile } }),
     // Brokers see only the address of the console. The client id brings that of the browser into their audit log.

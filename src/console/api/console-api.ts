@@ -9,6 +9,7 @@ import type { Playground } from "../playground.js";
 import { errorAnswer, HttpError } from "./api-error.js";
 import { changeRoutes } from "./change-routes.js";
 import { clientOptions, type Login } from "./client-options.js";
+import { connectionRoutes } from "./connection-routes.js";
 import { sendJson, toJson } from "./json-answer.js";
 import { addressOf } from "./login/browser-connection.js";
 import { Scrapers } from "./login/scrapers.js";
@@ -85,6 +86,7 @@ class ClusterConsoleApi implements ConsoleApi {
       ...changeRoutes,
       ...queueRoutes,
       ...transactionRoutes,
+      ...connectionRoutes,
       ...(options.playground === undefined ? [] : playgroundRoutes(options.playground, clock)),
     ];
   }

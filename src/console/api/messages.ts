@@ -15,6 +15,7 @@
  * | `GET /queues/:topic/:group/jobs?state=&limit=` | `JobsAnswer` |
  * | `GET /topics/:topic/schedules` | `SchedulesAnswer` |
  * | `GET /transactions` | `TransactionList` of the client |
+ * | `GET /connections?contains=&order=&after=&pageSize=` | `ConnectionPage` of the client |
  * | `GET /history?cluster=true` or `?nodeId=` or `?topic=` or `?group=` or `?topic=&queue=`, with `&durationMs=` | `History` |
  * | `GET /topics/:topic/records?…` (the fields of `RecordQuery`) | lines of `SearchLine`, as the search goes on; ends when the browser cancels the request |
  * | `GET /topics/:topic/records/:partition/:offset` | `WholeRecord` |
@@ -30,6 +31,7 @@
  * | `POST /queues/:topic/:group/cancel` with `{ job }`: a job id, or `{ partition, offset }` | `CancelAnswer` |
  * | `POST /queues/:topic/:group/retry-dead` (also `/discard-dead`) with `{ job }`: `"all"`, or `{ partition, offset }` | `CountAnswer` |
  * | `POST /transactions/:transaction/abort` | `AbortAnswer` |
+ * | `POST /connections/:connection/close` | `{}` |
  * | `GET /playground`, `POST /playground/brokers/:nodeId` with `{ action }` | `PlaygroundAnswer`; 404 unless `quire dev` serves the console |
  * | `POST /playground/acknowledgements` | lines of `Acknowledgement`, while the request is open |
  *

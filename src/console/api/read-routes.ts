@@ -3,12 +3,12 @@ import { Fields, given, refuseField } from "./fields.js";
 import type { ClusterAnswer, TopicAnswer } from "./messages.js";
 import type { Route } from "./routes.js";
 
-const PAGE_FIELDS = ["contains", "order", "after", "pageSize"];
+export const PAGE_FIELDS = ["contains", "order", "after", "pageSize"];
 /** After this time without an answer of any broker, the page can say so. */
 const CLUSTER_TIMEOUT_MS = 4_000;
 const SUBJECTS = ["cluster", "nodeId", "topic", "group", "kafkaGroup"];
 
-const pageOf = (fields: Fields) => given({ contains: fields.text("contains"), after: fields.text("after"), pageSize: fields.wholeNumber("pageSize") });
+export const pageOf = (fields: Fields) => given({ contains: fields.text("contains"), after: fields.text("after"), pageSize: fields.wholeNumber("pageSize") });
 
 /** The name of a Kafka group is a parameter, because it can be any text. */
 export const kafkaGroupOf = (query: URLSearchParams): string => Fields.ofQuery(query, ["name"]).text("name") ?? "";

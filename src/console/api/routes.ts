@@ -9,6 +9,7 @@ export interface PathValues {
   readonly group: string;
   readonly schedule: string;
   readonly transaction: string;
+  readonly connection: string;
   readonly partition: number;
   readonly offset: number;
   readonly nodeId: number;
@@ -44,7 +45,7 @@ export type Route = {
   | { readonly kind: "local-read" | "local-change"; run(request: ApiRequest): Promise<unknown> }
 );
 
-const NO_VALUES: PathValues = { topic: "", group: "", schedule: "", transaction: "", partition: 0, offset: 0, nodeId: 0 };
+const NO_VALUES: PathValues = { topic: "", group: "", schedule: "", transaction: "", connection: "", partition: 0, offset: 0, nodeId: 0 };
 const isNumber = (name: string): boolean => typeof NO_VALUES[name as keyof PathValues] === "number";
 
 /** Splits a path into decoded segments. @throws HttpError 400 */

@@ -2,6 +2,7 @@ import { setMaxListeners } from "node:events";
 import type { Metadata, ServerUnaryCall } from "@grpc/grpc-js";
 import type { CallContext } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
+import type { ClientConnection } from "../../listener/connections/client-connection.js";
 import { FULL_ACCESS } from "../../security/authorizer.js";
 import { NO_QUOTA } from "../../security/quotas/call-quota.js";
 import type { SessionCall } from "../../security/session-call.js";
@@ -37,6 +38,8 @@ export class ActiveCall {
   quota: StreamQuota | undefined;
   /** The members of `session` that the steps have set. */
   guards: Partial<SessionCall> | undefined;
+  /** Counts the messages of a stream, if a step has set it. */
+  listedConnection: Pick<ClientConnection, "countRequest"> | undefined;
   readonly #call: ReceivedCall;
   readonly #abort = new AbortController();
   readonly #endListeners: ((error: QuireError | undefined) => void)[] = [];

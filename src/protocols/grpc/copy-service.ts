@@ -1,4 +1,5 @@
 import { type CallContext, maySee } from "../../base/call-context.js";
+import { topicSubscription } from "../../base/connections/subscription-log.js";
 import { QuireError } from "../../base/errors.js";
 import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
 import { backupLimits, limits } from "../../base/limits.js";
@@ -21,6 +22,7 @@ export async function readCopy(edge: Edge, request: ReadCopyRequest, context: Ca
     withQueuePositions: request.withQueuePositions,
     withHidden: request.withHidden,
   };
+  context.subscriptions?.touch(topicSubscription(read.topic));
   const result = await routing.readCopy(edge, read, context);
   return { ...result, queuePositions: result.queuePositions.filter(({ group }) => maySee(context, "group", group)) };
 }

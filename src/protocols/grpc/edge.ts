@@ -4,6 +4,7 @@ import type { Logger } from "../../base/ports.js";
 import type { DiskLimits } from "../../cluster/balance/disk-limits.js";
 import type { CompletenessSurvey } from "../../cluster/completeness-survey.js";
 import type { ClusterView, PartitionLeader, TopicPartition } from "../../cluster/view.js";
+import type { LocalConnections } from "../../routing/connections.js";
 import type { EdgeMetrics } from "../../routing/edge-metrics.js";
 import type { Routing } from "../../routing/routing.js";
 import type { Audit } from "../../security/audit.js";
@@ -26,6 +27,7 @@ export interface Edge extends Routing {
   readonly completeness: Pick<CompletenessSurvey, "ofTopic" | "ofCluster">;
   readonly statistics: Pick<Statistics, "cluster" | "partitions" | "history">;
   readonly diskLimits: DiskLimits;
+  readonly connections: LocalConnections;
   readonly logger: Logger;
   /** For changes that `methodTable` cannot recognise from the request alone. */
   readonly audit?: Audit | undefined;

@@ -1,4 +1,5 @@
 import type { CallContext } from "../../base/call-context.js";
+import { topicSubscription } from "../../base/connections/subscription-log.js";
 import { limits, MIB } from "../../base/limits.js";
 import type { FetchRequest as LocalFetchRequest } from "../../broker/data-plane-port.js";
 import * as routing from "../../routing/fetch.js";
@@ -17,7 +18,9 @@ const FETCH_WAIT_MS_MAX = 60_000;
 export const FETCH_DEADLINE_MS = FETCH_WAIT_MS_MAX + 5_000;
 
 export async function fetch(edge: Edge, request: FetchRequest, context: CallContext): Promise<Init<FetchResponse>> {
-  const { batches, readableOffset, logStartOffset, nextOffset, leader } = await routing.fetch(edge, parseFetch(request), context);
+  const parsed = parseFetch(request);
+  context.subscriptions?.touch(topicSubscription(parsed.topic));
+  const { batches, readableOffset, logStartOffset, nextOffset, leader } = await routing.fetch(edge, parsed, context);
   return { batches, highWatermark: readableOffset, logStartOffset, nextOffset, leader: leaderMessage(edge.view, leader, request) };
 }
 

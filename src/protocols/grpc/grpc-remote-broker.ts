@@ -1,4 +1,6 @@
 import type { CallContext } from "../../base/call-context.js";
+import type { ConnectionDescription } from "../../base/connections/connection-description.js";
+import type { ConnectionQuery, SelectedConnections } from "../../base/connections/connection-query.js";
 import { QuireError } from "../../base/errors.js";
 import { type NodeId, type Offset, offset } from "../../base/ids.js";
 import { ALL_KAFKA_COMPRESSIONS } from "../../base/records/kafka-batch.js";
@@ -20,6 +22,7 @@ import type { PeerRequest } from "../../routing/queues/peer-requests.js";
 import type { RemoteBroker } from "../../routing/remote-broker.js";
 import type { TopicDescription } from "../../routing/topics.js";
 import type { TransactionPeerRequest } from "../../routing/transactions/peer-requests.js";
+import { connectionFrom } from "../../wire/messages/connection-messages.js";
 import type { AppendRecord, AppendResponse } from "../../wire/messages/data-messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
@@ -27,6 +30,7 @@ import {
   accessPeerService,
   adminService,
   clusterService,
+  connectionService,
   copyService,
   fetchService,
   groupService,
@@ -37,6 +41,7 @@ import {
 } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
 import type { BrokerCalls } from "./broker-calls.js";
+import { connectionQueryMessage } from "./connections/connection-queries.js";
 import { groupDescriptionFrom, groupPlaceToken, stateFrom } from "./group-messages.js";
 import {
   commitOffsetsMessage,
@@ -130,6 +135,15 @@ export class GrpcRemoteBroker implements RemoteBroker {
 
   async awaitVersions(versions: ViewVersions): Promise<void> {
     await this.#call(operationsPeerService.AwaitVersions, versions);
+  }
+
+  async listConnections(query: ConnectionQuery): Promise<SelectedConnections> {
+    const { connections, nextPageToken, total } = await this.#call(connectionService.ListConnections, connectionQueryMessage(query));
+    return { connections: connections.map(connectionFrom), hasMore: nextPageToken !== "", total };
+  }
+
+  async closeConnection(id: string): Promise<ConnectionDescription> {
+    return connectionFrom((await this.#call(connectionService.CloseConnection, { id })).connection);
   }
 
   initProducer(name: string): Promise<ProducerInfo> {

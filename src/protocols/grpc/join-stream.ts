@@ -1,5 +1,6 @@
 import { unreachable } from "../../base/assert.js";
 import { countdown } from "../../base/call-context.js";
+import { groupSubscription } from "../../base/connections/subscription-log.js";
 import type { QuireError } from "../../base/errors.js";
 import { KIB } from "../../base/limits.js";
 import type { MemberHandle } from "../../broker/groups/group-coordinator.js";
@@ -104,6 +105,7 @@ export class JoinStream implements BidiHandler<JoinRequest>, MemberStream {
     if (this.#membership !== undefined) throw enteredTwice();
     const entry = parseEnter(enter);
     authorizeStream(this.#stream, streamSteps.Join.enter, enter, this.#edge);
+    this.#stream.list(groupSubscription(enter.group));
     this.#isEntering = true;
     this.#readOrPause();
     const heartbeat = this.#edge.clock.every(ENTRY_HEARTBEAT_MS, () => this.#write({ step: "heartbeat", heartbeat: {} }, CONTROL_BYTES));

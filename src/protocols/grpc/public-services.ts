@@ -14,6 +14,7 @@ import {
   adminService,
   backupService,
   clusterService,
+  connectionService,
   copyService,
   fetchService,
   groupService,
@@ -33,6 +34,7 @@ import { append } from "./append.js";
 import * as backup from "./backup-service.js";
 import type { CallPipeline } from "./call-pipeline.js";
 import { getClusterDescription, getMetadata, watchMetadata } from "./cluster-service.js";
+import { closeConnection, listConnections } from "./connections/connection-service.js";
 import { readCopy, writeCopy } from "./copy-service.js";
 import { describeGroup } from "./describe-group.js";
 import type { Edge } from "./edge.js";
@@ -175,6 +177,7 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
     TrimRecords: writes(ADMIN_MS, admin.trimRecords),
     RaiseFeatureLevel: writes(ADMIN_MS, admin.raiseFeatureLevel),
   });
+  add(connectionService, { ListConnections: reads(LOOKUP_MS, listConnections), CloseConnection: writes(LOOKUP_MS, closeConnection) });
   add(statisticsService, {
     GetClusterStatistics: reads(LOOKUP_MS, getClusterStatistics),
     ListTopicStatistics: reads(LOOKUP_MS, listTopicStatistics),

@@ -2,6 +2,7 @@ import type { Readable, Writable } from "node:stream";
 import { Metadata, type ServerDuplexStream } from "@grpc/grpc-js";
 import { assert } from "../../base/assert.js";
 import type { CallContext } from "../../base/call-context.js";
+import type { ConnectionSubscription } from "../../base/connections/connection-description.js";
 import type { QuireError } from "../../base/errors.js";
 import type { Outflow } from "../../security/quotas/outflow.js";
 import type { SessionCall } from "../../security/session-call.js";
@@ -125,6 +126,12 @@ export class ServerStream<Response> {
     this.#active.onEnd(() => timer.cancel());
   }
 
+  /** Shows a subscription in the list of connections until the stream ends. */
+  list(subscription: ConnectionSubscription): void {
+    const release = this.#hasEnded ? undefined : this.context.subscriptions?.hold(subscription);
+    if (release !== undefined) this.#active.onEnd(release);
+  }
+
   /** Ends the stream with OK after the written messages. */
   end(): void {
     this.#active.end();
@@ -184,10 +191,11 @@ export class BidiStream<Request, Response> extends ServerStream<Response> {
   override serve(handler: BidiHandler<Request>, waitingBytesMax: number): void {
     super.serve(handler, waitingBytesMax);
     readOneAhead(this.#call);
-    const { quota } = this.#active;
+    const { quota, listedConnection } = this.#active;
     const release = (): void => this.#release(handler);
     this.#call.on("data", (message: Request) => {
       if (this.hasEnded) return;
+      listedConnection?.countRequest();
       const delay = this.#active.beforeMessage?.(message);
       if (delay === undefined && quota?.holds(message, release) !== true) return this.#pass(handler, message);
       this.#held = message;

@@ -1,11 +1,13 @@
 import { assert } from "../../base/assert.js";
 import { type Metrics, noOpMetrics } from "../../base/ports.js";
+import type { ConnectionRegistry } from "../../listener/connections/connection-registry.js";
 import { EdgeMetrics } from "../../routing/edge-metrics.js";
 import type { Routing } from "../../routing/routing.js";
 import { publicServerOptions } from "../../wire/channel-options.js";
 import { bindServer, stopServer } from "../../wire/server/grpc-server.js";
 import type { CreateServer, RpcServer } from "../../wire/transport.js";
 import { CallPipeline, type CallStep } from "./call-pipeline.js";
+import { GrpcConnections } from "./connections/grpc-connections.js";
 import { countRefusedCalls } from "./count-refused-calls.js";
 import { decodeRequest } from "./decode-request.js";
 import type { Edge } from "./edge.js";
@@ -19,6 +21,7 @@ import { withUndecodedRequests } from "./undecoded-request.js";
 
 export interface PublicServerOptions extends Pick<Edge, "completeness" | "statistics" | "diskLimits" | "logger" | "audit" | "limits"> {
   readonly routing: Routing;
+  readonly connections: ConnectionRegistry;
   /** The `host:port` to listen on. Port 0 selects a free port. */
   readonly listen: string;
   readonly readiness: Readiness;
@@ -51,14 +54,16 @@ export class PublicServer {
 
   constructor(options: PublicServerOptions) {
     this.#options = options;
-    const { routing, completeness, statistics, diskLimits, logger, audit, limits, metrics, steps = [] } = options;
+    const { routing, completeness, statistics, diskLimits, connections, logger, audit, limits, metrics, steps = [] } = options;
     this.#server = options.createServer(publicServerOptions);
     const edgeMetrics = new EdgeMetrics(metrics);
-    this.#edge = { ...routing, completeness, statistics, diskLimits, logger, audit, limits, metrics: edgeMetrics };
+    this.#edge = { ...routing, completeness, statistics, diskLimits, connections, logger, audit, limits, metrics: edgeMetrics };
     const streams = new Map<string, number>();
     this.#limitCalls = limitCalls(limits, streams);
     const loggedIn: CallStep = ({ context }) => this.#server.loggedIn?.(context.caller.address);
-    const login = options.login === undefined ? [] : [options.login, loggedIn];
+    const listed = new GrpcConnections(connections, routing.clock);
+    this.#server.onConnection((connection) => listed.accept(connection));
+    const login = [...(options.login === undefined ? [] : [options.login, loggedIn]), listed.step];
     const allSteps = [countRefusedCalls(edgeMetrics), this.#limitCalls, acceptForwardedFromOldBrokers(routing.view), ...login, decodeRequest, ...steps];
     this.#calls = new CallPipeline(this.#edge, allSteps);
     const server = withUndecodedRequests(this.#server);
@@ -148,4 +153,5 @@ const SERVICE_NAMES = [
   "quire.v1.BackupService",
   "quire.v1.StatisticsService",
   "quire.v1.SecurityService",
+  "quire.v1.ConnectionService",
 ] as const;

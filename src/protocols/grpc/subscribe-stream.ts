@@ -1,5 +1,6 @@
 import { unreachable } from "../../base/assert.js";
 import { maySee } from "../../base/call-context.js";
+import { topicSubscription } from "../../base/connections/subscription-log.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import type { Offset } from "../../base/ids.js";
 import { KIB, limits, MIB } from "../../base/limits.js";
@@ -161,7 +162,9 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
       return;
     }
     this.#subscriptions.set(id, subscription);
-    if (this.#authorize(subscription)) this.#track(subscription.seek(start));
+    if (!this.#authorize(subscription)) return;
+    subscription.unlist = this.#stream.context.subscriptions?.hold(topicSubscription(at.topic));
+    this.#track(subscription.seek(start));
   }
 
   /** Returns whether the caller may read the topic of a subscription. If not, ends the subscription. */

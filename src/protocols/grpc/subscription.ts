@@ -34,6 +34,8 @@ export class Subscription {
   isCaughtUpKnown = false;
   /** The credit that the subscription may still use. Set by the stream. */
   bytesLeft = Number.POSITIVE_INFINITY;
+  /** Removes the subscription from the list of connections. Set by the stream. */
+  unlist: (() => void) | undefined;
 
   constructor(host: SubscriptionHost, id: number, at: ReadTarget) {
     this.#host = host;
@@ -100,6 +102,7 @@ export class Subscription {
     this.#ended = true;
     this.#search?.abort();
     this.#reader?.close();
+    this.unlist?.();
   }
 
   #step(run: () => Promise<void>): Promise<void> {

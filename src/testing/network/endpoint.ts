@@ -33,6 +33,8 @@ export class Endpoint implements PipeEnd {
   readonly process: SimProcess;
   /** The open streams by number. */
   readonly streams = new Map<number, StreamEnd>();
+  /** The bytes of the messages and headers that this side has sent. */
+  bytesSent = 0;
   readonly #context: NetworkContext;
   readonly #owner: EndpointOwner;
   readonly #ofProcess: Set<Endpoint>;
@@ -93,6 +95,7 @@ export class Endpoint implements PipeEnd {
   send(frame: Frame, bytes = 0): void {
     if (this.#state !== "open") return;
     const out = this.#pipe();
+    this.bytesSent += bytes;
     if (bytes === 0) {
       if (this.process.isAlive) out.send(frame, FRAME_BYTES);
     } else this.process.performEffect(() => out.send(frame, bytes));

@@ -17,6 +17,7 @@ type UnaryCallback = (error: unknown, value?: unknown) => void;
 
 export interface ServerCallOptions {
   readonly endpoint: Endpoint;
+  readonly peer: string;
   readonly frame: HeadersFrame;
   readonly method: Method;
   readonly handler: Handler;
@@ -76,7 +77,7 @@ export abstract class ServerCall extends EventEmitter implements StreamEnd {
   }
 
   getPeer(): string {
-    return this.endpoint.other?.process.name ?? "unknown";
+    return this.options.peer;
   }
 
   /** Does nothing, because no client uses the headers. */

@@ -1,12 +1,13 @@
 import type { ChannelOptions, ServerCredentials, ServiceDefinition, UntypedServiceImplementation } from "@grpc/grpc-js";
 import { status as StatusCode } from "@grpc/grpc-js";
-import type { RpcServer } from "../../wire/transport.js";
+import type { RpcServer, ServerConnection } from "../../wire/transport.js";
 import type { SimProcess } from "../kernel/sim-process.js";
 import type { Endpoint, EndpointOwner, HeadersFrame } from "./endpoint.js";
 import { describe, statusOf } from "./grpc-status.js";
 import { HEADERS_BYTES } from "./http2-frames.js";
 import { nextTick } from "./next-tick.js";
 import { type Handler, type Method, type ServerCall, StreamServerCall, UnaryServerCall } from "./server-call.js";
+import { SimServerConnection } from "./sim-server-connection.js";
 
 /** The network as servers use it. */
 export interface ServerNetwork {
@@ -28,9 +29,11 @@ export class SimServer implements EndpointOwner, RpcServer {
   readonly #network: ServerNetwork;
   readonly #options: ChannelOptions;
   readonly #methods = new Map<string, { readonly method: Method; readonly handler: Handler }>();
-  readonly #endpoints = new Set<Endpoint>();
+  readonly #endpoints = new Map<Endpoint, SimServerConnection>();
   readonly #whenEmpty: (() => void)[] = [];
   #shutdown = false;
+  #acceptedCount = 0;
+  #accepted: ((connection: ServerConnection) => void) | undefined;
 
   constructor(process: SimProcess, network: ServerNetwork, options: ChannelOptions) {
     this.process = process;
@@ -40,6 +43,10 @@ export class SimServer implements EndpointOwner, RpcServer {
 
   get connections(): number {
     return this.#endpoints.size;
+  }
+
+  onConnection(accepted: (connection: ServerConnection) => void): void {
+    this.#accepted = accepted;
   }
 
   addService(service: ServiceDefinition, implementation: UntypedServiceImplementation): void {
@@ -68,27 +75,27 @@ export class SimServer implements EndpointOwner, RpcServer {
     this.#network.unlisten(this);
     this.#shutdown = true;
     this.#whenEmpty.push(() => nextTick(this.process, () => done()));
-    for (const endpoint of [...this.#endpoints]) {
-      endpoint.send({ kind: "go-away" });
-      endpoint.closeWhenIdle();
-    }
+    for (const connection of [...this.#endpoints.values()]) connection.close();
     this.#doneIfEmpty();
   }
 
   forceShutdown(): void {
     this.#network.unlisten(this);
     this.#shutdown = true;
-    for (const endpoint of [...this.#endpoints]) endpoint.cut("destroy");
+    for (const connection of [...this.#endpoints.values()]) connection.destroy();
   }
 
   /** Takes a new connection. */
   accept(endpoint: Endpoint): void {
-    this.#endpoints.add(endpoint);
+    this.#acceptedCount += 1;
+    const connection = new SimServerConnection(endpoint, this.#acceptedCount);
+    this.#endpoints.set(endpoint, connection);
+    this.#accepted?.(connection);
   }
 
   onHeaders(endpoint: Endpoint, frame: HeadersFrame): boolean {
     const { stream, path } = frame;
-    if (this.#shutdown) {
+    if (this.#shutdown || endpoint.isClosing) {
       endpoint.send({ kind: "refused", stream });
       return false;
     }
@@ -101,6 +108,7 @@ export class SimServer implements EndpointOwner, RpcServer {
     const { method, handler } = found;
     const options = {
       endpoint,
+      peer: this.#endpoints.get(endpoint)?.address ?? "unknown",
       frame,
       method,
       handler,
@@ -119,6 +127,7 @@ export class SimServer implements EndpointOwner, RpcServer {
   onPong(): void {}
 
   onClosed(endpoint: Endpoint): void {
+    this.#endpoints.get(endpoint)?.closed();
     this.#endpoints.delete(endpoint);
     this.#doneIfEmpty();
   }

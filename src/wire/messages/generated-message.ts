@@ -2,6 +2,7 @@ import type { MessageTypeDefinition } from "@grpc/proto-loader";
 import type { ProtoGrpcType as AdminProto } from "../generated/admin.js";
 import type { ProtoGrpcType as BackupProto } from "../generated/backup.js";
 import type { ProtoGrpcType as ClusterProto } from "../generated/cluster.js";
+import type { ProtoGrpcType as ConnectionProto } from "../generated/connection.js";
 import type { ProtoGrpcType as CopyProto } from "../generated/copy.js";
 import type { ProtoGrpcType as FetchProto } from "../generated/fetch.js";
 import type { ProtoGrpcType as GroupProto } from "../generated/group.js";
@@ -15,6 +16,7 @@ import type { ProtoGrpcType as TransactionProto } from "../generated/transaction
 type Definitions = (AdminProto &
   BackupProto &
   ClusterProto &
+  ConnectionProto &
   CopyProto &
   FetchProto &
   GroupProto &

@@ -1,14 +1,16 @@
 import type * as http2 from "node:http2";
+import type { Socket } from "node:net";
 import type { Writable } from "node:stream";
 import { type ChannelOptions, Server, type ServerCredentials, type ServiceDefinition, type UntypedServiceImplementation } from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
 import { serverCredentials } from "../credentials.js";
-import type { CreateServer, RpcServer, ServerSecurity } from "../transport.js";
+import type { CreateServer, RpcServer, ServerConnection, ServerSecurity } from "../transport.js";
 import { dropDistantDeadline } from "./drop-distant-deadline.js";
 import { OpenSessions } from "./open-sessions.js";
 import { refuseMalformed } from "./refuse-malformed.js";
+import { serverConnection } from "./server-connection.js";
 import { ServerGuard } from "./server-guard.js";
 import { writeTogether } from "./write-together.js";
 
@@ -41,6 +43,7 @@ export class GrpcServer extends Server implements RpcServer {
   readonly #sessions = new OpenSessions();
   readonly #guard: ServerGuard;
   #connections = 0;
+  #accepted: ((connection: ServerConnection) => void) | undefined;
 
   constructor({ silenceMsMax = SILENCE_MS_MAX, ...options }: GrpcServerOptions, security: ServerSecurity = {}) {
     const guard = new ServerGuard(security);
@@ -53,8 +56,14 @@ export class GrpcServer extends Server implements RpcServer {
       server.maxConnections = limits.connectionsPerServer;
       guard.guard(server);
       server.prependListener("stream", (_stream, headers) => dropDistantDeadline(headers));
+      // Node creates the session within the event of its connection.
+      let socket: Socket;
+      server.prependListener("connection", (arrived: Socket) => {
+        socket = arrived;
+      });
       server.on("session", (session: http2.ServerHttp2Session) => {
         this.#sessions.add(session);
+        this.#accepted?.(serverConnection(session, socket));
         this.#connections += 1;
         session.once("close", () => {
           this.#connections -= 1;
@@ -69,6 +78,10 @@ export class GrpcServer extends Server implements RpcServer {
       });
       return server;
     };
+  }
+
+  onConnection(accepted: (connection: ServerConnection) => void): void {
+    this.#accepted = accepted;
   }
 
   whenDisconnected(address: string, closed: () => void): void {

@@ -142,6 +142,7 @@ test("the help of the program and of each group of commands lists all their comm
     "schedule",
     "schema",
     "transaction",
+    "connection",
     "cluster",
     "broker",
     "partition",

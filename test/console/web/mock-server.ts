@@ -3,7 +3,7 @@ import { createReadStream, existsSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { extname, join } from "node:path";
-import type { BrokerStatistics, TransactionList } from "../../../src/client/index.js";
+import type { BrokerStatistics, ConnectionPage, TransactionList } from "../../../src/client/index.js";
 import type { Acknowledgement, ClusterAnswer, PlaygroundAnswer, ResetAnswer, SearchLine, SessionAnswer } from "../../../src/console/api/messages.js";
 import { SECURITY_HEADERS } from "../../../src/console/server/security-headers.js";
 import { MockCluster, type Scenario } from "./mock-cluster.js";
@@ -26,6 +26,7 @@ export interface MockOptions {
   readonly brokers?: readonly Partial<BrokerStatistics>[];
   /** Default: the cluster has feature level 3. */
   readonly transactions?: TransactionList;
+  readonly connections?: ConnectionPage;
 }
 
 export interface MockServer {
@@ -62,6 +63,7 @@ export async function startMockServer(options: MockOptions = {}): Promise<MockSe
       return search(cluster, url.searchParams, response, options.endlessSearch ?? false);
     }
     if (path[0] === "transactions") return listTransactions(response, options);
+    if (path[0] === "connections") return json(response, options.connections);
     const answer = readQueues(path, url.searchParams, now()) ?? read(cluster, path, url.searchParams, options);
     if (answer === undefined) json(response, { reason: "NOT_FOUND", message: `${path.at(-1)} does not exist; look into the list` }, 404);
     else json(response, answer);

@@ -5,6 +5,7 @@ import { silentLogger } from "../../../src/base/ports.js";
 import type { Completeness } from "../../../src/cluster/completeness-survey.js";
 import { ForwardedCalls } from "../../../src/links/forwarded-calls.js";
 import { PeerClient } from "../../../src/links/peer-client.js";
+import { ConnectionRegistry } from "../../../src/listener/connections/connection-registry.js";
 import type { CallStep } from "../../../src/protocols/grpc/call-pipeline.js";
 import type { EdgeLimits } from "../../../src/protocols/grpc/edge.js";
 import { GrpcRemoteBroker } from "../../../src/protocols/grpc/grpc-remote-broker.js";
@@ -74,8 +75,10 @@ export async function startEdge(context: TestContext, { limits = {}, leaderWaitM
   const connect: ConnectBroker = (to, call) => new GrpcRemoteBroker(calls, to, call);
   const routing = createRouting(broker, { connect, leaderWaitMsMax, forwardedBytesMax: 8 * MIB });
   const statistics = createOwnStatistics({ ...broker, replicas }).cluster;
+  const connections = new ConnectionRegistry({ nodeId: broker.view.self, clock, random: broker.random });
   const server = new PublicServer({
     routing,
+    connections,
     listen: "127.0.0.1:0",
     createServer,
     metrics,
@@ -97,7 +100,7 @@ export async function startEdge(context: TestContext, { limits = {}, leaderWaitM
     await server.stop(200);
     peerClient.close();
   });
-  return { ...broker, clock, routing, replicas, lead, metrics, completeness, statistics, readiness, server, stubs };
+  return { ...broker, clock, routing, connections, replicas, lead, metrics, completeness, statistics, readiness, server, stubs };
 }
 
 /** Starts two brokers that know each other. Broker 2 leads every partition of `orders`, and broker 1 leads only the cluster metadata. */

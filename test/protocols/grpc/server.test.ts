@@ -49,8 +49,8 @@ test("health reports every service as serving only while the broker is ready", a
 });
 
 test("an address in use is refused with the name of the setting", async (context) => {
-  const { server, routing, completeness, statistics, readiness } = await startEdge(context);
-  const shared = { routing, completeness, statistics, readiness, metrics: noOpMetrics, logger: silentLogger, limits: defaultLimits };
+  const { server, routing, connections, completeness, statistics, readiness } = await startEdge(context);
+  const shared = { routing, connections, completeness, statistics, readiness, metrics: noOpMetrics, logger: silentLogger, limits: defaultLimits };
   const second = new PublicServer({ ...shared, diskLimits: { percentMax: 85, reserveBytes: 0 }, listen: server.address, createServer });
   const error = await refusal("INVALID_SETTING", () => second.start());
   assert.match(error.message, /listen/);

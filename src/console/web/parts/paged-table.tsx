@@ -12,40 +12,54 @@ import { type Column, Table } from "./table.js";
 const PAGE_SIZE = 100;
 const POLL_MS = 2_000;
 
-interface PagedTableProps<Item> {
+interface PagedTableProps<Item, Answer> {
   /** The request that returns the pages. */
   readonly path: string;
   /** What one row is, such as "topic". */
   readonly thing: string;
+  /** What the filter searches. Default: "name". */
+  readonly searched?: string;
   readonly columns: readonly Column<Item>[];
+  /** Returns a last column. Its buttons call `reload` after a change. */
+  readonly actions?: ((reload: () => void) => Column<Item>) | undefined;
   readonly keyOf: (item: Item) => string;
-  readonly href: (item: Item) => string;
+  readonly href?: (item: Item) => string;
   readonly orderDefault: string;
+  /** Returns the notes above the rows. */
+  readonly warningsOf?: (answer: Answer) => readonly string[];
   /** Shown if there are no rows, and no filter. */
   readonly empty: ComponentChildren;
 }
 
 /** A list that the server filters, sorts and divides into pages of 100 rows. The address of the page keeps the filter and the order. */
-export function PagedTable<Item>({ path, thing, columns, keyOf, href, orderDefault, empty }: PagedTableProps<Item>) {
+export function PagedTable<Item, Answer extends StatisticsPage<Item> = StatisticsPage<Item>>(props: PagedTableProps<Item, Answer>) {
+  const { path, thing, searched = "name", actions, keyOf, href, orderDefault, warningsOf, empty } = props;
   const { query } = route.value;
   const contains = query.get("contains") ?? "";
   const order = query.get("order") ?? orderDefault;
   /** The tokens of the pages up to the present one. */
   const pages = useSignal<readonly string[]>([]);
-  const polled = usePolled<StatisticsPage<Item>>(withQuery(path, { contains, order, after: pages.value.at(-1), pageSize: PAGE_SIZE }), POLL_MS);
+  const polled = usePolled<Answer>(withQuery(path, { contains, order, after: pages.value.at(-1), pageSize: PAGE_SIZE }), POLL_MS);
   const select = (changes: Readonly<Record<string, string>>): void => {
     pages.value = [];
     changeQuery(changes);
   };
+  const columns = actions === undefined ? props.columns : [...props.columns, actions(polled.retry)];
   const first = pages.value.length * PAGE_SIZE;
   return (
     <>
       <div class="toolbar">
-        <Filter label={`Filter ${thing}s by name`} value={contains} onChange={(value) => select({ contains: value })} />
+        <Filter label={`Filter ${thing}s by ${searched}`} value={contains} onChange={(value) => select({ contains: value })} />
         <span class="muted" role="status">
           {polled.answer !== undefined && plural(polled.answer.total, thing)}
         </span>
       </div>
+      {polled.answer !== undefined &&
+        warningsOf?.(polled.answer).map((warning) => (
+          <p key={warning} class="note warning">
+            {warning}
+          </p>
+        ))}
       <Loaded polled={polled} rows={12}>
         {({ items, total, next }) => (
           <>
@@ -57,7 +71,7 @@ export function PagedTable<Item>({ path, thing, columns, keyOf, href, orderDefau
                 empty
               ) : (
                 <p class="empty">
-                  No {thing} has “{contains}” in its name.
+                  No {thing} has “{contains}” in its {searched}.
                 </p>
               ))}
             {(next !== undefined || first > 0) && (

@@ -19,7 +19,7 @@ interface TableProps<Item> {
   readonly rows: readonly Item[];
   readonly keyOf: (item: Item) => string | number;
   /** The page that a row opens. */
-  readonly href?: (item: Item) => string;
+  readonly href?: ((item: Item) => string) | undefined;
   readonly order?: string;
   readonly onOrder?: (order: string) => void;
   /** Marks a row, for example because a link points to it. */

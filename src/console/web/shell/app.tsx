@@ -3,6 +3,7 @@ import type { Permission } from "../../../base/access/access.js";
 import type { ClusterAnswer } from "../../api/messages.js";
 import { plural } from "../model/format.js";
 import { Brokers } from "../pages/brokers.js";
+import { Connections } from "../pages/connections.js";
 import { GroupPage } from "../pages/group.js";
 import { Groups } from "../pages/groups.js";
 import { Login } from "../pages/login.js";
@@ -67,7 +68,7 @@ function needsOf([view = "", name, part]: Route["segments"]): readonly Permissio
   if (view === "topics" && name !== undefined) return [onTopic(part === "records" ? "read" : "describe", name)];
   if (view === "groups" && name !== undefined) return [onGroup("describe", name)];
   if (view === "queues" && name !== undefined && part !== undefined) return [onGroup("describe", part), onTopic("describe", name)];
-  return view === "transactions" || view === "brokers" ? [DESCRIBE_CLUSTER] : [];
+  return view === "transactions" || view === "connections" || view === "brokers" ? [DESCRIBE_CLUSTER] : [];
 }
 
 function View({ route: { segments, query } }: { readonly route: Route }) {
@@ -89,6 +90,7 @@ function View({ route: { segments, query } }: { readonly route: Route }) {
   if (view === "groups") return kafkaGroup === null ? <Groups /> : <GroupPage key={`kafka ${kafkaGroup}`} name={kafkaGroup} kafka />;
   if (view === "queues") return <Queues />;
   if (view === "transactions") return <Transactions />;
+  if (view === "connections") return <Connections />;
   if (view === "brokers") return <Brokers />;
   if (view === "playground") return <Playground />;
   return (

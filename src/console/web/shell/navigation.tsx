@@ -16,6 +16,7 @@ const ICONS: Readonly<Record<string, string>> = {
   groups: "M9 11a3.5 3.5 0 1 0 0-7 3.5 3.5 0 0 0 0 7Zm-6 9c0-3.5 2.5-6 6-6s6 2.500 6 6M16 4.500a3.500 3.500 0 0 1 0 6M18 14.500c2 .8 3 2.800 3 5.500",
   queues: "M4 7v10M9 7v10M14 12h7M18 9l3 3-3 3",
   transactions: "M8 4H4v16h4M16 4h4v16h-4M8.500 12l2.500 3 4.500-6",
+  connections: "M9 3v5M15 3v5M6 8h12v3a6 6 0 0 1-12 0zM12 17v4",
   brokers: "M4 5h16v6H4zM4 13h16v6H4zM8 8h.01M8 16h.01",
   playground: "M7 4v16l13-8z",
 };
@@ -71,6 +72,9 @@ export function Navigation() {
             <>
               <Item href="/transactions" icon="transactions">
                 Transactions
+              </Item>
+              <Item href="/connections" icon="connections">
+                Connections
               </Item>
               <Item href="/brokers" icon="brokers">
                 Brokers

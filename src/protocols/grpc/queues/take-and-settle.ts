@@ -1,6 +1,7 @@
 /** Take and Settle, for workers without a stream. */
 
 import { type CallContext, countdown } from "../../../base/call-context.js";
+import { queueSubscription } from "../../../base/connections/subscription-log.js";
 import { QuireError } from "../../../base/errors.js";
 import { limits, queueLimits } from "../../../base/limits.js";
 import type { LeaseDelivery, PartitionRequest, Verdict } from "../../../broker/queues/queues-port.js";
@@ -27,6 +28,7 @@ export async function take(edge: Edge, request: TakeRequest, context: CallContex
   const leaseMs = leaseMsField(request.leaseMs, "lease_ms", LEASE_MS);
   const waitMs = integer(request.maxWaitMs, "max_wait_ms", 0, WAIT_MS_MAX);
   const known = await queueNamed(edge, request, context, "earliest");
+  context.subscriptions?.touch(queueSubscription(known));
   const waitMsLeft = countdown(edge.clock, waitMs);
   const takeFrom = async (group: QueueGroupInfo): Promise<Init<TakeResponse>> => {
     const leases = await takeLeases(edge, group, { countMax, leaseMs, waitMs: waitMsLeft() }, context);

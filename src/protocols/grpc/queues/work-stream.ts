@@ -1,3 +1,4 @@
+import { queueSubscription } from "../../../base/connections/subscription-log.js";
 import { QuireError } from "../../../base/errors.js";
 import { KIB, limits, MIB, queueLimits } from "../../../base/limits.js";
 import type { LocalQueue } from "../../../broker/queues/local-queue.js";
@@ -143,6 +144,7 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
     this.description = description;
     const queue = this.#edge.queues.queue(queueIdField(queueId, "open.queue_id"));
     authorizeStream(this.#stream, streamSteps.Work.open, { queueId }, this.#edge);
+    this.#stream.list(queueSubscription(queue.info));
     queue
       .takerOf(workerId)
       ?.end(new QuireError("MEMBER_FENCED", `worker ${workerId} has opened another stream to this broker`, { details: { memberId: workerId } }));

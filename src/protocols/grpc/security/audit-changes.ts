@@ -9,7 +9,11 @@ export const auditChanges =
     if (call.isStream)
       call.guards = { ...call.guards, auditChange: (object, outcome) => audit(changeEvent(call.context.caller, call.method, object, outcome)) };
     const row = methodTable.get(call.method);
-    const object = row === undefined || "steps" in row ? undefined : row.change?.(call.request as never);
-    if (object === undefined) return;
-    call.onEnd((error) => audit(changeEvent(call.context.caller, call.method, object, error?.reason ?? "OK")));
+    if (row === undefined || "steps" in row) return;
+    const requested = row.change?.(call.request as never);
+    if (requested === undefined) return;
+    call.onEnd((error) => {
+      const object = error === undefined ? { ...requested, ...row.changed?.(call.answer as never) } : requested;
+      audit(changeEvent(call.context.caller, call.method, object, error?.reason ?? "OK"));
+    });
   };

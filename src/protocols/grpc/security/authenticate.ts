@@ -7,7 +7,7 @@ import type { CallStep } from "../call-pipeline.js";
 import { UndecodedRequest } from "../undecoded-request.js";
 import { credentialsOf } from "./call-credentials.js";
 import { clientIdOf } from "./client-id.js";
-import { methodTable } from "./method-table.js";
+import { LONG_POLLS } from "./method-table.js";
 
 export interface AuthenticateOptions {
   /** Whether a call without credentials is refused. Wrong credentials are always refused. */
@@ -16,8 +16,6 @@ export interface AuthenticateOptions {
   readonly whenDisconnected: (address: string, closed: () => void) => void;
 }
 
-/** These calls can wait a long time for records, so a revocation ends them like streams. */
-const LONG_POLLS: ReadonlySet<string> = new Set([...methodTable].flatMap(([path, row]) => ("waits" in row && row.waits ? [path] : [])));
 /** The maximum size of the requests that wait for their login. A failed login is slow on purpose, and a stranger must not fill the memory with it. */
 const WAITING_BYTES_MAX = 64 * MIB;
 /** Requests up to this size always wait, because the limit on calls bounds their memory. */

@@ -14,6 +14,8 @@ export interface CallRow<Request> {
   readonly waits?: boolean;
   /** Returns the fields for the audit log if the request is an administrative change. They never include a secret or a record. */
   readonly change?: (request: Request) => object | undefined;
+  /** Returns further fields for the audit log, from the answer to a successful change. */
+  readonly changed?: (answer: never) => object;
 }
 
 /** The row of a bidirectional stream, with an entry for each field of its request message. The handler of the stream applies them. */

@@ -4,6 +4,8 @@
  */
 
 import type { Permission } from "../../../base/access/access.js";
+import type { ConnectionDescription } from "../../../base/connections/connection-description.js";
+import { shortened } from "../../../base/shown.js";
 import { type ControllerRequest, isRead } from "../../../routing/operations/controller-request.js";
 import { isTokenId } from "../../../security/logins/api-token.js";
 import type { JoinEnter } from "../../../wire/messages/group-messages.js";
@@ -203,6 +205,16 @@ const SecurityService = {
   ListQuotas: describesCluster,
 } satisfies ServiceRows<services.SecurityService>;
 
+const ConnectionService = {
+  ListConnections: describesCluster,
+  CloseConnection: {
+    ...altersCluster,
+    change: ({ id }) => ({ id: shortened(id) }),
+    // The id alone would say nothing to a later reader, because the connection is gone.
+    changed: ({ connection: { protocol, address, user, clientId } }: { readonly connection: ConnectionDescription }) => ({ protocol, address, user, clientId }),
+  },
+} satisfies ServiceRows<services.ConnectionService>;
+
 const QueuePeerService = {
   Ask: { needs: ({ json }, lookup) => toAskQueues(JSON.parse(json), lookup) },
 } satisfies ServiceRows<services.QueuePeerService>;
@@ -255,6 +267,9 @@ const byPath = (prefix: string, services: Record<string, Record<string, CallRow<
 /** The rows by the path of their method. */
 export const methodTable: ReadonlyMap<string, CallRow<never> | StreamRow> = new Map([
   ...byPath("quire.v1", { ProduceService, FetchService, CopyService, GroupService, TransactionService, QueueService }),
-  ...byPath("quire.v1", { ClusterService, AdminService, OperationsService, BackupService, StatisticsService, SecurityService }),
+  ...byPath("quire.v1", { ClusterService, AdminService, OperationsService, BackupService, StatisticsService, SecurityService, ConnectionService }),
   ...byPath("quire.internal.v1", { QueuePeerService, TransactionPeerService, AccessPeerService, OperationsPeerService }),
 ]);
+
+/** The paths of the methods that can wait a long time for records. Whatever ends the streams of a client also ends these calls. */
+export const LONG_POLLS: ReadonlySet<string> = new Set([...methodTable].flatMap(([path, row]) => ("waits" in row && row.waits ? [path] : [])));

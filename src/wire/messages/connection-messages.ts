@@ -1,0 +1,34 @@
+/** The messages of connection.proto. */
+import type { CredentialKind } from "../../base/access/access.js";
+import type { ConnectionDescription, ConnectionSubscription } from "../../base/connections/connection-description.js";
+import { QuireError } from "../../base/errors.js";
+import type { GeneratedMessage } from "./generated-message.js";
+
+export type ListConnectionsRequest = GeneratedMessage<"ListConnectionsRequest">;
+export type ListConnectionsResponse = GeneratedMessage<"ListConnectionsResponse">;
+export type CloseConnectionRequest = GeneratedMessage<"CloseConnectionRequest">;
+export type CloseConnectionResponse = GeneratedMessage<"CloseConnectionResponse">;
+
+/** A description needs no conversion in the other direction, because the encoder leaves out its undefined fields. */
+export function connectionFrom(message: GeneratedMessage<"Connection"> | null): ConnectionDescription {
+  if (message === null) throw new QuireError("INTERNAL", "the broker's answer lacks the connection");
+  const { id, nodeId, protocol, address, tls, user, credential, otherUsers, clientId, openedMs, openMs, bytesIn, bytesOut, requests } = message;
+  return {
+    id,
+    nodeId,
+    protocol,
+    address,
+    tls,
+    user: user || undefined,
+    credential: (credential || undefined) as CredentialKind | undefined,
+    otherUsers,
+    clientId,
+    openedMs,
+    openMs,
+    bytesIn,
+    bytesOut,
+    requests,
+    subscriptions: message.subscriptions.map(({ kind, topic, group }) => ({ kind: kind as ConnectionSubscription["kind"], topic, group })),
+    hasMoreSubscriptions: message.hasMoreSubscriptions,
+  };
+}
