@@ -143,7 +143,7 @@ export const REASONS = {
   RECORD_TOO_LARGE: row("INVALID_ARGUMENT", "never", "bytes limit"),
   BATCH_TOO_LARGE: row("INVALID_ARGUMENT", "never", "bytes limit"),
   TRANSACTION_TOO_LARGE: row("INVALID_ARGUMENT", "never"),
-  CORRUPT_BATCH: row("INVALID_ARGUMENT", "never", "bytes uncompressedBytes recordCount found stated computed"),
+  CORRUPT_BATCH: row("INVALID_ARGUMENT", "never", "bytes uncompressedBytes recordCount found stated computed offset nextOffset"),
   INVALID_QUORUM: row("INVALID_ARGUMENT", "never", "n w r"),
   INVALID_NAME: row("INVALID_ARGUMENT", "never", "name field"),
   INVALID_FIELD: row(

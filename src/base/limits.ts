@@ -142,6 +142,8 @@ export const filterLimits = {
   /** Maximum number of the patterns of LIKE, and their size together. */
   likes: 16,
   likeBytes: 512,
+  /** Maximum number of different filters on one stream. */
+  perStream: 100,
   /** The work of a matcher after which its caller yields to the event loop: a few milliseconds at most. */
   stepsPerTurn: 1_000_000,
 } as const;

@@ -81,6 +81,14 @@ export const filtersNotEnabled = (featureLevel: number): QuireError =>
     { details: { featureLevel: FILTERS_LEVEL } },
   );
 
+/** The error for an answer that does not confirm the filter of its request. */
+export const filterIgnored = (broker: string): QuireError =>
+  new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `filters need feature level ${FILTERS_LEVEL}, and ${broker} runs a release without them; upgrade all brokers, then run: quire cluster upgrade`,
+    { details: { featureLevel: FILTERS_LEVEL } },
+  );
+
 export const usersNotEnabled = (featureLevel: number): QuireError =>
   new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",

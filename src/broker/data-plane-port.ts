@@ -3,6 +3,7 @@
  * with NOT_LEADER or LEADER_UNKNOWN. Every refusal is a QuireError.
  */
 
+import type { RecordMatcher } from "../base/filters/compile-filter.js";
 import type { QuireError } from "../base/errors.js";
 import type { NodeId, Offset, Term } from "../base/ids.js";
 import type { BatchJob, Duplicate } from "../base/queues/job-options.js";
@@ -72,6 +73,8 @@ export interface ReadTarget extends TopicPartition {
   readonly isCopy?: boolean;
   /** Whether the records that compaction keeps only for queue groups are read too (`isHiddenBatch`). */
   readonly withHidden?: boolean;
+  /** The reader gets only the matching records, in an uncompressed batch for each run of them. Its position passes the others. */
+  readonly filter?: RecordMatcher | undefined;
 }
 
 export interface FetchRequest extends ReadTarget {

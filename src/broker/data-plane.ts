@@ -46,6 +46,7 @@ import { LocalReader } from "./read/local-reader.js";
 import { LocalMultiFetcher } from "./read/multi-fetcher.js";
 import { ReadMetrics } from "./read/read-metrics.js";
 import { ReadPace } from "./read/read-pace.js";
+import { RecordSelector } from "./read/record-selector.js";
 import { proposeTrim, trim, untilMarked } from "./retention/trim.js";
 import { LocalTransactions } from "./transactions/local-transactions.js";
 import type { TransactionOptions } from "./transactions/transaction-services.js";
@@ -127,7 +128,7 @@ export class LocalDataPlane implements DataPlane {
       options.onCommitted?.(bytes, tookMs);
     };
     this.#produce = { ...shared, ...room, ...modules, view, inflight: this.#inflight, recordBytesMax, batchBytesMax, onCommitted, records: options.records };
-    const caches = { chunks, conversions: new KafkaConversions(options.records, clock) };
+    const caches = { chunks, conversions: new KafkaConversions(options.records, clock), selector: new RecordSelector(options.records, clock) };
     this.#fetch = { ...shared, ...caches, reads: new ReadMetrics(options), waitersMax: fetchWaitersMax, waiters: 0 };
     this.#readCopy = { view, fetch: this.#fetch, records: options.records, queues: this.queues };
     this.#writeCopy = { ...this.#produce, view, queues: this.queues };

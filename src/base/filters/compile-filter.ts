@@ -19,6 +19,8 @@ export interface RecordMatcher {
    * losing it.
    */
   matches(bytes: Buffer, start: number, end: number): boolean;
+  /** Like `matches`, for a `Records` message with one record, such as the bytes between two ends of a `RecordLayout`. */
+  matchesItem(bytes: Buffer, start: number, end: number): boolean;
 }
 
 /** Checks and compiles a filter in normal form. `field` is its name in errors. @throws QuireError INVALID_FIELD */
@@ -69,6 +71,11 @@ class Matcher implements RecordMatcher {
     if (!isWellFormed) return true;
     if (this.#key !== undefined && (fields.keyStart === ABSENT || !this.#key.matches(bytes, fields.keyStart, fields.keyEnd))) return false;
     return this.#where === undefined || this.#where(bytes) === TRUE;
+  }
+
+  matchesItem(bytes: Buffer, start: number, end: number): boolean {
+    const recordStart = this.#fields.recordIn(bytes, start, end);
+    return recordStart === ABSENT || this.matches(bytes, recordStart, this.#fields.recordEnd);
   }
 
   #compile(condition: Condition): Test {

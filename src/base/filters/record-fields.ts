@@ -7,8 +7,8 @@ export const ABSENT = -1;
 const NUMBER_BYTES_MAX = 64;
 const EXACT_DIGITS_MAX = 15;
 
-/** The tags of `Record` and `Header` (records.proto). */
-const Tag = { key: 0x0a, value: 0x12, header: 0x1a, isNull: 0x18 } as const;
+/** The tags of `Records`, `Record` and `Header` (records.proto). */
+const Tag = { record: 0x0a, key: 0x0a, value: 0x12, header: 0x1a, isNull: 0x18 } as const;
 const WireType = { varint: 0, fixed64: 1, bytes: 2, startGroup: 3, endGroup: 4, fixed32: 5 } as const;
 const END = 0;
 const MALFORMED = -1;
@@ -68,6 +68,17 @@ export class RecordFields {
     const known = this.#headers.find((header) => equalsAt(header.name, 0, header.name.length, added.name));
     if (known === undefined) this.#headers.push(added);
     return known ?? added;
+  }
+
+  /** Returns the start of the first record in a `Records` message, or `ABSENT`. `recordEnd` is then its end. */
+  recordIn(bytes: Uint8Array, start: number, end: number): number {
+    this.#at = start;
+    for (let tag = this.#field(bytes, end); tag > END; tag = this.#field(bytes, end)) if (tag === Tag.record) return this.#content;
+    return ABSENT;
+  }
+
+  get recordEnd(): number {
+    return this.#at;
   }
 
   /** Returns false if the record is malformed. */

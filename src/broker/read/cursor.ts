@@ -1,6 +1,7 @@
 import { QuireError } from "../../base/errors.js";
+import type { RecordMatcher } from "../../base/filters/compile-filter.js";
 import { indexPlus, type LogIndex, type Offset, offset } from "../../base/ids.js";
-import { KIB } from "../../base/limits.js";
+import { KIB, MIB } from "../../base/limits.js";
 import { endOffsetOf, type Frame, isHiddenBatch } from "../../base/records/frame.js";
 import { frameBytes } from "../../base/records/frame-codec.js";
 import { EntryKind, type Replica } from "../../replica/replica-ports.js";
@@ -16,6 +17,7 @@ import { OpenTransactions } from "../transactions/participant/open-transactions.
 import { type KafkaConversions, needsConversion } from "./kafka-conversions.js";
 import type { ReadMetrics } from "./read-metrics.js";
 import type { ReadPace, Turn } from "./read-pace.js";
+import type { RecordSelector } from "./record-selector.js";
 
 /**
  * If a read returns at least this many entries but none of the wanted records, the cursor looks up the log index of the next record instead of reading on.
@@ -24,6 +26,8 @@ import type { ReadPace, Turn } from "./read-pace.js";
 const SKIPPED_MAX = 100;
 /** The growth of converted batches does not shorten a read below this size, which has room for `SKIPPED_MAX` small entries. */
 const SHORTENED_READ_BYTES_MIN = 32 * KIB;
+/** The stored bytes that one read passes to a filter. */
+const SCAN_BYTES_MAX = MIB;
 
 interface ReadOptions {
   readonly bytesMax: number;
@@ -47,6 +51,7 @@ export interface CursorOptions {
   readonly traffic: TrafficCounters;
   readonly chunks: ChunkCache;
   readonly conversions: KafkaConversions;
+  readonly selector: RecordSelector;
 }
 
 /**
@@ -61,6 +66,7 @@ export class Cursor {
   readonly #traffic: TrafficCounters;
   readonly #chunks: ChunkCache;
   readonly #conversions: KafkaConversions;
+  readonly #selector: RecordSelector;
   #replica: Replica | undefined;
   /** The log index at which the next read begins, if known. */
   #index: LogIndex | undefined;
@@ -72,14 +78,17 @@ export class Cursor {
   #wasCaughtUp = false;
   /** The factor by which conversion has enlarged the last batches. The next read from disk is shorter by it, because batches that do not fit are read again. */
   #growth = 1;
+  /** The size of the last selection of a filter, relative to the stored batches. The next read is sized so that its selection is likely to fit. */
+  #selectedShare = 1;
 
-  constructor({ partitions, pace, reads, traffic, chunks, conversions }: CursorOptions, at: ReadTarget, position: Offset) {
+  constructor({ partitions, pace, reads, traffic, chunks, conversions, selector }: CursorOptions, at: ReadTarget, position: Offset) {
     this.#partitions = partitions;
     this.#pace = pace;
     this.#reads = reads;
     this.#traffic = traffic;
     this.#chunks = chunks;
     this.#conversions = conversions;
+    this.#selector = selector;
     this.#at = at;
     this.#position = position;
   }
@@ -126,9 +135,9 @@ export class Cursor {
   /**
    * Returns the next record batches, up to `bytesMax` including their headers, and advances `position` beyond them. With `atLeastOne`, the first batch is
    * returned even if it is larger. The result is empty if there is no further readable batch, if the next one is too large, or if `isWanted` returned false
-   * after a wait for the disk.
+   * after a wait for the disk. With a filter, it is also empty if a limited scan has found no match; `position` has then advanced.
    *
-   * @throws QuireError as `check` and `KafkaConversions.partsOf`, and LOG_CORRUPT
+   * @throws QuireError as `check` and `KafkaConversions.partsOf`, LOG_CORRUPT, and the error of a batch that a filter cannot read
    */
   async read(bytesMax: number, atLeastOne: boolean, isWanted: () => boolean): Promise<Frame[]> {
     const disk: DiskTurn = { turn: undefined, bytes: 0 };
@@ -160,14 +169,41 @@ export class Cursor {
       }
       const from = this.#position;
       const isCompacted = from < compactedOffset(replica);
-      const step = isCompacted ? this.#readChunk(replica, options, disk) : this.#readBatches(replica, options, disk);
+      const { filter } = this.#at;
+      const scan = filter === undefined ? options : this.#scanFor(options);
+      const step = isCompacted ? this.#readChunk(replica, scan, disk) : this.#readBatches(replica, scan, disk);
       let taken = step instanceof Promise ? await step : step;
-      if (taken?.some(this.#needsConversion)) taken = await this.#convert(taken, from, replica, options);
+      if (filter !== undefined && taken !== undefined) taken = await this.#select(filter, taken, from, replica, options);
+      else if (taken?.some(this.#needsConversion)) taken = await this.#convert(taken, from, replica, options);
       else if (taken !== undefined && taken.length > 0) this.#growth = 1;
       if (taken === undefined) continue;
       if (taken.length > 0) this.#traffic.read(replica.replicaSetId, taken);
       return taken;
     }
+  }
+
+  #scanFor({ bytesMax, isWanted }: ReadOptions): ReadOptions {
+    const fittingBytes = Math.ceil(Math.max(1, bytesMax) / this.#selectedShare);
+    return { bytesMax: Math.min(SCAN_BYTES_MAX, Math.max(SHORTENED_READ_BYTES_MIN, fittingBytes)), atLeastOne: true, isWanted };
+  }
+
+  /** Returns the matching records from the offset `from` on, and moves back to the first record that the selection has not reached. */
+  async #select(matcher: RecordMatcher, frames: Frame[], from: Offset, { replicaSetId }: Replica, { bytesMax, atLeastOne }: ReadOptions): Promise<Step> {
+    if (frames.length === 0) return frames;
+    const seeks = this.#seeks;
+    const { runs, runBytes, rest, error } = await this.#selector.select({ frames, replicaSetId, matcher, from, bytesMax, atLeastOne });
+    if (seeks !== this.#seeks) return undefined;
+    this.#selectedShare = runBytes / bytesOf(rest === undefined ? frames : frames.slice(0, frames.indexOf(rest.frame) + 1));
+    if (rest !== undefined) this.#moveBack(rest.offset, rest.frame);
+    // The records before an unreadable batch are returned first.
+    if (error !== undefined && this.#position === from) throw error;
+    return runs;
+  }
+
+  #moveBack(position: Offset, { index }: Frame): void {
+    this.#position = position;
+    // Within a chunk, the index is unknown, and the frame has that of the chunk.
+    if (this.#index !== undefined) this.#index = index;
   }
 
   readonly #needsConversion = (frame: Frame): boolean => needsConversion(frame, this.#at);
@@ -179,10 +215,8 @@ export class Cursor {
     let bytes = 0;
     let storedBytes = 0;
     let convertedBytes = 0;
-    const moveBackTo = ({ baseOffset, index }: Frame): Frame[] => {
-      this.#position = offset(Math.max(from, baseOffset));
-      // Within a chunk, the index is unknown, and the frame has that of the chunk.
-      if (this.#index !== undefined) this.#index = index;
+    const moveBackTo = (frame: Frame): Frame[] => {
+      this.#moveBack(offset(Math.max(from, frame.baseOffset)), frame);
       return taken;
     };
     for (const frame of frames) {

@@ -32,12 +32,14 @@ export async function fetch(options: FetchOptions, request: FetchRequest, signal
     throwIfAborted(signal);
     let replica: Replica;
     try {
+      const before = cursor.position;
       const more = await cursor.read(request.bytesMax - bytes, frames.length === 0, () => !signal.aborted);
       for (const frame of more) bytes += frameBytes(frame);
       frames.push(...more);
       replica = cursor.check();
+      const hasSkipped = request.filter !== undefined && cursor.position > before;
       // Waiting would not help: the next batch is readable but does not fit into the answer, or the caller has aborted the fetch.
-      if (more.length === 0 && cursor.position < cursor.end(replica)) bytes = Number.POSITIVE_INFINITY;
+      if (more.length === 0 && !hasSkipped && cursor.position < cursor.end(replica)) bytes = Number.POSITIVE_INFINITY;
     } catch (error) {
       // The batches in `partial` are committed, so they are returned even if a later read fails, for example because this broker has lost the leadership.
       if (partial !== undefined && partial.frames.length > 0) return partial;

@@ -94,7 +94,7 @@ export class KafkaConversions {
   }
 }
 
-function keepRefusal(thrown: unknown): QuireError {
+export function keepRefusal(thrown: unknown): QuireError {
   if (thrown instanceof QuireError) return thrown;
   throw thrown;
 }

@@ -1,7 +1,7 @@
 import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import type { Offset, ReplicaSetId } from "../../base/ids.js";
-import type { TopicPartition } from "../../cluster/view.js";
+import type { Clock, Timer } from "../../base/ports.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { FetchResult, PartitionReader, ReadTarget } from "../data-plane-port.js";
 import { type ConfirmOptions, withConfirmedRange } from "../partition/confirm-read.js";
@@ -11,12 +11,18 @@ import { fetchResult } from "./fetch.js";
 
 export interface ReaderOptions extends CursorOptions, ConfirmOptions {
   readonly watch: PartitionWatch;
+  readonly clock: Clock;
 }
+
+/** While a reader keeps up and its filter matches nothing, it reports its position at this interval instead of after each batch. */
+const PROGRESS_MS = 250;
+/** A reader that is behind reports its position after this many scans without a match. The other subscriptions of its stream then get their turn. */
+const EMPTY_SCANS_MAX = 4;
 
 /** Reads a partition in order for a subscription. A reader that has caught up costs little: it only has a callback registered with `PartitionWatch`. */
 export class LocalReader implements PartitionReader {
   readonly #options: ReaderOptions;
-  readonly #at: TopicPartition;
+  readonly #at: ReadTarget;
   readonly #watch: PartitionWatch;
   readonly #cursor: Cursor;
   readonly #replicaSetId: ReplicaSetId;
@@ -25,12 +31,20 @@ export class LocalReader implements PartitionReader {
   #isReading = false;
   #isClosed = false;
   #seeks = 0;
+  /** The position that the caller knows. */
+  #reported: Offset;
+  /** Whether the caller knows that the reader has reached the end. */
+  #keepsUp = false;
+  /** Set while the report of skipped records is held back. */
+  #progressTimer: Timer | undefined;
+  #isProgressDue = false;
 
   /** @throws QuireError if this broker cannot read the partition at `start` */
   constructor(options: ReaderOptions, at: ReadTarget, start: Offset) {
     this.#options = options;
     this.#at = at;
     this.#watch = options.watch;
+    this.#reported = start;
     this.#cursor = new Cursor(options, at, start);
     this.#replicaSetId = this.#cursor.check().replicaSetId;
   }
@@ -44,18 +58,24 @@ export class LocalReader implements PartitionReader {
     this.#stopWatching();
     this.#isReading = true;
     const seeks = this.#seeks;
-    const before = this.#cursor.position;
     try {
-      for (;;) {
+      for (let scans = 1; ; scans++) {
         const end = this.#cursor.end(this.#replica());
         const frames = await withConfirmedRange(this.#options, this.#at, () => this.#cursor.read(bytesMax, true, () => !this.#isClosed));
         if (this.#isClosed) return undefined;
         const replica = this.#replica();
         this.#cursor.check();
-        if (frames.length > 0 || (this.#cursor.position > before && this.#seeks === seeks))
-          return fetchResult(this.#options.partitions, replica, this.#cursor, frames);
+        if (frames.length > 0) return this.#report(replica, frames);
+        const { position } = this.#cursor;
+        if (position > this.#reported && this.#seeks === seeks) {
+          const isBehind = position < this.#cursor.end(replica);
+          if (this.#at.filter === undefined || (isBehind ? scans >= EMPTY_SCANS_MAX : !this.#keepsUp || this.#isProgressDue)) return this.#report(replica, []);
+          if (isBehind) continue;
+          this.#progressTimer ??= this.#options.clock.after(PROGRESS_MS, this.#onProgressDue);
+        }
         // The watch would not report records that have become readable since the read.
         if (this.#cursor.end(replica) > end) continue;
+        this.#keepsUp = true;
         this.#startWatching(replica);
         return undefined;
       }
@@ -68,6 +88,7 @@ export class LocalReader implements PartitionReader {
     this.#seeks += 1;
     this.#stopWatching();
     this.#cursor.seek(position);
+    this.#setReported(position, false);
   }
 
   onReady(ready: () => void): void {
@@ -77,7 +98,30 @@ export class LocalReader implements PartitionReader {
   close(): void {
     this.#isClosed = true;
     this.#stopWatching();
+    this.#progressTimer?.cancel();
   }
+
+  #report(replica: Replica, frames: FetchResult["frames"]): FetchResult {
+    const result = fetchResult(this.#options.partitions, replica, this.#cursor, frames);
+    this.#setReported(result.nextOffset, result.nextOffset >= result.readableOffset);
+    return result;
+  }
+
+  #setReported(position: Offset, isAtEnd: boolean): void {
+    this.#reported = position;
+    this.#keepsUp = isAtEnd;
+    this.#progressTimer?.cancel();
+    this.#progressTimer = undefined;
+    this.#isProgressDue = false;
+  }
+
+  readonly #onProgressDue = (): void => {
+    this.#isProgressDue = true;
+    // Without a watch, a read is in progress, or the caller knows that one is due.
+    if (this.#unwatch === undefined) return;
+    this.#stopWatching();
+    this.#ready();
+  };
 
   /** A reader without credit does not notice the deletion of its topic, and its position means nothing in a later topic of the same name. */
   #replica(): Replica {

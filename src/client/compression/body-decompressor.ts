@@ -22,6 +22,7 @@ const isCompressed = ({ isKafkaBatch, compression, body }: RecordBatch): boolean
 interface PartitionBatch {
   readonly partition: number;
   readonly batch: RecordBatch;
+  readonly damage?: QuireError | undefined;
 }
 
 /**
@@ -57,7 +58,8 @@ export class BodyDecompressor {
     }
   }
 
-  #checkedBody({ partition, batch }: PartitionBatch): BatchBody {
+  #checkedBody({ partition, batch, damage }: PartitionBatch): BatchBody {
+    if (damage !== undefined) return damage;
     if (batch.crc32 === undefined || crc32(batch.body) === batch.crc32) return batch.body;
     return new QuireError("CORRUPT_BATCH", `${this.#describe(partition, batch)} does not match the checksum that its producer sent`);
   }

@@ -1,6 +1,11 @@
 import { QuireError } from "../../base/errors.js";
+import type { Filter } from "../../base/filters/filter.js";
+import { limits } from "../../base/limits.js";
+import { filterIgnored } from "../../base/refusals.js";
 import { mayRetryRead, retryDelayMs } from "../../base/retry.js";
+import { readBatch } from "../../wire/codecs/batch-codec.js";
 import type { PartitionLeaderMessage, PositionMessage, RecordBatch, SubscribeBatches, SubscribeEnd, SubscribeStarted } from "../../wire/messages/messages.js";
+import { ProtoReader } from "../../wire/protobuf/proto-reader.js";
 import { fromStatus } from "../../wire/status.js";
 import { type Metadata, topicReplaced } from "../connection/metadata.js";
 import type { ClientOptions } from "../options/connect-options.js";
@@ -23,6 +28,8 @@ export interface FetchedBatch {
   /** The connection to which the flow-control credit of the batch is returned. */
   readonly connection: SubscribeConnection<PartitionSubscription>;
   readonly callNumber: number;
+  /** Set if the broker could not read the batch to apply a filter. The batch then has no body. */
+  readonly damage?: QuireError | undefined;
 }
 
 /** The dependencies, options and callbacks that all partitions of a `ReadSession` share. */
@@ -30,6 +37,7 @@ export interface PartitionSubscriptionParts {
   readonly topic: string;
   readonly outOfRange: NonNullable<ReadOptions["outOfRange"]>;
   readonly uncommitted: boolean;
+  readonly filter?: Filter | undefined;
   readonly options: ClientOptions;
   readonly ports: ClientPorts;
   readonly metadata: Metadata;
@@ -103,7 +111,7 @@ export class PartitionSubscription {
    */
   subscribe(nowMs: number): number {
     if (this.#isDone || this.#isPaused) return Number.POSITIVE_INFINITY;
-    const { topic, metadata, connectionTo, hasRoom, bytesMaxOf, uncommitted } = this.#parts;
+    const { topic, metadata, connectionTo, hasRoom, bytesMaxOf, uncommitted, filter } = this.#parts;
     const leader = metadata.cache.leader(topic, this.partition);
     if (this.#connection !== undefined && leader !== undefined && leader.address !== this.#connection.address && leader.term > this.#term) this.#unsubscribe();
     if (this.#connection !== undefined) return Number.POSITIVE_INFINITY;
@@ -123,7 +131,8 @@ export class PartitionSubscription {
     this.#term = leader.term;
     const bytesMax = bytesMaxOf?.(this.partition);
     this.#bytesLeft = bytesMax ?? Number.POSITIVE_INFINITY;
-    this.#subscriptionId = connection.subscribe(this, { topic, partition: this.partition, position: this.#position, uncommitted, maxBytes: bytesMax ?? 0 });
+    const add = { topic, partition: this.partition, position: this.#position, uncommitted, maxBytes: bytesMax ?? 0 };
+    this.#subscriptionId = connection.subscribe(this, filter === undefined ? add : { ...add, filter });
     return Number.POSITIVE_INFINITY;
   }
 
@@ -151,7 +160,7 @@ export class PartitionSubscription {
   }
 
   /** Handles a message with batches. Returns whether it contained new records. */
-  onBatches({ batches, highWatermark }: SubscribeBatches): boolean {
+  onBatches({ batches, highWatermark }: Omit<SubscribeBatches, "subscriptionId">, damage?: QuireError): boolean {
     const connection = this.#connection;
     if (connection === undefined) return false;
     const { callNumber } = connection;
@@ -163,9 +172,9 @@ export class PartitionSubscription {
         connection.release(batch.body.length, callNumber);
         continue;
       }
-      // After aborted records, a batch may be empty, or begin beyond the end.
+      // After aborted or skipped records, a batch may be empty, or begin beyond the end.
       const from = Math.min(to, Math.max(batch.baseOffset, this.#next));
-      this.#parts.onBatch({ partition: this.partition, batch, from, to, highWatermark, leaderTerm: this.#term, connection, callNumber });
+      this.#parts.onBatch({ partition: this.partition, batch, from, to, highWatermark, leaderTerm: this.#term, connection, callNumber, damage });
       hasNews = true;
       this.#consecutiveBatches += 1;
       this.#failuresInRow = 0;
@@ -177,8 +186,12 @@ export class PartitionSubscription {
     return hasNews;
   }
 
-  onStarted({ offset, leader, topicId }: SubscribeStarted): void {
-    const { topic, onSkip, onStart, onDone, onFailure } = this.#parts;
+  onStarted({ offset, leader, topicId, isFiltered }: SubscribeStarted): void {
+    const { topic, filter, onSkip, onStart, onDone, onFailure } = this.#parts;
+    if (filter !== undefined && isFiltered !== true) {
+      this.close();
+      return onFailure(filterIgnored(`the leader of ${topic}/${this.partition}`));
+    }
     this.#topicId ||= topicId;
     if (topicId !== "" && topicId !== this.#topicId) {
       this.close();
@@ -203,11 +216,12 @@ export class PartitionSubscription {
 
   onEnd({ error: status, leader }: SubscribeEnd, address: string): void {
     const { topic, outOfRange, options, onChange, onFailure } = this.#parts;
+    const error = status === null ? new QuireError("SHUTTING_DOWN", `broker at ${address} ended the subscription`) : fromStatus(status);
+    const isPassed = this.#passUnreadable(error);
     this.#connection = undefined;
     if (leader !== null) this.#hint(leader);
     // If the broker has ended it first, with an error, the next subscription meets that error again.
-    if (this.#isEnding) return onChange();
-    const error = status === null ? new QuireError("SHUTTING_DOWN", `broker at ${address} ended the subscription`) : fromStatus(status);
+    if (this.#isEnding || isPassed) return onChange();
     if (error.reason === "OFFSET_OUT_OF_RANGE" && outOfRange !== "error") {
       const { partition } = this;
       options.logger.warn(
@@ -243,6 +257,15 @@ export class PartitionSubscription {
     // Without a subscription, no broker reports the deletion.
     metadata.checkExistence(topic, onFailure);
     metadata.checkPartition(topic, this.partition, onFailure);
+  }
+
+  /** Delivers a batch that the broker's filter cannot read as a damaged one. The program can then skip it, as without a filter. */
+  #passUnreadable(error: QuireError): boolean {
+    const [from, to] = [Number(error.details["offset"]), Number(error.details["nextOffset"])];
+    if (error.reason !== "CORRUPT_BATCH" || !(to > from)) return false;
+    // The timestamps are unknown, so a start time must not skip the batch.
+    const batch = { ...readBatch(new ProtoReader(Buffer.alloc(0))), baseOffset: from, recordCount: to - from, maxTimestampMs: limits.timestampMsMax };
+    return this.onBatches({ batches: [batch], highWatermark: to }, error);
   }
 
   /** Delays the next attempt, unless this is the first failure and the client already knows another leader. */

@@ -1,3 +1,4 @@
+import type { Filter } from "../../base/filters/filter.js";
 import { partitionNotFound } from "../../base/refusals.js";
 import { shown } from "../../base/shown.js";
 import type { CallLimits } from "../connection/calls.js";
@@ -29,6 +30,8 @@ export type ReadTo = "latest" | { readonly offset: number } | { readonly offsets
 export type Isolation = "committed" | "uncommitted";
 
 export interface ReadOptions {
+  /** Brokers send only the records that match, for example `{ key: "orders.*.eu", where: "amount > 100" }`. Default: all records. */
+  readonly filter?: Filter;
   /** Determines which records of transactions are read. Default: `committed`. */
   readonly isolation?: Isolation;
   /** The position at which reading begins. Default: `earliest`. */
@@ -52,7 +55,7 @@ export interface OffsetsOptions extends CallLimits {
   readonly partitions?: readonly number[];
 }
 
-const READ_NAMES = ["from", "to", "partitions", "outOfRange", "isolation", "signal"];
+const READ_NAMES = ["from", "to", "partitions", "outOfRange", "isolation", "filter", "signal"];
 
 /** @throws QuireError INVALID_SETTING */
 export function checkReadOptions(options: ReadOptions): void {

@@ -12,7 +12,7 @@ import type { ReadOptions } from "./read-options.js";
 import { SubscribeConnection } from "./subscribe-connection.js";
 import { earliest } from "./topic-position.js";
 
-export interface ReadPlan extends Pick<PartitionSubscriptionParts, "bytesMaxOf"> {
+export interface ReadPlan extends Pick<PartitionSubscriptionParts, "bytesMaxOf" | "filter"> {
   readonly topic: string;
   /** Keyed by partition number. */
   readonly startPositions: ReadonlyMap<number, PositionMessage>;
@@ -76,6 +76,7 @@ export class ReadSession {
       topic: plan.topic,
       outOfRange: plan.outOfRange,
       uncommitted: plan.uncommitted,
+      filter: plan.filter,
       options,
       ports,
       metadata,
@@ -211,7 +212,10 @@ export class ReadSession {
           if (subscription.onBatches(batches)) this.#onChange();
         },
         onStarted: (subscription, started) => subscription.onStarted(started),
-        onEnd: (subscription, end) => subscription.onEnd(end, address),
+        onEnd: (subscription, end) => {
+          subscription.onEnd(end, address);
+          if (this.#batches.size > 0) this.#onChange();
+        },
         onStall: () => this.#parts.metadata.checkBroker(address),
         onClosed: (error, subscriptions) => {
           for (const subscription of subscriptions) subscription.onConnectionClosed();

@@ -1,4 +1,5 @@
 import { QuireError } from "../../base/errors.js";
+import type { Filter } from "../../base/filters/filter.js";
 import { onAbort } from "../../base/on-abort.js";
 import { abortable, withAnySignal } from "../../base/waiting.js";
 import { BodyDecompressor } from "../compression/body-decompressor.js";
@@ -7,6 +8,7 @@ import type { Connections } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
 import type { TopicRoute } from "../connection/metadata-cache.js";
 import type { ClientOptions } from "../options/connect-options.js";
+import { checkFilter } from "../options/filter-option.js";
 import { checkedBatches } from "../schema/checked-reading.js";
 import { schemaOf, type TopicSchema } from "../schema/topic-schema.js";
 import type { ClientPorts } from "../shared/client-ports.js";
@@ -38,6 +40,7 @@ export interface ReaderParts<Value> {
 export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, AsyncDisposable {
   readonly #parts: ReaderParts<Value>;
   readonly #options: ReadOptions;
+  readonly #filter: Filter | undefined;
   readonly #closed = new AbortController();
   #starting: Promise<ReadSession> | undefined;
   #session: ReadSession | undefined;
@@ -49,6 +52,7 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
   /** @throws QuireError INVALID_SETTING @internal */
   constructor(parts: ReaderParts<Value>, options: ReadOptions) {
     checkReadOptions(options);
+    this.#filter = checkFilter(options.filter);
     this.#parts = parts;
     this.#options = options;
   }
@@ -85,7 +89,7 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
       const session = await this.#startUnlessClosed();
       const decompressor = new BodyDecompressor(topic);
       const startTimeMs = startTimeOf(from);
-      const filter = startTimeMs === undefined ? undefined : new StartTimeFilter(startTimeMs);
+      const startTime = startTimeMs === undefined ? undefined : new StartTimeFilter(startTimeMs);
       while (session !== undefined) {
         signal?.throwIfAborted();
         if (this.#isClosed) return undefined;
@@ -93,9 +97,10 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
         if (fetched !== undefined) {
           const pending = decompressor.body(fetched, session.first);
           const body = pending instanceof Promise ? await pending : pending;
-          const first = filter?.firstOffset(fetched, body) ?? fetched.from;
+          const first = startTime?.firstOffset(fetched, body) ?? fetched.from;
           if (first < fetched.to) {
-            const batch = new ReceivedBatch({ topic, ...fetched, from: first }, fetched.batch, body, serializer);
+            const { partition, to, highWatermark } = fetched;
+            const batch = new ReceivedBatch({ topic, partition, from: first, to, highWatermark }, fetched.batch, body, serializer);
             if (schema === undefined) yield batch;
             else yield* this.#checked(schema, batch);
           }
@@ -169,7 +174,8 @@ export class Reader<Value> implements AsyncIterable<ReceivedRecord<Value>>, Asyn
     const endOffsets = await lookup.endOffsets(topic, chosen, to, limits, stop);
     if (to === "latest" && outOfRange === "error") checkStartOffsets(topic, startPositions, endOffsets);
     stop.throwIfAborted();
-    const plan: ReadPlan = { topic, startPositions, endOffsets, includesNewPartitions: partitions === undefined && to === undefined, outOfRange, uncommitted };
+    const includesNewPartitions = partitions === undefined && to === undefined;
+    const plan: ReadPlan = { topic, startPositions, endOffsets, includesNewPartitions, outOfRange, uncommitted, filter: this.#filter };
     this.#session = new ReadSession(plan, { options, ports, metadata, connections }, () => this.#sessionChanged());
     this.#stopListening = onAbort(closing, this.#close);
     return this.#session;

@@ -96,7 +96,7 @@ export class SubscribeConnection<Subscriber> {
   }
 
   /** Subscribes to a partition and returns the id of the subscription. The stream must be open. */
-  subscribe(subscriber: Subscriber, add: Omit<SubscribeAdd, "subscriptionId" | "kafkaCompressions">): number {
+  subscribe(subscriber: Subscriber, add: Init<Omit<SubscribeAdd, "subscriptionId" | "kafkaCompressions">>): number {
     const subscriptionId = this.#nextSubscriptionId++;
     this.#subscribers.set(subscriptionId, subscriber);
     this.#call?.write({ step: "add", add: { subscriptionId, ...add, kafkaCompressions: KAFKA_COMPRESSIONS } });

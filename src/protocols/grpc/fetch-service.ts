@@ -8,7 +8,7 @@ import type { ListOffsetsRequest, ListOffsetsResponse } from "../../wire/message
 import type { FetchRequest, FetchResponse, Init } from "../../wire/messages/messages.js";
 import { type Edge, leaderMessage } from "./edge.js";
 import { listedOffsetMessage } from "./offset-messages.js";
-import { count, integer, integerOr, offsetField, partitionNumber, positionField, refuseField, topicName } from "./validate.js";
+import { count, filterField, integer, integerOr, offsetField, partitionNumber, positionField, refuseField, topicName } from "./validate.js";
 
 /** The maximum value of `max_bytes`. It leaves room for the other fields of the response. */
 const FETCH_BYTES_MAX = Math.floor(2.9 * MIB);
@@ -18,14 +18,15 @@ const FETCH_WAIT_MS_MAX = 60_000;
 export const FETCH_DEADLINE_MS = FETCH_WAIT_MS_MAX + 5_000;
 
 export async function fetch(edge: Edge, request: FetchRequest, context: CallContext): Promise<Init<FetchResponse>> {
-  const parsed = parseFetch(request);
+  const parsed = parseFetch(request, edge.view.featureLevel);
   context.subscriptions?.touch(topicSubscription(parsed.topic));
   const { batches, readableOffset, logStartOffset, nextOffset, leader } = await routing.fetch(edge, parsed, context);
-  return { batches, highWatermark: readableOffset, logStartOffset, nextOffset, leader: leaderMessage(edge.view, leader, request) };
+  const response = { batches, highWatermark: readableOffset, logStartOffset, nextOffset, leader: leaderMessage(edge.view, leader, request) };
+  return parsed.filter === undefined ? response : { ...response, isFiltered: true };
 }
 
-/** @throws QuireError INVALID_FIELD, INVALID_NAME */
-function parseFetch(request: FetchRequest): LocalFetchRequest {
+/** @throws QuireError INVALID_FIELD, INVALID_NAME, FEATURE_LEVEL_UNSUPPORTED */
+function parseFetch(request: FetchRequest, featureLevel: number): LocalFetchRequest {
   const bytesMax = integerOr(request.maxBytes, "max_bytes", 1, FETCH_BYTES_MAX, FETCH_BYTES_DEFAULT);
   const bytesMin = integerOr(request.minBytes, "min_bytes", 1, FETCH_BYTES_MAX, 1);
   if (bytesMin > bytesMax) refuseField("min_bytes", `is ${bytesMin}, above max_bytes ${bytesMax}`, "set it to max_bytes or less");
@@ -38,6 +39,7 @@ function parseFetch(request: FetchRequest): LocalFetchRequest {
     waitMsMax: integer(request.maxWaitMs, "max_wait_ms", 0, FETCH_WAIT_MS_MAX),
     uncommitted: request.uncommitted,
     kafkaCompressions: request.kafkaCompressions,
+    filter: filterField(request.filter, "filter", featureLevel),
   };
 }
 

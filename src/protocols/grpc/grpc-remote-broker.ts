@@ -5,6 +5,7 @@ import { QuireError } from "../../base/errors.js";
 import { type NodeId, type Offset, offset } from "../../base/ids.js";
 import { ALL_KAFKA_COMPRESSIONS } from "../../base/records/kafka-batch.js";
 import { Acks } from "../../base/records/record-batch.js";
+import { filterIgnored } from "../../base/refusals.js";
 import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../../broker/copies/copies-port.js";
 import type { FetchRequest } from "../../broker/data-plane-port.js";
 import type { CommittedOffsetQuery, OffsetCommit } from "../../broker/group-offsets/group-offsets-port.js";
@@ -163,9 +164,14 @@ export class GrpcRemoteBroker implements RemoteBroker {
     waitMsMax,
     uncommitted,
     kafkaCompressions = ALL_KAFKA_COMPRESSIONS,
+    filter,
   }: FetchRequest): Promise<FetchedRecords> {
     const request = { topic, partition, offset: from, maxBytes: bytesMax, minBytes: bytesMin, maxWaitMs: waitMsMax, uncommitted, kafkaCompressions };
-    const { batches, highWatermark, logStartOffset, nextOffset, leader } = await this.#call(fetchService.Fetch, request);
+    const { batches, highWatermark, logStartOffset, nextOffset, leader, isFiltered } = await this.#call(
+      fetchService.Fetch,
+      filter === undefined ? request : { ...request, filter: filter.filter },
+    );
+    if (filter !== undefined && isFiltered !== true) throw filterIgnored(`broker ${this.#broker.nodeId}`);
     return {
       batches,
       readableOffset: offset(highWatermark),

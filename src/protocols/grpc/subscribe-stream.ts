@@ -13,6 +13,7 @@ import { type Edge, leaderAfter, leaderOf, partRefused, selfAsLeader } from "./e
 import { stepRefusal } from "./security/authorize-step.js";
 import { streamSteps } from "./security/method-table.js";
 import type { BidiHandler, BidiStream } from "./server-stream.js";
+import { StreamFilters } from "./stream-filters.js";
 import { Subscription, type SubscriptionHost } from "./subscription.js";
 import { integer, partitionNumber, positionField, refuseField, topicName } from "./validate.js";
 
@@ -59,6 +60,7 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
   readonly #memory: SubscribeMemory;
   readonly #stream: BidiStream<SubscribeRequest, Init<SubscribeResponse>>;
   readonly #subscriptions = new Map<number, Subscription>();
+  readonly #filters = new StreamFilters(() => [...this.#subscriptions.values()].map(({ at }) => at.filter));
   /** Subscriptions that may have records to read, in the order of their turns. */
   #turns: Subscription[] = [];
   #isTakingTurns = false;
@@ -100,7 +102,8 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
 
   started(subscription: Subscription, offset: Offset, term: number): void {
     const leader = selfAsLeader(this.#edge.view, term, subscription.at);
-    this.#control({ step: "started", started: { subscriptionId: subscription.id, offset, leader, topicId: leader.topicId } });
+    const started = { subscriptionId: subscription.id, offset, leader, topicId: leader.topicId };
+    this.#control({ step: "started", started: subscription.at.filter === undefined ? started : { ...started, isFiltered: true } });
   }
 
   runnable(subscription: Subscription): void {
@@ -148,7 +151,7 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
         details: { subscriptionId: id },
       });
     }
-    const parsed = parseAdd(add);
+    const parsed = parseAdd(add, this.#filters, this.#edge.view.featureLevel);
     if (parsed instanceof QuireError) return this.#refuse(id, parsed);
     const { at, start, bytesMax } = parsed;
     const subscription = new Subscription(this, id, at);
@@ -277,11 +280,12 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
   }
 }
 
-function parseAdd(add: SubscribeAdd): { at: ReadTarget; start: Position; bytesMax: number } | QuireError {
+function parseAdd(add: SubscribeAdd, filters: StreamFilters, featureLevel: number): { at: ReadTarget; start: Position; bytesMax: number } | QuireError {
   const { topic, partition, position, uncommitted, kafkaCompressions, maxBytes } = add;
   try {
+    const filter = filters.compile(add.filter, "add.filter", featureLevel);
     return {
-      at: { topic: topicName(topic, "add.topic"), partition: partitionNumber(partition, "add.partition"), uncommitted, kafkaCompressions },
+      at: { topic: topicName(topic, "add.topic"), partition: partitionNumber(partition, "add.partition"), uncommitted, kafkaCompressions, filter },
       start: positionField(position, "add.position"),
       bytesMax: integer(maxBytes, "add.max_bytes", 0, Number.MAX_SAFE_INTEGER),
     };
@@ -290,7 +294,7 @@ function parseAdd(add: SubscribeAdd): { at: ReadTarget; start: Position; bytesMa
   }
 }
 
-/** After aborted records, adds a batch without records. A client that knows nothing of transactions thereby learns its position, and reaches its end offset. */
+/** After aborted or skipped records, adds a batch without records. A client that knows nothing of transactions thereby learns its position, and reaches its end offset. */
 function batchesOf({ frames, nextOffset, leader }: FetchResult): Init<RecordBatch>[] {
   const batches: Init<RecordBatch>[] = frames.map(fetchedBatch);
   const last = frames.at(-1);

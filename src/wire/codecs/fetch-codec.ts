@@ -1,10 +1,11 @@
-import type { FetchRequest, FetchResponse, Init, PartitionLeaderMessage, RecordBatch } from "../messages/messages.js";
+import type { FetchRequest, FetchResponse, FilterMessage, Init, PartitionLeaderMessage, RecordBatch } from "../messages/messages.js";
 import type { Codec } from "../method.js";
 import { serializerInParts } from "../protobuf/message-parts.js";
 import { ProtoReader } from "../protobuf/proto-reader.js";
 import { encode, encodeInParts, type Sink } from "../protobuf/proto-writer.js";
 import { bytesField, varintField } from "../protobuf/tags.js";
 import { readBatch, readLeader, writeBatch, writeLeader } from "./batch-codec.js";
+import { readFilter, writeFilter } from "./filter-codec.js";
 
 const Request = {
   topic: bytesField(1),
@@ -15,6 +16,7 @@ const Request = {
   maxWaitMs: varintField(6),
   uncommitted: varintField(7),
   kafkaCompressions: varintField(8),
+  filter: bytesField(9),
 } as const;
 const Response = {
   batches: bytesField(1),
@@ -22,6 +24,7 @@ const Response = {
   logStartOffset: varintField(3),
   nextOffset: varintField(4),
   leader: bytesField(5),
+  isFiltered: varintField(6),
 } as const;
 
 /** The sizes of the smallest valid items: see `ProtoReader.item`. */
@@ -32,6 +35,7 @@ export const fetchRequestCodec: Codec<FetchRequest> = {
   decode(bytes) {
     const reader = new ProtoReader(bytes);
     const request = { topic: "", partition: 0, offset: 0, maxBytes: 0, minBytes: 0, maxWaitMs: 0, uncommitted: false, kafkaCompressions: 0 };
+    let filter: FilterMessage | undefined;
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
       if (tag === Request.topic) request.topic = reader.string();
       else if (tag === Request.partition) request.partition = reader.int32();
@@ -41,9 +45,10 @@ export const fetchRequestCodec: Codec<FetchRequest> = {
       else if (tag === Request.maxWaitMs) request.maxWaitMs = reader.int32();
       else if (tag === Request.uncommitted) request.uncommitted = reader.bool();
       else if (tag === Request.kafkaCompressions) request.kafkaCompressions = reader.int32();
+      else if (tag === Request.filter) filter = readFilter(reader.message());
       else reader.skip(tag);
     }
-    return request;
+    return filter === undefined ? request : { ...request, filter };
   },
 };
 
@@ -56,6 +61,7 @@ function writeRequest(sink: Sink, request: Init<FetchRequest>): void {
   sink.integer(Request.maxWaitMs, request.maxWaitMs);
   sink.bool(Request.uncommitted, request.uncommitted);
   sink.integer(Request.kafkaCompressions, request.kafkaCompressions);
+  writeFilter(sink, Request.filter, request.filter);
 }
 
 export const fetchResponseCodec: Codec<FetchResponse> = {
@@ -64,15 +70,17 @@ export const fetchResponseCodec: Codec<FetchResponse> = {
     const reader = new ProtoReader(bytes);
     const batches: RecordBatch[] = [];
     const response = { batches, highWatermark: 0, logStartOffset: 0, nextOffset: 0, leader: null as PartitionLeaderMessage | null };
+    let isFiltered: boolean | undefined;
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
       if (tag === Response.batches) batches.push(readBatch(reader.item(BytesMin.batch)));
       else if (tag === Response.highWatermark) response.highWatermark = reader.integer();
       else if (tag === Response.logStartOffset) response.logStartOffset = reader.integer();
       else if (tag === Response.nextOffset) response.nextOffset = reader.integer();
       else if (tag === Response.leader) response.leader = readLeader(reader.message());
+      else if (tag === Response.isFiltered) isFiltered = reader.bool();
       else reader.skip(tag);
     }
-    return response;
+    return isFiltered === undefined ? response : { ...response, isFiltered };
   },
 };
 
@@ -86,4 +94,5 @@ function writeResponse(sink: Sink, response: Init<FetchResponse>): void {
   sink.integer(Response.logStartOffset, response.logStartOffset);
   sink.integer(Response.nextOffset, response.nextOffset);
   writeLeader(sink, Response.leader, response.leader);
+  if (response.isFiltered !== undefined) sink.alwaysInteger(Response.isFiltered, Number(response.isFiltered));
 }

@@ -1,5 +1,6 @@
 import type { Throttle } from "../../base/access/access.js";
 import type {
+  FilterMessage,
   Init,
   PartitionLeaderMessage,
   PositionMessage,
@@ -18,6 +19,7 @@ import { ProtoReader } from "../protobuf/proto-reader.js";
 import { encode, encodeInParts, type Sink } from "../protobuf/proto-writer.js";
 import { bytesField, varintField } from "../protobuf/tags.js";
 import { readBatch, readLeader, readPosition, readStatus, writeBatch, writeLeader, writePosition, writeStatus } from "./batch-codec.js";
+import { readFilter, writeFilter } from "./filter-codec.js";
 import { readThrottle, writeThrottle } from "./throttle.js";
 
 const Request = { add: bytesField(1), seek: bytesField(2), remove: bytesField(3), credit: bytesField(4) } as const;
@@ -29,6 +31,7 @@ const Add = {
   uncommitted: varintField(5),
   kafkaCompressions: varintField(6),
   maxBytes: varintField(7),
+  filter: bytesField(8),
 } as const;
 const Seek = { subscriptionId: varintField(1), position: bytesField(2) } as const;
 const Remove = { subscriptionId: varintField(1) } as const;
@@ -43,7 +46,7 @@ const Response = {
   throttle: bytesField(6),
 } as const;
 const Batches = { subscriptionId: varintField(1), batches: bytesField(2), highWatermark: varintField(3) } as const;
-const Started = { subscriptionId: varintField(1), offset: varintField(2), leader: bytesField(3), topicId: bytesField(4) } as const;
+const Started = { subscriptionId: varintField(1), offset: varintField(2), leader: bytesField(3), topicId: bytesField(4), isFiltered: varintField(5) } as const;
 const CaughtUp = { subscriptionId: varintField(1), offset: varintField(2) } as const;
 const End = { subscriptionId: varintField(1), error: bytesField(2), leader: bytesField(3) } as const;
 
@@ -76,6 +79,7 @@ function writeRequest(sink: Sink, request: Init<SubscribeRequest>): void {
     sink.bool(Add.uncommitted, request.add.uncommitted);
     sink.integer(Add.kafkaCompressions, request.add.kafkaCompressions);
     sink.integer(Add.maxBytes, request.add.maxBytes);
+    writeFilter(sink, Add.filter, request.add.filter);
     sink.end();
   } else if ("seek" in request && request.seek !== undefined) {
     sink.begin(Request.seek);
@@ -95,6 +99,7 @@ function writeRequest(sink: Sink, request: Init<SubscribeRequest>): void {
 
 function readAdd(reader: ProtoReader): SubscribeAdd {
   const add = { subscriptionId: 0, topic: "", partition: 0, position: null as PositionMessage | null, uncommitted: false, kafkaCompressions: 0, maxBytes: 0 };
+  let filter: FilterMessage | undefined;
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Add.subscriptionId) add.subscriptionId = reader.integer();
     else if (tag === Add.topic) add.topic = reader.string();
@@ -103,9 +108,10 @@ function readAdd(reader: ProtoReader): SubscribeAdd {
     else if (tag === Add.kafkaCompressions) add.kafkaCompressions = reader.int32();
     else if (tag === Add.maxBytes) add.maxBytes = reader.integer();
     else if (tag === Add.position) add.position = readPosition(reader.message());
+    else if (tag === Add.filter) filter = readFilter(reader.message());
     else reader.skip(tag);
   }
-  return add;
+  return filter === undefined ? add : { ...add, filter };
 }
 
 function readSeek(reader: ProtoReader): { subscriptionId: number; position: PositionMessage | null } {
@@ -156,6 +162,7 @@ function writeResponse(sink: Sink, response: Init<SubscribeResponse>): void {
     sink.integer(Started.offset, response.started.offset);
     writeLeader(sink, Started.leader, response.started.leader);
     sink.string(Started.topicId, response.started.topicId);
+    if (response.started.isFiltered !== undefined) sink.alwaysInteger(Started.isFiltered, Number(response.started.isFiltered));
     sink.end();
   } else if ("caughtUp" in response && response.caughtUp !== undefined) {
     sink.begin(Response.caughtUp);
@@ -201,14 +208,16 @@ function readBatches(reader: ProtoReader): SubscribeBatches {
 
 function readStarted(reader: ProtoReader): SubscribeStarted {
   const started = { subscriptionId: 0, offset: 0, leader: null as PartitionLeaderMessage | null, topicId: "" };
+  let isFiltered: boolean | undefined;
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Started.subscriptionId) started.subscriptionId = reader.integer();
     else if (tag === Started.offset) started.offset = reader.integer();
     else if (tag === Started.leader) started.leader = readLeader(reader.message());
     else if (tag === Started.topicId) started.topicId = reader.string();
+    else if (tag === Started.isFiltered) isFiltered = reader.bool();
     else reader.skip(tag);
   }
-  return started;
+  return isFiltered === undefined ? started : { ...started, isFiltered };
 }
 
 function readCaughtUp(reader: ProtoReader): { subscriptionId: number; offset: number } {

@@ -129,8 +129,10 @@ export interface FetchRequest {
   readonly maxWaitMs: number;
   readonly uncommitted: boolean;
   readonly kafkaCompressions: number;
+  readonly filter?: FilterMessage;
 }
 export interface FetchResponse {
+  readonly isFiltered?: boolean;
   readonly batches: readonly RecordBatch[];
   readonly highWatermark: number;
   readonly logStartOffset: number;
@@ -145,6 +147,7 @@ export type SubscribeRequest =
   | { readonly step: "credit"; readonly credit: SubscribeCredit }
   | { readonly step?: undefined };
 export interface SubscribeAdd {
+  readonly filter?: FilterMessage;
   readonly subscriptionId: number;
   readonly topic: string;
   readonly partition: number;
@@ -178,6 +181,7 @@ export interface SubscribeBatches {
   readonly highWatermark: number;
 }
 export interface SubscribeStarted {
+  readonly isFiltered?: boolean;
   readonly subscriptionId: number;
   readonly offset: number;
   readonly leader: PartitionLeaderMessage | null;
