@@ -18,5 +18,11 @@ export const isLoopbackHost = (host: string): boolean => /^(localhost|127(\.\d{1
 
 export const portOf = (address: string): number => Number(address.slice(address.lastIndexOf(":") + 1));
 
+/** An IPv6 host loses its brackets. */
+export const splitAddress = (address: string): { readonly host: string; readonly port: number } => ({
+  host: hostOf(address).replace(/^\[|\]$/g, ""),
+  port: portOf(address),
+});
+
 /** Whether `host:port` means all interfaces. A server can listen there, but no client can dial it. */
 export const isWildcard = (address: string): boolean => ["0.0.0.0", "[::]"].includes(hostOf(address));

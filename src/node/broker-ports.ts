@@ -1,5 +1,7 @@
 import type { Clock, ProcessUsage, Random } from "../base/ports.js";
 import { systemClock, systemRandom, systemUsage } from "../base/system-ports.js";
+import { listenNodeSockets } from "../listener/node-sockets.js";
+import type { ListenSockets } from "../listener/socket-port.js";
 import { openLevelStore } from "../storage/database/level-store.js";
 import { nodeFiles } from "../storage/disk/node-files.js";
 import type { Files } from "../storage/files.js";
@@ -17,6 +19,7 @@ export interface BrokerPorts {
   readonly openStore: OpenStore;
   readonly dial: Dial;
   readonly createServer: CreateServer;
+  readonly listenSockets: ListenSockets;
   /** Returns the address if its port is free, with a free port in place of port 0. @throws QuireError INVALID_SETTING that names `setting` */
   readonly freeAddress: (setting: string, address: string) => Promise<string>;
   /** The id of this process. If another process tries to use the same data folder, its error message names this id. */
@@ -32,6 +35,7 @@ export const systemPorts: BrokerPorts = {
   openStore: openLevelStore,
   dial,
   createServer,
+  listenSockets: listenNodeSockets,
   freeAddress,
   pid: process.pid,
   processUsage: systemUsage,

@@ -1,18 +1,10 @@
+import type { ClientGuards } from "../listener/client-guards.js";
 import { ConnectionRegistry } from "../listener/connections/connection-registry.js";
 import type { Routing } from "../routing/routing.js";
 import { Authorizer } from "../security/authorizer.js";
 import { Logins } from "../security/logins/logins.js";
 import { Quotas } from "../security/quotas/quotas.js";
 import type { BrokerContext } from "./broker-context.js";
-
-/** All ports for clients share these, so a second protocol gives a client neither more guesses nor a second quota. */
-export interface ClientGuards {
-  /** Undefined if `auth.mode` is off. */
-  readonly logins: Logins | undefined;
-  readonly authorizer: Authorizer;
-  readonly quotas: Quotas;
-  readonly connections: ConnectionRegistry;
-}
 
 export function createClientGuards({ config, logger, metrics, audit }: BrokerContext, { view, accessCatchUp, clock, time, random }: Routing): ClientGuards {
   // Calls that wait for a quota leave half of the limit on calls to other clients.
@@ -21,7 +13,8 @@ export function createClientGuards({ config, logger, metrics, audit }: BrokerCon
   const catchUp = (): Promise<boolean> => accessCatchUp.run();
   const authorizer = new Authorizer({ view, catchUp, administrators: config.auth.administrators, audit });
   const connections = new ConnectionRegistry({ nodeId: view.self, clock, random });
-  if (config.auth.mode === "off") return { logins: undefined, authorizer, quotas, connections };
+  const guards = { isRequired: config.auth.mode === "required", allowPlaintext: config.auth.allowPlaintext, authorizer, quotas, audit, connections };
+  if (config.auth.mode === "off") return { ...guards, logins: undefined };
   const logins = new Logins({
     view,
     catchUp,
@@ -33,5 +26,5 @@ export function createClientGuards({ config, logger, metrics, audit }: BrokerCon
     metrics,
     logger: logger.child({ part: "logins" }),
   });
-  return { logins, authorizer, quotas, connections };
+  return { ...guards, logins };
 }

@@ -9,7 +9,7 @@ import { PublicServer } from "../protocols/grpc/server.js";
 import type { Routing } from "../routing/routing.js";
 import type { BrokerContext } from "./broker-context.js";
 import { diskLimitsOf } from "./create-auto-balancer.js";
-import type { ClientGuards } from "./create-client-guards.js";
+import type { ClientGuards } from "../listener/client-guards.js";
 import type { ControlPlane } from "./create-control-plane.js";
 import type { BrokerStatistics } from "./create-statistics.js";
 

@@ -1,28 +1,28 @@
 /** Loads, starts and stops the listeners of the table in config/listeners.ts. */
 import { resolve } from "node:path";
-import type { ProtocolName } from "../config/listeners.js";
+import { assert } from "../base/assert.js";
+import { listeners, type ProtocolName } from "../config/listeners.js";
+import type { ClientGuards } from "../listener/client-guards.js";
+import { ClientSession } from "../listener/client-session.js";
+import type { Listener, ListenerParts, OpenSession } from "../listener/listener.js";
+import { SocketServer } from "../listener/socket-server.js";
+import type { PublicServer } from "../protocols/grpc/server.js";
 import type { ReplicaManager } from "../replica/replica-ports.js";
 import type { Routing } from "../routing/routing.js";
-import type { ListenerAddresses } from "./addresses.js";
 import type { BrokerContext } from "./broker-context.js";
-import type { ClientGuards } from "./create-client-guards.js";
 import type { BrokerStatistics } from "./create-statistics.js";
 import { topicDefaultsOf } from "./topic-defaults.js";
-
-interface Listener {
-  start(): Promise<void>;
-  stop(graceMs: number): Promise<void>;
-}
 
 interface BrokerParts {
   readonly routing: Routing;
   readonly replicas: Pick<ReplicaManager, "get">;
   readonly statistics: BrokerStatistics;
   readonly guards: ClientGuards;
+  readonly clientServer: Pick<PublicServer, "connections">;
 }
 
 /** Imports its protocol with `import()`, so that a broker loads the code only of the listeners that are on. */
-type CreateListener = (addresses: ListenerAddresses, context: BrokerContext, parts: BrokerParts) => Promise<Listener>;
+type CreateListener = (parts: ListenerParts, context: BrokerContext, broker: BrokerParts) => Promise<Listener>;
 
 const creators: Readonly<Record<ProtocolName, CreateListener>> = {
   kafka: createKafkaListener,
@@ -33,9 +33,22 @@ export class Listeners {
   readonly #started: Listener[] = [];
 
   /** After a failure, `stop` stops the listeners that have started. @throws QuireError INVALID_SETTING if an address is not available */
-  async start(context: BrokerContext, parts: BrokerParts): Promise<void> {
+  async start(context: BrokerContext, broker: BrokerParts): Promise<void> {
+    const { ports, transport, logger, metrics } = context;
+    const { routing, guards, clientServer } = broker;
+    const { clock, view } = routing;
+    const openSession: OpenSession = (options) => new ClientSession(guards, clock, options);
+    const sockets = new SocketServer({ listenSockets: ports.listenSockets, tls: transport.clientTls, view, openSession, clock, logger, metrics });
+    metrics.gauge("quire_connections", (report) => {
+      report(clientServer.connections, { protocol: "grpc" });
+      for (const [protocol, { connections }] of sockets.listeners) report(connections, { protocol });
+    });
     for (const addresses of context.listeners) {
-      const listener = await creators[addresses.name](addresses, context, parts);
+      const { name } = addresses;
+      const row = listeners.find((each) => each.name === name);
+      assert(row !== undefined, "a listener has a row in the table");
+      const parts = { port: { ...row, ...addresses }, routing, logger: logger.child({ part: name }), metrics, sockets, openSession };
+      const listener = await creators[name](parts, context, broker);
       await listener.start();
       this.#started.push(listener);
     }
@@ -46,18 +59,10 @@ export class Listeners {
   }
 }
 
-async function createKafkaListener(
-  { listen, advertise }: ListenerAddresses,
-  { config, transport, logger, metrics, audit }: BrokerContext,
-  { routing, replicas, statistics, guards }: BrokerParts,
-): Promise<Listener> {
+async function createKafkaListener(parts: ListenerParts, { config }: BrokerContext, { replicas, statistics }: BrokerParts): Promise<Listener> {
   const { KafkaListener } = await import("../protocols/kafka/server/listener.js");
-  const { logins, quotas } = guards;
-  const { mode, allowPlaintext, administrators } = config.auth;
   return new KafkaListener({
-    listen,
-    advertise,
-    routing,
+    ...parts,
     statistics: statistics.cluster,
     settings: {
       recordBytesMax: config.produce.recordBytesMax,
@@ -65,14 +70,7 @@ async function createKafkaListener(
       autoCreateTopics: config.kafka.autoCreateTopics,
       topicDefaults: topicDefaultsOf(config),
       dataFolder: resolve(config.dataFolder),
-      allowPlaintext,
     },
     logBytesOf: (replicaSetId) => replicas.get(replicaSetId)?.log.bytes,
-    tls: transport.clientTls,
-    loginPolicy: logins && { logins, isRequired: mode === "required", allowPlaintext, administrators },
-    quotas,
-    audit,
-    logger: logger.child({ part: "kafka" }),
-    metrics,
   });
 }

@@ -285,6 +285,16 @@ export const metrics = {
     labels: [],
     help: "Open client connections.",
   },
+  quire_connections: {
+    type: "gauge",
+    labels: ["protocol"],
+    help: "Open client connections, by protocol.",
+  },
+  quire_connections_closed_total: {
+    type: "counter",
+    labels: ["protocol", "reason"],
+    help: "Client connections that this broker closed or refused, by protocol and reason.",
+  },
   quire_kafka_connections: {
     type: "gauge",
     labels: [],

@@ -86,6 +86,11 @@ export class PublicServer {
     return this.#address;
   }
 
+  /** The number of open connections. */
+  get connections(): number {
+    return this.#server.connections;
+  }
+
   /** The size of the messages that wait for slow subscribers. */
   get subscribeBytes(): number {
     return this.#subscribeMemory.waitingBytes;

@@ -21,6 +21,8 @@ export type HeadersFrame = Extract<Frame, { readonly kind: "headers" }>;
 
 /** The channel or server that owns one side of a connection. */
 export interface EndpointOwner {
+  /** Called for the side that opens a connection, before any frame can arrive. */
+  onCreated?(endpoint: Endpoint): void;
   onHeaders(endpoint: Endpoint, frame: HeadersFrame): boolean;
   onGoAway(endpoint: Endpoint): void;
   onPong(endpoint: Endpoint): void;

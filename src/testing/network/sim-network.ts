@@ -1,6 +1,7 @@
 import type { ChannelOptions } from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
+import type { ByteSocket } from "../../listener/socket-port.js";
 import type { BrokerPorts } from "../../node/broker-ports.js";
 import type { Channel } from "../../wire/transport.js";
 import type { RandomStream } from "../kernel/random-stream.js";
@@ -13,7 +14,9 @@ import { MessageFaults } from "./message-faults.js";
 import type { ServerCall } from "./server-call.js";
 import { type ChannelNetwork, SimChannel } from "./sim-channel.js";
 import { SimNetworkFaults } from "./sim-network-faults.js";
-import { type ServerNetwork, SimServer } from "./sim-server.js";
+import { type Acceptor, type ServerNetwork, SimServer } from "./sim-server.js";
+import { SimSocket } from "./sim-socket.js";
+import { listenSimSockets } from "./sim-socket-server.js";
 
 export const defaultNetwork: NetworkOptions = {
   latencyMs: { min: 0.1, max: 0.6 },
@@ -24,7 +27,10 @@ export const defaultNetwork: NetworkOptions = {
 };
 
 /** The network ports of a simulated process. */
-export type NetworkPorts = Pick<BrokerPorts, "dial" | "createServer" | "freeAddress">;
+export interface NetworkPorts extends Pick<BrokerPorts, "dial" | "createServer" | "listenSockets" | "freeAddress"> {
+  /** Like `connect` of node:net. */
+  readonly connectSocket: (address: string) => ByteSocket;
+}
 
 /** The network's view of a machine. */
 interface Host {
@@ -59,7 +65,7 @@ export class SimNetwork implements ChannelNetwork, ServerNetwork {
   readonly #messages: MessageFaults;
   readonly #hosts = new Map<string, Host>();
   readonly #links = new Map<string, Map<string, Link>>();
-  readonly #listeners = new Map<string, SimServer>();
+  readonly #listeners = new Map<string, Acceptor>();
   /** The connections of live processes. */
   readonly #processes = new Map<SimProcess, ProcessConnections>();
 
@@ -82,6 +88,8 @@ export class SimNetwork implements ChannelNetwork, ServerNetwork {
     return {
       dial: (address, options) => new SimChannel(process, this, address, options) as unknown as Channel,
       createServer: (options: ChannelOptions) => new SimServer(process, this, options),
+      listenSockets: async (options) => listenSimSockets(process, this, options),
+      connectSocket: (address) => SimSocket.connect(process, this, address),
       freeAddress: async (setting, address) => this.#freeAddress(process, setting, address),
     };
   }
@@ -147,13 +155,13 @@ export class SimNetwork implements ChannelNetwork, ServerNetwork {
     process.performEffect(() => ask(SYN_RETRY_MS));
   }
 
-  listen(process: SimProcess, address: string, server: SimServer): number {
+  listen(process: SimProcess, address: string, server: Acceptor): number {
     const bound = this.#bindable(process, address);
     this.#listeners.set(bound, server);
     return Number(bound.slice(bound.lastIndexOf(":") + 1));
   }
 
-  unlisten(server: SimServer): void {
+  unlisten(server: Acceptor): void {
     for (const [address, listening] of this.#listeners) if (listening === server) this.#listeners.delete(address);
   }
 
@@ -169,10 +177,11 @@ export class SimNetwork implements ChannelNetwork, ServerNetwork {
     return this.#messages.intercept(call, bytes);
   }
 
-  #accept(client: SimProcess, owner: EndpointOwner, server: SimServer, there: Link, back: Link): Endpoint {
+  #accept(client: SimProcess, owner: EndpointOwner, server: Acceptor, there: Link, back: Link): Endpoint {
     const clientSide = new Endpoint(client, this.#context, owner, this.#connectionsOf(client).endpoints);
     const serverSide = new Endpoint(server.process, this.#context, server, this.#connectionsOf(server.process).endpoints);
     Endpoint.connect(this.#context, clientSide, serverSide, there, back);
+    owner.onCreated?.(clientSide);
     server.accept(serverSide);
     // The client died before the answer.
     if (!client.isAlive) clientSide.died("kill");

@@ -9,12 +9,19 @@ import { nextTick } from "./next-tick.js";
 import { type Handler, type Method, type ServerCall, StreamServerCall, UnaryServerCall } from "./server-call.js";
 import { SimServerConnection } from "./sim-server-connection.js";
 
+/** A server that listens at an address. */
+export interface Acceptor extends EndpointOwner {
+  readonly process: SimProcess;
+  /** Takes a new connection. */
+  accept(endpoint: Endpoint): void;
+}
+
 /** The network as servers use it. */
 export interface ServerNetwork {
   readonly windowBytes: number;
   /** Returns the port. @throws Error if the server cannot listen at the address */
-  listen(process: SimProcess, address: string, server: SimServer): number;
-  unlisten(server: SimServer): void;
+  listen(process: SimProcess, address: string, server: Acceptor): number;
+  unlisten(server: Acceptor): void;
   callStarted(call: ServerCall): void;
   callEnded(call: ServerCall): void;
 }
@@ -24,7 +31,7 @@ const RECEIVE_BYTES_MAX = 4 * 1024 * 1024;
 const bytesMax = (given: unknown, otherwise: number): number => (typeof given === "number" && given >= 0 ? given : otherwise);
 
 /** A gRPC server like those of `src/wire/server/grpc-server.ts`: it rejects malformed requests before they reach a handler. */
-export class SimServer implements EndpointOwner, RpcServer {
+export class SimServer implements Acceptor, RpcServer {
   readonly process: SimProcess;
   readonly #network: ServerNetwork;
   readonly #options: ChannelOptions;
@@ -85,7 +92,6 @@ export class SimServer implements EndpointOwner, RpcServer {
     for (const connection of [...this.#endpoints.values()]) connection.destroy();
   }
 
-  /** Takes a new connection. */
   accept(endpoint: Endpoint): void {
     this.#acceptedCount += 1;
     const connection = new SimServerConnection(endpoint, this.#acceptedCount);

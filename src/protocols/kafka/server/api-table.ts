@@ -7,7 +7,7 @@ import { SaslAuthenticate } from "../protocol/generated/sasl-authenticate.js";
 import { SaslHandshake } from "../protocol/generated/sasl-handshake.js";
 import { encodeResponse, type RequestHeader } from "../protocol/headers.js";
 import type { ServedApi } from "./api.js";
-import { ConnectionRefusal } from "./connection-refusal.js";
+import { ConnectionRefusal } from "../../../listener/connection-refusal.js";
 
 export const PRODUCE_KEY = 0;
 export const FETCH_KEY = 1;

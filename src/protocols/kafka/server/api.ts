@@ -1,13 +1,10 @@
 /** What the handlers of Kafka's APIs receive from the listener, and what they give to it. */
-import type { Operation, Resource } from "../../../base/access/access.js";
-import type { CallContext } from "../../../base/call-context.js";
 import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
 import type { Logger, Metrics } from "../../../base/ports.js";
 import type { TopicSettings } from "../../../cluster/view.js";
 import type { ProducerIds } from "../../../routing/producer-ids.js";
 import type { Routing } from "../../../routing/routing.js";
-import type { Usage } from "../../../security/quotas/meter.js";
-import type { Rate } from "../../../security/quotas/precedence.js";
+import type { SessionCall } from "../../../security/session-call.js";
 import type { Statistics } from "../../../statistics/statistics.js";
 import type { ApiCodec } from "../protocol/api-codec.js";
 
@@ -19,8 +16,6 @@ export interface KafkaSettings {
   readonly autoCreateTopics: boolean;
   readonly topicDefaults: TopicSettings;
   readonly dataFolder: string;
-  /** Whether a connection without TLS may set passwords. */
-  readonly allowPlaintext: boolean;
 }
 
 export interface KafkaAddress {
@@ -46,13 +41,14 @@ export interface KafkaEdge {
 }
 
 /**
- * One request. All members are own properties that need no `this`, so `{ ...call, remainingMs }` is a call with another deadline.
+ * One request. Its handler charges bytes and records, and the listener counts the request itself. If a quota is exceeded, the listener sets `throttleTimeMs` in
+ * the response, and delays the next request of the connection.
  *
- * `signal` belongs to the connection and outlives the request, so a handler must remove its listeners, and must not use `permissions.watch`. It is aborted when
+ * `signal` belongs to the connection and outlives the request, so a handler must remove its listeners and end its watches. It is aborted when
  * the client closes the connection or the listener stops. The signal of a Produce request ignores the client, because `acks=0` does not wait before it closes.
  * `remainingMs` counts down from 30 seconds; no timer ends the request.
  */
-export interface KafkaCall extends CallContext {
+export interface KafkaCall extends SessionCall {
   readonly version: number;
   /** The same object for all requests of a connection, as a key for what a handler keeps between them. */
   readonly connection: object;
@@ -60,21 +56,8 @@ export interface KafkaCall extends CallContext {
   readonly interrupt: AbortSignal;
   /** Empty if the client names none. */
   readonly clientId: string;
-  readonly isEncrypted: boolean;
-  /**
-   * Whether the caller has a permission. Asks the controller for new rules and writes the audit log before it says no. The name is empty for the cluster.
-   * `permissions?.allows` is the check without either, for lists and for hot paths.
-   */
-  may(operation: Operation, resource: Resource, name: string): Promise<boolean>;
-  /**
-   * Counts bytes and records for the caller's quotas; the listener counts the request itself. If a quota is exceeded, the listener sets `throttleTimeMs` in the
-   * response, and delays the next request of the connection.
-   */
-  charge(usage: Usage): void;
-  /** Returns the caller's lowest limit of a rate, or Infinity. A response above one second of it makes the client pause for longer than that. */
-  perSecond(rate: Rate): number;
-  /** Writes an administrative change to the audit log. @param outcome `OK`, or the reason of the error */
-  auditChange(object: Readonly<Record<string, unknown>>, outcome: string): void;
+  /** Whether the request may contain a password. */
+  readonly acceptsSecrets: boolean;
 }
 
 /** Reports errors inside its response. An error that it throws closes the connection. The response `undefined` sends nothing. */

@@ -1,12 +1,13 @@
-import type { Socket } from "node:net";
 import { Fifo } from "../../../base/algorithms/fifo.js";
 import { QuireError } from "../../../base/errors.js";
 import { KIB } from "../../../base/limits.js";
-import { ConnectionRefusal } from "./connection-refusal.js";
-import { type ListenerLimits, SMALL_REQUEST_BYTES } from "./listener-limits.js";
-import type { RequestBudget } from "./request-budget.js";
+import { ConnectionRefusal } from "../../../listener/connection-refusal.js";
+import { type ListenerLimits, SMALL_REQUEST_BYTES } from "../../../listener/listener-limits.js";
+import type { RequestBudget } from "../../../listener/request-budget.js";
+import type { AcceptedSocket, ProtocolConnection } from "../../../listener/listener.js";
+import type { ByteSocket } from "../../../listener/socket-port.js";
 import { RequestReader } from "./request-reader.js";
-import { ResponseWriter } from "./response-writer.js";
+import { ResponseWriter } from "../../../listener/response-writer.js";
 
 /** The socket is read this far ahead, so that its end is noticed during a long request. */
 const UNREAD_BYTES_MAX = 64 * KIB;
@@ -38,14 +39,9 @@ export interface RequestHandler {
   cancel(why: QuireError): void;
 }
 
-export interface ConnectionOptions {
-  readonly socket: Socket;
+export interface ConnectionOptions extends Omit<AcceptedSocket, "session"> {
   readonly handler: RequestHandler;
   readonly budget: RequestBudget;
-  /** Called at most once, with the error that closes the connection. */
-  failed(error: unknown): void;
-  /** Called when the socket is closed, and no request is in progress. */
-  ended(): void;
 }
 
 interface Pending {
@@ -61,9 +57,9 @@ interface Lingering {
 }
 
 /** Moves the requests and responses of one socket: in order, and only as fast as the handlers and the client take them. */
-export class Connection {
+export class Connection implements ProtocolConnection {
   readonly #options: ConnectionOptions;
-  readonly #socket: Socket;
+  readonly #socket: ByteSocket;
   readonly #reader: RequestReader;
   readonly #writer: ResponseWriter;
   readonly #pending = new Fifo<Pending>();
@@ -109,8 +105,6 @@ export class Connection {
       this.#writer.step();
       this.#advance();
     });
-    // An error closes the socket.
-    socket.on("error", () => {});
     socket.on("end", () => this.#inputEnded()).on("close", () => this.#inputEnded());
     socket.resume();
   }
@@ -119,7 +113,6 @@ export class Connection {
     return this.#socket.writableLength + this.#writer.waitingBytes;
   }
 
-  /** Closes a connection that makes no progress. One periodic call replaces timers for each request. */
   inspect(elapsedMs: number, { idleMs, requestMs, stalledMs }: ListenerLimits, hasTooMuchUnsent: boolean): void {
     const { isIncomplete, isWaitingForMemory } = this.#reader;
     const isStalled = this.#socket.writableLength > 0;
@@ -146,14 +139,12 @@ export class Connection {
     return request.isAside || request.neededMs <= stalledMs;
   }
 
-  /** Answers the requests in progress, starts no others, and closes. */
   drain(why: QuireError): void {
     this.#stopReading();
     this.#options.handler.cancel(why);
     this.#advance();
   }
 
-  /** Closes at once. */
   close(error?: Error): void {
     if (error !== undefined) this.#report(error);
     this.#stopReading();

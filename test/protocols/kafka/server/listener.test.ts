@@ -9,6 +9,13 @@ import { QuireError } from "../../../../src/base/errors.js";
 import { KAFKA_LEVEL } from "../../../../src/base/feature-level.js";
 import { KIB, MIB } from "../../../../src/base/limits.js";
 import { noOpMetrics } from "../../../../src/base/ports.js";
+import { systemRandom } from "../../../../src/base/system-ports.js";
+import { ClientSession } from "../../../../src/listener/client-session.js";
+import { ConnectionRegistry } from "../../../../src/listener/connections/connection-registry.js";
+import type { OpenSession } from "../../../../src/listener/listener.js";
+import type { ListenerLimits } from "../../../../src/listener/listener-limits.js";
+import { listenNodeSockets } from "../../../../src/listener/node-sockets.js";
+import { SocketServer } from "../../../../src/listener/socket-server.js";
 import { freePorts } from "../../../../src/local-cluster/free-ports.js";
 import { SaslAuthenticateClient } from "../../../../src/protocols/kafka/client/generated/sasl-authenticate.js";
 import { SaslHandshakeClient } from "../../../../src/protocols/kafka/client/generated/sasl-handshake.js";
@@ -16,7 +23,9 @@ import { KafkaConnection } from "../../../../src/protocols/kafka/client/kafka-co
 import type { ApiCodec, ClientCodec } from "../../../../src/protocols/kafka/protocol/api-codec.js";
 import { encodeRequest } from "../../../../src/protocols/kafka/protocol/headers.js";
 import { type KafkaCall, serve } from "../../../../src/protocols/kafka/server/api.js";
-import { KafkaListener, type KafkaListenerOptions } from "../../../../src/protocols/kafka/server/listener.js";
+import { KafkaListener } from "../../../../src/protocols/kafka/server/listener.js";
+import { Authorizer } from "../../../../src/security/authorizer.js";
+import type { LoginPolicy } from "../../../../src/security/logins/login-policy.js";
 import { Quotas } from "../../../../src/security/quotas/quotas.js";
 import { FakeClock, settle } from "../../../support/fake-clock.js";
 import { recordingLogger } from "../../../support/recording-logger.js";
@@ -42,12 +51,14 @@ const [PRODUCE, FETCH, HEARTBEAT] = [fakeApi(0, "Produce"), fakeApi(1, "Fetch"),
 const SOME = Buffer.from("some");
 const requestOf = (api: typeof PRODUCE, bytes = SOME): Buffer => Buffer.concat(encodeRequest(api, { apiVersion: 3, correlationId: 0, clientId: "raw" }, bytes));
 
-interface Scene extends Partial<Pick<KafkaListenerOptions, "limits" | "loginPolicy">> {
+interface Scene {
+  readonly limits?: Partial<ListenerLimits>;
+  readonly loginPolicy?: LoginPolicy & { readonly administrators: readonly string[] };
   readonly featureLevel?: number;
   readonly quota?: Partial<Quota>;
 }
 
-async function listen(t: TestContext, { featureLevel = KAFKA_LEVEL, quota, ...options }: Scene = {}) {
+async function listen(t: TestContext, { featureLevel = KAFKA_LEVEL, quota, limits = {}, loginPolicy }: Scene = {}) {
   const [port = 0] = await freePorts(1);
   const [clock, warnings, address] = [new FakeClock(), [] as string[], `127.0.0.1:${port}`];
   const shared = { logger: recordingLogger(warnings), metrics: noOpMetrics };
@@ -56,15 +67,22 @@ async function listen(t: TestContext, { featureLevel = KAFKA_LEVEL, quota, ...op
   const only = quota && { user: "", clientId: "*", connections: 0, ...rates, ...quota };
   const quotaOf = ({ user, clientId }: Pick<Quota, "user" | "clientId">) => (user === "" && clientId === "*" ? only : undefined);
   const access = { quotaCount: only ? 1 : 0, quota: quotaOf, watch: () => () => {} };
+  const view = { ready: true, featureLevel };
+  const audit = (): void => {};
+  const authorizer = new Authorizer({ view: view as never, catchUp: async () => {}, administrators: loginPolicy?.administrators ?? [], audit });
+  const quotas = new Quotas({ ...shared, access, clock, waitingCallsMax: 10 });
+  const connections = new ConnectionRegistry({ nodeId: 1, clock, random: systemRandom });
+  const guards = { logins: undefined, isRequired: false, allowPlaintext: false, ...loginPolicy, authorizer, quotas, audit, connections };
+  const openSession: OpenSession = (options) => new ClientSession(guards, clock, options);
   const listener = new KafkaListener({
     ...shared,
-    ...{ listen: address, advertise: address, tls: undefined, loginPolicy: undefined, audit() {}, statistics: {} as never, settings: {} as never },
-    routing: { clock, view: { ready: true, featureLevel } } as never,
+    ...{ openSession, statistics: {} as never, settings: {} as never },
+    port: { name: "kafka", title: "Kafka", featureLevel: KAFKA_LEVEL, listen: address, advertise: address },
+    sockets: new SocketServer({ ...shared, listenSockets: listenNodeSockets, tls: undefined, view, openSession, clock, limits }),
+    routing: { clock, view } as never,
     logBytesOf: () => undefined,
-    quotas: new Quotas({ ...shared, access, clock, waitingCallsMax: 10 }),
     apis: () =>
       [PRODUCE, FETCH, HEARTBEAT].map((api) => serve(api, (_request, call) => new Promise<Answer | undefined>((answer) => started.push({ call, answer })))),
-    ...options,
   });
   await listener.start();
   const clients: { destroy(): void }[] = [];

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import fc from "fast-check";
 import { KIB, MIB } from "../../../../src/base/limits.js";
-import { RequestBudget } from "../../../../src/protocols/kafka/server/request-budget.js";
+import { RequestBudget } from "../../../../src/listener/request-budget.js";
 import { RequestReader } from "../../../../src/protocols/kafka/server/request-reader.js";
 
 function framed(body: Buffer): Buffer {

@@ -53,7 +53,7 @@ export async function alterScramCredentials(
     try {
       const setsPassword = alterations.some((each) => "saltedPassword" in each);
       // A salted password is enough to log in with SCRAM.
-      if (setsPassword && !call.isEncrypted && !edge.settings.allowPlaintext) refuse("UNACCEPTABLE_CREDENTIAL", NEEDS_TLS);
+      if (setsPassword && !call.acceptsSecrets) refuse("UNACCEPTABLE_CREDENTIAL", NEEDS_TLS);
       if (user !== self) await need(call, "alter", "cluster");
       await audited(call, { name: shortened(user), setsPassword }, () => alterUser(edge, { user, ...(user === self && unlessRevoked) }, alterations, call));
       return { user, ...SUCCESS };

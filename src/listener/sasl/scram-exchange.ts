@@ -1,7 +1,7 @@
 /** The server's side of SCRAM (RFC 5802), without channel binding. */
-import { secretBytes } from "../../../../base/system-ports.js";
-import { credentialsRefused } from "../../../../security/logins/login.js";
-import { type ScramParameters, serverSignatureFor } from "../../../../security/logins/scram.js";
+import { secretBytes } from "../../base/system-ports.js";
+import { credentialsRefused } from "../../security/logins/login.js";
+import { type ScramParameters, serverSignatureFor } from "../../security/logins/scram.js";
 import type { SaslExchange, SaslStep } from "./sasl-exchange.js";
 
 const CLIENT_FIRST = /^([ny],(?:a=([^,]*))?,)(n=([^,]+),r=([^,]+)(?:,.*)?)$/s;

@@ -1,6 +1,7 @@
-import { KIB, limits, MIB } from "../../../base/limits.js";
-import { STRANGER_CONNECTIONS_MAX } from "../../../wire/server/stranger-limits.js";
+import { KIB, limits, MIB } from "../base/limits.js";
+import { STRANGER_CONNECTIONS_MAX } from "../wire/server/stranger-limits.js";
 
+/** The limits of all protocols on sockets together. */
 export interface ListenerLimits {
   readonly connections: number;
   /** The number of connections that must log in and have not done so. A further one closes the oldest. */
@@ -11,7 +12,6 @@ export interface ListenerLimits {
   readonly idleMs: number;
   /** The time from the length of a request to its last byte. */
   readonly requestMs: number;
-  readonly produceRequestBytes: number;
   /** The size of the requests of all connections, from their first byte until they are handled. See `RequestBudget`. */
   readonly unfinishedBytes: number;
   /** The size of the unsent responses of all connections above which memory counts as short. */
@@ -22,8 +22,6 @@ export interface ListenerLimits {
 
 /** A request of this size never waits for memory, so heartbeats pass. It is also the limit before a login, which a JWT with many roles fits. */
 export const SMALL_REQUEST_BYTES = 32 * KIB;
-/** The limit for all requests but Produce. Their fields become objects, which need many times their size. */
-export const REQUEST_BYTES_MAX = 8 * MIB;
 
 export const listenerLimits: ListenerLimits = {
   connections: limits.connectionsPerServer,
@@ -32,8 +30,6 @@ export const listenerLimits: ListenerLimits = {
   // Kafka's default. Java clients close their idle connections a minute earlier.
   idleMs: 600_000,
   requestMs: 30_000,
-  // Kafka's default, up to which sarama and franz-go fill a request.
-  produceRequestBytes: 100 * MIB,
   unfinishedBytes: 64 * MIB,
   unsentBytes: 256 * MIB,
   stalledMs: 5_000,

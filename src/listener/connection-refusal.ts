@@ -12,7 +12,7 @@ export type CloseReason =
   | "refused"
   | "internal";
 
-/** Closes a connection. Kafka's protocol has no message for this, so the text goes to the log. */
+/** Closes a connection. The text goes to the log, because not every protocol can send it to the client. */
 export class ConnectionRefusal extends Error {
   override name = "ConnectionRefusal";
   readonly reason: CloseReason;

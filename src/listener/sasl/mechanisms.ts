@@ -1,16 +1,16 @@
 /** The mechanisms of SASL. Each turns the messages of a client into credentials, which `Logins` checks. */
-import { idOfToken, TOKEN_PREFIX } from "../../../../security/logins/api-token.js";
-import { credentialsRefused } from "../../../../security/logins/login.js";
-import type { Logins } from "../../../../security/logins/logins.js";
+import { credentialsRefused } from "../../security/logins/login.js";
+import { bearerCredentials, passwordCredentials } from "../../security/logins/login-policy.js";
+import type { Logins } from "../../security/logins/logins.js";
 import type { SaslExchange } from "./sasl-exchange.js";
 import { scramExchange } from "./scram-exchange.js";
 
-/** RFC 4616. An API token takes the place of the password, and names its user itself. */
+/** RFC 4616. */
 const plain: SaslExchange = (message) => {
   const [actsAs, user, password, ...rest] = message.split("\0");
   if (user === undefined || password === undefined || rest.length > 0) throw credentialsRefused("the message of PLAIN is malformed");
   if (actsAs !== "" && actsAs !== user) throw credentialsRefused("a user cannot act as another one; leave the authorization id empty");
-  return { credentials: idOfToken(password) === undefined ? { kind: "password", user, password } : { kind: "token", secret: password } };
+  return { credentials: passwordCredentials(user, password) };
 };
 
 /** RFC 7628, with a JWT or an API token. */
@@ -18,7 +18,7 @@ const bearer: SaslExchange = (message) => {
   const field = message.split("\x01").find((pair) => pair.startsWith("auth="));
   const secret = /^auth=bearer +(\S+)$/i.exec(field ?? "")?.[1];
   if (secret === undefined) throw credentialsRefused("the message of OAUTHBEARER is malformed");
-  return { credentials: { kind: secret.startsWith(TOKEN_PREFIX) ? "token" : "jwt", secret } };
+  return { credentials: bearerCredentials(secret) };
 };
 
 export const MECHANISMS: ReadonlyMap<string, (logins: Logins) => SaslExchange> = new Map([

@@ -1,6 +1,6 @@
-import type { Socket } from "node:net";
-import { Fifo } from "../../../base/algorithms/fifo.js";
-import { KIB } from "../../../base/limits.js";
+import { Fifo } from "../base/algorithms/fifo.js";
+import { KIB } from "../base/limits.js";
+import type { ByteSocket } from "./socket-port.js";
 
 /** Larger than the high-water mark of a socket, so `drain` follows each full step. */
 const STEP_BYTES = 256 * KIB;
@@ -10,14 +10,14 @@ const STEP_BYTES = 256 * KIB;
  * would otherwise look like one that reads nothing.
  */
 export class ResponseWriter {
-  readonly #socket: Socket;
+  readonly #socket: ByteSocket;
   readonly #parts = new Fifo<Buffer>();
   /** The position of the first waiting byte in the oldest part. */
   #at = 0;
   #waitingBytes = 0;
   #isCorked = false;
 
-  constructor(socket: Socket) {
+  constructor(socket: ByteSocket) {
     this.#socket = socket;
   }
 

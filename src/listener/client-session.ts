@@ -1,0 +1,109 @@
+import { setMaxListeners } from "node:events";
+import { type Caller, countdown } from "../base/call-context.js";
+import type { QuireError } from "../base/errors.js";
+import { onAbort } from "../base/on-abort.js";
+import type { Clock } from "../base/ports.js";
+import { changeEvent } from "../security/audit.js";
+import { callerOf } from "../security/logins/login.js";
+import { boundedClientId, type LoginMessages } from "../security/logins/login-policy.js";
+import type { SessionCall } from "../security/session-call.js";
+import type { ConnectionSecurity } from "../tls/connection-security.js";
+import type { ClientGuards } from "./client-guards.js";
+import { SessionLogin } from "./session-login.js";
+import { SessionQuota } from "./session-quota.js";
+
+export interface ClientSessionOptions {
+  /** The name of the protocol, which begins the names of its methods in the audit log. */
+  readonly protocol: string;
+  readonly messages: LoginMessages;
+  /** The client's `host:port`. */
+  readonly address: string;
+  readonly security: ConnectionSecurity;
+  /** Closes the connection at once, because its login was revoked or has expired. */
+  disconnect(why: QuireError): void;
+}
+
+export interface CallOptions {
+  /** The name that the client gives itself. Empty if it names none. */
+  readonly clientId: string;
+  /** Infinity for a subscription. No timer ends the call. */
+  readonly timeoutMs: number;
+  /** Default: that of the session. */
+  readonly signal?: AbortSignal;
+}
+
+/** The login, permissions, quotas and audit lines of one connection, in any protocol that logs in once for each connection. */
+export class ClientSession {
+  readonly login: SessionLogin;
+  readonly #guards: ClientGuards;
+  readonly #clock: Clock;
+  readonly #options: ClientSessionOptions;
+  readonly #cancelled = new AbortController();
+  readonly #closed = new AbortController();
+  #quota: SessionQuota | undefined;
+
+  constructor(guards: ClientGuards, clock: Clock, options: ClientSessionOptions) {
+    const { address, security, messages, disconnect } = options;
+    this.#guards = guards;
+    this.#clock = clock;
+    this.#options = options;
+    setMaxListeners(0, this.signal);
+    const ended = (why: QuireError): void => {
+      this.cancel(why);
+      disconnect(why);
+    };
+    this.login = new SessionLogin(guards, { address, security, messages, signal: this.signal, ended });
+  }
+
+  /** Aborted with the reason when the client has gone, its login has ended, or the broker stops. Requests should end their waits then. */
+  get signal(): AbortSignal {
+    return this.#cancelled.signal;
+  }
+
+  /** Aborted by `close`. For work that continues after the client has gone, such as writes that it does not wait for. */
+  get closed(): AbortSignal {
+    return this.#closed.signal;
+  }
+
+  /** Returns the quotas of the user with this client id, and counts the connection for them. @throws QuireError THROTTLED if they allow no further connection */
+  quotaOf(givenId: string): SessionQuota {
+    const [user, clientId] = [this.login.current?.user, boundedClientId(givenId)];
+    const known = this.#quota;
+    if (known !== undefined && known.client.user === user && known.client.clientId === clientId) return known;
+    this.closed.throwIfAborted();
+    const connection = { address: this.#options.address, whenClosed: (closed: () => void) => void onAbort(this.closed, closed) };
+    this.#quota = new SessionQuota(this.#guards.quotas, { user, clientId }, connection);
+    known?.close();
+    return this.#quota;
+  }
+
+  /** Begins a request or a subscription, if the login is still valid. @throws QuireError the refusal of the login, NOT_READY, THROTTLED */
+  call(name: string, { clientId, timeoutMs, signal = this.signal }: CallOptions): SessionCall {
+    const { authorizer, audit } = this.#guards;
+    this.login.checkValid();
+    const quota = this.quotaOf(clientId);
+    const caller = this.#callerOf(quota.client.clientId);
+    const method = `${this.#options.protocol}/${name}`;
+    const context = { caller, forwarded: false, signal, remainingMs: countdown(this.#clock, timeoutMs) };
+    const auditChange = (object: object, outcome: string): void => audit(changeEvent(caller, method, object, outcome));
+    return Object.assign(context, authorizer.accessOf(context, method), quota.ofCall(signal), { auditChange });
+  }
+
+  cancel(why: QuireError): void {
+    this.#cancelled.abort(why);
+  }
+
+  /** Call it when the connection is closed, and no request is in progress or may continue. Idempotent. */
+  close(why: QuireError): void {
+    this.cancel(why);
+    this.#closed.abort(why);
+    this.login.close();
+    this.#quota?.close();
+  }
+
+  #callerOf(clientId: string): Caller {
+    const { address } = this.#options;
+    const login = this.login.current;
+    return login === undefined ? { principal: undefined, address } : { ...callerOf(login), address, ...(clientId !== "" && { clientId }) };
+  }
+}

@@ -1,0 +1,133 @@
+import { QuireError } from "../base/errors.js";
+import { type Credentials, credentialsRefused, type Login, type LoginConnection } from "../security/logins/login.js";
+import { acceptsSecrets, boundedClientId, credentialsToCheck, type LoginMessages, type LoginPolicy } from "../security/logins/login-policy.js";
+import type { ConnectionSecurity } from "../tls/connection-security.js";
+import { MECHANISMS } from "./sasl/mechanisms.js";
+
+export interface SessionLoginOptions {
+  readonly address: string;
+  readonly security: ConnectionSecurity;
+  readonly messages: LoginMessages;
+  /** Cancels the check of a secret. */
+  readonly signal: AbortSignal;
+  /** Called when the login was revoked or has expired. */
+  ended(why: QuireError): void;
+}
+
+/** Takes the client's next message, and returns the answer. @throws QuireError like `SessionLogin.logIn` */
+export type SaslLogin = (message: Buffer, clientId: string) => Promise<{ readonly answer: Buffer; readonly isComplete: boolean }>;
+
+/** Finds out who uses a connection. Its user never changes, but can log in again with newer credentials. */
+export class SessionLogin {
+  readonly #policy: LoginPolicy;
+  readonly #options: SessionLoginOptions;
+  readonly #seen = new Set<string>();
+  #login: Login | undefined;
+  #isAnonymous: boolean;
+  #isClosed = false;
+  #unwatch: (() => void) | undefined;
+
+  constructor(policy: LoginPolicy, options: SessionLoginOptions) {
+    this.#policy = policy;
+    this.#options = options;
+    this.#isAnonymous = policy.logins === undefined;
+  }
+
+  /** Undefined before the login, and for an anonymous client. */
+  get current(): Login | undefined {
+    return this.#login;
+  }
+
+  /** Whether the client may make calls: it has logged in, or is admitted without a login. */
+  get isAdmitted(): boolean {
+    return this.#isAnonymous || this.#login !== undefined;
+  }
+
+  get isAnonymous(): boolean {
+    return this.#isAnonymous;
+  }
+
+  /** Whether the client must log in, and has not done so. A trusted certificate counts before its user is checked, because a client may wait with its first request. */
+  get isStranger(): boolean {
+    return !this.isAdmitted && this.#policy.isRequired && this.#options.security.certificate === undefined;
+  }
+
+  /** Whether passwords and tokens may travel on this connection. */
+  get acceptsSecrets(): boolean {
+    return acceptsSecrets(this.#policy, this.#options.security);
+  }
+
+  /** The names of the SASL mechanisms. Empty if `auth.mode` is off. */
+  get mechanisms(): string[] {
+    return this.#policy.logins === undefined ? [] : [...MECHANISMS.keys()];
+  }
+
+  /** The time until the login expires, or 0 if it never does. */
+  get lifetimeMs(): number {
+    return (this.#login && this.#policy.logins?.lifetimeMs(this.#login)) ?? 0;
+  }
+
+  /**
+   * Without credentials, uses the certificate or admits an anonymous client, as `auth.mode` allows. Ignores credentials if the mode is off.
+   *
+   * @throws QuireError with the status UNAUTHENTICATED if another attempt would fail too; ENCRYPTION_REQUIRED; others for a temporary problem
+   */
+  async logIn(secret: Credentials | undefined, clientId: string): Promise<void> {
+    const { logins } = this.#policy;
+    if (logins === undefined) return;
+    const { security, messages, signal } = this.#options;
+    const connection = this.#connection(clientId);
+    const credentials = credentialsToCheck(this.#policy, { security, messages, connection: () => connection, readSecret: secret && (() => secret) });
+    // A client with a certificate may send its records and close at once, so only the check of a secret is cancelled.
+    const login = credentials && (await logins.logIn(credentials, connection, secret === undefined ? new AbortController().signal : signal));
+    if (this.isAdmitted && this.#login?.user !== login?.user) throw credentialsRefused("the user of a connection cannot change; connect again");
+    this.#login = login;
+    this.#isAnonymous = login === undefined;
+    this.#unwatch?.();
+    if (login !== undefined && !this.#isClosed) this.#unwatch = logins.watch(login, this.#options.ended);
+  }
+
+  /** Returns the audited refusal if the client must not send a secret. A protocol with a handshake thus refuses before the secret travels. */
+  secretRefusal(clientId: string): QuireError | undefined {
+    if (this.acceptsSecrets) return undefined;
+    return this.#refused(new QuireError("ENCRYPTION_REQUIRED", this.#options.messages.encryptionRequired), clientId);
+  }
+
+  /** Returns undefined if `mechanisms` lacks the name. */
+  beginSasl(mechanism: string): SaslLogin | undefined {
+    const { logins } = this.#policy;
+    const next = logins && MECHANISMS.get(mechanism)?.(logins);
+    if (next === undefined) return undefined;
+    const read = async (message: Buffer) => next(message.toString());
+    return async (message, clientId) => {
+      const step = await read(message).catch((error: unknown) => {
+        throw error instanceof QuireError ? this.#refused(error, clientId) : error;
+      });
+      if ("challenge" in step) return { answer: Buffer.from(step.challenge), isComplete: false };
+      await this.logIn(step.credentials, clientId);
+      return { answer: Buffer.from(step.success?.() ?? ""), isComplete: true };
+    };
+  }
+
+  /** The watch needs up to a second, in which a revoked user could undo the revocation. @throws QuireError CREDENTIALS_REQUIRED, or the reason for which the login has ended */
+  checkValid(): void {
+    if (!this.isAdmitted) throw new QuireError("CREDENTIALS_REQUIRED", this.#options.messages.credentialsRequired);
+    const refusal = this.#login && this.#policy.logins?.refusalOf(this.#login);
+    if (refusal !== undefined) throw refusal;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#unwatch?.();
+  }
+
+  #refused(error: QuireError, clientId: string): QuireError {
+    this.#policy.logins?.reports.refusedUnchecked(error, undefined, this.#connection(clientId));
+    return error;
+  }
+
+  #connection(given: string): LoginConnection {
+    const clientId = boundedClientId(given);
+    return { address: this.#options.address, ...(clientId !== "" && { clientId }), seen: this.#seen };
+  }
+}

@@ -1,0 +1,150 @@
+import { QuireError } from "../base/errors.js";
+import type { Clock, Logger, Metrics } from "../base/ports.js";
+import type { ClusterView } from "../cluster/view.js";
+import type { PortTls } from "../tls/tls-gate.js";
+import type { ClientSession } from "./client-session.js";
+import { closeReports, type ReportClose } from "./close-reports.js";
+import { ConnectionRefusal } from "./connection-refusal.js";
+import type { ListenerPort, OpenSession, ProtocolConnection, SocketListener, SocketProtocol, Sockets } from "./listener.js";
+import { type ListenerLimits, listenerLimits } from "./listener-limits.js";
+import { OpenConnections } from "./open-connections.js";
+import { RequestBudget } from "./request-budget.js";
+import type { ByteSocket, ListeningPort, ListenSockets, Peer } from "./socket-port.js";
+
+export interface SocketServerOptions {
+  readonly listenSockets: ListenSockets;
+  /** Undefined without a certificate. */
+  readonly tls: PortTls | undefined;
+  readonly view: Pick<ClusterView, "ready" | "featureLevel">;
+  readonly openSession: OpenSession;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly limits?: Partial<ListenerLimits>;
+}
+
+/** Accepts the connections of all protocols on sockets. A broker has one, so that its limits hold for all of them together. */
+export class SocketServer implements Sockets {
+  readonly budget: RequestBudget;
+  readonly #options: SocketServerOptions;
+  readonly #open: OpenConnections;
+  readonly #listeners = new Map<string, SocketListener>();
+
+  constructor(options: SocketServerOptions) {
+    const limits = { ...listenerLimits, ...options.limits };
+    this.#options = options;
+    this.budget = new RequestBudget(limits.unfinishedBytes);
+    this.#open = new OpenConnections(options.clock, limits);
+  }
+
+  /** By the name of their protocol. */
+  get listeners(): ReadonlyMap<string, SocketListener> {
+    return this.#listeners;
+  }
+
+  serve(port: ListenerPort, protocol: SocketProtocol): SocketListener {
+    const listener = new PortListener(port, protocol, { ...this.#options, logger: this.#options.logger.child({ part: port.name }) }, this.#open);
+    this.#listeners.set(port.name, listener);
+    return listener;
+  }
+}
+
+class PortListener implements SocketListener {
+  readonly #port: ListenerPort;
+  readonly #protocol: SocketProtocol;
+  readonly #options: SocketServerOptions;
+  readonly #open: OpenConnections;
+  readonly #report: ReportClose;
+  readonly #sessions = new Map<ProtocolConnection, ClientSession>();
+  #listening: ListeningPort | undefined;
+  #onEmpty: (() => void) | undefined;
+
+  constructor(port: ListenerPort, protocol: SocketProtocol, options: SocketServerOptions, open: OpenConnections) {
+    this.#port = port;
+    this.#protocol = protocol;
+    this.#options = options;
+    this.#open = open;
+    this.#report = closeReports(port, protocol, options);
+  }
+
+  get connections(): number {
+    return this.#sessions.size;
+  }
+
+  async start(): Promise<void> {
+    const { listenSockets, tls, logger } = this.#options;
+    const { name, title, listen } = this.#port;
+    const setting = `${name}.listen`;
+    this.#listening = await listenSockets({
+      address: listen,
+      tls,
+      accept: (socket, peer) => this.#accept(socket, peer),
+      failed: (error) => logger.warn({ error }, `could not accept the connection of a ${title} client`),
+    }).catch((cause: Error) => {
+      throw new QuireError("INVALID_SETTING", `cannot listen at ${listen}: ${cause.message} (${setting})`, { details: { setting }, cause });
+    });
+  }
+
+  async stop(graceMs: number): Promise<void> {
+    const why = stopping();
+    this.#listening?.close();
+    for (const [connection, session] of this.#sessions) {
+      connection.drain(why);
+      session.cancel(why);
+    }
+    if (this.#sessions.size > 0) {
+      await new Promise<void>((resolve) => {
+        const timer = this.#options.clock.after(graceMs, resolve);
+        this.#onEmpty = () => {
+          timer.cancel();
+          resolve();
+        };
+      });
+    }
+    for (const connection of this.#sessions.keys()) {
+      connection.close();
+      this.#forget(connection, why);
+    }
+  }
+
+  #accept(socket: ByteSocket, { host, address, security }: Peer): void {
+    // An error closes the socket.
+    socket.on("error", () => {});
+    const refusal = this.#refusal();
+    if (refusal !== undefined) {
+      socket.destroy();
+      return this.#report(host, refusal);
+    }
+    const { messages } = this.#protocol;
+    const session = this.#options.openSession({ protocol: this.#port.name, messages, address, security, disconnect: (why) => connection.close(why) });
+    const connection: ProtocolConnection = this.#protocol.accept({
+      socket,
+      session,
+      failed: (error) => this.#report(host, error),
+      ended: () => this.#forget(connection, connectionClosed),
+    });
+    this.#sessions.set(connection, session);
+    this.#open.add(connection, session);
+  }
+
+  #refusal(): ConnectionRefusal | undefined {
+    const { ready, featureLevel } = this.#options.view;
+    const { title, featureLevel: needed } = this.#port;
+    // An answer from old metadata would tell a client that its topics do not exist.
+    if (!ready) return new ConnectionRefusal("not_ready", "the broker is catching up with the cluster metadata");
+    if (featureLevel >= needed) return this.#open.refusal();
+    const remedy = "upgrade all brokers, then run: quire cluster upgrade";
+    return new ConnectionRefusal("feature_level", `${title} clients need feature level ${needed}, and the cluster has level ${featureLevel}; ${remedy}`);
+  }
+
+  #forget(connection: ProtocolConnection, why: QuireError): void {
+    this.#sessions.get(connection)?.close(why);
+    this.#sessions.delete(connection);
+    this.#open.delete(connection);
+    if (this.#sessions.size === 0) this.#onEmpty?.();
+  }
+}
+
+const connectionClosed = new QuireError("CANCELLED", "the connection is closed");
+
+export const stopping = (): QuireError => new QuireError("SHUTTING_DOWN", "the broker stops; ask another broker");
