@@ -1,7 +1,7 @@
 /** Errors that several parts of a broker throw, with the same message and details everywhere. */
 
 import { QuireError } from "./errors.js";
-import { FILTERS_LEVEL, OPERATIONS_LEVEL, QUEUES_LEVEL, SECURITY_LEVEL, TRANSACTIONS_LEVEL } from "./feature-level.js";
+import { FILTERS_LEVEL, OPERATIONS_LEVEL, QUEUES_LEVEL, SECURITY_LEVEL, TRANSACTIONS_LEVEL, RELAY_LEVEL } from "./feature-level.js";
 import type { NodeId, Term } from "./ids.js";
 
 export const topicNotFound = (topic: string): QuireError =>
@@ -112,6 +112,15 @@ export const operationsNotEnabled = (featureLevel: number): QuireError =>
     "FEATURE_LEVEL_UNSUPPORTED",
     `moving replicas and removing brokers need feature level ${OPERATIONS_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
     { details: { featureLevel: OPERATIONS_LEVEL } },
+  );
+
+export const notConnected = (nodeId: number): QuireError => new QuireError("BROKER_UNREACHABLE", `broker ${nodeId} is not connected`, { details: { nodeId } });
+
+export const relayNotEnabled = (featureLevel: number): QuireError =>
+  new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `streams through any broker need feature level ${RELAY_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    { details: { featureLevel: RELAY_LEVEL } },
   );
 
 export const queueNotFound = (topic: string, group: string): QuireError =>

@@ -5,7 +5,7 @@ import { callUnary } from "../wire/call.js";
 import { EXPECTED_NODE, peerChannelOptions } from "../wire/channel-options.js";
 import type { Init } from "../wire/messages/messages.js";
 import type { UnaryMethod } from "../wire/method.js";
-import { fetchService } from "../wire/services.js";
+import { backupService, copyService, fetchService } from "../wire/services.js";
 import type { Channel, Dial } from "../wire/transport.js";
 
 export interface PeerCallOptions {
@@ -41,6 +41,9 @@ const IDLE_MS_MAX = 60_000;
 const SILENT_MS_MAX = 1_000;
 /** A call that fails with one of these error reasons counts as unanswered. */
 const UNANSWERED: ReadonlySet<string> = new Set(["BROKER_UNREACHABLE", "DEADLINE", "CANCELLED"]);
+const LARGE_RESPONSES: ReadonlySet<string> = new Set(
+  [fetchService.Fetch, copyService.ReadCopy, backupService.ExportBatches, backupService.CaptureJobs].map(({ path }) => path),
+);
 
 /**
  * Sends unary requests to other brokers, over one connection for each address. These connections are separate from
@@ -68,7 +71,7 @@ export class PeerClient {
     request: Init<Request>,
     { timeoutMs, nodeId, ...options }: PeerCallOptions,
   ): Promise<Response> {
-    const connection = this.#connection(address, this.#verifiesNodes ? nodeId : undefined, method.path === fetchService.Fetch.path);
+    const connection = this.#connection(address, this.#verifiesNodes ? nodeId : undefined, LARGE_RESPONSES.has(method.path));
     const startedMs = this.#clock.monotonicMs();
     connection.calls += 1;
     let failure: string | undefined;

@@ -1,7 +1,8 @@
-import type { ChannelOptions, ClientDuplexStream, ClientReadableStream } from "@grpc/grpc-js";
+import type { ChannelOptions, ClientDuplexStream, ClientReadableStream, Metadata } from "@grpc/grpc-js";
 import type { Caller } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
 import type { Clock, Metrics } from "../base/ports.js";
+import { notConnected } from "../base/refusals.js";
 import type { BrokerInfo, ClusterView } from "../cluster/view.js";
 import type { BrokerStream, BrokerStreamEvents, BrokerStreams } from "../wire/broker-streams.js";
 import { openBidi, openServerStream } from "../wire/call.js";
@@ -45,8 +46,14 @@ export class PeerStreams implements BrokerStreams<BrokerInfo> {
     this.#unwatch = options.view.watch(() => this.#dropLost());
   }
 
-  open<Request, Response>(to: BrokerInfo, method: BidiMethod<Request, Response>, events: BrokerStreamEvents<Response>, caller?: Caller): BrokerStream<Request> {
-    return this.#open(to, method.path, events, (channel) => openBidi(channel, method, { metadata: forwardingHeaders(caller) }));
+  open<Request, Response>(
+    to: BrokerInfo,
+    method: BidiMethod<Request, Response>,
+    events: BrokerStreamEvents<Response>,
+    caller?: Caller,
+    headers?: Metadata,
+  ): BrokerStream<Request> {
+    return this.#open(to, method.path, events, (channel) => openBidi(channel, method, { metadata: forwardingHeaders(caller, headers) }));
   }
 
   openServerStream<Request, Response>(
@@ -73,11 +80,12 @@ export class PeerStreams implements BrokerStreams<BrokerInfo> {
     start: (channel: Channel) => ClientReadableStream<Response>,
   ): BrokerStream<Request> {
     if (this.#isClosed) return this.#refuse(events, stopping());
-    if (this.#isLost(to)) return this.#refuse(events, notConnected(to));
+    if (this.#isLost(to)) return this.#refuse(events, notConnected(to.nodeId));
     this.#options.metrics.counter("quire_requests_forwarded_total", { method: path }).add();
     const key = `${to.nodeId} ${path === produceService.Produce.path ? "writes" : "reads"}`;
     const connection = this.#connections.get(key) ?? this.#connect(key, to);
     const call = start(connection.channel) as ClientDuplexStream<Init<Request>, Response>;
+    let isHalfClosed = false;
     const isOpen = (): boolean => connection.streams.has(end);
     const cancel = (): void => {
       if (connection.streams.delete(end)) call.cancel();
@@ -94,9 +102,12 @@ export class PeerStreams implements BrokerStreams<BrokerInfo> {
     call.on("error", (thrown: unknown) => end(fromGrpcError(thrown)));
     call.on("end", () => end(undefined));
     return {
-      send: (message, sent) => void (isOpen() && call.write(message, sent)),
+      send: (message, sent) => void (isOpen() && !isHalfClosed && call.write(message, sent)),
       read: (isWanted) => void (isWanted ? call.resume() : call.pause()),
-      halfClose: () => void (isOpen() && call.end()),
+      halfClose: () => {
+        if (isOpen() && !isHalfClosed) call.end();
+        isHalfClosed = true;
+      },
       cancel,
     };
   }
@@ -120,7 +131,7 @@ export class PeerStreams implements BrokerStreams<BrokerInfo> {
 
   /** The link notices a frozen or cut-off broker long before a ping does. */
   #dropLost(): void {
-    for (const [key, { to }] of [...this.#connections]) if (this.#isLost(to)) this.#drop(key, notConnected(to));
+    for (const [key, { to }] of [...this.#connections]) if (this.#isLost(to)) this.#drop(key, notConnected(to.nodeId));
   }
 
   #drop(key: string, error: QuireError): void {
@@ -131,7 +142,5 @@ export class PeerStreams implements BrokerStreams<BrokerInfo> {
     connection.channel.close();
   }
 }
-
-const notConnected = ({ nodeId }: BrokerInfo): QuireError => new QuireError("BROKER_UNREACHABLE", `broker ${nodeId} is not connected`, { details: { nodeId } });
 
 const stopping = (): QuireError => new QuireError("SHUTTING_DOWN", "this broker is shutting down", { retryAfterMs: 100 });

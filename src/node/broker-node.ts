@@ -67,7 +67,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   const routing = createRequestRouting(context, { view, controlPlane, dataPlane, coordinator, peerStreams });
   const statistics = createStatistics(context, { view, replicas, dataPlane, routing, clientServer: () => clientServer });
   const guards = createClientGuards(context, routing);
-  const clientServer: PublicServer = createClientServer(context, { routing, controlPlane, statistics, ...guards });
+  const clientServer: PublicServer = createClientServer(context, { routing, peerStreams, controlPlane, statistics, ...guards });
   addPartitionGauges(metrics, { view, replicas });
   addMoveGauges(metrics, view, controlPlane.controller);
   addStatisticsGauges(metrics, { view, traffic: dataPlane.traffic, statistics, clock });

@@ -1,11 +1,14 @@
 import { limits } from "../base/limits.js";
+import { ForwardedCalls } from "../links/forwarded-calls.js";
+import type { PeerStreams } from "../links/peer-streams.js";
 import { awaitNamedIds } from "../protocols/grpc/await-named-ids.js";
 import { auditChanges } from "../protocols/grpc/security/audit-changes.js";
 import { authenticate } from "../protocols/grpc/security/authenticate.js";
 import { authorize } from "../protocols/grpc/security/authorize.js";
-import { enforceQuotas } from "../protocols/grpc/security/enforce-quotas.js";
+import { enforceQuotas, enforceQuotasInTunnel } from "../protocols/grpc/security/enforce-quotas.js";
 import { refusePlaintextSecrets } from "../protocols/grpc/security/refuse-plaintext-secrets.js";
 import { PublicServer } from "../protocols/grpc/server.js";
+import { Tunnel } from "../protocols/grpc/tunnel.js";
 import type { Routing } from "../routing/routing.js";
 import type { BrokerContext } from "./broker-context.js";
 import { diskLimitsOf } from "./create-auto-balancer.js";
@@ -15,12 +18,13 @@ import type { BrokerStatistics } from "./create-statistics.js";
 
 interface ClientServerParts extends ClientGuards {
   readonly routing: Routing;
+  readonly peerStreams: PeerStreams;
   readonly controlPlane: ControlPlane;
   readonly statistics: BrokerStatistics;
 }
 
 export function createClientServer(context: BrokerContext, parts: ClientServerParts): PublicServer {
-  const { routing, controlPlane, statistics, logins, authorizer, quotas, connections } = parts;
+  const { routing, peerStreams, controlPlane, statistics, logins, authorizer, quotas, connections } = parts;
   const { config, listen, transport, logger, metrics, audit } = context;
   const { view } = routing;
   const authorization = config.auth.mode === "off" ? [] : [authorize(routing, authorizer)];
@@ -40,7 +44,8 @@ export function createClientServer(context: BrokerContext, parts: ClientServerPa
     metrics,
     login: logins && authenticate(logins, { isRequired: config.auth.mode === "required", allowPlaintext: config.auth.allowPlaintext, whenDisconnected }),
     steps: [...(config.auth.allowPlaintext ? [] : [refusePlaintextSecrets]), quotaStep, idsStep, ...authorization, auditChanges(audit)],
-    forwardedSteps: [idsStep, ...authorization],
+    forwardedSteps: [enforceQuotasInTunnel(quotas), idsStep, ...authorization],
+    tunnel: new Tunnel({ view, calls: new ForwardedCalls(context.peerClient, view, metrics), streams: peerStreams }),
     limits: {
       recordBytesMax: config.produce.recordBytesMax,
       batchBytesMax: config.produce.batchBytesMax,

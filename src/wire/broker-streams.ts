@@ -1,4 +1,5 @@
 /** The port for streams of the public API between brokers. Both brokers need `RELAY_LEVEL`. */
+import type { Metadata } from "@grpc/grpc-js";
 import type { Caller } from "../base/call-context.js";
 import type { QuireError } from "../base/errors.js";
 import type { Init } from "./messages/messages.js";
@@ -6,10 +7,16 @@ import type { BidiMethod, ServerStreamMethod } from "./method.js";
 
 export interface BrokerStreams<Broker> {
   /**
-   * Opens a stream for `caller`, whose permissions and quotas then apply at the other broker. Without `caller`, the stream is this broker's own, and nothing
+   * Opens a stream for `caller`, whose permissions then apply at the other broker. Without `caller`, the stream is this broker's own, and nothing
    * restricts it. Never throws, and calls no event before it returns.
    */
-  open<Request, Response>(to: Broker, method: BidiMethod<Request, Response>, events: BrokerStreamEvents<Response>, caller?: Caller): BrokerStream<Request>;
+  open<Request, Response>(
+    to: Broker,
+    method: BidiMethod<Request, Response>,
+    events: BrokerStreamEvents<Response>,
+    caller?: Caller,
+    headers?: Metadata,
+  ): BrokerStream<Request>;
   openServerStream<Request, Response>(
     to: Broker,
     method: ServerStreamMethod<Request, Response>,

@@ -16,14 +16,26 @@ const ROLES_KEY = "quire-caller-roles-bin";
 /** Present if the original caller may have further roles. */
 const UNKNOWN_ROLES_KEY = "quire-caller-unknown-roles";
 
+/** The header with which a client names the advertised address of the broker that is to answer. Any other broker passes the call on. */
+export const DESTINATION_KEY = "quire-broker";
+/** The headers of a client that such a stream keeps. */
+const TUNNELLED_KEYS = [DESTINATION_KEY, "quire-client-id", "quire-throttle-notices"];
+
+export function tunnelHeaders(received: Metadata): Metadata {
+  const headers = new Metadata();
+  for (const key of TUNNELLED_KEYS) for (const value of received.get(key).slice(0, 1)) headers.set(key, value);
+  return headers;
+}
+
+export const isTunnelled = (headers: Metadata): boolean => headers.get(DESTINATION_KEY).length > 0;
+
 /** The streams that need a particular broker. Any broker serves the others. */
 const FORWARDED_STREAMS = /\/(Produce|Subscribe|Join|Work|WatchJobs|EndTransactions)$/;
 
 export const isForwardable = ({ path, responseStream }: { readonly path: string; readonly responseStream: boolean }): boolean =>
   !responseStream || FORWARDED_STREAMS.test(path);
 
-export function forwardingHeaders(caller?: Caller): Metadata {
-  const headers = new Metadata();
+export function forwardingHeaders(caller?: Caller, headers: Metadata = new Metadata()): Metadata {
   headers.set(FORWARDED_KEY, "1");
   if (caller !== undefined && caller.address !== "") headers.set(ADDRESS_KEY, caller.address);
   if (caller?.principal !== undefined) headers.set(PRINCIPAL_KEY, Buffer.from(caller.principal));

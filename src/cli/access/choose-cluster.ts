@@ -9,6 +9,7 @@ export const DEV_ADDRESSES: readonly string[] = ["127.0.0.1:9701", "127.0.0.1:97
 
 export interface ClusterFlags {
   readonly brokers?: string | undefined;
+  readonly direct?: boolean | undefined;
   readonly tls?: boolean | undefined;
   readonly "ca-file"?: string | undefined;
   readonly "cert-file"?: string | undefined;
@@ -28,7 +29,7 @@ export interface ChosenCluster extends ProfileSettings {
 }
 
 /** Plain data, which the benchmark can pass to its workers. */
-export type ClusterOptions = Pick<ConnectOptions, "brokers" | keyof SecurityOptions>;
+export type ClusterOptions = Pick<ConnectOptions, "brokers" | "direct" | keyof SecurityOptions>;
 
 /** @throws QuireError INVALID_SETTING for an empty text, which is usually an unset shell variable: the default may be another cluster */
 export const givenBrokers = (flags: ClusterFlags, environment: NodeJS.ProcessEnv): string[] | undefined => {
@@ -61,6 +62,7 @@ export function chooseCluster(flags: ClusterFlags, environment: NodeJS.ProcessEn
   const impliesTls = (settings: ProfileSettings): true | undefined => (settings.caFile ?? settings.certFile ?? settings.serverName) !== undefined || undefined;
   return {
     brokers: brokers ?? stored.brokers ?? DEV_ADDRESSES,
+    direct: flags.direct ?? booleanOf("QUIRE_DIRECT", environment) ?? stored.direct,
     tls: flags.tls ?? booleanOf("QUIRE_TLS", environment) ?? impliesTls({ caFile, certFile, serverName }) ?? stored.tls ?? impliesTls(stored),
     caFile: caFile ?? stored.caFile,
     ...((certFile ?? keyFile) === undefined ? { certFile: stored.certFile, keyFile: stored.keyFile } : { certFile, keyFile }),
@@ -83,6 +85,7 @@ export function clusterOptions(cluster: ChosenCluster): ClusterOptions {
   if (cluster.needsPassword === true && password === undefined) refuse("QUIRE_USER is set without QUIRE_PASSWORD; set both, or run quire login");
   return {
     brokers,
+    ...(cluster.direct === false && { direct: false }),
     tls: tls === true && { caFile, certFile, keyFile, serverName },
     user: password === undefined ? undefined : user,
     password,

@@ -8,6 +8,7 @@ import { suggest } from "../../base/text/suggest.js";
 
 export interface ProfileSettings {
   readonly brokers?: readonly string[] | undefined;
+  readonly direct?: boolean | undefined;
   readonly tls?: boolean | undefined;
   /** The paths are absolute. In the file, they may be relative to the file. */
   readonly caFile?: string | undefined;
@@ -30,6 +31,7 @@ export interface Profile {
 
 const KINDS = {
   brokers: "list",
+  direct: "boolean",
   tls: "boolean",
   caFile: "path",
   certFile: "path",

@@ -85,9 +85,9 @@ async function logIn(
   if (user === "") throw new QuireError("UNSUPPORTED", "the cluster ignores this credential; a login needs auth.mode optional or required on the brokers");
   const description = `quire login on ${hostname()}`;
   const token = cluster.password === undefined ? undefined : await quire.security.createToken({ description, ...ifGiven("lifetimeMs", lifetimeMs) });
-  const { brokers, tls, caFile, certFile, keyFile, serverName, allowPlaintext } = cluster;
+  const { brokers, direct, tls, caFile, certFile, keyFile, serverName, allowPlaintext } = cluster;
   try {
-    await changeProfile(profile, { brokers, tls, caFile, certFile, keyFile, serverName, allowPlaintext, user, token: token?.secret });
+    await changeProfile(profile, { brokers, direct, tls, caFile, certFile, keyFile, serverName, allowPlaintext, user, token: token?.secret });
   } catch (thrown) {
     if (token !== undefined) await quire.security.deleteToken(token.id);
     throw thrown;

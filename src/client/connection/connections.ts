@@ -11,6 +11,7 @@ import { identifiedChannel } from "../access/identified-channel.js";
 import { PassingError } from "../access/refusal.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import type { ClientPorts } from "../shared/client-ports.js";
+import { IndirectChannel } from "./indirect-channel.js";
 import { PingTimeout } from "./ping-timeout.js";
 
 export type Purpose = "control" | "write" | "read";
@@ -22,7 +23,7 @@ const CONNECT_MS_MAX: Readonly<Record<Purpose, number>> = { control: 2_000, writ
 const LAST_BYTES_MS = 1_000;
 
 export type ConnectionOptions = Pick<ClientOptions, "keepaliveTimeMs" | "keepaliveTimeoutMs"> &
-  Partial<Pick<ClientOptions, "brokers" | "tls" | "login" | "clientId" | "logger">>;
+  Partial<Pick<ClientOptions, "brokers" | "direct" | "tls" | "login" | "clientId" | "logger">>;
 
 interface Connection {
   readonly channel: Channel;
@@ -45,6 +46,8 @@ export class Connections {
   readonly #ports: Pick<ClientPorts, "clock" | "dial">;
   /** The keys are the purpose and the address, separated by a space. */
   readonly #connections = new Map<string, Connection>();
+  /** The addresses at which a connection has ever succeeded. */
+  readonly #reached = new Set<string>();
   #addresses: ReadonlySet<string>;
   #isClosed = false;
 
@@ -72,12 +75,13 @@ export class Connections {
       await connection.channel.ready(deadline);
     } catch (thrown) {
       this.#checkOpen(address, purpose, connection);
-      if (!isTlsFailure(thrown)) throw thrown;
+      if (!isTlsFailure(thrown)) throw this.#withRemedy(toQuireError(thrown), address);
       if (!connection.hasWarned) this.#options.logger?.warn({ address, error: thrown }, "TLS with a broker has failed");
       connection.hasWarned = true;
       throw (await this.#failsEverywhere(purpose, deadline)) ? thrown : new PassingError(toQuireError(thrown));
     }
     connection.hasWarned = false;
+    this.#reached.add(address);
     if (purpose !== "control") connection.pingTimeout.onConnected(this.#ports.clock.monotonicMs());
     if (purpose === "write" && this.#isDoubtful) {
       await this.#checkCredential(connection, deadline);
@@ -152,7 +156,7 @@ export class Connections {
     let connection = this.#connections.get(key);
     if (connection === undefined || connection.pingTimeoutMs !== connection.pingTimeout.ms) {
       const pingTimeout = connection?.pingTimeout ?? new PingTimeout(this.#options);
-      const channel = this.#ports.dial(address, this.#channelOptions(pingTimeout.ms), this.#options.tls?.());
+      const channel = this.#dial(address, this.#channelOptions(pingTimeout.ms));
       assert(this.#options.tls === undefined || channel.tls !== undefined, "every wrapper of dial passes on the TLS settings");
       connection?.channel.close();
       const client = identifiedChannel(channel, this.credentials, this.clientId, () => pingTimeout.onLost(this.#ports.clock.monotonicMs()));
@@ -160,6 +164,24 @@ export class Connections {
       this.#connections.set(key, connection);
     }
     return connection;
+  }
+
+  #dial(address: string, channelOptions: ChannelOptions): Channel {
+    const { direct = true, brokers = [], tls } = this.#options;
+    const { clock, dial } = this.#ports;
+    if (direct) return dial(address, channelOptions, tls?.());
+    // The attempts of one channel try the given addresses in turn, beginning with the broker's own.
+    let turn = brokers.includes(address) ? brokers.indexOf(address) : this.#connections.size;
+    return new IndirectChannel({ destination: address, clock, dial: () => dial(brokers[turn++ % brokers.length] as string, channelOptions, tls?.()) });
+  }
+
+  /** The usual reason is a container, a tunnel or a load balancer between the client and the cluster. */
+  #withRemedy(error: QuireError, address: string): QuireError {
+    const { direct = true, brokers } = this.#options;
+    if (error.reason !== "BROKER_UNREACHABLE" || !direct || brokers === undefined || brokers.includes(address)) return error;
+    if (this.#reached.size === 0 || [...this.#reached].some((each) => !brokers.includes(each))) return error;
+    const remedy = `if only ${brokers.join(", ")} can be reached from here, connect with direct: false (--no-direct)`;
+    return new QuireError(error.reason, `${error.message}; ${remedy}`, { details: error.details });
   }
 
   #channelOptions(pingTimeoutMs: number): ChannelOptions {

@@ -1,3 +1,5 @@
+import { RELAY_LEVEL } from "../../base/feature-level.js";
+import { relayNotEnabled } from "../../base/refusals.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { topicNotFound } from "../../base/refusals.js";
 import { abortable, pause } from "../../base/waiting.js";
@@ -75,6 +77,8 @@ export class Metadata {
     const timeout = pause(this.#ports.clock, connectTimeoutMs, stopTimer.signal);
     try {
       const isConnected = await abortable(Promise.race([snapshot.then(() => true), timeout.then(() => false)]), signal ?? this.#closing);
+      // A broker of an earlier release would ignore the destination of a call, and refuse it for ever.
+      if (isConnected && !this.#options.direct && this.cache.featureLevel < RELAY_LEVEL) throw relayNotEnabled(this.cache.featureLevel);
       if (isConnected) return;
       const isPeerPort = failure?.reason === "UNSUPPORTED";
       const why = isPeerPort ? "this port is for other brokers (peerListen); clients use another one (listen)" : (failure?.message ?? "no response");

@@ -90,10 +90,14 @@ export class MemberHandles {
       (event) => this.#onEvent(event),
       (error) => this.#continueLocally(error),
     );
-    const { keepaliveTimeMs, keepaliveTimeoutMs, retryDelayMsMin, retryDelayMsMax, silenceMs, tls, login } = this.#options;
+    const { brokers, direct, keepaliveTimeMs, keepaliveTimeoutMs, retryDelayMsMin, retryDelayMsMax, silenceMs, tls, login } = this.#options;
     const { clientId, credentials } = this.#connections;
     const security = { tls: tls?.(), login: login && { isRenewable: login.isRenewable }, clientId };
-    this.#host.post({ type: "start", options: { keepaliveTimeMs, keepaliveTimeoutMs, retryDelayMsMin, retryDelayMsMax, silenceMs }, security });
+    this.#host.post({
+      type: "start",
+      options: { keepaliveTimeMs, keepaliveTimeoutMs, retryDelayMsMin, retryDelayMsMax, silenceMs, ...(!direct && { direct, brokers }) },
+      security,
+    });
     if (login !== undefined) this.#host.post({ type: "credential", header: credentials.current.header });
     this.#sentAddresses = "";
     this.#sendAddresses();

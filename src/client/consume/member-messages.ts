@@ -8,7 +8,8 @@ import type { ClientTls } from "../../wire/channel/client-tls.js";
 import type { JoinEnter, OwnedPartitionMessage } from "../../wire/messages/group-messages.js";
 import type { ClientOptions } from "../options/connect-options.js";
 
-export type MemberOptions = Pick<ClientOptions, "keepaliveTimeMs" | "keepaliveTimeoutMs" | "retryDelayMsMin" | "retryDelayMsMax" | "silenceMs">;
+export type MemberOptions = Pick<ClientOptions, "keepaliveTimeMs" | "keepaliveTimeoutMs" | "retryDelayMsMin" | "retryDelayMsMax" | "silenceMs"> &
+  Partial<Pick<ClientOptions, "direct" | "brokers">>;
 
 /** The host cannot call the program's function for a secret. It gets the values from the client's thread. */
 export interface MemberSecurity {

@@ -87,6 +87,11 @@ export interface ConnectOptions extends Partial<NumberOptions>, SecurityOptions 
   /** The addresses (`host:port`) of 1 to 100 brokers. The client learns the addresses of all other brokers from these. */
   readonly brokers: readonly string[];
   /**
+   * Whether the client connects to each broker at its advertised address. With `false`, it connects only to the addresses in `brokers`, such as a load balancer
+   * or a forwarded port, and the brokers pass its calls on to each other. That costs a further hop, and needs feature level 9. Default: true.
+   */
+  readonly direct?: boolean;
+  /**
    * Determines when a broker acknowledges records.
    * - `quorum` (default): when W replicas (the topic's `writeQuorum`) have them on disk.
    * - `leader`: when the leader has them on disk. They are lost if the leader is lost before it has replicated them.
@@ -132,6 +137,7 @@ export type ClientOptions = Required<Omit<ConnectOptions, "signal" | keyof Secur
 
 const CONNECT_NAMES = [
   "brokers",
+  "direct",
   "acks",
   "compression",
   "idempotence",
@@ -156,6 +162,7 @@ export function resolveOptions(given: ConnectOptions): ClientOptions {
     fullSpeedBatchBytes: Math.max(batchBytes, given.fullSpeedBatchBytes ?? given.batchBytes ?? fullSpeedBatchBytes),
     transactionBatchBytes: given.transactionBatchBytes ?? given.batchBytes ?? transactionBatchBytes,
     brokers: checkBrokers(given.brokers),
+    direct: given.direct ?? true,
     ...resolveSecurity(given),
     acks: given.acks ?? "quorum",
     compression: given.compression ?? "none",
@@ -170,6 +177,7 @@ export function resolveOptions(given: ConnectOptions): ClientOptions {
   if (!Object.hasOwn(Compression, resolved.compression)) {
     refuse("compression", `compression is ${JSON.stringify(resolved.compression)}; use one of ${Object.keys(Compression).join(", ")}`);
   }
+  if (typeof resolved.direct !== "boolean") refuse("direct", `direct is ${JSON.stringify(resolved.direct)}; use true or false`);
   if (typeof resolved.tracing !== "boolean") refuse("tracing", `tracing is ${JSON.stringify(resolved.tracing)}; use true or false`);
   if (resolved.onThrottle !== undefined && typeof resolved.onThrottle !== "function") refuse("onThrottle", "onThrottle must be a function");
   checkIdempotence(resolved);

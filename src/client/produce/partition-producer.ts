@@ -367,17 +367,16 @@ export class PartitionProducer {
     for (const batch of this.#queue.expire(nowMs)) {
       if (batch.isSettled) continue;
       const isInFlight = this.#queue.inFlight.includes(batch);
-      const connectionError = this.#connection?.lastError ?? identity?.error ?? this.#securityError();
-      batch.reject(deadlineError(this, batch, { isInFlight, deliveryTimeoutMs: options.deliveryTimeoutMs, connectionError }));
+      const connectionError = this.#connection?.lastError ?? identity?.error;
+      batch.reject(deadlineError(this, batch, { isInFlight, deliveryTimeoutMs: options.deliveryTimeoutMs, connectionError, openingError: this.#openingError() }));
       if (!isInFlight) this.#giveUp(batch);
     }
   }
 
-  /** Returns the security error that keeps the stream to the leader from being opened. */
-  #securityError(): QuireError | undefined {
+  /** Returns the error that keeps the stream to the leader from being opened. */
+  #openingError(): QuireError | undefined {
     const leader = this.#leader.known;
-    const error = leader && this.#parts.connectionTo(leader.nodeId, leader.address).lastError;
-    return error?.status === "UNAUTHENTICATED" ? error : undefined;
+    return leader && this.#parts.connectionTo(leader.nodeId, leader.address).lastError;
   }
 
   #giveUpReplacedLeader(nowMs: number): void {

@@ -36,6 +36,8 @@ export interface DeadlineFacts {
   readonly deliveryTimeoutMs: number;
   /** The last error of the connection to the leader or of the request for a producer id. Undefined if there was none. */
   readonly connectionError: QuireError | undefined;
+  /** The error that keeps the stream to the leader from being opened. */
+  readonly openingError?: QuireError | undefined;
 }
 
 /**
@@ -44,11 +46,13 @@ export interface DeadlineFacts {
  */
 export function deadlineError(id: PartitionId, { outcomeUnknown, lastError }: BatchHistory, facts: DeadlineFacts): QuireError {
   const limit = `within ${facts.deliveryTimeoutMs} ms (deliveryTimeoutMs)`;
-  const last = lastError ?? facts.connectionError;
+  const { connectionError, openingError } = facts;
+  const last = lastError ?? connectionError ?? (openingError?.status === "UNAUTHENTICATED" ? openingError : undefined);
   if (facts.isInFlight || outcomeUnknown) return outcomeUnknownError(id, `no acknowledgement ${limit}`, last);
   const { topic, partition } = id;
   if (last === undefined) {
-    return new QuireError("LEADER_UNKNOWN", `${topic}/${partition} had no reachable leader ${limit}`, { details: { topic, partition } });
+    const why = openingError === undefined ? "" : `: ${openingError.message}`;
+    return new QuireError("LEADER_UNKNOWN", `${topic}/${partition} had no reachable leader ${limit}${why}`, { details: { topic, partition } });
   }
   const message = `${topic}/${partition} did not accept the records ${limit}; the last error was: ${last.message}`;
   return new QuireError(last.reason, message, { cause: last, details: { ...last.details, topic, partition } });

@@ -5,6 +5,7 @@ import { toServiceError } from "../../wire/status.js";
 import { ActiveCall } from "./active-call.js";
 import { answerOf, type Edge } from "./edge.js";
 import { BidiStream, ServerStream } from "./server-stream.js";
+import type { Tunnel } from "./tunnel.js";
 
 /**
  * A function that runs for every call, unary or stream, before the handler of the call. It may throw a `QuireError` to refuse the call, return a promise to
@@ -32,10 +33,12 @@ const OVERTIME_MS = 200;
 export class CallPipeline {
   readonly #edge: Pick<Edge, "clock" | "logger">;
   readonly #steps: readonly CallStep[];
+  readonly #tunnel: Tunnel | undefined;
   readonly #streams = new Set<{ shutdown(reason: QuireError): void }>();
   #isClosed = false;
 
-  constructor(edge: Pick<Edge, "clock" | "logger">, steps: readonly CallStep[]) {
+  constructor(edge: Pick<Edge, "clock" | "logger">, steps: readonly CallStep[], tunnel?: Tunnel) {
+    this.#tunnel = tunnel;
     this.#edge = edge;
     this.#steps = steps;
   }
@@ -59,7 +62,7 @@ export class CallPipeline {
         if (error !== undefined) callback(toServiceError(error));
       });
       call.on("cancelled", () => active.cancel());
-      this.#run(active, () => handle(active.request as Request, active.context)).then(
+      this.#run(active, () => (this.#tunnel?.call(active) as Promise<Answer> | undefined) ?? handle(active.request as Request, active.context)).then(
         (answer) => {
           if (active.hasEnded) return;
           active.answer = answer;
@@ -97,7 +100,7 @@ export class CallPipeline {
     if (this.#isClosed) return stream.fail(shuttingDown());
     this.#streams.add(stream);
     active.onEnd(() => this.#streams.delete(stream));
-    this.#run(active, async () => open(stream)).catch((thrown: unknown) => stream.fail(thrown));
+    this.#run(active, async () => this.#tunnel?.open(active, stream as ServerStream<unknown>) || open(stream)).catch((thrown: unknown) => stream.fail(thrown));
   }
 
   /** Runs the steps and then the handler. The handler starts in the same turn of the event loop, unless a step returns a promise. */

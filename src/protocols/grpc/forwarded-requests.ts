@@ -1,12 +1,15 @@
 import { PEER_FORWARDING_LEVEL } from "../../base/feature-level.js";
 import type { Clock } from "../../base/ports.js";
 import type { ClusterView } from "../../cluster/view.js";
-import { forwardedCaller, isForwarded } from "../../wire/forwarding.js";
+import { forwardedCaller, isForwarded, isTunnelled } from "../../wire/forwarding.js";
 import { type CallStep, shuttingDown } from "./call-pipeline.js";
 
-/** Marks a call to the server for brokers as forwarded, and takes the original caller from its headers. */
+/**
+ * Marks a call to the server for brokers as forwarded, and takes the original caller from its headers. A stream from a `Tunnel` does not
+ * count as forwarded, because the first broker has not checked its messages.
+ */
 export const acceptForwarded: CallStep = (call) => {
-  call.context = { ...call.context, forwarded: true, caller: forwardedCaller(call.headers) ?? call.context.caller };
+  call.context = { ...call.context, forwarded: !isTunnelled(call.headers), caller: forwardedCaller(call.headers) ?? call.context.caller };
 };
 
 /**

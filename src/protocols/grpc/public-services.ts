@@ -188,7 +188,7 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
   });
 }
 
-/** Adds BackupService, which only the server for clients has, because brokers forward none of its calls. */
+/** Adds BackupService. Brokers forward its calls only through the `Tunnel`. */
 export function addBackupService(server: Pick<RpcServer, "addService">, edge: Edge, calls: CallPipeline): void {
   const { reads, writes, add } = registry(server, edge, calls);
   add(backupService, {

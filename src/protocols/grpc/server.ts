@@ -17,6 +17,7 @@ import { limitCalls } from "./limit-calls.js";
 import { addBackupService, addOperationsService, addPeerServices, addPublicServices, addSecurityService } from "./public-services.js";
 import { addReflection } from "./reflection.js";
 import { SubscribeMemory } from "./subscribe-stream.js";
+import type { Tunnel } from "./tunnel.js";
 import { withUndecodedRequests } from "./undecoded-request.js";
 
 export interface PublicServerOptions extends Pick<Edge, "completeness" | "statistics" | "diskLimits" | "logger" | "audit" | "limits"> {
@@ -36,6 +37,7 @@ export interface PublicServerOptions extends Pick<Edge, "completeness" | "statis
   readonly steps?: readonly CallStep[];
   /** Steps that every request from another broker passes, after its original caller is known. */
   readonly forwardedSteps?: readonly CallStep[];
+  readonly tunnel?: Tunnel;
 }
 
 /** The gRPC server for clients. Call `start` and `stop` once each. */
@@ -65,7 +67,7 @@ export class PublicServer {
     this.#server.onConnection((connection) => listed.accept(connection));
     const login = [...(options.login === undefined ? [] : [options.login, loggedIn]), listed.step];
     const allSteps = [countRefusedCalls(edgeMetrics), this.#limitCalls, acceptForwardedFromOldBrokers(routing.view), ...login, decodeRequest, ...steps];
-    this.#calls = new CallPipeline(this.#edge, allSteps);
+    this.#calls = new CallPipeline(this.#edge, allSteps, options.tunnel);
     const server = withUndecodedRequests(this.#server);
     addPublicServices(server, this.#edge, this.#calls, this.#subscribeMemory);
     addOperationsService(server, this.#edge, this.#calls);
@@ -128,6 +130,7 @@ export class PublicServer {
     this.#forwardedCalls = calls;
     const edge = { ...this.#edge, metrics: new EdgeMetrics(noOpMetrics) };
     addPublicServices(server, edge, calls, this.#subscribeMemory);
+    addBackupService(server, edge, calls);
     addPeerServices(server, edge, calls);
   }
 

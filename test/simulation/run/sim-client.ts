@@ -89,7 +89,7 @@ export class SimClient {
     const pause = (delayMs: number): Promise<void> => new Promise((resolve) => void clock.after(delayMs, resolve));
     const isOn = (): boolean => process.isAlive && !this.#isEnding;
     while (isOn()) {
-      const quire = await connectWith({ brokers, ...connect }, ports).catch(() => undefined);
+      const quire = await connectWith({ brokers, direct: isDirect(this.#options.world.seed), ...connect }, ports).catch(() => undefined);
       if (quire === undefined) await pause(RECONNECT_MS);
       else {
         await work({ quire, process, number, isOn, pause });
@@ -99,6 +99,9 @@ export class SimClient {
     this.isDone = true;
   }
 }
+
+/** With every fifth seed, the clients send all calls through the broker that they happen to connect to. */
+const isDirect = (seed: number): boolean => seed % 5 !== 4;
 
 /** The client's timeouts at the pace of the cluster. */
 export const timingOptions = (pace: number, deliveryTimeoutMs: number) => ({

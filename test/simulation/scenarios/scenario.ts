@@ -87,14 +87,14 @@ export class Scenario {
   }
 
   /** Connects a client in a new process, or in that of another client. */
-  async connect(options: Omit<ConnectOptions, "brokers"> = {}, beside?: ScenarioClient): Promise<ScenarioClient> {
+  async connect(options: Partial<ConnectOptions> = {}, beside?: ScenarioClient): Promise<ScenarioClient> {
     const process = beside?.process ?? new Machine({ world: this.world, name: `client-${++this.#clients}` }).start();
     const isolation = this.#isolations.get(process) ?? new Isolation(process.clock);
     this.#isolations.set(process, isolation);
     const { clock, random, hold } = process;
     const { dial } = this.network.portsOf(process);
     const ports = { clock, random, hold, dial, isolation, processName: () => process.name, startMemberHost: startLocalMemberHost({ clock, random, dial }) };
-    const quire = await connectWith({ ...options, brokers: this.brokers.map(({ address }) => address) }, ports);
+    const quire = await connectWith({ brokers: this.brokers.map(({ address }) => address), ...options }, ports);
     const topic = quire.topic<number>(TOPIC);
     return { quire, topic, queue: topic.queue(GROUP), process };
   }

@@ -4,6 +4,7 @@ import type { CountedConnection } from "../../../security/quotas/connection-coun
 import type { Meter, Usage } from "../../../security/quotas/meter.js";
 import type { Quotas } from "../../../security/quotas/quotas.js";
 import { acceptsNotices, throttleHeaders } from "../../../wire/codecs/throttle.js";
+import { isTunnelled } from "../../../wire/forwarding.js";
 import type { ActiveCall } from "../active-call.js";
 import type { CallStep } from "../call-pipeline.js";
 import { clientIdOf } from "./client-id.js";
@@ -41,6 +42,17 @@ export const enforceQuotas =
     if (usage.pacesResponse === true) return admitAndPace(call, meter, usage, turn);
     call.onEnd(() => meter.charge(usageOfAnswer(usage, call.answer)));
     return turn(usage.request(call.request) ?? {});
+  };
+
+/** Paces a bidirectional stream that another broker passes on for a client. That broker has counted the connection. */
+export const enforceQuotasInTunnel =
+  (quotas: Quotas): CallStep =>
+  (call) => {
+    if (!isTunnelled(call.headers)) return;
+    const meter = quotas.meter({ user: call.context.caller.principal, clientId: clientIdOf(call) });
+    const quota = new StreamQuota({ meter, usage: usageOf(call.method, true), room: quotas.room, acceptsNotices: acceptsNotices(call.headers) });
+    call.quota = quota;
+    call.onEnd(() => quota.close());
   };
 
 type Turn = (usage: Usage) => Promise<void> | undefined;

@@ -1,0 +1,92 @@
+/** The TypeScript client with `direct: false`. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { ConnectOptions } from "../../../src/client/index.js";
+import type { SimBroker } from "../run/sim-broker.js";
+import { atEveryStep, STEP_FAULTS } from "./every-step.js";
+import { assertBetween, GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
+import { readAll } from "./transaction-support.js";
+
+const nameOf = ({ machine }: SimBroker): string => machine.name;
+const sorted = (values: readonly number[]): number[] => [...values].sort((a, b) => a - b);
+
+/** Connects a client whose packets reach only these brokers. */
+async function connectThrough(scenario: Scenario, reachable: readonly SimBroker[], options: Partial<ConnectOptions> = {}): Promise<ScenarioClient> {
+  const client = await scenario.connect({ brokers: reachable.map(({ address }) => address), direct: false, ...options });
+  scenario.network.faults.isolate(client.process.name, scenario.brokers.filter((broker) => !reachable.includes(broker)).map(nameOf));
+  return client;
+}
+
+const followers = ({ brokers, leader }: Scenario): SimBroker[] => brokers.filter((broker) => broker !== leader);
+
+test("a client that reaches one broker sends, reads, consumes, works and commits transactions in the partitions of all", () =>
+  Scenario.run(
+    async (scenario) => {
+      const { quire, topic } = await connectThrough(scenario, scenario.brokers.slice(0, 1));
+      await Promise.all(numbers(30).map((value) => topic.send(value, { partition: value % 3 })));
+      await quire.transaction((tx) => {
+        for (const partition of numbers(3)) tx.send(topic, 30 + partition, { partition });
+      });
+      assert.deepEqual(sorted(await readAll(topic)), numbers(33));
+      const [consumed, worked]: [number[], number[]] = [[], []];
+      // The groups have different coordinators.
+      for (const group of ["a", "b", "c", "d"]) await topic.consume(group, ({ value }) => consumed.push(value), { from: "earliest" });
+      await topic.work(GROUP, (value) => worked.push(value));
+      await scenario.until(() => consumed.length === 4 * 33 && worked.length === 33, 5 * SECOND_MS);
+      assert.deepEqual(sorted(worked), numbers(33));
+    },
+    { partitions: 3 },
+  ));
+
+test("a direct client that reaches one broker is told of the option", () =>
+  Scenario.run(async (scenario) => {
+    await scenario.until(() => scenario.leader);
+    const { topic } = await connectThrough(scenario, followers(scenario).slice(0, 1), { direct: true });
+    await assert.rejects(topic.send(1), /can be reached from here, connect with direct: false/);
+  }));
+
+test("a client leaves a broker that is cut off from the others and still answers", () =>
+  Scenario.run(async (scenario) => {
+    await scenario.until(() => scenario.leader);
+    const reachable = followers(scenario);
+    const { topic } = await scenario.connect({ brokers: reachable.map(({ address }) => address), direct: false });
+    await topic.send(0);
+    for (const [at, broker] of reachable.entries()) {
+      scenario.network.faults.isolate(nameOf(broker), scenario.brokers.filter((other) => other !== broker).map(nameOf));
+      await topic.send(1 + at);
+      assert.deepEqual(await readAll(topic), numbers(2 + at));
+      scenario.network.faults.heal();
+      await scenario.sleep(10 * SECOND_MS);
+    }
+  }));
+
+test("a quota slows a stream through another broker, and counts its records once", () =>
+  Scenario.run(async (scenario, { quire }) => {
+    await scenario.until(() => scenario.leader);
+    await quire.security.setQuota({ clientId: "limited", recordsInPerSecond: 10 });
+    const delays: number[] = [];
+    const { topic } = await connectThrough(scenario, followers(scenario).slice(0, 1), {
+      clientId: "limited",
+      onThrottle: ({ delayMs }) => delays.push(delayMs),
+    });
+    const startMs = scenario.nowMs;
+    for (const value of numbers(60)) await topic.send(value);
+    assertBetween(scenario.nowMs - startMs, 4 * SECOND_MS, 7 * SECOND_MS);
+    assert.ok(delays.length > 0);
+  }));
+
+for (const fault of STEP_FAULTS) {
+  test(`records through one address are written and read once and in order, with "${fault.action}" of the ${fault.victim} at any step`, () =>
+    atEveryStep({ ...fault, stride: 41 }, async ({ scenario, accepting, underFault }) => {
+      const { topic } = await scenario.connect({ brokers: [accepting.address], direct: false });
+      const read: number[] = [];
+      await underFault(async () => {
+        const reading = (async () => {
+          for await (const { value } of topic.read({ from: "earliest" })) if (read.push(value) === 4) break;
+        })();
+        for (const value of numbers(4)) await topic.send(value);
+        await reading;
+      });
+      assert.deepEqual([read, await readAll(topic)], [numbers(4), numbers(4)]);
+    }));
+}
