@@ -69,13 +69,14 @@ test("the broker in charge checks every message of a stream that another one pas
   const { producerId } = await owner.stubs.ask("ProduceService.InitProducer", {}, { metadata: { authorization: `Bearer ${owner.token}` } });
   const stream = other.stubs.open("ProduceService.Produce", undefined, { authorization: `Bearer ${other.token}`, "quire-broker": advertised[1] as string });
   const produce = async (topic: string, change = {}): Promise<string[]> => {
-    stream.send({ batches: [0, 1, 2].map((partition) => ({ topic, partition, batch: batchOf(["a"], change) })) });
+    const { body: records, ...header } = batchOf(["a"], change);
+    stream.send({ batches: [0, 1, 2].map((partition) => ({ topic, partition, batch: { ...header, records } })) });
     const results: Message[] = [];
     while (results.length < 3) results.push(...(await stream.next()).results);
     return results.map(({ error, leader }) => (error === null ? `written by ${leader.nodeId}` : fromStatus(error).reason));
   };
   const denied = Array(3).fill("PERMISSION_DENIED");
-  await admin.admin.transferLeader("checked", 0, 2);
+  await admin.topic("checked").transferLeader(0, 2);
   await until("broker 2 writes", async () => (await produce("checked")).includes("written by 2"));
   assert.deepEqual(await produce("secret"), denied);
   assert.deepEqual(await produce("checked", { producerId, producerEpoch: 5 }), denied);

@@ -9,7 +9,7 @@ export const DEV_ADDRESSES: readonly string[] = ["127.0.0.1:9701", "127.0.0.1:97
 
 export interface ClusterFlags {
   readonly brokers?: string | undefined;
-  readonly direct?: boolean | undefined;
+  readonly "no-direct"?: boolean | undefined;
   readonly tls?: boolean | undefined;
   readonly "ca-file"?: string | undefined;
   readonly "cert-file"?: string | undefined;
@@ -62,7 +62,7 @@ export function chooseCluster(flags: ClusterFlags, environment: NodeJS.ProcessEn
   const impliesTls = (settings: ProfileSettings): true | undefined => (settings.caFile ?? settings.certFile ?? settings.serverName) !== undefined || undefined;
   return {
     brokers: brokers ?? stored.brokers ?? DEV_ADDRESSES,
-    direct: flags.direct ?? booleanOf("QUIRE_DIRECT", environment) ?? stored.direct,
+    direct: flags["no-direct"] === undefined ? (booleanOf("QUIRE_DIRECT", environment) ?? stored.direct) : !flags["no-direct"],
     tls: flags.tls ?? booleanOf("QUIRE_TLS", environment) ?? impliesTls({ caFile, certFile, serverName }) ?? stored.tls ?? impliesTls(stored),
     caFile: caFile ?? stored.caFile,
     ...((certFile ?? keyFile) === undefined ? { certFile: stored.certFile, keyFile: stored.keyFile } : { certFile, keyFile }),

@@ -9,7 +9,7 @@ import { durationOf } from "./unit-options.js";
 
 /** Every command that connects takes these options, but only `quire login --help` lists them. */
 export const tlsOptions = {
-  direct: { type: "boolean", describe: "With --no-direct, connect only to --brokers, such as a load balancer or a forwarded port. Default: QUIRE_DIRECT" },
+  "no-direct": { type: "boolean", describe: "Connect only to --brokers, such as a load balancer or a forwarded port. QUIRE_DIRECT=false does the same" },
   tls: { type: "boolean", describe: "Use TLS. The next four options imply it. Default: QUIRE_TLS" },
   "ca-file": {
     type: "string",

@@ -1,4 +1,4 @@
-import { QuireError, toQuireError } from "../../base/errors.js";
+import { GrpcStatus, QuireError, toQuireError } from "../../base/errors.js";
 import { mayRetryRead, retryDelayMs } from "../../base/retry.js";
 import { abortable, pause, withAnySignal } from "../../base/waiting.js";
 import { callUnary } from "../../wire/call.js";
@@ -115,7 +115,7 @@ export class Calls {
         const client = await abortable(this.#connections.ready(address, purpose, remainingMs), signal);
         isSent = true;
         const response = await callUnary(client, method, request, { deadline: clock.wallMs() + Math.max(1, deadlineMs - clock.monotonicMs()), signal });
-        this.#preferred = address;
+        this.#preferred = hasUnavailableParts(response) ? addresses[(addresses.indexOf(address) + 1) % addresses.length] : address;
         return response;
       } catch (thrown) {
         limits.signal?.throwIfAborted();
@@ -146,6 +146,12 @@ export class Calls {
     return addresses[(attempt - 1) % addresses.length] as string;
   }
 }
+
+/** A broker that is cut off from the others still answers requests for offsets, with an error for each partition. The caller's retry must go elsewhere. */
+const hasUnavailableParts = (response: unknown): boolean =>
+  (response as { readonly answers?: readonly { readonly error: { readonly code: number } | null }[] }).answers?.some(
+    ({ error }) => error?.code === GrpcStatus.UNAVAILABLE,
+  ) === true;
 
 /** Returns the addresses that are not excluded, or the first address if none is left because brokers were removed. */
 function without(addresses: readonly string[], excluded: ReadonlySet<string> | undefined): readonly string[] {

@@ -368,7 +368,9 @@ export class PartitionProducer {
       if (batch.isSettled) continue;
       const isInFlight = this.#queue.inFlight.includes(batch);
       const connectionError = this.#connection?.lastError ?? identity?.error;
-      batch.reject(deadlineError(this, batch, { isInFlight, deliveryTimeoutMs: options.deliveryTimeoutMs, connectionError, openingError: this.#openingError() }));
+      batch.reject(
+        deadlineError(this, batch, { isInFlight, deliveryTimeoutMs: options.deliveryTimeoutMs, connectionError, openingError: this.#openingError() }),
+      );
       if (!isInFlight) this.#giveUp(batch);
     }
   }

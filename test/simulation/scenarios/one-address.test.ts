@@ -45,20 +45,21 @@ test("a direct client that reaches one broker is told of the option", () =>
     await assert.rejects(topic.send(1), /can be reached from here, connect with direct: false/);
   }));
 
-test("a client leaves a broker that is cut off from the others and still answers", () =>
-  Scenario.run(async (scenario) => {
-    await scenario.until(() => scenario.leader);
-    const reachable = followers(scenario);
-    const { topic } = await scenario.connect({ brokers: reachable.map(({ address }) => address), direct: false });
-    await topic.send(0);
-    for (const [at, broker] of reachable.entries()) {
-      scenario.network.faults.isolate(nameOf(broker), scenario.brokers.filter((other) => other !== broker).map(nameOf));
-      await topic.send(1 + at);
-      assert.deepEqual(await readAll(topic), numbers(2 + at));
-      scenario.network.faults.heal();
-      await scenario.sleep(10 * SECOND_MS);
-    }
-  }));
+for (const direct of [true, false])
+  test(`a client with direct: ${direct} leaves a broker that is cut off from the others and still answers`, () =>
+    Scenario.run(async (scenario) => {
+      await scenario.until(() => scenario.leader);
+      const reachable = followers(scenario);
+      const { topic } = await scenario.connect({ brokers: reachable.map(({ address }) => address), direct });
+      await topic.send(0);
+      for (const [at, broker] of reachable.entries()) {
+        scenario.network.faults.isolate(nameOf(broker), scenario.brokers.filter((other) => other !== broker).map(nameOf));
+        await topic.send(1 + at);
+        assert.deepEqual(await readAll(topic), numbers(2 + at));
+        scenario.network.faults.heal();
+        await scenario.sleep(10 * SECOND_MS);
+      }
+    }));
 
 test("a quota slows a stream through another broker, and counts its records once", () =>
   Scenario.run(async (scenario, { quire }) => {
