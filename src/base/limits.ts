@@ -148,6 +148,27 @@ export const filterLimits = {
   stepsPerTurn: 1_000_000,
 } as const;
 
+/** The limits of the writes that a broker batches for its clients (`routing/streams/write.ts`). */
+export const writeLimits = {
+  /** Maximum time from the arrival of records in their queue until their outcome. It covers several elections. */
+  timeoutMs: 30_000,
+  /** Maximum number of records in one write. Each may have job options. */
+  recordsPerWrite: queueLimits.jobsPerBatch,
+  /** Maximum size of one write with the options of its jobs. */
+  writeBytes: limits.peerMessageBytes - MIB,
+  /** Size up to which writes share a batch. */
+  sharedBatchBytes: MIB,
+  /** Size of a partition's queue above which its writers wait. */
+  queueBytes: 4 * MIB,
+  /** Maximum number of writes of one connection or stream that wait behind an earlier one. */
+  waitingPerSession: 10_000,
+  /** An unused queue is freed after one to two of these periods. */
+  idleMs: 30_000,
+  /** A Send stream reads no further request while this many of its requests or records are unanswered. */
+  requestsPerStream: 1_024,
+  recordsPerStream: 65_536,
+} as const;
+
 /** The limits of transactions. */
 export const transactionLimits = {
   /** Default time from the first write of a transaction until the cluster aborts it. */

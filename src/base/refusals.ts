@@ -1,7 +1,7 @@
 /** Errors that several parts of a broker throw, with the same message and details everywhere. */
 
 import { QuireError } from "./errors.js";
-import { FILTERS_LEVEL, OPERATIONS_LEVEL, QUEUES_LEVEL, SECURITY_LEVEL, TRANSACTIONS_LEVEL, RELAY_LEVEL } from "./feature-level.js";
+import { FILTERS_LEVEL, OPERATIONS_LEVEL, QUEUES_LEVEL, RELAY_LEVEL, SECURITY_LEVEL, TRANSACTIONS_LEVEL } from "./feature-level.js";
 import type { NodeId, Term } from "./ids.js";
 
 export const topicNotFound = (topic: string): QuireError =>
@@ -87,6 +87,13 @@ export const filterIgnored = (broker: string): QuireError =>
     "FEATURE_LEVEL_UNSUPPORTED",
     `filters need feature level ${FILTERS_LEVEL}, and ${broker} runs a release without them; upgrade all brokers, then run: quire cluster upgrade`,
     { details: { featureLevel: FILTERS_LEVEL } },
+  );
+
+export const relayNotEnabled = (featureLevel: number): QuireError =>
+  new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `streams through any broker need feature level ${RELAY_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    { details: { featureLevel: RELAY_LEVEL } },
   );
 
 export const usersNotEnabled = (featureLevel: number): QuireError =>

@@ -137,6 +137,7 @@ export class BrokerNode {
       () => handOverAll(this.#context, { view, replicas }),
       () => dataPlane.close(),
       async () => void (await Promise.all([clientServer.stop(STREAM_GRACE_MS), this.#listeners.stop(STREAM_GRACE_MS)])),
+      () => this.parts.routing.writer.close(),
       () => peerStreams.close(),
       () => controlPlane.reconciler.stop(),
       () => network.stop(),

@@ -1,9 +1,11 @@
+import { writeLimits } from "../base/limits.js";
 import type { LocalDataPlane } from "../broker/data-plane.js";
 import type { GroupCoordinator } from "../broker/groups/group-coordinator.js";
 import type { LocalView } from "../cluster/local-view.js";
 import { ForwardedCalls } from "../links/forwarded-calls.js";
 import type { PeerStreams } from "../links/peer-streams.js";
 import { GrpcRemoteBroker } from "../protocols/grpc/grpc-remote-broker.js";
+import { ProduceRelay } from "../protocols/grpc/relay/produce-relay.js";
 import { createRouting, type Routing } from "../routing/routing.js";
 import type { BrokerContext } from "./broker-context.js";
 import type { ControlPlane } from "./create-control-plane.js";
@@ -45,6 +47,12 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics 
       connect: (broker, context) => new GrpcRemoteBroker(calls, broker, context),
       leaderWaitMsMax: LEADER_WAIT_MS_MAX,
       forwardedBytesMax: config.produce.inflightBytesMax,
+      writes: {
+        relay: new ProduceRelay(parts.peerStreams),
+        limits: config.produce,
+        bytesMax: config.produce.inflightBytesMax,
+        timeoutMs: Math.min(writeLimits.timeoutMs, config.producers.expireMs),
+      },
     },
   );
 }

@@ -52,6 +52,12 @@ export async function partitionRecords(
   const { view, topicLookup } = routing;
   // If the cluster view lacks a new topic, its number of partitions is unknown. Without this lookup, all records would go to partition 0.
   if (view.topic(topic) === undefined) await topicLookup.catchUp([topic], context);
+  return distributeRecords(routing, topic, records);
+}
+
+/** Like `partitionRecords`, by the cluster view as it is. */
+export function distributeRecords(routing: Routing, topic: string, records: readonly PlainRecord[]): readonly PartitionRecords[] {
+  const { view } = routing;
   // If the topic does not exist, any partition will do: the data plane refuses the append.
   const partitions = view.topic(topic)?.partitions ?? 1;
   const parts = new Map<number, { partition: number; positions: number[]; records: PlainRecord[] }>();
@@ -80,6 +86,9 @@ function randomPartition({ view, random }: Routing, topic: string, partitions: n
   return start;
 }
 
+export const jobsOf = (records: readonly PlainRecord[]): BatchJob[] =>
+  records.flatMap(({ job }, position) => (job == null ? [] : [{ position, options: job }]));
+
 /** Writes a batch through the leader of its partition. */
 export async function append(routing: Routing, request: PartitionAppend, context: CallContext): Promise<WrittenRecords> {
   const { view, dataPlane, transactions, forwarder, forwardedBytes } = routing;
@@ -89,7 +98,7 @@ export async function append(routing: Routing, request: PartitionAppend, context
   if (hasJobs && view.featureLevel < QUEUES_LEVEL) throw view.ready ? queuesNotEnabled(view.featureLevel) : metadataNotRead(view.self);
   // A leader with an older release would make the records visible immediately.
   if (isTransactional === true) transactions.checkEnabled();
-  const jobs = hasJobs ? records.flatMap(({ job }, position): BatchJob[] => (job == null ? [] : [{ position, options: job }])) : undefined;
+  const jobs = hasJobs ? jobsOf(records) : undefined;
   return await forwarder.run<WrittenRecords>(context, {
     to: request,
     writes: true,

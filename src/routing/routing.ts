@@ -1,3 +1,4 @@
+import { BROKER_OWNER } from "../base/access/producer-owner.js";
 import type { Clock, ClusterTime, Random } from "../base/ports.js";
 import type { DataPlane } from "../broker/data-plane-port.js";
 import type { GroupCoordinator } from "../broker/groups/group-coordinator.js";
@@ -11,7 +12,9 @@ import type { ClusterAdmin, ClusterView } from "../cluster/view.js";
 import { AccessCatchUp } from "./access-catch-up.js";
 import { Forwarder } from "./forwarder.js";
 import type { OperationsAdmin } from "./operations/operations-admin.js";
+import { ProducerIds } from "./producer-ids.js";
 import type { ConnectBroker } from "./remote-broker.js";
+import { Writer, type WriterSettings } from "./streams/write/writer.js";
 import { TopicLookup } from "./topic-lookup.js";
 
 /** The components of this broker that are needed to answer requests. */
@@ -39,6 +42,7 @@ export interface Routing extends LocalBroker {
   readonly accessCatchUp: AccessCatchUp;
   /** Limits the total size of the batches in forwarded requests that are still unanswered. */
   readonly forwardedBytes: InflightBytes;
+  readonly writer: Writer;
 }
 
 export interface RoutingOptions {
@@ -46,13 +50,14 @@ export interface RoutingOptions {
   /** The maximum time that a request waits for a leader. It waits less if its deadline is earlier. */
   readonly leaderWaitMsMax: number;
   readonly forwardedBytesMax: number;
+  readonly writes: WriterSettings;
 }
 
-export function createRouting(broker: LocalBroker, { connect, leaderWaitMsMax, forwardedBytesMax }: RoutingOptions): Routing {
+export function createRouting(broker: LocalBroker, { connect, leaderWaitMsMax, forwardedBytesMax, writes }: RoutingOptions): Routing {
   const { view, admin, dataPlane, groups, groupsAdmin, coordinator, queues, queuesAdmin, transactions, accessAdmin, clock, time, random } = broker;
   const topicLookup = new TopicLookup({ view, clock, connect });
   const forwarder = new Forwarder({ view, clock, connect, topicLookup, leaderWaitMsMax });
-  return {
+  const routing: Routing = {
     view,
     admin,
     dataPlane,
@@ -71,5 +76,8 @@ export function createRouting(broker: LocalBroker, { connect, leaderWaitMsMax, f
     accessCatchUp: new AccessCatchUp({ view, clock, accessAdmin, forwarder }),
     forwarder,
     forwardedBytes: new InflightBytes(forwardedBytesMax, clock),
+    writer: new Writer({ ...writes, view, clock, dataPlane, takeProducerId: () => producerIds.take(BROKER_OWNER) }),
   };
+  const producerIds = new ProducerIds(routing);
+  return routing;
 }

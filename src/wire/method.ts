@@ -62,6 +62,8 @@ interface HandWritten<Request, Response> {
   readonly response?: Codec<Response>;
   /** Replaces only the decoder of requests, and may pass parts of a request to the generated one. */
   readonly decodeRequest?: (bytes: Buffer, generated: (bytes: Buffer) => Request) => Request;
+  /** Replaces only the encoder of responses. */
+  readonly encodeResponse?: Codec<Response>["encode"];
 }
 
 /**
@@ -71,7 +73,7 @@ interface HandWritten<Request, Response> {
 export function service<Service>(name: string, codecs: Codecs<Service> = {}): Service {
   const handWritten = codecs as Record<string, HandWritten<object, object> | undefined>;
   const methods = Object.entries(generatedMethods(name)).map(([methodName, method]) => {
-    const { request, response, decodeRequest } = handWritten[methodName] ?? {};
+    const { request, response, decodeRequest, encodeResponse } = handWritten[methodName] ?? {};
     const generated = checked(method.requestDeserialize);
     return [
       methodName,
@@ -79,7 +81,7 @@ export function service<Service>(name: string, codecs: Codecs<Service> = {}): Se
         ...method,
         requestSerialize: request?.encode ?? method.requestSerialize,
         requestDeserialize: refusing(request?.decode ?? (decodeRequest === undefined ? generated : (bytes) => decodeRequest(bytes, generated))),
-        responseSerialize: response?.encode ?? method.responseSerialize,
+        responseSerialize: response?.encode ?? encodeResponse ?? method.responseSerialize,
         responseDeserialize: response?.decode ?? checked(method.responseDeserialize),
       },
     ];

@@ -3,6 +3,7 @@
 import { decodeAppendRequest, decodeTransactRequest } from "./codecs/append-codec.js";
 import { fetchRequestCodec, fetchResponseCodec } from "./codecs/fetch-codec.js";
 import { produceRequestCodec, produceResponseCodec } from "./codecs/produce-codec.js";
+import { decodeSendRequest, encodeSendResponse } from "./codecs/send-codec.js";
 import { subscribeRequestCodec, subscribeResponseCodec } from "./codecs/subscribe-codec.js";
 import { workRequestCodec, workResponseCodec } from "./codecs/work-codec.js";
 import type * as admin from "./messages/admin-messages.js";
@@ -24,11 +25,13 @@ import { type BidiMethod, type ServerStreamMethod, serializedOnce, service, type
 export type ProduceService = {
   readonly Produce: BidiMethod<messages.ProduceRequest, messages.ProduceResponse>;
   readonly Append: UnaryMethod<data.AppendRequest, data.AppendResponse>;
+  readonly Send: BidiMethod<data.SendRequest, data.SendResponse>;
   readonly InitProducer: UnaryMethod<data.InitProducerRequest, data.InitProducerResponse>;
 };
 export const produceService = service<ProduceService>("quire.v1.ProduceService", {
   Produce: { request: produceRequestCodec, response: produceResponseCodec },
   Append: { decodeRequest: decodeAppendRequest },
+  Send: { decodeRequest: decodeSendRequest, encodeResponse: encodeSendResponse },
 });
 
 export type FetchService = {

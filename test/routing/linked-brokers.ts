@@ -22,6 +22,7 @@ import { createRouting, type Routing } from "../../src/routing/routing.js";
 import { createTopic, deleteTopic, transferLeader, trim, updateTopic } from "../../src/routing/topics.js";
 import { answerTransactionPeer } from "../../src/routing/transactions/peer-requests.js";
 import { createLocalBroker } from "../support/local-broker.js";
+import { localWrites } from "../support/local-writes.js";
 
 const noAnswer = new NoAnswerError(new QuireError("BROKER_UNREACHABLE", "the connection was closed"), true);
 
@@ -79,7 +80,7 @@ export function linkBrokers(context: TestContext) {
   };
   const start = (nodeId: number) => {
     const broker = createLocalBroker(context, { nodeId });
-    const routing = createRouting(broker, { connect, leaderWaitMsMax: 200, forwardedBytesMax: MIB });
+    const routing = createRouting(broker, { connect, leaderWaitMsMax: 200, forwardedBytesMax: MIB, writes: localWrites });
     brokers.set(nodeId, routing);
     broker.view.setAlive(3, false);
     broker.view.addTopic("orders", 2);

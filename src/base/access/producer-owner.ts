@@ -26,6 +26,9 @@ export const ownerMarkOf = (producerId: number): number => (hasOwner(producerId)
 
 export const hasOtherOwner = (producerId: number, owner: string): boolean => hasOwner(producerId) && ownerMarkOf(producerId) !== markOf(owner);
 
+/** The owner of the brokers' own producers. No user can have this name, and therefore none can write with their ids or end their transactions. */
+export const BROKER_OWNER = ":broker";
+
 /** Returns the owner of a Kafka producer's ids. It is not a user, because every user with the permission may take over a transactional id. No user has such a name. */
 export const transactionalOwner = (transactionalId: string): string => `:transactional ${transactionalId}`;
 

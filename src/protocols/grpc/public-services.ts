@@ -57,6 +57,7 @@ import { listQuotas, listRules, listUsers } from "./security/access-lists.js";
 import { getCaller } from "./security/get-caller.js";
 import { changeRules, setQuota } from "./security/rule-admin.js";
 import { createToken, deleteToken, deleteUser, setUser } from "./security/user-admin.js";
+import { SendStream } from "./send-stream.js";
 import {
   getClusterStatistics,
   getHistory,
@@ -118,6 +119,7 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
   add(produceService, {
     Produce: calls.bidi((stream) => new ProduceStream(edge, stream)),
     Append: writes(APPEND_MS, append),
+    Send: calls.bidi((stream) => new SendStream(edge, stream)),
     InitProducer: writes(LOOKUP_MS, (_edge, request, context) => initProducer(producerIds, idRate, request, context)),
   });
   add(fetchService, {

@@ -1,3 +1,4 @@
+import { BROKER_OWNER } from "../../base/access/producer-owner.js";
 import { type CallContext, countdown, ownCall } from "../../base/call-context.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { limits, transactionLimits } from "../../base/limits.js";
@@ -15,8 +16,6 @@ interface IdleProducer extends TransactionId {
 const TIMEOUT_MS = 5_000;
 const ABORT_MS_MAX = 1_000;
 const IDLE_PRODUCERS_MAX = 1_000;
-/** No user can have this name, and therefore none can end these transactions. */
-const BROKER_OWNER = ":broker";
 
 /** Runs transactions that arrive as one request, with producers of this broker. */
 export class WholeTransactions {

@@ -80,7 +80,7 @@ function readTopic(reader: ProtoReader): TopicRecords {
   return topic;
 }
 
-function readRecord(reader: ProtoReader): AppendRecord {
+export function readRecord(reader: ProtoReader): AppendRecord {
   if (reader.position === reader.end) return EMPTY_RECORD;
   // A property that is added later would need a second object.
   const record: Record<keyof AppendRecord, unknown> = { key: undefined, value: undefined, timestampMs: undefined, headers: EMPTY_RECORD.headers, job: null };

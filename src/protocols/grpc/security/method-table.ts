@@ -14,7 +14,7 @@ import type { WorkOpen } from "../../../wire/messages/queue-messages.js";
 import type { GetHistoryRequest } from "../../../wire/messages/statistics-messages.js";
 import type * as services from "../../../wire/services.js";
 import { parseJobToken } from "../queues/job-token.js";
-import type { CallRow, ServiceRows, StreamRow } from "./method-row.js";
+import { bySession, type CallRow, type ServiceRows, type StreamRow } from "./method-row.js";
 import {
   asProducer,
   type Lookup,
@@ -55,6 +55,7 @@ const ProduceService = {
     steps: { batches: ({ topic, batch }: ProduceBatch, lookup: Lookup) => [onTopic("write", topic), ...asProducer(lookup, batch?.producerId ?? 0)] },
   },
   Append: { needs: ({ topic, producerId }, lookup) => [onTopic("write", topic), ...asProducer(lookup, producerId)] },
+  Send: { steps: { topic: bySession.needs, partition: follows, records: follows, stopOnError: follows } },
   InitProducer: { needs: ({ name }) => (name === "" ? [] : [onProducer(name)]) },
 } satisfies ServiceRows<services.ProduceService>;
 

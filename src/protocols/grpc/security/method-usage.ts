@@ -2,6 +2,7 @@
 
 import { limits } from "../../../base/limits.js";
 import type { CopiedBatch } from "../../../base/records/copied-batch.js";
+import { bytesOfRecords } from "../../../security/quotas/bytes-of-records.js";
 import type { Usage } from "../../../security/quotas/meter.js";
 import type { ExportBatchesResponse } from "../../../wire/messages/backup-messages.js";
 import type { ReadCopyResponse, WriteCopyRequest } from "../../../wire/messages/copy-messages.js";
@@ -85,10 +86,5 @@ function ofBatches(batches: readonly (Init<RecordBatch> | null)[]): Amount {
 const ofCopies = (batches: readonly Init<CopiedBatch>[]): Amount => ofBatches(batches.map(({ recordCount, records }) => ({ recordCount, body: records })));
 
 function ofRecords(records: readonly Init<Pick<AppendRecord, "key" | "value" | "headers">>[]): Amount {
-  let bytes = 0;
-  for (const { key, value, headers = [] } of records) {
-    bytes += (key?.length ?? 0) + (value?.length ?? 0);
-    for (const header of headers) bytes += Buffer.byteLength(header.key ?? "") + (header.value?.length ?? 0);
-  }
-  return { records: records.length, bytes };
+  return { records: records.length, bytes: bytesOfRecords(records) };
 }

@@ -1,0 +1,11 @@
+import assert from "node:assert/strict";
+import { KIB, MIB, writeLimits } from "../../src/base/limits.js";
+import type { WriterSettings } from "../../src/routing/streams/write/writer.js";
+
+/** The settings of a broker that writes only to partitions that it leads. */
+export const localWrites: WriterSettings = {
+  relay: { produce: () => assert.fail("this broker relays no batches"), flush() {} },
+  limits: { recordBytesMax: 64 * KIB, batchBytesMax: 2 * MIB },
+  bytesMax: 8 * MIB,
+  timeoutMs: writeLimits.timeoutMs,
+};
