@@ -123,13 +123,6 @@ export const operationsNotEnabled = (featureLevel: number): QuireError =>
 
 export const notConnected = (nodeId: number): QuireError => new QuireError("BROKER_UNREACHABLE", `broker ${nodeId} is not connected`, { details: { nodeId } });
 
-export const relayNotEnabled = (featureLevel: number): QuireError =>
-  new QuireError(
-    "FEATURE_LEVEL_UNSUPPORTED",
-    `streams through any broker need feature level ${RELAY_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
-    { details: { featureLevel: RELAY_LEVEL } },
-  );
-
 export const queueNotFound = (topic: string, group: string): QuireError =>
   new QuireError("GROUP_NOT_FOUND", `topic ${topic} has no queue group ${group}; a worker creates it, and "quire queue list" shows the existing ones`, {
     details: { topic, group },
