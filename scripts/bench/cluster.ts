@@ -11,7 +11,7 @@ import type { Meter, Setup } from "./scenario.js";
 const BROKERS = 3;
 const TIMEOUT_MS = 120_000;
 
-type ClusterOptions = Pick<LocalClusterOptions, "http" | "kafkaPortBase" | "flags" | "flagsOf"> & Pick<ConnectOptions, "tls">;
+type ClusterOptions = Pick<LocalClusterOptions, "http" | "listenerPortBases" | "flags" | "flagsOf"> & Pick<ConnectOptions, "tls">;
 
 /** Three brokers and a client of the side's build. Only a cluster that must end before its side needs to be disposed. */
 export interface Cluster extends AsyncDisposable {

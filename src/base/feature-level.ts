@@ -69,3 +69,6 @@ export const RELAY_LEVEL = 9;
 
 /** Brokers with this feature level list and close the connections of their clients. The level of the cluster does not matter, because nothing is stored. */
 export const CONNECTIONS_LEVEL = 9;
+
+/** The metadata stores the addresses of all listeners of a broker. Brokers of lower levels know only that of Kafka, and would never remove the others. */
+export const LISTENERS_LEVEL = 9;

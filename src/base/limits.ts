@@ -44,6 +44,7 @@ export const limits = {
    */
   partitionsPerCluster: 100_000,
   brokersPerCluster: 1_000,
+  listenersPerBroker: 16,
   replicasPerPartition: 7,
   /** Maximum number of moves in one request to start them, and in one plan that an operator sees. */
   movesPerRequest: 1_000,

@@ -1,3 +1,4 @@
+import { decodeListeners } from "../base/cluster/listener-addresses.js";
 import { indexPlus } from "../base/ids.js";
 import { MIB } from "../base/limits.js";
 import { EntryKind, type Replica } from "../replica/replica-ports.js";
@@ -32,7 +33,7 @@ export async function loggedBrokers(
     next = indexPlus(next, frames.length);
     for (const { kind, body } of frames) {
       const command = kind === EntryKind.command && body.includes(REGISTRATION) ? decodeCommand(body) : undefined;
-      if (command?.kind === "register-broker") brokers.set(command.broker.nodeId, command.broker);
+      if (command?.kind === "register-broker") brokers.set(command.broker.nodeId, decodeListeners(command.broker));
     }
   }
   return [...brokers.values()];

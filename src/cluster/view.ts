@@ -3,6 +3,7 @@
  * replicated metadata. Leaders are soft state that the leaders themselves announce; the highest term wins.
  */
 
+import type { AddressByProtocol } from "../base/cluster/listener-addresses.js";
 import type { NodeId, ReplicaId, ReplicaSetId, Term } from "../base/ids.js";
 import type { Cleanup } from "../base/topics/cleanup.js";
 import type { IdentityView } from "./access-info.js";
@@ -14,8 +15,8 @@ export interface BrokerInfo {
   readonly address: string;
   /** `host:port` for other brokers. */
   readonly peerAddress: string;
-  /** `host:port` for Kafka's clients. Absent if the broker has no such listener, and below `KAFKA_LEVEL`. */
-  readonly kafkaAddress?: string;
+  /** `host:port` for the clients of other protocols. Absent if the broker has no listener that the feature level stores (`storedListeners`). */
+  readonly listeners?: AddressByProtocol;
   /** Empty if the broker has no rack. */
   readonly rack: string;
   /** Absent if the broker names no machine, and below `MACHINES_LEVEL`. `machineOf` supplies the default. */

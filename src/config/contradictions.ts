@@ -2,6 +2,8 @@
 
 import { hostOf, isWildcard, portOf } from "../base/address.js";
 import { timing } from "../base/limits.js";
+import { listenersOn } from "./listeners.js";
+import { listeningAddresses } from "./listening-addresses.js";
 import { machineContradictions } from "./machine-contradictions.js";
 import { securityContradictions } from "./security-contradictions.js";
 import type { Config, Resolved } from "./settings.js";
@@ -14,7 +16,7 @@ export const contradictions = (resolved: Resolved): string[] => [
   ...times(resolved),
   ...sizes(resolved),
   ...addressing(resolved),
-  ...kafkaAddressing(resolved),
+  ...listenerAddressing(resolved),
   ...membership(resolved),
   ...machineContradictions(resolved),
   ...securityContradictions(resolved),
@@ -82,14 +84,17 @@ function addressing({ config, origins }: Resolved): string[] {
   return problems;
 }
 
-function kafkaAddressing({ config: { kafka, listen, peerListen, http } }: Resolved): string[] {
-  if (kafka.listen === "off") return [];
-  const problems = Object.entries({ listen, peerListen, "http.listen": http.listen })
-    .filter(([, other]) => other !== "off" && collide(kafka.listen, other))
-    .map(([name]) => `kafka.listen and ${name} are both port ${portOf(kafka.listen)}; set different ports`);
-  const remedy = `set it to this machine's name, such as broker-1.example:${portOf(kafka.listen) || 9092}`;
-  if (isWildcard(kafka.advertise)) problems.push(`kafka.advertise is ${kafka.advertise}, which no client can dial; ${remedy}`);
-  return problems;
+function listenerAddressing({ config }: Resolved): string[] {
+  const listening = listeningAddresses(config);
+  return listenersOn(config).flatMap(({ name, listen, advertise, usualPort }) => {
+    const place = listening.findIndex(([setting]) => setting === `${name}.listen`);
+    const problems = listening
+      .filter(([, other], at) => at < place && collide(listen, other))
+      .map(([setting]) => `${name}.listen and ${setting} are both port ${portOf(listen)}; set different ports`);
+    const remedy = `set it to this machine's name, such as broker-1.example:${portOf(listen) || usualPort}`;
+    if (isWildcard(advertise)) problems.push(`${name}.advertise is ${advertise}, which no client can dial; ${remedy}`);
+    return problems;
+  });
 }
 
 function membership({ config, origins }: Resolved): string[] {

@@ -1,5 +1,6 @@
 /** Finds out whether the settings leave a broker open to its network. */
 import { hostOf, isLoopbackHost } from "../base/address.js";
+import { listeningAddresses } from "./listening-addresses.js";
 import type { Config } from "./settings.js";
 
 export interface Exposure {
@@ -11,8 +12,9 @@ export interface Exposure {
   readonly lacksLogins: boolean;
 }
 
-export function exposureOf({ listen, peerListen, http, kafka, tls, auth }: Config): Exposure {
-  const addresses = [listen, peerListen, http.listen, kafka.listen].filter((address) => address !== "off" && !isLoopbackHost(hostOf(address)));
+export function exposureOf(config: Config): Exposure {
+  const { tls, auth } = config;
+  const addresses = listeningAddresses(config).flatMap(([, address]) => (isLoopbackHost(hostOf(address)) ? [] : [address]));
   const isReachable = addresses.length > 0;
   return { addresses, lacksTls: isReachable && (tls.certFile === "" || tls.mode !== "require"), lacksLogins: isReachable && auth.mode !== "required" };
 }

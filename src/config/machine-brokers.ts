@@ -5,6 +5,7 @@
 import { basename, dirname, join } from "node:path";
 import { hostOf, portOf } from "../base/address.js";
 import { limits } from "../base/limits.js";
+import { listeners } from "./listeners.js";
 import type { Config } from "./settings.js";
 
 /** Returns the node id of the broker at a place of the machine. The first broker has the place 0. */
@@ -20,7 +21,7 @@ export const machineBrokers = (config: Config): Config[] =>
   Array.from({ length: config.processes }, (_, place) => (place === 0 ? config : furtherBroker(config, place)));
 
 function furtherBroker(first: Config, place: number): Config {
-  const { http, kafka, tls, peers } = first;
+  const { http, tls, peers } = first;
   const nodeId = nodeIdAt(first, place);
   const shifted = (address: string, by = place): string =>
     address === "" || address === "off" || portOf(address) === 0 ? address : `${hostOf(address)}:${portOf(address) + by}`;
@@ -44,7 +45,9 @@ function furtherBroker(first: Config, place: number): Config {
     // The address of the first broker is not enough, because that broker may have been removed.
     join: named.length > 1 ? named : onMachine,
     http: { ...http, listen: shifted(http.listen) },
-    kafka: { ...kafka, listen: shifted(kafka.listen), advertise: shifted(kafka.advertise) },
+    ...Object.fromEntries(
+      listeners.map(({ name }) => [name, { ...first[name], listen: shifted(first[name].listen), advertise: shifted(first[name].advertise) }]),
+    ),
     tls: { ...tls, certFile: own(tls.certFile), keyFile: own(tls.keyFile) },
   };
 }

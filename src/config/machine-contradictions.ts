@@ -1,11 +1,11 @@
 /** Finds settings from which the further brokers of a machine cannot be derived. */
 import { hostOf, isWildcard, portOf } from "../base/address.js";
 import { limits } from "../base/limits.js";
+import { listeners } from "./listeners.js";
+import { listeningAddresses, type NamedAddress } from "./listening-addresses.js";
 import type { Config, Resolved } from "./settings.js";
 
 const PORT_MAX = 65_535;
-
-type Named = readonly [name: string, address: string];
 
 export function machineContradictions({ config }: Resolved): string[] {
   const { processes, nodeId, peerListen } = config;
@@ -20,16 +20,18 @@ export function machineContradictions({ config }: Resolved): string[] {
   return problems;
 }
 
-function portProblems({ processes, nodeId, listen, advertise, peerListen, peerAdvertise, peers, http, kafka }: Config): string[] {
-  const withPorts = (addresses: Readonly<Record<string, string>>): Named[] => Object.entries(addresses).filter(([, address]) => portOf(address) > 0);
-  const listening = withPorts({ listen, peerListen, "http.listen": http.listen, "kafka.listen": kafka.listen });
+function portProblems(config: Config): string[] {
+  const { processes, nodeId, advertise, peerAdvertise, peers } = config;
+  const hasPort = ([, address]: NamedAddress): boolean => portOf(address) > 0;
+  const listening = listeningAddresses(config).filter(hasPort);
   const founder = peers.find((peer) => peer.nodeId === nodeId)?.address ?? "";
-  const advertised = withPorts({ advertise, peerAdvertise, "kafka.advertise": kafka.advertise, peers: founder });
-  const ports = ([name, address]: Named): string => `${portOf(address)} to ${portOf(address) + processes - 1} (${name})`;
-  const overlap = ([, a]: Named, [, b]: Named): boolean =>
+  const ofListeners = Object.fromEntries(listeners.map(({ name }) => [`${name}.advertise`, config[name].advertise]));
+  const advertised = Object.entries({ advertise, peerAdvertise, ...ofListeners, peers: founder }).filter(hasPort);
+  const ports = ([name, address]: NamedAddress): string => `${portOf(address)} to ${portOf(address) + processes - 1} (${name})`;
+  const overlap = ([, a]: NamedAddress, [, b]: NamedAddress): boolean =>
     Math.abs(portOf(a) - portOf(b)) < processes && (hostOf(a) === hostOf(b) || isWildcard(a) || isWildcard(b));
   const apart = `set ports that are at least ${processes} apart`;
-  const otherFounders = peers.filter((peer) => peer.nodeId !== nodeId).map((peer): Named => [`broker ${peer.nodeId}`, peer.address]);
+  const otherFounders = peers.filter((peer) => peer.nodeId !== nodeId).map((peer): NamedAddress => [`broker ${peer.nodeId}`, peer.address]);
   return [
     ...[...listening, ...advertised]
       .filter(([, address]) => portOf(address) + processes - 1 > PORT_MAX)

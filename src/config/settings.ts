@@ -5,6 +5,7 @@
 import { KIB, limits, MIB, timing } from "../base/limits.js";
 import { topicBounds } from "../base/topics/number-bounds.js";
 import { address, addresses, bytes, choice, duration, founders, hostNames, integer, type Setting, text, userNames, yesOrNo } from "./kinds.js";
+import { listenerSettings } from "./listener-settings.js";
 
 const SECOND_MS = 1000;
 const DAY_MS = 86_400_000;
@@ -67,25 +68,20 @@ export const settings = {
   "http.readOnly": yesOrNo({ default: false, doc: "Whether the console is read-only." }),
   "http.openMetrics": yesOrNo({ default: false, doc: "Whether `/metrics` is served without credentials even if `auth.mode` is required." }),
 
-  "kafka.listen": address({ default: "off", portMin: 0, canBeOff: true, doc: "Address on which this broker listens for Kafka clients. off: disabled." }),
-  "kafka.advertise": address({
-    default: "",
-    portMin: 1,
-    optional: true,
-    doc: "Address at which Kafka clients reach this broker. Defaults to `kafka.listen`, with the host of `advertise` in place of 0.0.0.0.",
-  }),
-  "kafka.autoCreateTopics": yesOrNo({ default: false, doc: "Whether a missing topic is created, with one partition, when a Kafka client asks for it." }),
-  "kafka.initialRebalanceDelayMs": duration({
-    default: 300,
-    min: 0,
-    max: 60 * SECOND_MS,
-    doc: "How long the first rebalance of an empty Kafka group waits for each additional member.",
-  }),
-  "kafka.sessionTimeoutMs": duration({
-    default: 45_000,
-    min: 1_000,
-    max: 1_800_000,
-    doc: "A Kafka consumer with group.protocol=consumer leaves its group after this time without a heartbeat. Classic consumers choose their own.",
+  ...listenerSettings({
+    "kafka.autoCreateTopics": yesOrNo({ default: false, doc: "Whether a missing topic is created, with one partition, when a Kafka client asks for it." }),
+    "kafka.initialRebalanceDelayMs": duration({
+      default: 300,
+      min: 0,
+      max: 60 * SECOND_MS,
+      doc: "How long the first rebalance of an empty Kafka group waits for each additional member.",
+    }),
+    "kafka.sessionTimeoutMs": duration({
+      default: 45_000,
+      min: 1_000,
+      max: 1_800_000,
+      doc: "A Kafka consumer with group.protocol=consumer leaves its group after this time without a heartbeat. Classic consumers choose their own.",
+    }),
   }),
 
   "tls.certFile": file("PEM file with this broker's certificate. With it, all ports use TLS. The files are reloaded when they change."),

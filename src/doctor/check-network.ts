@@ -3,8 +3,10 @@ import { resolve } from "node:path";
 import { toQuireError } from "../base/errors.js";
 import { decodeFoundingRecord } from "../cluster/formation/cluster-membership.js";
 import type { ProbeAnswer } from "../cluster/formation/formation-types.js";
+import { clientsOf, listenersOn } from "../config/listeners.js";
+import { listeningAddresses } from "../config/listening-addresses.js";
 import type { Config } from "../config/settings.js";
-import { freeAddress, kafkaAddresses } from "../node/addresses.js";
+import { advertisedAddress, freeAddress } from "../node/addresses.js";
 import type { Identity } from "../storage/identity.js";
 import { moveAwayCommand } from "./check-folder.js";
 import { type Finding, ok, problem, refusal, warning } from "./finding.js";
@@ -30,12 +32,7 @@ export const peerAddressOf = ({ peerAdvertise, peers, nodeId, peerListen }: Conf
 
 export async function checkOwnAddresses(config: Config, isRunning: boolean): Promise<Finding[]> {
   const findings: Finding[] = [];
-  const listening = Object.entries({
-    listen: config.listen,
-    peerListen: config.peerListen,
-    "http.listen": config.http.listen,
-    "kafka.listen": config.kafka.listen,
-  }).filter(([, at]) => at !== "off");
+  const listening = listeningAddresses(config);
   for (const [setting, address] of isRunning ? [] : listening) {
     const meaning = setting === "http.listen" ? "The broker cannot serve its console, metrics and probes." : undefined;
     await freeAddress(setting, address).catch((thrown: unknown) => findings.push(refusal("network", toQuireError(thrown).message, meaning)));
@@ -43,9 +40,7 @@ export async function checkOwnAddresses(config: Config, isRunning: boolean): Pro
   const advertised = [
     ["Clients", clientAddressOf(config), "listen and advertise"],
     ["Other brokers", peerAddressOf(config), "peerListen, peerAdvertise and peers"],
-    ...(config.kafka.listen === "off"
-      ? []
-      : [["Kafka's clients", kafkaAddresses(config, config.kafka.listen).advertise, "kafka.listen and kafka.advertise"] as const]),
+    ...listenersOn(config).map((one) => [clientsOf(one), advertisedAddress(config, one), `${one.name}.listen and ${one.name}.advertise`] as const),
   ] as const;
   for (const [who, address, settings] of advertised.filter(([, address]) => !address.endsWith(":0"))) {
     const why = (await whyUnresolved(address)) ?? (isRunning ? await whyUnreachable(address) : undefined);

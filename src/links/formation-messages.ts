@@ -1,4 +1,5 @@
 /** Converts between the types of `cluster/` and the messages with which brokers form a cluster. */
+import { encodeListeners, hasListeners, listenersIn } from "../base/cluster/listener-addresses.js";
 import { QuireError } from "../base/errors.js";
 import { OLDEST_FEATURE_LEVEL } from "../base/feature-level.js";
 import { nodeId } from "../base/ids.js";
@@ -11,9 +12,11 @@ import type { BrokerMessage, ProbeResponse } from "./peer-service.js";
 /** The values of `FormationState` in peer.proto, in order. The first one has the number 1. */
 const STATES = ["empty", "joining", "formed"] as const satisfies readonly FormationState[];
 
+export const brokerMessage = (broker: BrokerInfo, featureLevel: number): BrokerMessage => ({ ...encodeListeners(broker), featureLevel });
+
 export const probeResponse = ({ broker, featureLevel, state, ...answer }: ProbeAnswer): Init<ProbeResponse> => ({
   ...answer,
-  broker: { ...broker, featureLevel },
+  broker: brokerMessage(broker, featureLevel),
   state: STATES.indexOf(state) + 1,
 });
 
@@ -37,7 +40,7 @@ export const featureLevelFrom = (broker: BrokerMessage | null): number => broker
 export function brokerInfoFrom(broker: BrokerMessage | null): BrokerInfo {
   if (broker === null) throw invalid("broker", "is missing");
   if (broker.nodeId < 1 || broker.nodeId > limits.nodeIdMax) throw invalid("broker.node_id", `is ${broker.nodeId}; it must be from 1 to ${limits.nodeIdMax}`);
-  const { incarnation, address, peerAddress, rack, kafkaAddress = "", machine = "" } = broker;
+  const { incarnation, address, peerAddress, rack, machine = "" } = broker;
   for (const [field, value] of Object.entries({ incarnation, address, peer_address: peerAddress }))
     if (value === "") throw invalid(`broker.${field}`, "is empty");
   return {
@@ -46,7 +49,7 @@ export function brokerInfoFrom(broker: BrokerMessage | null): BrokerInfo {
     address,
     peerAddress,
     rack,
-    ...(kafkaAddress !== "" && { kafkaAddress }),
+    ...hasListeners(listenersIn(broker)),
     ...(machine !== "" && { machine }),
   };
 }

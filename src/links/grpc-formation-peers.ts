@@ -5,7 +5,7 @@ import type { FormationPeers, ProbeAnswer } from "../cluster/formation/formation
 import type { FoundingPeer } from "../cluster/formation/peer-list.js";
 import type { BrokerInfo, BrokerRegistration } from "../cluster/view.js";
 import { forwardingHeaders } from "../wire/forwarding.js";
-import { probeAnswerFrom } from "./formation-messages.js";
+import { brokerMessage, probeAnswerFrom } from "./formation-messages.js";
 import type { PeerClient } from "./peer-client.js";
 import { type BrokerMessage, peerService } from "./peer-service.js";
 
@@ -33,11 +33,11 @@ export class GrpcFormationPeers implements FormationPeers {
   }
 
   register(peerAddress: string, broker: BrokerInfo): Promise<BrokerRegistration> {
-    return this.#register(peerAddress, { ...broker, featureLevel: NEWEST_FEATURE_LEVEL }, new Metadata());
+    return this.#register(peerAddress, brokerMessage(broker, NEWEST_FEATURE_LEVEL), new Metadata());
   }
 
   forwardRegister(controllerAddress: string, broker: BrokerInfo, featureLevel: number): Promise<BrokerRegistration> {
-    return this.#register(controllerAddress, { ...broker, featureLevel }, forwardingHeaders());
+    return this.#register(controllerAddress, brokerMessage(broker, featureLevel), forwardingHeaders());
   }
 
   async #register(address: string, broker: BrokerMessage, metadata: Metadata): Promise<BrokerRegistration> {

@@ -1,4 +1,5 @@
 /** `PeerService` (peer.proto) with its codecs. */
+import type { EncodedListeners } from "../base/cluster/listener-addresses.js";
 import type { ReplicaSetId } from "../base/ids.js";
 import type { CompletenessReport } from "../cluster/completeness.js";
 import type { MoveReport } from "../cluster/moves/move-report.js";
@@ -8,13 +9,12 @@ import { type BidiMethod, service, type UnaryMethod } from "../wire/method.js";
 import { type Serialized, serializerInParts } from "../wire/protobuf/message-parts.js";
 import { completenessReportCodec, completenessRequestCodec } from "./completeness-codec.js";
 
-export interface BrokerMessage {
+export interface BrokerMessage extends EncodedListeners {
   readonly nodeId: number;
   readonly incarnation: string;
   readonly address: string;
   readonly peerAddress: string;
   readonly rack: string;
-  readonly kafkaAddress?: string;
   readonly machine?: string;
   /** 0 if the broker runs an older release, which does not send this field. */
   readonly featureLevel: number;

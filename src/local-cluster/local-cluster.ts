@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { assert } from "../base/assert.js";
+import type { AddressByProtocol } from "../base/cluster/listener-addresses.js";
 import { BrokerProcess } from "./broker-process.js";
 import { endWithNpm } from "./end-with-npm.js";
 import { checkPorts, freePorts } from "./free-ports.js";
@@ -13,8 +14,8 @@ export interface LocalClusterOptions {
   readonly portBase?: number;
   /** Whether the brokers serve their console, metrics and probes. Default: false, unless `flags` contain `--http-listen`. */
   readonly http?: boolean;
-  /** The first port for Kafka's clients, or `free` for any free ports. Default: the brokers do not listen for them. */
-  readonly kafkaPortBase?: number | "free";
+  /** The listeners that are on, by the name of their protocol: the first port of each, or `free` for any free ports. Default: none. */
+  readonly listenerPortBases?: Readonly<Record<string, number | "free">>;
   /** Further flags of `quire server`, for every broker. */
   readonly flags?: readonly string[];
   /** Further flags for one broker. */
@@ -46,8 +47,8 @@ export class LocalCluster {
    */
   static async start(options: LocalClusterOptions): Promise<LocalCluster> {
     endWithNpm();
-    const kafka = await chooseKafkaPorts(options.kafkaPortBase, options.brokers);
-    const ports = (await choosePorts(options)).map((one, at) => ({ ...one, kafka: kafka[at] }));
+    const listeners = await chooseListenerPorts(options.listenerPortBases ?? {}, options.brokers);
+    const ports = (await choosePorts(options)).map((one, at) => ({ ...one, listeners: listeners[at] ?? {} }));
     const peers = ports.map(({ peer }, at) => `${at + 1}@127.0.0.1:${peer}`).join(",");
     const cluster = new LocalCluster(options);
     for (const one of ports) cluster.#add(one, ["--peers", peers]);
@@ -73,9 +74,14 @@ export class LocalCluster {
     return this.#ports.flatMap(({ http }) => (http === undefined ? [] : [`127.0.0.1:${http}`]));
   }
 
-  /** The addresses for Kafka's clients, `host:port`. Empty without `kafkaPortBase`. */
-  get kafkaAddresses(): readonly string[] {
-    return this.#ports.flatMap(({ kafka }) => (kafka === undefined ? [] : [`127.0.0.1:${kafka}`]));
+  /** Returns the addresses for the clients of a protocol, `host:port`. Empty unless `listenerPortBases` names it. */
+  listenerAddresses(protocol: string): readonly string[] {
+    return this.#ports.flatMap(({ listeners }) => listeners[protocol] ?? []);
+  }
+
+  /** Returns the addresses of one broker's listeners, in the order of `listenerPortBases`. */
+  listenersOf(nodeId: number): AddressByProtocol {
+    return this.#ports[nodeId - 1]?.listeners ?? {};
   }
 
   /** Addresses for clients, `host:port`. */
@@ -99,8 +105,9 @@ export class LocalCluster {
   /** Starts another broker with the next node id and free ports, and resolves when it has joined and listens for clients. */
   async join(): Promise<BrokerProcess> {
     const [client = 0, peer = 0] = await freePorts(2);
-    const [kafka] = this.#options.kafkaPortBase === undefined ? [] : await freePorts(1);
-    const broker = this.#add({ client, peer, http: undefined, kafka }, ["--join", this.#ports.map((other) => `127.0.0.1:${other.peer}`).join(",")]);
+    const anyPorts = Object.fromEntries(Object.keys(this.listenersOf(1)).map((name) => [name, "free" as const]));
+    const [listeners = {}] = await chooseListenerPorts(anyPorts, 1);
+    const broker = this.#add({ client, peer, http: undefined, listeners }, ["--join", this.#ports.map((other) => `127.0.0.1:${other.peer}`).join(",")]);
     await broker.start();
     return broker;
   }
@@ -108,7 +115,7 @@ export class LocalCluster {
   /** @param clusterFlags the flags with which the broker finds its cluster */
   #add(ports: Ports, clusterFlags: readonly string[]): BrokerProcess {
     const { folder, flags = [], flagsOf, nodeArguments, program, onLine, onDeath } = this.#options;
-    const { client, peer, http, kafka } = ports;
+    const { client, peer, http, listeners } = ports;
     const nodeId = this.#brokers.length + 1;
     const others = (): BrokerProcess[] => this.#brokers.filter((other) => other !== broker);
     const broker: BrokerProcess = new BrokerProcess({
@@ -119,7 +126,7 @@ export class LocalCluster {
         ...["--node-id", String(nodeId), "--data-folder", join(folder, `broker-${nodeId}`), ...clusterFlags],
         ...["--listen", `127.0.0.1:${client}`, "--peer-listen", `127.0.0.1:${peer}`, "--log-format", "json"],
         ...(flags.includes("--http-listen") ? [] : ["--http-listen", http === undefined ? "off" : `127.0.0.1:${http}`]),
-        ...(kafka === undefined ? [] : ["--kafka-listen", `127.0.0.1:${kafka}`]),
+        ...Object.entries(listeners).flatMap(([name, address]) => [`--${name}-listen`, address]),
         ...flags,
         ...(flagsOf?.(nodeId) ?? []),
       ],
@@ -138,18 +145,21 @@ interface Ports {
   readonly client: number;
   readonly peer: number;
   readonly http: number | undefined;
-  readonly kafka?: number | undefined;
+  readonly listeners: AddressByProtocol;
 }
 
-async function chooseKafkaPorts(portBase: LocalClusterOptions["kafkaPortBase"], brokers: number): Promise<number[]> {
-  if (portBase === undefined) return [];
-  if (portBase === "free") return await freePorts(brokers);
-  const ports = Array.from({ length: brokers }, (_, at) => portBase + at);
-  await checkPorts(ports, portBase, "--kafka-port-base");
-  return ports;
+/** Returns the addresses of the listeners of each broker. */
+async function chooseListenerPorts(portBases: NonNullable<LocalClusterOptions["listenerPortBases"]>, brokers: number): Promise<AddressByProtocol[]> {
+  const addresses = Array.from({ length: brokers }, (): Record<string, string> => ({}));
+  for (const [name, portBase] of Object.entries(portBases)) {
+    const ports = portBase === "free" ? await freePorts(brokers) : addresses.map((_, at) => portBase + at);
+    if (portBase !== "free") await checkPorts(ports, portBase, `--${name}-port-base`);
+    for (const [at, ofBroker] of addresses.entries()) ofBroker[name] = `127.0.0.1:${ports[at]}`;
+  }
+  return addresses;
 }
 
-async function choosePorts({ brokers, portBase, http = false }: LocalClusterOptions): Promise<Ports[]> {
+async function choosePorts({ brokers, portBase, http = false }: LocalClusterOptions): Promise<Omit<Ports, "listeners">[]> {
   const each = Array.from({ length: brokers }, (_, at) => at);
   if (portBase === undefined) {
     const free = await freePorts((http ? 3 : 2) * brokers);

@@ -2,8 +2,6 @@
 import { QuireError } from "../base/errors.js";
 
 export const PORT_BASE = 9701;
-/** The usual port of Kafka. */
-export const KAFKA_PORT_BASE = 9092;
 /** The port for other brokers is this much above a broker's port for clients, and the port for HTTP is this much below. */
 export const PORT_DISTANCE = 100;
 const PORT_BASE_MIN = PORT_DISTANCE + 1;

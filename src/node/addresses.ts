@@ -1,11 +1,12 @@
 /** The addresses on which a broker listens, and those at which clients and other brokers reach it. */
 import { createServer, isIP } from "node:net";
 import { hostOf, isWildcard, portOf } from "../base/address.js";
+import type { AddressByProtocol } from "../base/cluster/listener-addresses.js";
 import { QuireError } from "../base/errors.js";
 import { type NodeId, nodeId } from "../base/ids.js";
 import type { FoundingPeer } from "../cluster/formation/peer-list.js";
 import type { BrokerInfo } from "../cluster/view.js";
-import type { ProtocolName } from "../config/listeners.js";
+import { type ConfiguredListener, listenersOn, type ProtocolName } from "../config/listeners.js";
 import type { Config } from "../config/settings.js";
 import type { BrokerPorts } from "./broker-ports.js";
 
@@ -30,6 +31,11 @@ export interface Addresses {
 export async function resolveAddresses(config: Config, freeAddress: BrokerPorts["freeAddress"]): Promise<Addresses> {
   const listen = await freeAddress("listen", config.listen);
   const peerListen = await freeAddress("peerListen", config.peerListen);
+  const listeners: ListenerAddresses[] = [];
+  for (const { name, listen: wanted, advertise } of listenersOn(config)) {
+    const free = await freeAddress(`${name}.listen`, wanted);
+    listeners.push({ name, listen: free, advertise: advertisedAddress(config, { listen: free, advertise }) });
+  }
   const listed = config.peers.find((peer) => peer.nodeId === config.nodeId)?.address;
   const peerAdvertise = config.peerAdvertise || listed || peerListen;
   const self: NodeId = nodeId(config.nodeId);
@@ -40,15 +46,17 @@ export async function resolveAddresses(config: Config, freeAddress: BrokerPorts[
     peerListen,
     advertise: config.advertise || listen,
     peerAdvertise,
-    listeners: config.kafka.listen === "off" ? [] : [kafkaAddresses(config, await freeAddress("kafka.listen", config.kafka.listen))],
+    listeners,
     founders: alone ? [{ nodeId: self, peerAddress: peerAdvertise }] : founders,
   };
 }
 
-export function kafkaAddresses(config: Config, listen: string): ListenerAddresses {
-  const reachable = isWildcard(listen) ? `${hostOf(config.advertise || config.listen)}:${portOf(listen)}` : listen;
-  return { name: "kafka", listen, advertise: config.kafka.advertise || reachable };
-}
+/** Returns the address at which clients reach a listener. */
+export const advertisedAddress = (config: Config, { listen, advertise }: Pick<ConfiguredListener, "listen" | "advertise">): string =>
+  advertise || (isWildcard(listen) ? `${hostOf(config.advertise || config.listen)}:${portOf(listen)}` : listen);
+
+export const advertisedBy = (listeners: readonly ListenerAddresses[]): AddressByProtocol =>
+  Object.fromEntries(listeners.map(({ name, advertise }) => [name, advertise]));
 
 export const brokerInfoOf = (config: Config, incarnation: string, { advertise, peerAdvertise }: Addresses): BrokerInfo => ({
   nodeId: nodeId(config.nodeId),

@@ -1,3 +1,4 @@
+import { hasListeners } from "../base/cluster/listener-addresses.js";
 import { countdown, ownCall } from "../base/call-context.js";
 import { METADATA_REPLICA_SET, type NodeId } from "../base/ids.js";
 import { Compactor } from "../broker/compaction/compactor.js";
@@ -19,6 +20,7 @@ import type { LocalReplicaManager } from "../replica/replica-manager.js";
 import type { Routing } from "../routing/routing.js";
 import { transferLeader } from "../routing/topics.js";
 import type { Snapshot } from "../statistics/snapshot.js";
+import { advertisedBy } from "./addresses.js";
 import type { BrokerContext } from "./broker-context.js";
 import { callTimingOf } from "./call-timing.js";
 import { createAutoBalancer } from "./create-auto-balancer.js";
@@ -63,13 +65,10 @@ export class BackgroundJobs {
 }
 
 /** Creates the job that keeps this broker's addresses and rack in the cluster metadata up to date. */
-function createRegistration(
-  { self, listeners: [kafka], config, formationPeers, ports, logger, fatal }: BrokerContext,
-  { view }: BackgroundJobsParts,
-): Registration {
+function createRegistration({ self, listeners, config, formationPeers, ports, logger, fatal }: BrokerContext, { view }: BackgroundJobsParts): Registration {
   return new Registration({
-    // The founding record never has the Kafka address, because founders may run an earlier release.
-    self: { ...self, ...(kafka !== undefined && { kafkaAddress: kafka.advertise }) },
+    // The founding record never has the addresses of listeners, because founders may run an earlier release.
+    self: { ...self, ...hasListeners(advertisedBy(listeners)) },
     view,
     // This broker's own peer server passes the request to the controller, which may be this broker.
     register: (broker) => formationPeers.register(self.peerAddress, broker),

@@ -1,3 +1,4 @@
+import { addressFields } from "../base/cluster/listener-addresses.js";
 import { METADATA_REPLICA_SET, type NodeId } from "../base/ids.js";
 import { GroupCoordinator } from "../broker/groups/group-coordinator.js";
 import type { QueueCluster } from "../broker/queues/queues-port.js";
@@ -14,6 +15,7 @@ import { queueCluster } from "../routing/queues/queue-cluster.js";
 import type { Routing } from "../routing/routing.js";
 import { answerEach, ownAskLeaders } from "../routing/transactions/peer-requests.js";
 import type { LogSettings } from "../storage/log.js";
+import { advertisedBy } from "./addresses.js";
 import { announceDiskRoom } from "./announce-disk-room.js";
 import { BackgroundJobs } from "./background-jobs.js";
 import type { BrokerContext } from "./broker-context.js";
@@ -123,7 +125,7 @@ export class BrokerNode {
     const addresses = {
       address: self.address,
       peerAddress: self.peerAddress,
-      ...Object.fromEntries(listeners.map(({ name, advertise }) => [`${name}Address`, advertise])),
+      ...addressFields(advertisedBy(listeners)),
     };
     logger.info({ nodeId: self.nodeId, clusterId: membership.founding.clusterId, ...addresses }, "serving");
   }

@@ -1,4 +1,5 @@
 import { refuse } from "../client/options/option-checks.js";
+import { isListenerAddress } from "../config/listeners.js";
 import { resolve } from "../config/resolve.js";
 import { type Config, flagOf, type SettingName, settingNames } from "../config/settings.js";
 
@@ -17,7 +18,7 @@ const DEFAULTS: Partial<Record<SettingName, string>> = {
 };
 
 /** Settings that name a broker, or need real files or ports. */
-const FIXED = /^(nodeId|dataFolder|listen|advertise|peerListen|peerAdvertise|peers|join|kafka\.(listen|advertise)|(tls|http|audit)\..*)$/;
+const FIXED = /^(nodeId|dataFolder|listen|advertise|peerListen|peerAdvertise|peers|join|(tls|http|audit)\..*)$/;
 
 /** The top-level domain `invalid` never resolves, so these names cannot reach a real host (RFC 2606). */
 export const hostOf = (nodeId: number): string => `broker-${nodeId}.invalid`;
@@ -27,7 +28,7 @@ export function brokerConfigs(brokers: number, settings: object): Config[] {
   const file = { name: "settings", origin: "option settings", content: settings };
   const ids = Array.from({ length: brokers }, (_, at) => at + 1);
   const given = namesIn(settings);
-  const fixed = given.find((name) => FIXED.test(name));
+  const fixed = given.find((name) => FIXED.test(name) || isListenerAddress(name));
   if (fixed !== undefined)
     refuse("settings", `settings has ${fixed}, which a test cluster cannot use: it names its brokers itself, and has no files and ports`);
   const defaults = settingNames.filter((name) => name in DEFAULTS && !given.includes(name)).map((name) => [flagOf(name), DEFAULTS[name]]);

@@ -28,7 +28,7 @@ export class TestCluster implements AsyncDisposable {
 
   static async start({ brokers = 3, flags = [], flagsOf = () => [], http = false, kafka = false }: ClusterOptions = {}): Promise<TestCluster> {
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), "quire-test-"));
-    return new TestCluster(folder, await LocalCluster.start({ folder, brokers, flags, flagsOf, http, ...(kafka && { kafkaPortBase: "free" }) }));
+    return new TestCluster(folder, await LocalCluster.start({ folder, brokers, flags, flagsOf, http, ...(kafka && { listenerPortBases: { kafka: "free" } }) }));
   }
 
   get addresses(): string[] {
@@ -42,7 +42,7 @@ export class TestCluster implements AsyncDisposable {
 
   /** The addresses for Kafka's clients, in the order of the node ids. Empty without `kafka`. */
   get kafkaAddresses(): readonly string[] {
-    return this.#local.kafkaAddresses;
+    return this.#local.listenerAddresses("kafka");
   }
 
   /** The founders, then the brokers that joined later. */

@@ -33,7 +33,7 @@ tls:
 administrator: admin
 
 # Further settings of the brokers, as in quire.yaml: { topics: { retentionMs: 30d } }. A change restarts them one at a time.
-# { kafka: { listen: "0.0.0.0:9092" } } adds a port for Kafka's clients to the brokers and the services.
+# A listener, such as { kafka: { listen: "0.0.0.0:9092" } }, adds its port to the brokers and the services.
 settings: {}
 # Further environment variables, in the form of Kubernetes.
 env: []

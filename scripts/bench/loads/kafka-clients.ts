@@ -87,10 +87,10 @@ async function warmUpJava(setup: Setup, load: JavaLoad, { addresses, meter, onTo
 export const onQuire =
   (load: JavaLoad): Load =>
   async (setup) => {
-    const cluster = await startCluster(setup, { kafkaPortBase: "free" });
+    const cluster = await startCluster(setup, { listenerPortBases: { kafka: "free" } });
     // No setting of a Kafka client turns off Quire's syncs.
     const onTopic = (name: string) => cluster.quire.topic(name).update({ settings: { flush: setup.fsync ? "batch" : "interval" } });
-    return await warmUpJava(setup, load, { addresses: cluster.local.kafkaAddresses, meter: cluster.meter("record"), onTopic });
+    return await warmUpJava(setup, load, { addresses: cluster.local.listenerAddresses("kafka"), meter: cluster.meter("record"), onTopic });
   };
 
 export const onKafka =

@@ -12,7 +12,7 @@ import { paragraph, plural, print, printJson, printMessage, table } from "../out
 import { showProgressBar } from "../output/progress-bar.js";
 import { changesUnderWay } from "../status/changes-under-way.js";
 import { isComplete, isUnreported, metadataNote, missingInCluster } from "../status/incomplete-replicas.js";
-import { kafkaAdvice } from "../status/kafka-advice.js";
+import { listenerAdvice, servedProtocols } from "../status/listener-status.js";
 import { type SecurityWarning, securityWarnings, warningLine } from "../status/security-warnings.js";
 import { untilComplete } from "../status/until-complete.js";
 import { upgradeAdvice } from "../status/upgrade-advice.js";
@@ -119,22 +119,33 @@ function statusText(cluster: Status): string {
   const missing = missingInCluster(cluster);
   const changes = changesUnderWay(cluster);
   const upgrade = upgradeAdvice(cluster);
-  const hasKafka = brokers.some(({ kafkaAddress }) => kafkaAddress !== undefined);
+  const protocols = servedProtocols(brokers);
   const hasMachines = brokers.some(({ machine }) => machine !== undefined);
   return [
     `Cluster ${clusterId}: ${plural(topics, "topic")}, ${plural(partitions, "partition")}, feature level ${featureLevel}`,
     ...[...missing, ...metadataNote(cluster), missing.length === 0 ? COMPLETE : isUnreported(cluster) ? UNREPORTED : INCOMPLETE].map(paragraph),
     ...(changes.length === 0 ? [] : ["", ...changes.map(paragraph)]),
     ...(upgrade.length === 0 ? [] : ["", ...upgrade.map(paragraph)]),
-    ...kafkaAdvice(brokers).flatMap((advice) => ["", paragraph(advice)]),
+    ...listenerAdvice(cluster).flatMap((advice) => ["", paragraph(advice)]),
     ...(warnings.length === 0 ? [] : ["", ...warnings.map(warningLine).map(paragraph)]),
     "",
     table(
-      ["BROKER", "CLIENTS", ...(hasKafka ? ["KAFKA"] : []), "BROKERS", ...(hasMachines ? ["MACHINE"] : []), "RACK", "STATE", "REPLICAS", "LEADS", ""],
-      brokers.map(({ nodeId, address, kafkaAddress, peerAddress, machine, rack, alive, state, replicas, leaders }) => [
+      [
+        "BROKER",
+        "CLIENTS",
+        ...protocols.map((name) => name.toUpperCase()),
+        "BROKERS",
+        ...(hasMachines ? ["MACHINE"] : []),
+        "RACK",
+        "STATE",
+        "REPLICAS",
+        "LEADS",
+        "",
+      ],
+      brokers.map(({ nodeId, address, listeners, peerAddress, machine, rack, alive, state, replicas, leaders }) => [
         nodeId,
         address,
-        ...(hasKafka ? [kafkaAddress ?? "-"] : []),
+        ...protocols.map((name) => listeners?.[name] ?? "-"),
         peerAddress,
         ...(hasMachines ? [machine ?? "-"] : []),
         rack || "-",

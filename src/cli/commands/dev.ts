@@ -1,15 +1,17 @@
 import { resolve } from "node:path";
+import { addressFields } from "../../base/cluster/listener-addresses.js";
 import { systemClock } from "../../base/system-ports.js";
-import { variableOf } from "../../config/settings.js";
+import { clientsOf, type ListenerRow, listeners } from "../../config/listeners.js";
 import type { BrokerProcess } from "../../local-cluster/broker-process.js";
-import { LocalCluster, type LocalClusterOptions } from "../../local-cluster/local-cluster.js";
-import { checkPortBase, KAFKA_PORT_BASE, PORT_BASE } from "../../local-cluster/port-base.js";
+import { LocalCluster } from "../../local-cluster/local-cluster.js";
+import { checkPortBase, PORT_BASE } from "../../local-cluster/port-base.js";
 import { readProfile } from "../access/profile.js";
 import { command } from "../command-line/command.js";
 import { onStopSignal, surviveClosedOutput } from "../command-line/signals.js";
 import { type DevConsole, startDevConsole } from "../local/dev-console.js";
-import { openFlags } from "../local/open-settings.js";
+import { devListeners } from "../local/dev-listeners.js";
 import { warningText } from "../local/warning-text.js";
+import { chosenListeners, listenerOptions } from "../options/listener-options.js";
 import { plural, print, printJson, printMessage, table } from "../output/print.js";
 import { untilClusterComplete } from "../status/until-complete.js";
 
@@ -27,19 +29,19 @@ export const devCommand = command({
       default: PORT_BASE,
       describe: "First of three ports for clients; the ports for brokers are 100 higher, and those for HTTP 100 lower",
     },
-    kafka: { type: "boolean", default: false, describe: `Also serve Kafka's clients, on ports ${KAFKA_PORT_BASE} to ${KAFKA_PORT_BASE + BROKERS - 1}` },
-    "kafka-port-base": { type: "number", requiresArg: true, describe: "First of three other ports for Kafka's clients; implies --kafka" },
+    ...listenerOptions({ usual: (port) => `on ports ${port} to ${port + BROKERS - 1}`, other: "First of three other ports" }),
     json: { type: "boolean", default: false, describe: "Print the addresses as JSON when the cluster is ready, for programs" },
     verbose: { type: "boolean", default: false, describe: "Show the whole log of each broker, not only warnings and errors" },
   },
   examples: [
     ["$0 dev", "three brokers with their data in ./.quire"],
-    ["$0 dev --kafka", "the same, for Kafka's clients too; missing topics are created for them"],
+    ...listeners.map((row) => [`$0 dev --${row.name}`, `the same, for ${clientsOf(row)} too${row.dev === undefined ? "" : `; ${row.dev.effect}`}`] as const),
     ["$0 dev --data /tmp/try --port-base 19701", "another cluster at the same time"],
   ],
   async run(args) {
     surviveClosedOutput();
     const portBase = checkPortBase(args["port-base"]);
+    const served = chosenListeners(args);
     const folder = resolve(args.data);
     const startMs = systemClock.monotonicMs();
     const stop = stopRequest();
@@ -57,7 +59,7 @@ export const devCommand = command({
       brokers: BROKERS,
       portBase,
       http: true,
-      ...kafkaAndFlags(args["kafka-port-base"] ?? (args.kafka ? KAFKA_PORT_BASE : undefined)),
+      ...devListeners(served, process.env),
       onLine: (nodeId, line) => {
         const text = args.verbose ? line : warningText(line);
         if (text !== undefined) printMessage(`broker ${nodeId}: ${text}`);
@@ -75,7 +77,7 @@ export const devCommand = command({
       if (stop.signal.aborted) return;
       devConsole = await startDevConsole(cluster);
       const report = args.json ? printReady : (ready: Ready): void => reportReady(ready, hasOtherDefault);
-      report({ cluster, folder, tookMs: systemClock.monotonicMs() - startMs, consoleUrl: devConsole.url });
+      report({ cluster, served, folder, tookMs: systemClock.monotonicMs() - startMs, consoleUrl: devConsole.url });
       // The console can start the brokers again, even after all of them have ended.
       await stop.requested;
     } finally {
@@ -86,13 +88,6 @@ export const devCommand = command({
     }
   },
 });
-
-/** Kafka creates missing topics by default, and its tutorials rely on that. */
-function kafkaAndFlags(portBase: number | undefined): Pick<LocalClusterOptions, "kafkaPortBase" | "flags"> {
-  if (portBase === undefined) return { flags: openFlags(process.env) };
-  const creation = variableOf("kafka.autoCreateTopics") in process.env ? [] : ["--kafka-auto-create-topics=true"];
-  return { kafkaPortBase: checkPortBase(portBase, "--kafka-port-base"), flags: [...openFlags(process.env, { kafka: true }), ...creation] };
-}
 
 /**
  * Returns an `AbortSignal` and a promise. At the first stop signal, such as Ctrl-C, the `AbortSignal` is aborted and
@@ -112,6 +107,7 @@ function stopRequest(): { readonly signal: AbortSignal; readonly requested: Prom
 
 interface Ready {
   readonly cluster: LocalCluster;
+  readonly served: readonly ListenerRow[];
   readonly folder: string;
   readonly tookMs: number;
   readonly consoleUrl: string;
@@ -122,10 +118,10 @@ const printReady = ({ cluster, folder, consoleUrl }: Ready): void =>
   printJson({
     consoleUrl,
     folder,
-    brokers: cluster.brokers.map(({ nodeId, address, pid }, at) => ({ nodeId, address, kafkaAddress: cluster.kafkaAddresses[at], pid })),
+    brokers: cluster.brokers.map(({ nodeId, address, pid }) => ({ nodeId, address, ...addressFields(cluster.listenersOf(nodeId)), pid })),
   });
 
-function reportReady({ cluster, folder, tookMs, consoleUrl }: Ready, hasOtherDefault: boolean): void {
+function reportReady({ cluster, served, folder, tookMs, consoleUrl }: Ready, hasOtherDefault: boolean): void {
   const [address = ""] = cluster.addresses;
   const flag = address.endsWith(`:${PORT_BASE}`) && !hasOtherDefault ? "" : ` --brokers ${address}`;
   print(`Quire is running: ${plural(cluster.brokers.length, "broker")}, ready after ${(tookMs / 1000).toFixed(1)} s.\n`);
@@ -137,12 +133,11 @@ function reportReady({ cluster, folder, tookMs, consoleUrl }: Ready, hasOtherDef
   quire consume numbers --count 10${flag}
   quire top${flag}
 `);
-  const kafka = cluster.kafkaAddresses;
-  if (kafka.length > 0) print(`Kafka's clients connect with bootstrap.servers=${kafka.join(",")}\n`);
+  for (const listener of served) print(`${clientsOf(listener)} connect with ${listener.connectWith(cluster.listenerAddresses(listener.name))}\n`);
   print(
     table(
-      ["BROKER", "CLIENTS", ...(kafka.length > 0 ? ["KAFKA"] : []), "PROCESS"],
-      cluster.brokers.map((broker, at) => [broker.nodeId, broker.address, ...kafka.slice(at, at + 1), broker.pid]),
+      ["BROKER", "CLIENTS", ...served.map(({ name }) => name.toUpperCase()), "PROCESS"],
+      cluster.brokers.map(({ nodeId, address, pid }) => [nodeId, address, ...Object.values(cluster.listenersOf(nodeId)), pid]),
     ),
   );
   print(`\nData and logs: ${folder}\nCtrl-C stops the cluster.`);

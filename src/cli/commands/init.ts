@@ -5,6 +5,7 @@ import { command } from "../command-line/command.js";
 import { planCluster } from "../init/cluster-plan.js";
 import { nextSteps } from "../init/next-steps.js";
 import { writeCluster } from "../init/write-cluster.js";
+import { chosenListeners, listenerOptions } from "../options/listener-options.js";
 import { jsonOption } from "../options/shared-options.js";
 import { print, printJson } from "../output/print.js";
 
@@ -21,6 +22,7 @@ export const initCommand = command({
       default: PORT_BASE,
       describe: "Port for clients, on localhost the first of three; the ports for brokers are 100 higher, and those for HTTP 100 lower",
     },
+    ...listenerOptions({ usual: (port) => `on port ${port}; on localhost, that is the first of three`, other: "Another port" }),
     ...jsonOption,
   },
   examples: [
@@ -29,7 +31,7 @@ export const initCommand = command({
   ],
   async run(args) {
     const { hosts, folder: root, admin: administrator } = args;
-    const plan = planCluster({ hosts, root, portBase: checkPortBase(args["port-base"]) });
+    const plan = planCluster({ hosts, root, portBase: checkPortBase(args["port-base"]), listeners: chosenListeners(args) });
     const { files, profile } = await writeCluster(plan, { root, administrator });
     if (args.json) printJson({ files, profile });
     else print(`${writtenTable(files)}\n\nNext steps:\n\n${nextSteps(plan, { root, profile, administrator })}`);

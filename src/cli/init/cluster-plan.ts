@@ -3,10 +3,12 @@ import { isIP } from "node:net";
 import { join, resolve } from "node:path";
 import { isLoopbackHost } from "../../base/address.js";
 import { QuireError } from "../../base/errors.js";
+import type { ListenerRow } from "../../config/listeners.js";
 import { PORT_DISTANCE } from "../../local-cluster/port-base.js";
 import type { Holder } from "../certs/certificate.js";
 import { holderFiles } from "../certs/certificate-folder.js";
 import { brokerHolder, checkHost } from "../certs/certificate-options.js";
+import type { ChosenListener } from "../options/listener-options.js";
 
 const BROKERS = 3;
 /** The folders that deploy/quire.service expects or creates. */
@@ -22,6 +24,7 @@ export interface BrokerPlan {
   /** The host on which the broker listens. */
   readonly listenHost: string;
   readonly ports: { readonly client: number; readonly peer: number; readonly http: number };
+  readonly listeners: readonly (ListenerRow & { readonly port: number })[];
   /** The folder into which `quire init` writes the broker's files. */
   readonly folder: string;
   /** The folder in which the running broker finds them. */
@@ -36,8 +39,15 @@ export interface ClusterPlan {
   readonly brokers: readonly BrokerPlan[];
 }
 
+interface Wishes {
+  readonly hosts: readonly string[];
+  readonly root: string;
+  readonly portBase: number;
+  readonly listeners: readonly ChosenListener[];
+}
+
 /** @throws QuireError INVALID_FIELD unless `hosts` are three different machines, or all this machine */
-export function planCluster({ hosts: given, root, portBase }: { hosts: readonly string[]; root: string; portBase: number }): ClusterPlan {
+export function planCluster({ hosts: given, root, portBase, listeners: chosen }: Wishes): ClusterPlan {
   if (given.length !== BROKERS) {
     throw new QuireError("INVALID_FIELD", `give ${BROKERS} hosts, not ${given.length}; to try it on this machine: quire init localhost localhost localhost`);
   }
@@ -51,8 +61,10 @@ export function planCluster({ hosts: given, root, portBase }: { hosts: readonly 
     const nodeId = at + 1;
     const holder = brokerHolder(nodeId, isLocal ? [host, "localhost", "127.0.0.1"] : [host]);
     const { folder } = holderFiles(root, holder);
-    const client = portBase + (isLocal ? at : 0);
-    const common = { nodeId, holder, host, folder, ports: { client, peer: client + PORT_DISTANCE, http: client - PORT_DISTANCE } };
+    const shift = isLocal ? at : 0;
+    const client = portBase + shift;
+    const listeners = chosen.map((listener) => ({ ...listener, port: listener.portBase + shift }));
+    const common = { nodeId, holder, host, folder, listeners, ports: { client, peer: client + PORT_DISTANCE, http: client - PORT_DISTANCE } };
     if (isLocal)
       return { ...common, listenHost: host, settingsFolder: resolve(folder), dataFolder: resolve(folder, "data"), auditFile: resolve(folder, "audit.log") };
     const listenHost = host.startsWith("[") ? "[::]" : "0.0.0.0";

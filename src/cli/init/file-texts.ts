@@ -1,14 +1,20 @@
 /** The texts of the files that `quire init` writes beside the certificates. */
 import { readFileSync } from "node:fs";
 import { stringify } from "yaml";
+import { clientsOf } from "../../config/listeners.js";
 import type { BrokerPlan, ClusterPlan } from "./cluster-plan.js";
 
 /** Quotes a value where YAML would misread it, such as an IPv6 address or a user named `true`. */
 const scalar = (value: string): string => stringify(value, { lineWidth: 0, blockQuote: false }).trimEnd();
 
 export function settingsText(broker: BrokerPlan, { brokers }: ClusterPlan, administrator: string): string {
-  const { nodeId, host, listenHost, ports, settingsFolder, dataFolder, auditFile } = broker;
+  const { nodeId, host, listenHost, ports, listeners, settingsFolder, dataFolder, auditFile } = broker;
   const file = (name: string): string => scalar(`${settingsFolder}/${name}`);
+  const section = (listener: BrokerPlan["listeners"][number]): string => `
+# The port for ${clientsOf(listener)}, with the same certificate and logins.
+${listener.name}:
+  listen: ${scalar(`${listenHost}:${listener.port}`)}
+`;
   return `# Settings of broker ${nodeId}; \`quire config --config quire.yaml\` checks them and lists all others.
 nodeId: ${nodeId} # never changes
 dataFolder: ${scalar(dataFolder)}
@@ -24,7 +30,7 @@ ${brokers.map((peer) => `  - ${scalar(`${peer.nodeId}@${peer.host}:${peer.ports.
 # The console, metrics and probes, over HTTPS. Only the probes need no login.
 http:
   listen: ${scalar(`${listenHost}:${ports.http}`)}
-
+${listeners.map(section).join("")}
 # The broker reloads these files when they change. \`quire certs renew\` makes new ones.
 tls:
   certFile: ${file("broker.crt")}

@@ -1,4 +1,5 @@
 import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
+import { hasListeners, listenersIn } from "../../base/cluster/listener-addresses.js";
 import { conditionOfNumber, type ReplicaCondition } from "../../base/cluster/replica-condition.js";
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import type { BrokerDescription as BrokerMessage, DescribeClusterResponse, ReplicaStateMessage } from "../../wire/messages/admin-messages.js";
@@ -28,6 +29,8 @@ export interface BrokerDescription {
   readonly peerAddress: string;
   /** The address for Kafka's clients (`host:port`). Missing if the broker does not serve them. */
   readonly kafkaAddress?: string;
+  /** The addresses for the clients of other protocols (`host:port`), by the name of the protocol, such as `kafka`. Missing if the broker serves none. */
+  readonly listeners?: Readonly<Record<string, string>>;
   readonly rack: string;
   /** The name of the machine, which is the same for brokers that fail together. Missing if no broker of the cluster names a machine. */
   readonly machine?: string;
@@ -112,6 +115,7 @@ function brokerDescription(broker: BrokerMessage): BrokerDescription {
   return {
     ...{ nodeId, address, peerAddress, rack, alive, incarnation, replicas, leaders },
     ...(broker.kafkaAddress && { kafkaAddress: broker.kafkaAddress }),
+    ...hasListeners(listenersIn(broker)),
     ...(broker.machine && { machine: broker.machine }),
     state: brokerStateOfNumber(broker.state) ?? "active",
     ...(incompleteReplicas !== undefined && { incompleteReplicas }),

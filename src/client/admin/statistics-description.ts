@@ -1,4 +1,5 @@
 import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
+import { hasListeners } from "../../base/cluster/listener-addresses.js";
 import {
   type BrokerStatisticsMessage,
   type GetClusterStatisticsResponse,
@@ -32,6 +33,8 @@ export interface BrokerStatistics {
   readonly nodeId: number;
   /** The address for clients (`host:port`). */
   readonly address: string;
+  /** The addresses for the clients of other protocols (`host:port`), by the name of the protocol, such as `kafka`. Missing if the broker serves none. */
+  readonly listeners?: Readonly<Record<string, string>>;
   /** Whether the broker is connected to the broker that answered the request, or is that broker itself. */
   readonly alive: boolean;
   /** `active`, `drained` or `leaving`. */
@@ -272,6 +275,7 @@ function brokerStatistics(message: BrokerStatisticsMessage): BrokerStatistics {
   return {
     nodeId,
     address,
+    ...hasListeners(message.listeners),
     alive,
     state: brokerStateOfNumber(message.state) ?? "active",
     httpAddress: orUndefined(message.httpAddress),

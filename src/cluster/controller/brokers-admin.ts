@@ -1,6 +1,7 @@
 import { Slots } from "../../base/algorithms/slots.js";
+import { encodeListeners, hasListeners, PROTOCOL_NAME, storedListeners } from "../../base/cluster/listener-addresses.js";
 import { QuireError } from "../../base/errors.js";
-import { DOMAIN_CHECK_LEVEL, KAFKA_LEVEL, MACHINES_LEVEL, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, OPERATIONS_LEVEL } from "../../base/feature-level.js";
+import { DOMAIN_CHECK_LEVEL, MACHINES_LEVEL, NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import type { NodeId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import { operationsNotEnabled } from "../../base/refusals.js";
@@ -107,7 +108,7 @@ async function register(leader: MetadataLeader, { view, logger }: Options, broke
   if (former === undefined && broker.machine !== undefined && view.featureLevel < MACHINES_LEVEL) throw machinesNotEnabled(broker.nodeId, view.featureLevel);
   const registration = await leader.propose({
     kind: "register-broker",
-    broker: atLevel(broker, view.featureLevel),
+    broker: encodeListeners(atLevel(broker, view.featureLevel)),
     ...(view.featureLevel > OLDEST_FEATURE_LEVEL && { featureLevel: view.featureLevel }),
   });
   logger.info({ nodeId: broker.nodeId, incarnation: broker.incarnation, former: former?.incarnation, ...registration }, "broker registered");
@@ -115,9 +116,9 @@ async function register(leader: MetadataLeader, { view, logger }: Options, broke
 }
 
 /** Leaves out the fields that the metadata does not store at this feature level. */
-const atLevel = ({ kafkaAddress, machine, ...broker }: BrokerInfo, featureLevel: number): BrokerInfo => ({
+const atLevel = ({ listeners = {}, machine, ...broker }: BrokerInfo, featureLevel: number): BrokerInfo => ({
   ...broker,
-  ...(kafkaAddress !== undefined && featureLevel >= KAFKA_LEVEL && { kafkaAddress }),
+  ...hasListeners(storedListeners(listeners, featureLevel)),
   ...(machine !== undefined && featureLevel >= MACHINES_LEVEL && { machine }),
 });
 
@@ -174,11 +175,15 @@ function checkBroker(broker: BrokerInfo): void {
   };
   if (!Number.isInteger(broker.nodeId) || broker.nodeId < 1 || broker.nodeId > limits.nodeIdMax)
     refuse("node_id", `is ${broker.nodeId}; it must be a whole number from 1 to ${limits.nodeIdMax}`);
+  const listeners = Object.entries(broker.listeners ?? {});
+  if (listeners.length > limits.listenersPerBroker) refuse("listeners", `has ${listeners.length} entries; the limit is ${limits.listenersPerBroker}`);
+  // The controller stores a protocol that it does not know, because the broker may run a newer release.
+  if (!listeners.every(([name]) => PROTOCOL_NAME.test(name))) refuse("listeners", "has a name that is not 1 to 15 lower-case letters and digits");
   for (const [field, text, min] of [
     ["incarnation", broker.incarnation, 1],
     ["address", broker.address, 3],
     ["peer_address", broker.peerAddress, 3],
-    ["kafka_address", broker.kafkaAddress ?? "", 0],
+    ...listeners.map(([name, address]) => [`listeners.${name}`, address, 3] as const),
     ["rack", broker.rack, 0],
     ["machine", broker.machine ?? "", 0],
   ] as const) {

@@ -1,5 +1,6 @@
+import { type AddressByProtocol, addressFields, storedListeners } from "../../base/cluster/listener-addresses.js";
 import { type QuireError, toQuireError } from "../../base/errors.js";
-import { KAFKA_LEVEL, MACHINES_LEVEL } from "../../base/feature-level.js";
+import { MACHINES_LEVEL } from "../../base/feature-level.js";
 import type { Clock, Logger, Timer } from "../../base/ports.js";
 import type { BrokerInfo, ClusterView } from "../view.js";
 
@@ -63,9 +64,9 @@ export class Registration {
     if (this.#busy || this.#timer !== undefined) return;
     const known = view.broker(self.nodeId);
     if (known === undefined || known.incarnation !== self.incarnation) return;
-    const hasKafkaAddress = view.featureLevel < KAFKA_LEVEL || known.kafkaAddress === self.kafkaAddress;
+    const hasListeners = areEqual(known.listeners ?? {}, storedListeners(self.listeners ?? {}, view.featureLevel));
     const hasMachine = view.featureLevel < MACHINES_LEVEL || known.machine === self.machine;
-    if (known.address === self.address && known.peerAddress === self.peerAddress && known.rack === self.rack && hasKafkaAddress && hasMachine) {
+    if (known.address === self.address && known.peerAddress === self.peerAddress && known.rack === self.rack && hasListeners && hasMachine) {
       this.#retryMs = RETRY_MS_MIN;
       return;
     }
@@ -94,7 +95,7 @@ export class Registration {
     try {
       await register(self);
       logger.info(
-        { address: self.address, peerAddress: self.peerAddress, kafkaAddress: self.kafkaAddress, rack: self.rack, machine: self.machine },
+        { address: self.address, peerAddress: self.peerAddress, ...addressFields(self.listeners), rack: self.rack, machine: self.machine },
         "registered the address of this broker",
       );
     } catch (error) {
@@ -109,3 +110,5 @@ export class Registration {
     this.#retryMs = Math.min(this.#retryMs * 2, RETRY_MS_MAX);
   }
 }
+
+const areEqual = (a: AddressByProtocol, b: AddressByProtocol): boolean => Object.keys({ ...a, ...b }).every((name) => a[name] === b[name]);

@@ -1,3 +1,4 @@
+import { decodeListeners, type EncodedListeners, encodeListeners } from "../../base/cluster/listener-addresses.js";
 import { QuireError } from "../../base/errors.js";
 import { FORMER_FOUNDERS_LEVEL, OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaId } from "../../base/ids.js";
@@ -20,7 +21,7 @@ export interface StoredBroker extends BrokerInfo {
  */
 interface RegisterBroker {
   readonly kind: "register-broker";
-  readonly broker: BrokerInfo;
+  readonly broker: BrokerInfo & EncodedListeners;
   /**
    * The cluster's feature level when the controller checked that the broker supports it. Absent for level 1. The command is refused if the level has been
    * raised since the check.
@@ -50,7 +51,7 @@ interface RemoveBroker {
 }
 
 interface SavedBrokers {
-  readonly brokers: readonly StoredBroker[];
+  readonly brokers: readonly (StoredBroker & EncodedListeners)[];
   readonly retired: readonly (readonly [string, NodeId])[];
   /** Absent while the founders are the voters. This is always so below `OPERATIONS_LEVEL`. */
   readonly voters?: readonly NodeId[];
@@ -80,7 +81,8 @@ export class Brokers implements MetadataSection {
   }
 
   readonly commands = {
-    "register-broker": ({ broker, featureLevel = OLDEST_FEATURE_LEVEL }: RegisterBroker, context: ApplyContext): Applied<BrokerRegistration> => {
+    "register-broker": ({ broker: encoded, featureLevel = OLDEST_FEATURE_LEVEL }: RegisterBroker, context: ApplyContext): Applied<BrokerRegistration> => {
+      const broker = decodeListeners(encoded);
       const former = this.#brokers.get(broker.nodeId);
       this.#checkIncarnation(broker);
       if (featureLevel < context.sections.featureLevel.level) throw raisedMeanwhile(broker.nodeId);
@@ -120,7 +122,7 @@ export class Brokers implements MetadataSection {
 
   save(): SavedBrokers {
     return {
-      brokers: [...this.#brokers.values()],
+      brokers: [...this.#brokers.values()].map(encodeListeners),
       retired: [...this.#retired],
       ...(this.#voters !== undefined && { voters: this.#voters }),
       ...(this.#removed.size > 0 && { removed: [...this.#removed] }),
@@ -130,7 +132,7 @@ export class Brokers implements MetadataSection {
 
   restore({ brokers, retired, voters, removed = [], formerFounders }: SavedBrokers): void {
     this.#brokers.clear();
-    for (const broker of brokers) this.#brokers.set(broker.nodeId, broker);
+    for (const broker of brokers) this.#brokers.set(broker.nodeId, decodeListeners(broker));
     for (const [incarnation, nodeId] of retired) this.#retired.set(incarnation, nodeId);
     for (const incarnation of removed) this.#removed.add(incarnation);
     this.#voters = voters;
@@ -211,8 +213,8 @@ export class Brokers implements MetadataSection {
   }
 }
 
-/** A registration without a Kafka address or a machine removes the former one. */
-const withoutOptional = ({ kafkaAddress: _kafkaAddress, machine: _machine, ...broker }: StoredBroker): StoredBroker => broker;
+/** A registration without listeners or a machine removes the former ones. */
+const withoutOptional = ({ listeners: _listeners, machine: _machine, ...broker }: StoredBroker): StoredBroker => broker;
 
 const changedMeanwhile = (nodeId: NodeId): QuireError =>
   new QuireError("CONFLICT", `the state or the duties of broker ${nodeId} changed at the same time; try again`, { retryAfterMs: 100 });

@@ -33,7 +33,7 @@ export function recoveredBrokers(section: Brokers, { surveys, clusterId, newRepl
     brokers.set(broker.nodeId, { ...broker, incarnation: lostIncarnation(clusterId, broker.nodeId), metadataReplicaId: newReplicaId() });
   }
   for (const { broker, metadataReplicaId } of surveys) {
-    const known = section.all.get(broker.nodeId);
+    const known = saved.brokers.find(({ nodeId }) => nodeId === broker.nodeId);
     // A survivor must not continue to leave, because it may have the only copies.
     const { state: _state, successor: _successor, ...active } = known?.incarnation === broker.incarnation ? known : broker;
     brokers.set(broker.nodeId, { ...active, metadataReplicaId });

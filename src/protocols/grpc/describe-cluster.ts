@@ -1,6 +1,7 @@
 /** Describes the cluster and its topics, with their incomplete replicas. */
 
 import { brokerStateNumber } from "../../base/cluster/broker-state.js";
+import { encodeListeners } from "../../base/cluster/listener-addresses.js";
 import { conditionNumber } from "../../base/cluster/replica-condition.js";
 import { METADATA_REPLICA_SET, type NodeId } from "../../base/ids.js";
 import { allTopics } from "../../cluster/all-topics.js";
@@ -39,11 +40,13 @@ export function describeCluster(view: ClusterView, { incomplete, remainingMs }: 
     clusterId: view.clusterId,
     controllerNodeId: view.controller ?? 0,
     brokers: view.brokers().map(
-      ({ nodeId, address, peerAddress, kafkaAddress = "", rack, incarnation, state, ...broker }): Init<BrokerDescription> => ({
+      ({ nodeId, address, peerAddress, listeners = {}, rack, incarnation, state, ...broker }): Init<BrokerDescription> => ({
         nodeId,
         address,
         peerAddress,
-        kafkaAddress,
+        ...encodeListeners({ listeners }),
+        // Clients get all addresses in the map, and need not know which of them has a field of its own.
+        listeners,
         rack,
         machine: hasMachines ? machineOf({ ...broker, nodeId }) : "",
         alive: view.isAlive(nodeId),

@@ -25,13 +25,13 @@ const TOPIC_NAMES_MAX = 100;
 export const listedTopics = ({ topics }: GroupProgress): readonly string[] => topics.slice(0, TOPIC_NAMES_MAX);
 
 export function brokerMessage({ info, isAlive, report, traffic }: BrokerState): Init<BrokerStatisticsMessage> {
-  const { nodeId, address } = info;
+  const { nodeId, address, listeners } = info;
   const state = brokerStateNumber(info.state ?? "active");
-  if (report === undefined) return { nodeId, address, state, alive: isAlive };
+  if (report === undefined) return { nodeId, address, listeners, state, alive: isAlive };
   const { topics: _topics, groups: _groups, kafkaGroups: _kafka, queues: _queues, followers: _followers, refusesRecords: _refuses, ...rest } = report;
   // Clients get these as problems.
   const { lacksTls: _tls, lacksLogins: _logins, certificates: _certificates, heldSchedules: _held, ...reported } = rest;
-  return { ...reported, nodeId, address, state, alive: isAlive, reported: true, traffic };
+  return { ...reported, nodeId, address, listeners, state, alive: isAlive, reported: true, traffic };
 }
 
 export const problemMessage = (problem: Problem): Init<ProblemMessage> => ({ ...problem, severity: ProblemSeverityCode[severities[problem.kind]] });

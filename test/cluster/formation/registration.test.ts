@@ -85,18 +85,18 @@ test("the Kafka address of a broker is stored when the cluster reaches its featu
       clock: cluster.clock,
       logger: silentLogger,
     });
-  const withKafka = registrationOf({ ...broker(2), address: "moved:9701", kafkaAddress: "moved:9092" });
+  const withKafka = registrationOf({ ...broker(2), address: "moved:9701", listeners: { kafka: "moved:9092" } });
   await cluster.clock.until(() => one.view.broker(node(2))?.address === "moved:9701");
   await cluster.clock.advance(60_000);
-  assert.equal(one.view.broker(node(2))?.kafkaAddress, undefined);
+  assert.equal(one.view.broker(node(2))?.listeners?.["kafka"], undefined);
   assert.equal(cluster.clock.timers, 0);
 
   await one.controller.raiseFeatureLevel();
-  await cluster.clock.until(() => two.view.broker(node(2))?.kafkaAddress === "moved:9092");
+  await cluster.clock.until(() => two.view.broker(node(2))?.listeners?.["kafka"] === "moved:9092");
   withKafka.stop();
 
   const without = registrationOf({ ...broker(2), address: "moved:9701" });
-  await cluster.clock.until(() => one.view.broker(node(2))?.kafkaAddress === undefined);
+  await cluster.clock.until(() => one.view.broker(node(2))?.listeners?.["kafka"] === undefined);
   without.stop();
 });
 

@@ -59,6 +59,19 @@ test("the chart refuses wrong values, and names the remedy", { skip }, async () 
   }
 });
 
+test("each listener that is on gets a port of the brokers and the services, without being known to the chart", { skip }, async () => {
+  const flags = [
+    "--set=settings.kafka.listen=0.0.0.0:9092,settings.pigeon.listen=[::]:7070,settings.owl.listen=off,settings.http.listen=0.0.0.0:80,settings.newCluster=true",
+  ];
+  const objects = parseAllDocuments(await run(template(IMAGE, ...flags))).map((document) => document.toJS());
+  const ports: { name: string; port?: number; containerPort?: number }[][] = [
+    ...objects.filter((object) => object?.kind === "Service").map(({ spec }) => spec.ports),
+    objects.find((object) => object?.kind === "StatefulSet").spec.template.spec.containers[0].ports,
+  ];
+  const added = ports.map((list) => list.map(({ name, port, containerPort }) => `${name} ${port ?? containerPort}`).filter((port) => !/ 9[678]01$/.test(port)));
+  assert.deepEqual(added, Array(3).fill(["kafka 9092", "pigeon 7070"]));
+});
+
 test("further settings add to those of the chart, and cannot turn logins off", { skip }, async () => {
   const { data } = await rendered("ConfigMap", "--set=settings.auth.mode=off,settings.auth.administrators={ada},settings.http.hosts={quire.example}");
   const { auth, http, security } = parse(data["quire.yaml"]);

@@ -108,9 +108,15 @@ securityContext:
 {{- mergeOverwrite (deepCopy .Values.settings) $own | toYaml -}}
 {{- end }}
 
-{{/* The port for Kafka's clients. Empty unless settings.kafka.listen is set. */}}
-{{- define "quire.kafkaPort" -}}
-{{- regexFind "[0-9]+$" (dig "kafka" "listen" "" .Values.settings | toString) -}}
+{{/* The port of each listener that is on, by its name, as JSON. Apart from http, every section of the settings that has `listen` is a listener. */}}
+{{- define "quire.listenerPorts" -}}
+{{- $ports := dict -}}
+{{- range $name, $section := omit .Values.settings "http" -}}
+{{- if kindIs "map" $section -}}
+{{- with regexFind "[0-9]+$" (get $section "listen" | toString) }}{{ $_ := set $ports $name . }}{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- toJson $ports -}}
 {{- end }}
 
 {{/* Refuses values that the schema cannot judge. */}}

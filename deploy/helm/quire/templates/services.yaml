@@ -14,8 +14,8 @@ spec:
     - { name: clients, port: 9701 }
     - { name: brokers, port: 9801 }
     - { name: console, port: 9601 }
-    {{- with include "quire.kafkaPort" . }}
-    - { name: kafka, port: {{ . }} }
+    {{- range $listener, $port := include "quire.listenerPorts" . | fromJson }}
+    - { name: {{ $listener }}, port: {{ $port }} }
     {{- end }}
 ---
 # The first address of clients, which then connect to the brokers by their own names.
@@ -32,6 +32,6 @@ spec:
   ports:
     - { name: clients, port: 9701 }
     - { name: console, port: 9601 }
-    {{- with include "quire.kafkaPort" . }}
-    - { name: kafka, port: {{ . }} }
+    {{- range $listener, $port := include "quire.listenerPorts" . | fromJson }}
+    - { name: {{ $listener }}, port: {{ $port }} }
     {{- end }}

@@ -90,8 +90,8 @@ spec:
             - { name: clients, containerPort: 9701 }
             - { name: brokers, containerPort: 9801 }
             - { name: console, containerPort: 9601 }
-            {{- with include "quire.kafkaPort" . }}
-            - { name: kafka, containerPort: {{ . }} }
+            {{- range $listener, $port := include "quire.listenerPorts" . | fromJson }}
+            - { name: {{ $listener }}, containerPort: {{ $port }} }
             {{- end }}
           {{- $scheme := ternary "HTTPS" "HTTP" (not (empty $isSecure)) }}
           # /livez answers while the broker reads its data or waits for others, so this time only has to cover the wait for a certificate.

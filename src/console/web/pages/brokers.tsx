@@ -83,12 +83,17 @@ function BrokerTable({ brokers }: { readonly brokers: readonly BrokerStatistics[
   );
 }
 
-const Name = ({ broker: { nodeId, address, release } }: { readonly broker: BrokerStatistics }) => (
+const Name = ({ broker: { nodeId, address, listeners = {}, release } }: { readonly broker: BrokerStatistics }) => (
   <span class="two-lines">
     <span>
       Broker {nodeId} <small>{release}</small>
     </span>
     <small>{address}</small>
+    {Object.entries(listeners).map(([protocol, at]) => (
+      <small key={protocol}>
+        {protocol} {at}
+      </small>
+    ))}
   </span>
 );
 

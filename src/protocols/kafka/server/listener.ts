@@ -59,7 +59,7 @@ export class KafkaListener implements Listener {
   /** A broker without a controller may be the one that is cut off. It names all brokers, so that its clients can leave. */
   #addressOf(nodeId: NodeId): KafkaAddress | undefined {
     const { view } = this.#options.routing;
-    const address = nodeId === view.self ? this.#options.port.advertise : view.broker(nodeId)?.kafkaAddress;
+    const address = nodeId === view.self ? this.#options.port.advertise : view.broker(nodeId)?.listeners?.["kafka"];
     return address !== undefined && (view.isAlive(nodeId) || view.controller === undefined) ? splitAddress(address) : undefined;
   }
 }

@@ -1,9 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { kafkaAdvice } from "../../../src/cli/status/kafka-advice.js";
+import { KAFKA_LEVEL } from "../../../src/base/feature-level.js";
+import { listenerAdvice } from "../../../src/cli/status/listener-status.js";
 
 const adviceFor = (...addresses: (string | undefined)[]) =>
-  kafkaAdvice(addresses.map((kafkaAddress, at) => ({ nodeId: at + 1, ...(kafkaAddress !== undefined && { kafkaAddress }) })));
+  listenerAdvice({
+    featureLevel: KAFKA_LEVEL,
+    brokers: addresses.map((kafka, at) => ({ nodeId: at + 1, ...(kafka !== undefined && { listeners: { kafka } }) })),
+  });
 
 test("there is no advice if no broker serves Kafka's clients, or each at its own address", () => {
   assert.deepEqual(adviceFor(undefined, undefined), []);

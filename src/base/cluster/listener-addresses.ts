@@ -1,0 +1,43 @@
+/** The addresses of a broker's listeners, and their form in messages and in the stored metadata. */
+import { KAFKA_LEVEL, LISTENERS_LEVEL } from "../feature-level.js";
+
+/** The `host:port` at which clients reach each listener of a broker, by the name of its protocol. */
+export type AddressByProtocol = Readonly<Record<string, string>>;
+
+/** Kubernetes accepts such a name for a port. */
+export const PROTOCOL_NAME = /^[a-z][a-z0-9]{0,14}$/;
+
+/** `listeners` is absent instead of empty. */
+export interface HasListeners {
+  readonly listeners?: AddressByProtocol;
+}
+
+/** Releases before `LISTENERS_LEVEL` know only `kafkaAddress`, so the address of Kafka keeps that field. */
+export interface EncodedListeners extends HasListeners {
+  readonly kafkaAddress?: string;
+}
+
+export const hasListeners = (listeners: AddressByProtocol): HasListeners => (Object.keys(listeners).length > 0 ? { listeners } : {});
+
+export function encodeListeners<Broker extends HasListeners>({ listeners = {}, ...broker }: Broker): Omit<Broker, "listeners"> & EncodedListeners {
+  const { kafka: kafkaAddress, ...others } = listeners;
+  return { ...broker, ...(kafkaAddress !== undefined && { kafkaAddress }), ...hasListeners(others) };
+}
+
+export const listenersIn = ({ kafkaAddress = "", listeners }: EncodedListeners): AddressByProtocol => ({
+  ...(kafkaAddress !== "" && { kafka: kafkaAddress }),
+  ...listeners,
+});
+
+export function decodeListeners<Broker extends EncodedListeners>(encoded: Broker): Omit<Broker, keyof EncodedListeners> & HasListeners {
+  const { kafkaAddress: _kafkaAddress, listeners: _listeners, ...broker } = encoded;
+  return { ...broker, ...hasListeners(listenersIn(encoded)) };
+}
+
+/** Returns the addresses that the metadata stores at this feature level. */
+export const storedListeners = (listeners: AddressByProtocol, featureLevel: number): AddressByProtocol =>
+  Object.fromEntries(Object.entries(listeners).filter(([name]) => featureLevel >= (name === "kafka" ? KAFKA_LEVEL : LISTENERS_LEVEL)));
+
+/** Returns a field for each listener, such as `kafkaAddress`, for logs and for the JSON of `quire dev`. */
+export const addressFields = (listeners: AddressByProtocol = {}): Readonly<Record<string, string>> =>
+  Object.fromEntries(Object.entries(listeners).map(([name, address]) => [`${name}Address`, address]));

@@ -1,0 +1,33 @@
+/** The options `--NAME` and `--NAME-port-base` with which `quire dev` and `quire init` turn a listener on. */
+import type { Options } from "yargs";
+import { clientsOf, type ListenerRow, listeners, type ProtocolName } from "../../config/listeners.js";
+import { checkPortBase } from "../../local-cluster/port-base.js";
+
+export interface ChosenListener extends ListenerRow<ProtocolName> {
+  readonly portBase: number;
+}
+
+interface PortTexts {
+  /** Ends "Also serve Kafka's clients, ". */
+  usual(port: number): string;
+  /** Precedes " for Kafka's clients". */
+  readonly other: string;
+}
+
+type ListenerOptions = Readonly<Record<ProtocolName | `${ProtocolName}-port-base`, Options>>;
+
+export function listenerOptions({ usual, other }: PortTexts): ListenerOptions {
+  const options = listeners.flatMap((row): [string, Options][] => [
+    [row.name, { type: "boolean", default: false, describe: `Also serve ${clientsOf(row)}, ${usual(row.usualPort)}` }],
+    [`${row.name}-port-base`, { type: "number", requiresArg: true, describe: `${other} for ${clientsOf(row)}; implies --${row.name}` }],
+  ]);
+  return Object.fromEntries(options) as ListenerOptions;
+}
+
+/** @throws QuireError INVALID_FIELD */
+export const chosenListeners = (args: Readonly<Record<string, unknown>>): ChosenListener[] =>
+  listeners.flatMap((row) => {
+    const option = `${row.name}-port-base`;
+    const portBase = args[option] ?? (args[row.name] === true ? row.usualPort : undefined);
+    return portBase === undefined ? [] : [{ ...row, portBase: checkPortBase(Number(portBase), `--${option}`) }];
+  });
