@@ -65,7 +65,7 @@ test("the doctor finds its port in use before a start, and closed afterwards", a
 });
 
 test("quire dev has its options, and turns it on only if asked", async () => {
-  const help = await yargs(["dev", "--help"]).command(devCommand).wrap(null).getHelp();
+  const help = await yargs(["dev"]).command(devCommand).wrap(null).getHelp();
   assert.match(help, /--pigeon +Also serve Pigeon's clients, on ports 7070 to 7072[\s\S]*--pigeon-port-base [\s\S]*dev --pigeon/);
   const environment = { QUIRE_PIGEON_LISTEN: "0.0.0.0:1", QUIRE_PIGEON_ADVERTISE: "loft:1" };
   assert.deepEqual(devListeners(chosenListeners({}), environment), { listenerPortBases: {}, flags: ["--pigeon-listen=off", "--pigeon-advertise="] });
@@ -76,7 +76,7 @@ test("quire dev has its options, and turns it on only if asked", async () => {
 });
 
 test("quire init writes its settings, with a port for each broker on localhost", async () => {
-  assert.match(await yargs(["init", "--help"]).command(initCommand).wrap(null).getHelp(), /--pigeon +Also serve Pigeon's clients, on port 7070/);
+  assert.match(await yargs(["init"]).command(initCommand).wrap(null).getHelp(), /--pigeon +Also serve Pigeon's clients, on port 7070/);
   const advertised = async (hosts: readonly string[]) => {
     const plan = planCluster({ hosts, root: "cluster", portBase: 9701, listeners: chosenListeners({ pigeon: true }) });
     const addresses = await Promise.all(plan.brokers.map((broker) => advertisedIn(configOf(parse(settingsText(broker, plan, "admin"))))));
