@@ -140,10 +140,10 @@ export const REASONS = {
   SUBSCRIPTION_ALREADY_EXISTS: row("ALREADY_EXISTS", "never", "subscriptionId"),
   SUBSCRIPTION_NOT_FOUND: row("NOT_FOUND", "never", "subscriptionId"),
   // The request is invalid.
-  RECORD_TOO_LARGE: row("INVALID_ARGUMENT", "never", "bytes limit"),
+  RECORD_TOO_LARGE: row("INVALID_ARGUMENT", "never", "bytes limit partition offset nextOffset"),
   BATCH_TOO_LARGE: row("INVALID_ARGUMENT", "never", "bytes limit"),
   TRANSACTION_TOO_LARGE: row("INVALID_ARGUMENT", "never"),
-  CORRUPT_BATCH: row("INVALID_ARGUMENT", "never", "bytes uncompressedBytes recordCount found stated computed offset nextOffset"),
+  CORRUPT_BATCH: row("INVALID_ARGUMENT", "never", "bytes uncompressedBytes recordCount found stated computed partition offset nextOffset"),
   INVALID_QUORUM: row("INVALID_ARGUMENT", "never", "n w r"),
   INVALID_NAME: row("INVALID_ARGUMENT", "never", "name field"),
   INVALID_FIELD: row(
@@ -158,7 +158,7 @@ export const REASONS = {
   /** A value does not fit the schema of its topic. `fields` has the paths and the messages of the validator. */
   SCHEMA_VIOLATION: row("INVALID_ARGUMENT", "never", "topic partition offset"),
   INVALID_PAGE_TOKEN: row("INVALID_ARGUMENT", "never", "field"),
-  UNSUPPORTED: row("UNIMPLEMENTED", "never", "compression field"),
+  UNSUPPORTED: row("UNIMPLEMENTED", "never", "compression field partition offset nextOffset"),
   // Backups. Only the command line reports these.
   BACKUP_NOT_FOUND: row("NOT_FOUND", "never"),
   BACKUP_IN_PROGRESS: row("UNAVAILABLE", "wait"),

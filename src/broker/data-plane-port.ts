@@ -14,6 +14,7 @@ import type { LocalBackup } from "./backup/local-backup.js";
 import type { Copies } from "./copies/copies-port.js";
 import type { GroupOffsets } from "./group-offsets/group-offsets-port.js";
 import type { LocalKafkaGroups } from "./kafka-groups/local-kafka-groups.js";
+import type { RecordSelector } from "./read/record-selector.js";
 
 /** A batch to be written, before `checkBatch` has checked it. */
 export interface OfferedBatch extends Omit<RecordBatchHeader, "compression" | "crc32"> {
@@ -160,6 +161,8 @@ export interface PartitionReader {
 export interface DataPlane extends GroupOffsets, Copies {
   readonly backup: LocalBackup;
   readonly kafkaGroups: LocalKafkaGroups;
+  /** Filters batches that were read once for many readers. */
+  readonly selector: Pick<RecordSelector, "select">;
   /**
    * Writes a batch. `done` is called exactly once with the outcome, possibly before this function returns.
    *

@@ -75,6 +75,7 @@ const CONFIRM_MS_MAX = 10_000;
 
 /** Writes and reads the partitions that this broker leads. */
 export class LocalDataPlane implements DataPlane {
+  readonly selector: RecordSelector;
   readonly leaderships: ModuleLeaderships;
   readonly queues: LocalQueues;
   readonly transactions: LocalTransactions;
@@ -128,7 +129,8 @@ export class LocalDataPlane implements DataPlane {
       options.onCommitted?.(bytes, tookMs);
     };
     this.#produce = { ...shared, ...room, ...modules, view, inflight: this.#inflight, recordBytesMax, batchBytesMax, onCommitted, records: options.records };
-    const caches = { chunks, conversions: new KafkaConversions(options.records, clock), selector: new RecordSelector(options.records, clock) };
+    this.selector = new RecordSelector(options.records, clock);
+    const caches = { chunks, conversions: new KafkaConversions(options.records, clock), selector: this.selector };
     this.#fetch = { ...shared, ...caches, reads: new ReadMetrics(options), waitersMax: fetchWaitersMax, waiters: 0 };
     this.#readCopy = { view, fetch: this.#fetch, records: options.records, queues: this.queues };
     this.#writeCopy = { ...this.#produce, view, queues: this.queues };

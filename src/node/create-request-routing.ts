@@ -6,6 +6,7 @@ import { ForwardedCalls } from "../links/forwarded-calls.js";
 import type { PeerStreams } from "../links/peer-streams.js";
 import { GrpcRemoteBroker } from "../protocols/grpc/grpc-remote-broker.js";
 import { ProduceRelay } from "../protocols/grpc/relay/produce-relay.js";
+import { SubscribeRelay } from "../protocols/grpc/relay/subscribe-relay.js";
 import { createRouting, type Routing } from "../routing/routing.js";
 import type { BrokerContext } from "./broker-context.js";
 import type { ControlPlane } from "./create-control-plane.js";
@@ -45,6 +46,7 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics 
     },
     {
       connect: (broker, context) => new GrpcRemoteBroker(calls, broker, context),
+      remoteReads: new SubscribeRelay(parts.peerStreams),
       leaderWaitMsMax: LEADER_WAIT_MS_MAX,
       forwardedBytesMax: config.produce.inflightBytesMax,
       writes: {

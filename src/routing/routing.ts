@@ -14,6 +14,8 @@ import { Forwarder } from "./forwarder.js";
 import type { OperationsAdmin } from "./operations/operations-admin.js";
 import { ProducerIds } from "./producer-ids.js";
 import type { ConnectBroker } from "./remote-broker.js";
+import { Feeds } from "./streams/follow/feeds.js";
+import type { RemoteReads } from "./streams/follow/partition-read.js";
 import { Writer, type WriterSettings } from "./streams/write/writer.js";
 import { TopicLookup } from "./topic-lookup.js";
 
@@ -38,6 +40,7 @@ export interface LocalBroker {
 /** This broker and its access to other brokers: the first argument of most functions in this folder. */
 export interface Routing extends LocalBroker {
   readonly forwarder: Forwarder;
+  readonly feeds: Feeds;
   readonly topicLookup: TopicLookup;
   readonly accessCatchUp: AccessCatchUp;
   /** Limits the total size of the batches in forwarded requests that are still unanswered. */
@@ -47,13 +50,14 @@ export interface Routing extends LocalBroker {
 
 export interface RoutingOptions {
   readonly connect: ConnectBroker;
+  readonly remoteReads: RemoteReads;
   /** The maximum time that a request waits for a leader. It waits less if its deadline is earlier. */
   readonly leaderWaitMsMax: number;
   readonly forwardedBytesMax: number;
   readonly writes: WriterSettings;
 }
 
-export function createRouting(broker: LocalBroker, { connect, leaderWaitMsMax, forwardedBytesMax, writes }: RoutingOptions): Routing {
+export function createRouting(broker: LocalBroker, { connect, remoteReads, leaderWaitMsMax, forwardedBytesMax, writes }: RoutingOptions): Routing {
   const { view, admin, dataPlane, groups, groupsAdmin, coordinator, queues, queuesAdmin, transactions, accessAdmin, clock, time, random } = broker;
   const topicLookup = new TopicLookup({ view, clock, connect });
   const forwarder = new Forwarder({ view, clock, connect, topicLookup, leaderWaitMsMax });
@@ -72,6 +76,7 @@ export function createRouting(broker: LocalBroker, { connect, leaderWaitMsMax, f
     clock,
     time,
     random,
+    feeds: new Feeds({ view, dataPlane, clock, random, remoteReads }),
     topicLookup,
     accessCatchUp: new AccessCatchUp({ view, clock, accessAdmin, forwarder }),
     forwarder,

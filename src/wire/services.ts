@@ -2,6 +2,7 @@
 
 import { decodeAppendRequest, decodeTransactRequest } from "./codecs/append-codec.js";
 import { fetchRequestCodec, fetchResponseCodec } from "./codecs/fetch-codec.js";
+import { withEncodedRecords } from "./codecs/follow-codec.js";
 import { produceRequestCodec, produceResponseCodec } from "./codecs/produce-codec.js";
 import { decodeSendRequest, encodeSendResponse } from "./codecs/send-codec.js";
 import { subscribeRequestCodec, subscribeResponseCodec } from "./codecs/subscribe-codec.js";
@@ -35,14 +36,16 @@ export const produceService = service<ProduceService>("quire.v1.ProduceService",
 });
 
 export type FetchService = {
+  readonly Follow: ServerStreamMethod<data.FollowRequest, data.FollowResponse>;
   readonly Fetch: UnaryMethod<messages.FetchRequest, messages.FetchResponse>;
   readonly Subscribe: BidiMethod<messages.SubscribeRequest, messages.SubscribeResponse>;
   readonly ListOffsets: UnaryMethod<data.ListOffsetsRequest, data.ListOffsetsResponse>;
 };
-export const fetchService = service<FetchService>("quire.v1.FetchService", {
+const fetch = service<FetchService>("quire.v1.FetchService", {
   Fetch: { request: fetchRequestCodec, response: fetchResponseCodec },
   Subscribe: { request: subscribeRequestCodec, response: subscribeResponseCodec },
 });
+export const fetchService: FetchService = { ...fetch, Follow: { ...fetch.Follow, responseSerialize: withEncodedRecords(fetch.Follow.responseSerialize) } };
 
 export type CopyService = {
   readonly ReadCopy: UnaryMethod<copy.ReadCopyRequest, copy.ReadCopyResponse>;

@@ -108,6 +108,7 @@ export const subscribeRequest = fc.oneof(
   step("seek", record({ subscriptionId: int64, position: orNull(position) })),
   step("remove", record({ subscriptionId: int64 })),
   step("credit", record({ totalBytes: int64 })),
+  step("grant", record({ subscriptionId: int64, bytes: int64 })),
   fc.constant({}),
 );
 export const subscribeResponse = fc.oneof(

@@ -88,6 +88,7 @@ test("a double with a fraction is as exact as it was sent", () => {
 async function withServer(run: (client: grpc.Client) => Promise<void>): Promise<void> {
   const server = new grpc.Server({ interceptors: [refuseMalformed] });
   const handlers: Handlers<FetchService> = {
+    Follow: (call) => call.end(),
     Fetch: (call, done) => {
       if (call.request.topic === "missing") done(toServiceError(new QuireError("TOPIC_NOT_FOUND", "no topic missing", { details: { topic: "missing" } })));
       else if (call.request.topic !== "never") done(null, { highWatermark: call.request.offset });

@@ -39,6 +39,8 @@ import { readCopy, writeCopy } from "./copy-service.js";
 import { describeGroup } from "./describe-group.js";
 import type { Edge } from "./edge.js";
 import { FETCH_DEADLINE_MS, fetch, listOffsets } from "./fetch-service.js";
+import { DecodedBatches } from "./follow/decoded-batches.js";
+import { FollowStream } from "./follow/follow-stream.js";
 import { deleteGroup, listGroups, resetOffsets } from "./group-admin.js";
 import { commitOffsets, fetchOffsets } from "./group-offsets.js";
 import { initProducer } from "./init-producer.js";
@@ -112,6 +114,7 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
   const { reads, writes, add } = registry(server, edge, calls);
   const producerIds = new ProducerIds(edge);
   const idRate = new ProducerIdRate(edge.clock);
+  const decoded = new DecodedBatches(edge.clock);
   const startOffsets = new StartOffsets(edge);
   const wholeTransactions = new WholeTransactions(edge, producerIds);
   const feed = new MetadataFeed(edge.view, edge.clock);
@@ -123,6 +126,7 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
     InitProducer: writes(LOOKUP_MS, (_edge, request, context) => initProducer(producerIds, idRate, request, context)),
   });
   add(fetchService, {
+    Follow: calls.serverStream((stream, request) => new FollowStream({ edge, memory: subscribeMemory, decoded }, request, stream)),
     Fetch: reads(FETCH_DEADLINE_MS, fetch),
     Subscribe: calls.bidi((stream) => new SubscribeStream(edge, subscribeMemory, stream)),
     ListOffsets: reads(LOOKUP_MS, listOffsets),

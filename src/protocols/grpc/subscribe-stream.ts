@@ -7,7 +7,7 @@ import { KIB, limits, MIB } from "../../base/limits.js";
 import { endOffsetOf } from "../../base/records/frame.js";
 import type { FetchResult, Position, ReadTarget } from "../../broker/data-plane-port.js";
 import { fetchedBatch } from "../../routing/fetch.js";
-import type { Init, RecordBatch, SubscribeAdd, SubscribeRequest, SubscribeResponse } from "../../wire/messages/messages.js";
+import type { Init, RecordBatch, SubscribeAdd, SubscribeGrant, SubscribeRequest, SubscribeResponse } from "../../wire/messages/messages.js";
 import { toStatus } from "../../wire/status.js";
 import { type Edge, leaderAfter, leaderOf, partRefused, selfAsLeader } from "./edge.js";
 import { stepRefusal } from "./security/authorize-step.js";
@@ -136,8 +136,10 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
       case "credit":
         this.#credit = Math.max(this.#credit, integer(message.credit.totalBytes, "credit.total_bytes", 0, Number.MAX_SAFE_INTEGER));
         return this.#startTurns();
+      case "grant":
+        return this.#grant(message.grant);
       case undefined:
-        return refuseField("step", "is missing or not known to this broker", "set one of add, seek, remove and credit");
+        return refuseField("step", "is missing or not known to this broker", "set one of add, seek, remove, credit and grant");
       default:
         return unreachable(message);
     }
@@ -156,6 +158,10 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
     const { at, start, bytesMax } = parsed;
     const subscription = new Subscription(this, id, at);
     if (bytesMax !== 0) subscription.bytesLeft = bytesMax;
+    if (add.grantedBytes !== undefined) {
+      subscription.bytesLeft = integer(add.grantedBytes, "add.granted_bytes", 0, Number.MAX_SAFE_INTEGER);
+      subscription.hasOwnCredit = true;
+    }
     const max = this.#edge.limits.subscriptionsPerStreamMax;
     if (this.#subscriptions.size >= max) {
       const error = new QuireError("TOO_MANY_STREAMS", `the stream has ${max} subscriptions, which is the limit; open another stream`, {
@@ -168,6 +174,13 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
     if (!this.#authorize(subscription)) return;
     subscription.unlist = this.#stream.context.subscriptions?.hold(topicSubscription(at.topic));
     this.#track(subscription.seek(start));
+  }
+
+  #grant({ subscriptionId, bytes }: SubscribeGrant): void {
+    const subscription = this.#subscriptions.get(subscriptionId);
+    if (subscription === undefined) return;
+    subscription.bytesLeft += integer(bytes, "grant.bytes", 0, Number.MAX_SAFE_INTEGER);
+    if (subscription.readable) this.runnable(subscription);
   }
 
   /** Returns whether the caller may read the topic of a subscription. If not, ends the subscription. */
@@ -229,13 +242,32 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
         subscription.isQueued = false;
         if (!subscription.readable) continue;
         const bytesMax = Math.min(this.#memory.shareBytes, this.#credit - this.#sentBytes, this.#stream.outflow?.bytesMax ?? SHARE_BYTES_MAX);
-        await subscription.read(Math.min(bytesMax, subscription.bytesLeft), (result) => this.#send(subscription, result));
+        const reading = subscription.read(Math.min(bytesMax, subscription.bytesLeft), (result) => this.#send(subscription, result));
+        await (subscription.hasOwnCredit && this.#stream.context.forwarded ? this.#unlessSlow(subscription, reading) : reading);
       }
     } finally {
       // This runs in the same turn of the event loop as the last check of the queue, so no subscription can be added in between and be missed.
       this.#isTakingTurns = false;
     }
     this.#endIfDone();
+  }
+
+  /**
+   * Waits for a read from memory, and lets a read from disk finish beside the next turns. It can take seconds, and another broker's stream carries the
+   * partitions of all its clients. That broker bounds the credit of such reads, and thereby their memory.
+   */
+  #unlessSlow(subscription: Subscription, reading: Promise<void>): Promise<void> {
+    return new Promise((resolve, reject) => {
+      let isSlow = false;
+      this.#edge.clock.soon(() => {
+        isSlow = true;
+        resolve();
+      });
+      reading.then(
+        () => (isSlow ? this.runnable(subscription) : resolve()),
+        (thrown: unknown) => (isSlow ? this.#stream.fail(thrown) : reject(thrown)),
+      );
+    });
   }
 
   #maySend(): boolean {

@@ -36,6 +36,8 @@ export class Subscription {
   bytesLeft = Number.POSITIVE_INFINITY;
   /** Removes the subscription from the list of connections. Set by the stream. */
   unlist: (() => void) | undefined;
+  /** Whether the client raises `bytesLeft` with grants. Set by the stream. */
+  hasOwnCredit = false;
 
   constructor(host: SubscriptionHost, id: number, at: ReadTarget) {
     this.#host = host;
@@ -43,9 +45,9 @@ export class Subscription {
     this.at = at;
   }
 
-  /** Whether the subscription is open, has a known position and bytes left, and has no step in progress. */
+  /** Whether the subscription is open, has a known position and bytes left, and has no step or read in progress. */
   get readable(): boolean {
-    return !this.#ended && this.#reader !== undefined && this.#stepsWaiting === 0 && this.bytesLeft > 0;
+    return !this.#ended && this.#reader !== undefined && this.#stepsWaiting === 0 && this.#reading === undefined && this.bytesLeft > 0;
   }
 
   get position(): Offset | undefined {

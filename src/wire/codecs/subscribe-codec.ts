@@ -9,6 +9,7 @@ import type {
   SubscribeAdd,
   SubscribeBatches,
   SubscribeEnd,
+  SubscribeGrant,
   SubscribeRequest,
   SubscribeResponse,
   SubscribeStarted,
@@ -22,7 +23,7 @@ import { readBatch, readLeader, readPosition, readStatus, writeBatch, writeLeade
 import { readFilter, writeFilter } from "./filter-codec.js";
 import { readThrottle, writeThrottle } from "./throttle.js";
 
-const Request = { add: bytesField(1), seek: bytesField(2), remove: bytesField(3), credit: bytesField(4) } as const;
+const Request = { add: bytesField(1), seek: bytesField(2), remove: bytesField(3), credit: bytesField(4), grant: bytesField(5) } as const;
 const Add = {
   subscriptionId: varintField(1),
   topic: bytesField(2),
@@ -32,7 +33,9 @@ const Add = {
   kafkaCompressions: varintField(6),
   maxBytes: varintField(7),
   filter: bytesField(8),
+  grantedBytes: varintField(9),
 } as const;
+const Grant = { subscriptionId: varintField(1), bytes: varintField(2) } as const;
 const Seek = { subscriptionId: varintField(1), position: bytesField(2) } as const;
 const Remove = { subscriptionId: varintField(1) } as const;
 const Credit = { totalBytes: varintField(1) } as const;
@@ -63,6 +66,7 @@ export const subscribeRequestCodec: Codec<SubscribeRequest> = {
       else if (tag === Request.seek) request = { step: "seek", seek: readSeek(reader.message()) };
       else if (tag === Request.remove) request = { step: "remove", remove: { subscriptionId: readOneInteger(reader.message(), Remove.subscriptionId) } };
       else if (tag === Request.credit) request = { step: "credit", credit: { totalBytes: readOneInteger(reader.message(), Credit.totalBytes) } };
+      else if (tag === Request.grant) request = { step: "grant", grant: readGrant(reader.message()) };
       else reader.skip(tag);
     }
     return request;
@@ -80,6 +84,12 @@ function writeRequest(sink: Sink, request: Init<SubscribeRequest>): void {
     sink.integer(Add.kafkaCompressions, request.add.kafkaCompressions);
     sink.integer(Add.maxBytes, request.add.maxBytes);
     writeFilter(sink, Add.filter, request.add.filter);
+    if (request.add.grantedBytes !== undefined) sink.alwaysInteger(Add.grantedBytes, request.add.grantedBytes);
+    sink.end();
+  } else if ("grant" in request && request.grant !== undefined) {
+    sink.begin(Request.grant);
+    sink.integer(Grant.subscriptionId, request.grant.subscriptionId);
+    sink.integer(Grant.bytes, request.grant.bytes);
     sink.end();
   } else if ("seek" in request && request.seek !== undefined) {
     sink.begin(Request.seek);
@@ -107,11 +117,22 @@ function readAdd(reader: ProtoReader): SubscribeAdd {
     else if (tag === Add.uncommitted) add.uncommitted = reader.bool();
     else if (tag === Add.kafkaCompressions) add.kafkaCompressions = reader.int32();
     else if (tag === Add.maxBytes) add.maxBytes = reader.integer();
+    else if (tag === Add.grantedBytes) Object.assign(add, { grantedBytes: reader.integer() });
     else if (tag === Add.position) add.position = readPosition(reader.message());
     else if (tag === Add.filter) filter = readFilter(reader.message());
     else reader.skip(tag);
   }
   return filter === undefined ? add : { ...add, filter };
+}
+
+function readGrant(reader: ProtoReader): SubscribeGrant {
+  const grant = { subscriptionId: 0, bytes: 0 };
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    if (tag === Grant.subscriptionId) grant.subscriptionId = reader.integer();
+    else if (tag === Grant.bytes) grant.bytes = reader.integer();
+    else reader.skip(tag);
+  }
+  return grant;
 }
 
 function readSeek(reader: ProtoReader): { subscriptionId: number; position: PositionMessage | null } {

@@ -13,3 +13,8 @@ export type InitProducerResponse = GeneratedMessage<"InitProducerResponse">;
 export type ListOffsetsRequest = GeneratedMessage<"ListOffsetsRequest">;
 export type ListOffsetsResponse = GeneratedMessage<"ListOffsetsResponse">;
 export type OffsetAnswer = GeneratedMessage<"OffsetAnswer">;
+export type FollowRequest = GeneratedMessage<"FollowRequest">;
+export type FollowResponse = GeneratedMessage<"FollowResponse"> & {
+  /** Only for the serializer: further records, as slices of `EncodedRecords.bytes`. */
+  readonly encodedRecords?: readonly Buffer[];
+};

@@ -145,6 +145,7 @@ export type SubscribeRequest =
   | { readonly step: "seek"; readonly seek: SubscribeSeek }
   | { readonly step: "remove"; readonly remove: SubscribeRemove }
   | { readonly step: "credit"; readonly credit: SubscribeCredit }
+  | { readonly step: "grant"; readonly grant: SubscribeGrant }
   | { readonly step?: undefined };
 export interface SubscribeAdd {
   readonly filter?: FilterMessage;
@@ -155,6 +156,12 @@ export interface SubscribeAdd {
   readonly uncommitted: boolean;
   readonly kafkaCompressions: number;
   readonly maxBytes: number;
+  /** Undefined if the field was not sent. */
+  readonly grantedBytes?: number;
+}
+export interface SubscribeGrant {
+  readonly subscriptionId: number;
+  readonly bytes: number;
 }
 export interface SubscribeSeek {
   readonly subscriptionId: number;

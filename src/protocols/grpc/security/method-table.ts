@@ -60,8 +60,11 @@ const ProduceService = {
 } satisfies ServiceRows<services.ProduceService>;
 
 const FetchService = {
+  Follow: bySession,
   Fetch: { needs: ({ topic }) => [onTopic("read", topic)], waits: true },
-  Subscribe: { steps: { add: ({ topic }: { readonly topic: string }) => [onTopic("read", topic)], seek: follows, remove: follows, credit: follows } },
+  Subscribe: {
+    steps: { add: ({ topic }: { readonly topic: string }) => [onTopic("read", topic)], seek: follows, remove: follows, credit: follows, grant: follows },
+  },
   ListOffsets: { needs: ({ queries }) => queries.map(({ topic }) => onTopic("describe", topic)) },
 } satisfies ServiceRows<services.FetchService>;
 

@@ -51,7 +51,7 @@ const USAGES: Readonly<Record<string, MethodUsage>> = {
   [transactionService.Transact.path]: { request: ({ topics }: TransactRequest) => write(ofRecords(topics.flatMap(({ records }) => records))) },
   [fetchService.Fetch.path]: { request: () => READ, response: ({ batches = [] }: Init<FetchResponse>) => ofBatches(batches) },
   [fetchService.Subscribe.path]: {
-    request: ({ step }: SubscribeRequest) => (step === "credit" ? undefined : REQUEST),
+    request: ({ step }: SubscribeRequest) => (step === "credit" || step === "grant" ? undefined : REQUEST),
     response: (message: Init<SubscribeResponse>) => ("batches" in message ? ofBatches(message.batches?.batches ?? []) : undefined),
   },
   [copyService.ReadCopy.path]: { request: () => READ, response: ({ batches = [] }: Init<ReadCopyResponse>) => ofCopies(batches), pacesResponse: true },

@@ -1,0 +1,135 @@
+/** Converts the body of a batch to the field `records` of `FollowResponse` (fetch.proto). The result serves every stream that follows the partition. */
+import { QuireError } from "../../base/errors.js";
+import { limits } from "../../base/limits.js";
+import type { FollowResponse } from "../messages/data-messages.js";
+import type { Header, Init } from "../messages/messages.js";
+import { type Serializer, serializerInParts } from "../protobuf/message-parts.js";
+import { encodeInParts, type Sink, varintSize, writeVarint } from "../protobuf/proto-writer.js";
+import { bytesField, varintField } from "../protobuf/tags.js";
+import { fieldSize, HeaderField, RecordsCursor } from "./records-codec.js";
+
+const RECORDS = bytesField(1);
+const Field = {
+  key: bytesField(1),
+  value: bytesField(2),
+  headers: bytesField(3),
+  partition: varintField(4),
+  offset: varintField(5),
+  timestampMs: varintField(6),
+} as const;
+/** The usual maximum by which a record grows. */
+const ADDED_BYTES = 20;
+const NULL_BYTES = 2;
+
+export interface EncodedRecords {
+  readonly bytes: Buffer;
+  /** The position after each record. A record begins where the one before it ends. One above `limits.responseBytes` is left out, and has no bytes. */
+  readonly ends: Int32Array;
+}
+
+export interface BatchPlace {
+  readonly partition: number;
+  readonly baseOffset: number;
+  readonly baseTimestampMs: number;
+  readonly recordCount: number;
+}
+
+/**
+ * Writes each field anew instead of copying whole records. Nobody has checked a compressed batch, and a client's decoder refuses a whole message for one header
+ * whose key is not UTF-8.
+ */
+export class FollowedRecordsEncoder {
+  readonly #body: Buffer;
+  readonly #place: BatchPlace;
+  readonly #cursor: RecordsCursor;
+  readonly #ends: Int32Array;
+  #buffer: Buffer;
+  #length = 0;
+  #count = 0;
+
+  /** @param body uncompressed. @throws QuireError CORRUPT_BATCH */
+  constructor(body: Buffer, place: BatchPlace) {
+    const { recordCount } = place;
+    if (2 * recordCount > body.length) throw new QuireError("CORRUPT_BATCH", `the batch states ${recordCount} records in ${body.length} bytes`);
+    this.#body = body;
+    this.#place = place;
+    this.#cursor = new RecordsCursor(body);
+    this.#ends = new Int32Array(recordCount);
+    this.#buffer = Buffer.allocUnsafe(body.length + recordCount * ADDED_BYTES);
+  }
+
+  /** Converts about this many further bytes. Returns the result at the end of the body. @throws QuireError CORRUPT_BATCH */
+  advance(bytes: number): EncodedRecords | undefined {
+    const cursor = this.#cursor;
+    const { recordCount } = this.#place;
+    const sliceEnd = cursor.end + bytes;
+    while (cursor.next()) {
+      if (this.#count === recordCount) throw new QuireError("CORRUPT_BATCH", `the batch has more than the ${recordCount} records that it states`);
+      // The headers of a larger record could take gigabytes as objects.
+      if (cursor.bytes <= limits.responseBytes) this.#append();
+      this.#ends[this.#count++] = this.#length;
+      if (cursor.end >= sliceEnd) return undefined;
+    }
+    if (this.#count < recordCount) throw new QuireError("CORRUPT_BATCH", `the batch has ${this.#count} records instead of ${recordCount}`);
+    return { bytes: this.#buffer.subarray(0, this.#length), ends: this.#ends };
+  }
+
+  #append(): void {
+    const { keyStart, keyEnd, valueStart, valueEnd, timestampDeltaMs } = this.#cursor;
+    const { partition, baseOffset, baseTimestampMs } = this.#place;
+    const headers = this.#cursor.headers();
+    const offset = baseOffset + this.#count;
+    const timestampMs = baseTimestampMs + timestampDeltaMs;
+    let size = 3 + varintSize(partition) + varintSize(offset) + varintSize(timestampMs);
+    if (keyStart >= 0) size += fieldSize(keyEnd - keyStart);
+    if (valueStart >= 0) size += fieldSize(valueEnd - valueStart);
+    for (const header of headers) size += fieldSize(sizeOf(header));
+    this.#reserve(fieldSize(size));
+    this.#number(RECORDS, size);
+    if (keyStart >= 0) this.#bytes(Field.key, this.#body, keyStart, keyEnd);
+    if (valueStart >= 0) this.#bytes(Field.value, this.#body, valueStart, valueEnd);
+    for (const header of headers) this.#header(header);
+    this.#number(Field.partition, partition);
+    this.#number(Field.offset, offset);
+    this.#number(Field.timestampMs, timestampMs);
+  }
+
+  #header(header: Header): void {
+    const { key, value, isNull } = header;
+    this.#number(Field.headers, sizeOf(header));
+    if (key !== "") {
+      this.#number(HeaderField.key, Buffer.byteLength(key));
+      this.#length += this.#buffer.write(key, this.#length);
+    }
+    if (value.length > 0) this.#bytes(HeaderField.value, value, 0, value.length);
+    if (isNull === true) this.#number(HeaderField.isNull, 1);
+  }
+
+  #number(tag: number, value: number): void {
+    this.#buffer[this.#length] = tag;
+    this.#length = writeVarint(this.#buffer, this.#length + 1, value);
+  }
+
+  #bytes(tag: number, source: Buffer, start: number, end: number): void {
+    this.#number(tag, end - start);
+    this.#length += source.copy(this.#buffer, this.#length, start, end);
+  }
+
+  #reserve(bytes: number): void {
+    if (this.#length + bytes <= this.#buffer.length) return;
+    const larger = Buffer.allocUnsafe(Math.ceil((this.#length + bytes) * 1.5));
+    this.#buffer.copy(larger, 0, 0, this.#length);
+    this.#buffer = larger;
+  }
+}
+
+const sizeOf = ({ key, value, isNull }: Header): number =>
+  (key === "" ? 0 : fieldSize(Buffer.byteLength(key))) + (value.length === 0 ? 0 : fieldSize(value.length)) + (isNull === true ? NULL_BYTES : 0);
+
+/** Extends the generated serializer of `FollowResponse` by `encodedRecords`. */
+export const withEncodedRecords = (generated: (response: Init<FollowResponse>) => Buffer): Serializer<Init<FollowResponse>> =>
+  serializerInParts((response) => encodeInParts(writeParts, [...(response.encodedRecords ?? []), generated(response)]));
+
+function writeParts(sink: Sink, parts: readonly Uint8Array[]): void {
+  for (const part of parts) sink.content(part);
+}
