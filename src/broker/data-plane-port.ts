@@ -74,7 +74,7 @@ export interface ReadTarget extends TopicPartition {
   readonly isCopy?: boolean;
   /** Whether the records that compaction keeps only for queue groups are read too (`isHiddenBatch`). */
   readonly withHidden?: boolean;
-  /** The reader gets only the matching records, in an uncompressed batch for each run of them. Its position passes the others. */
+  /** The reader gets only the matching records, consecutive ones as an uncompressed batch. Its position passes the others. */
   readonly filter?: RecordMatcher | undefined;
 }
 

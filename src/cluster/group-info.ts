@@ -2,6 +2,7 @@
  * Consumer groups in the cluster metadata, and the ports to read and change them. The metadata contains everything that another broker needs to become a
  * group's coordinator immediately. Committed offsets are stored in the partitions, because they change too often for the metadata.
  */
+import type { Filter } from "../base/filters/filter.js";
 import type { NodeId, ReplicaSetId } from "../base/ids.js";
 
 export type AssignmentStrategy = "range" | "uniform" | "sticky";
@@ -42,6 +43,8 @@ export interface GroupInfo {
   /** The group's present or last coordinator. */
   readonly coordinator: NodeId;
   readonly strategy: AssignmentStrategy;
+  /** The filter that all members apply, in normal form. From feature level 9 on. */
+  readonly filter?: Filter;
   readonly members: ReadonlyMap<string, GroupMemberInfo>;
   /**
    * The owner of each assigned partition. The key is the partition's replica set, because a topic's name can be used again. A partition is released before it
@@ -72,6 +75,8 @@ export interface GroupChange {
    * appended the command.
    */
   readonly nowMs: number;
+  /** The new filter of a group without members; null removes it. Absent if it stays. From feature level 9 on. */
+  readonly filter?: Filter | null;
   /** Ids of members that leave. Their partitions are released. */
   readonly left?: readonly string[];
   readonly released?: readonly ReplicaSetId[];

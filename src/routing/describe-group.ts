@@ -1,6 +1,7 @@
 import { matcher } from "../base/algorithms/matcher.js";
 import { type CallContext, maySee } from "../base/call-context.js";
 import { type QuireError, type Reason, toQuireError } from "../base/errors.js";
+import type { Filter } from "../base/filters/filter.js";
 import type { NodeId, ReplicaSetId } from "../base/ids.js";
 import { chooseCoordinator } from "../broker/groups/choose-coordinator.js";
 import type { GroupRunner } from "../broker/groups/group-runner.js";
@@ -26,6 +27,7 @@ export interface GroupSummary {
   readonly coordinator: NodeId | undefined;
   /** Undefined for a Kafka group. */
   readonly strategy: AssignmentStrategy | undefined;
+  readonly filter?: Filter;
   /** Present for a group of Kafka's clients. `KafkaGroup` in group.proto describes the fields. */
   readonly kafka?: { readonly protocol: string; readonly protocolType: string; readonly assignor: string };
 }
@@ -112,6 +114,7 @@ export function summarizeGroup({ coordinator }: Routing, group: GroupInfo): Grou
     topics: topicsOf(group),
     coordinator: isEmpty ? undefined : group.coordinator,
     strategy: group.strategy,
+    ...(group.filter !== undefined && { filter: group.filter }),
   };
 }
 

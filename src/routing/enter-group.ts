@@ -4,9 +4,11 @@ import type { ReplicaSetId } from "../base/ids.js";
 import { topicNotFound } from "../base/refusals.js";
 import type { Position } from "../broker/data-plane-port.js";
 import type { MemberRequest } from "../broker/groups/group-coordinator.js";
+import { filterRefusal } from "../broker/groups/group-filter.js";
 import type { Owned } from "../broker/groups/member-session.js";
 import type { GroupsView } from "../cluster/group-info.js";
 import type { ClusterView, TopicPartition } from "../cluster/view.js";
+import { newestGroup } from "./newest-group.js";
 import type { Routing } from "./routing.js";
 import type { StartOffsets } from "./start-offsets.js";
 import { checkReady } from "./topics.js";
@@ -35,13 +37,15 @@ export interface PreparedEntry {
  */
 export async function prepareEntry(routing: Routing, startOffsets: StartOffsets, entry: GroupEntry, context: CallContext): Promise<PreparedEntry> {
   const { view, groups, coordinator, topicLookup } = routing;
-  const { group, member, strategy, begin } = entry;
+  const { group, member, strategy, filter, begin } = entry;
+  // The view may still have the members that were stopped to change the filter.
+  if (filterRefusal(group, filter, groups.group(group)) !== undefined) await newestGroup(routing, group, context);
   const request = await topicLookup.withNewest(member.topics, context, (): MemberRequest => {
     checkReady(view);
     checkGenerations(view, groups, entry.holding);
     // A member whose session has expired is no longer in the group, but it still has partitions, unlike a new one.
     if (entry.holding.length === 0) checkTopics(view, member.topics, groups.group(group)?.members.get(member.memberId)?.topics ?? []);
-    return { group, member, strategy, holding: [...replicaSetsOf(view, entry.holding)] };
+    return { group, member, strategy, filter, holding: [...replicaSetsOf(view, entry.holding)] };
   });
   if (begin === undefined) return { request, hasStartOffsets: () => false };
   coordinator.check(group);

@@ -5,7 +5,7 @@ import type { KafkaGroupReport } from "./broker-report.js";
 import type { Placement } from "./placements.js";
 
 /** A `GroupInfo` has these too. Of a Kafka group, only the owners of stalled partitions are known. */
-export interface GroupFacts extends Pick<GroupInfo, "name" | "begunAfter" | "topics"> {
+export interface GroupFacts extends Pick<GroupInfo, "name" | "begunAfter" | "topics" | "filter"> {
   readonly members: { readonly size: number; get(memberId: string): { readonly clientId: string } | undefined };
   readonly owners: { get(id: ReplicaSetId): { readonly memberId: string } | undefined };
   /** Present for a Kafka group. `isComplete` is false while its lag in a partition is unknown. */

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MIB } from "../../src/base/limits.js";
 import { backupTargets } from "./backup-targets.js";
+import { filterTargets } from "./filter-targets.js";
 import { kafkaBatchTargets } from "./kafka-batch-targets.js";
 import { kafkaTargets } from "./kafka-targets.js";
 import { logTargets } from "./log-targets.js";
@@ -35,6 +36,7 @@ for (const target of [
   ...backupTargets,
   ...requestTargets,
   ...schemaTargets,
+  ...filterTargets,
   ...testingTargets,
   ...kafkaTargets,
   ...kafkaBatchTargets,

@@ -29,6 +29,9 @@ export function normalFilter(filter: { readonly [Field in keyof Filter]?: string
 export const isSameFilter = (a: Filter | undefined, b: Filter | undefined): boolean =>
   a?.key === b?.key && a?.separator === b?.separator && a?.where === b?.where;
 
+/** Returns the approximate size of a filter in a message or a snapshot. */
+export const filterBytes = (filter: Filter | undefined): number => (filter === undefined ? 0 : Buffer.byteLength(JSON.stringify(filter)));
+
 /** Returns a filter as one line for people, such as `key orders.* where amount > 100`. */
 export function describeFilter(filter: Filter | undefined): string {
   if (filter === undefined) return "no filter";

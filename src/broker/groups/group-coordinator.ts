@@ -7,6 +7,7 @@ import type { ClusterView, TopicInfo, ViewChange } from "../../cluster/view.js";
 import { subscribesTo } from "./assignment-input.js";
 import { chooseCoordinator } from "./choose-coordinator.js";
 import { notCoordinator } from "./group-errors.js";
+import type { MemberFilter } from "./group-filter.js";
 import { GroupRunner } from "./group-runner.js";
 import type { MemberStream } from "./member-session.js";
 import { SessionTimer } from "./session-timer.js";
@@ -26,6 +27,7 @@ export interface MemberRequest {
   readonly member: GroupMemberInfo;
   /** The strategy that the member requests; undefined to use the group's current one. */
   readonly strategy: AssignmentStrategy | undefined;
+  readonly filter?: MemberFilter;
   /** The partitions that the member still holds from an earlier stream. */
   readonly holding: readonly ReplicaSetId[];
 }
@@ -101,10 +103,10 @@ export class GroupCoordinator {
   }
 
   /** Adds a member that asks to enter its group. @throws QuireError as `check`, INCONSISTENT_GROUP, MEMBER_FENCED; later refusals end the stream */
-  enter({ group: name, member, strategy, holding }: MemberRequest, stream: MemberStream): MemberHandle {
+  enter({ group: name, member, strategy, filter, holding }: MemberRequest, stream: MemberStream): MemberHandle {
     this.check(name);
     const runner = this.#run(name);
-    runner.enter({ member, stream, holding }, strategy);
+    runner.enter({ member, stream, filter, holding }, strategy);
     const { memberId } = member;
     return {
       heartbeat: () => runner.heartbeat(memberId, stream),

@@ -6,6 +6,7 @@ import type { ClusterView } from "../../cluster/view.js";
 import type { TargetAssignment } from "./assignment.js";
 import { isSameMember, successorOf } from "./group-compare.js";
 import { fenced, replaced } from "./group-errors.js";
+import { filterRefusal, type MemberFilter } from "./group-filter.js";
 import { MemberSession, type MemberStream } from "./member-session.js";
 
 export interface GroupMembersOptions {
@@ -23,6 +24,7 @@ export interface GroupMembersOptions {
 export interface EnteringMember {
   readonly member: GroupMemberInfo;
   readonly stream: MemberStream;
+  readonly filter?: MemberFilter;
   /** The partitions that the member still holds from an earlier stream. */
   readonly holding: readonly ReplicaSetId[];
 }
@@ -43,6 +45,10 @@ export class GroupMembers {
 
   get entering(): readonly GroupMemberInfo[] {
     return [...this.#entering.values()].map(({ member }) => member);
+  }
+
+  get firstEntering(): EnteringMember | undefined {
+    return this.#entering.values().next().value;
   }
 
   get isAnyEntering(): boolean {
@@ -137,6 +143,14 @@ export class GroupMembers {
     for (const { memberId } of members) {
       this.#entering.get(memberId)?.stream.end(error);
       this.#entering.delete(memberId);
+    }
+  }
+
+  /** Ends the streams of entering members whose filter does not fit a new state of the group. */
+  refuseOtherFilters(group: GroupInfo | undefined): void {
+    for (const { member, filter } of this.#entering.values()) {
+      const refusal = filterRefusal(this.#options.groupName, filter, group, this.firstEntering);
+      if (refusal !== undefined) this.refuse([member], refusal);
     }
   }
 

@@ -9,6 +9,7 @@ import { assignmentInput } from "./assignment-input.js";
 import { Debounce } from "./debounce.js";
 import { isNewer, isOthers, successorOf } from "./group-compare.js";
 import { fenced, inconsistentStrategy, notCoordinator } from "./group-errors.js";
+import { filterRefusal } from "./group-filter.js";
 import { type EnteringMember, GroupMembers } from "./group-members.js";
 import type { MemberSession, MemberStream } from "./member-session.js";
 import { planChange } from "./plan-change.js";
@@ -100,6 +101,8 @@ export class GroupRunner {
     const { member, holding } = entering;
     const isBegun = (this.#group?.members.size ?? 0) > 0 || this.#members.isAnyEntering;
     if (strategy !== undefined && isBegun && strategy !== this.#strategy) throw inconsistentStrategy(this.name, strategy, this.#strategy);
+    const refusal = filterRefusal(this.name, entering.filter, this.#group, this.#members.firstEntering);
+    if (refusal !== undefined) throw refusal;
     const successor = successorOf(this.#group, member);
     // A member that still holds partitions was replaced while it was disconnected, and is refused. A member that holds none is usually new, and may replace the
     // successor.
@@ -244,6 +247,7 @@ export class GroupRunner {
       group: this.#group,
       coordinator: view.self,
       strategy: this.#strategy,
+      filter: this.#members.firstEntering?.filter ?? undefined,
       nowMs: time.now().latestMs,
       leaving: this.#members.leaving,
       entering: this.#members.entering,
@@ -304,6 +308,7 @@ export class GroupRunner {
     if (hasLeft || hasReleased) this.#recompute.now();
     else if (hasJoined) this.#recompute.soon();
     this.#members.update(group, before);
+    this.#members.refuseOtherFilters(group);
     this.#admit();
     this.#sendAssignments();
   }

@@ -1,3 +1,4 @@
+import { type Filter, isSameFilter } from "../../base/filters/filter.js";
 import type { NodeId, ReplicaSetId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import type { AssignmentStrategy, GroupChange, GroupInfo, GroupMemberInfo } from "../../cluster/group-info.js";
@@ -9,6 +10,8 @@ export interface PlanInput {
   /** The id of this broker. If another broker coordinates the group, the planned change takes the group over. */
   readonly coordinator: NodeId;
   readonly strategy: AssignmentStrategy;
+  /** The filter of the entering members. It differs from that of the group only if the group has no members. */
+  readonly filter?: Filter | undefined;
   readonly nowMs: number;
   readonly leaving: ReadonlySet<string>;
   readonly entering: Iterable<GroupMemberInfo>;
@@ -44,6 +47,7 @@ export function planChange(input: PlanInput): GroupChange | undefined {
     coordinator,
     strategy: input.strategy,
     nowMs: input.nowMs,
+    ...(entered.length > 0 && !isSameFilter(input.filter, group?.filter) && { filter: input.filter ?? null }),
     ...(left.length > 0 && { left }),
     ...(released.length > 0 && { released }),
     ...(entered.length > 0 && { entered }),

@@ -191,13 +191,13 @@ export class Cursor {
   async #select(matcher: RecordMatcher, frames: Frame[], from: Offset, { replicaSetId }: Replica, { bytesMax, atLeastOne }: ReadOptions): Promise<Step> {
     if (frames.length === 0) return frames;
     const seeks = this.#seeks;
-    const { runs, runBytes, rest, error } = await this.#selector.select({ frames, replicaSetId, matcher, from, bytesMax, atLeastOne });
+    const { fragments, fragmentBytes, rest, error } = await this.#selector.select({ frames, replicaSetId, matcher, from, bytesMax, atLeastOne });
     if (seeks !== this.#seeks) return undefined;
-    this.#selectedShare = runBytes / bytesOf(rest === undefined ? frames : frames.slice(0, frames.indexOf(rest.frame) + 1));
+    this.#selectedShare = fragmentBytes / bytesOf(rest === undefined ? frames : frames.slice(0, frames.indexOf(rest.frame) + 1));
     if (rest !== undefined) this.#moveBack(rest.offset, rest.frame);
     // The records before an unreadable batch are returned first.
     if (error !== undefined && this.#position === from) throw error;
-    return runs;
+    return fragments;
   }
 
   #moveBack(position: Offset, { index }: Frame): void {

@@ -15,12 +15,12 @@ import { keepRefusal } from "./kafka-conversions.js";
 const CACHE_BYTES = 16 * MIB;
 /** An uncompressed batch with at most this many records is divided again for each read, which is cheaper than the cache. */
 const UNCACHED_RECORDS_MAX = 2_000;
-/** A run ends at this size, because an uncompressed batch may be 30 times as large as a message to a client. */
-const RUN_BYTES = 512 * KIB;
+/** A fragment ends at this size, because an uncompressed batch may be 30 times as large as a message to a client. */
+const FRAGMENT_BYTES = 512 * KIB;
 /** A selection ends after this much work, so that the other subscriptions of its stream get their turn. */
 const SELECTION_STEPS_MAX = 16 * filterLimits.stepsPerTurn;
 /** The work beside matching, in the steps of a matcher. */
-const Steps = { batch: 500, record: 20, run: 500, byte: 0.25 } as const;
+const Steps = { batch: 500, record: 20, fragment: 500, byte: 0.25 } as const;
 
 export interface SelectionRequest {
   readonly frames: readonly Frame[];
@@ -28,15 +28,15 @@ export interface SelectionRequest {
   readonly matcher: RecordMatcher;
   /** Earlier records are not selected. */
   readonly from: Offset;
-  /** The maximum size of the runs with their headers. With `atLeastOne`, the first record is selected even if it is larger. */
+  /** The maximum size of the fragments with their headers. With `atLeastOne`, the first record is selected even if it is larger. */
   readonly bytesMax: number;
   readonly atLeastOne: boolean;
 }
 
 export interface Selected {
-  /** An uncompressed batch for each run of consecutive matching records, with their original offsets. */
-  readonly runs: Frame[];
-  readonly runBytes: number;
+  /** Uncompressed batches of consecutive matching records, with their original offsets. */
+  readonly fragments: Frame[];
+  readonly fragmentBytes: number;
   /** The first record that is neither selected nor skipped, and its frame. Undefined if there is none. */
   readonly rest: { readonly frame: Frame; readonly offset: Offset } | undefined;
   /** Set if the frame of `rest` cannot be read. It is never passed on, because its readable records would be unfiltered. */
@@ -119,8 +119,8 @@ const isCheap = (frame: Frame): boolean => hasPlainBody(frame) && frame.batch.re
 /** The progress of one request. */
 class Selection {
   readonly #request: SelectionRequest;
-  readonly #runs: Frame[] = [];
-  #runBytes = 0;
+  readonly #fragments: Frame[] = [];
+  #fragmentBytes = 0;
   #frameAt = 0;
   #recordAt = 0;
   #isFull = false;
@@ -154,16 +154,16 @@ class Selection {
     const { matcher, from, bytesMax, atLeastOne } = this.#request;
     const headerBytes = frameBytes(frame) - frame.body.length - (frame.recordIndex?.bytes.length ?? 0);
     let at = Math.max(this.#recordAt, from - frame.baseOffset);
-    let runAt = at;
+    let first = at;
     const startOf = (record: number): number => (record === 0 ? 0 : (ends[record - 1] as number));
-    const endRun = (): void => {
-      if (runAt === at) return;
+    const endFragment = (): void => {
+      if (first === at) return;
       // A copy, because a few records would otherwise keep the whole batch in memory while they wait for a slow client.
-      const run = runOf(frame, runAt, at - runAt, Buffer.from(body.subarray(startOf(runAt), startOf(at))));
-      this.#runs.push(run);
-      this.#runBytes += headerBytes + run.body.length;
-      this.steps += Steps.run + run.body.length * Steps.byte;
-      runAt = at;
+      const fragment = fragmentOf(frame, first, at - first, Buffer.from(body.subarray(startOf(first), startOf(at))));
+      this.#fragments.push(fragment);
+      this.#fragmentBytes += headerBytes + fragment.body.length;
+      this.steps += Steps.fragment + fragment.body.length * Steps.byte;
+      first = at;
     };
     // Covers the division of the batch, even if only its first record is matched.
     if (this.#recordAt === 0) this.steps += Steps.batch + (isCheap(frame) ? body.length * Steps.byte : 0);
@@ -173,15 +173,15 @@ class Selection {
       const before = matcher.steps;
       const isMatch = matcher.matchesItem(body, start, end);
       this.steps += matcher.steps - before + Steps.record;
-      if (!isMatch || end - startOf(runAt) > RUN_BYTES) endRun();
-      const isFirst = atLeastOne && this.#runs.length === 0 && runAt === at;
-      this.#isFull = isMatch && !isFirst && this.#runBytes + headerBytes + end - startOf(runAt) > bytesMax;
+      if (!isMatch || end - startOf(first) > FRAGMENT_BYTES) endFragment();
+      const isExempt = atLeastOne && this.#fragments.length === 0 && first === at;
+      this.#isFull = isMatch && !isExempt && this.#fragmentBytes + headerBytes + end - startOf(first) > bytesMax;
       if (this.#isFull) break;
       at += 1;
-      if (!isMatch) runAt = at;
+      if (!isMatch) first = at;
       if (this.steps >= stepsMax) break;
     }
-    endRun();
+    endFragment();
     this.#isFull ||= this.steps >= SELECTION_STEPS_MAX;
     this.#recordAt = at;
     if (at < ends.length) return;
@@ -193,7 +193,7 @@ class Selection {
   result(): Selected {
     const { frame } = this;
     const rest = frame && { frame, offset: offset(Math.max(this.#request.from, frame.baseOffset + this.#recordAt)) };
-    return { runs: this.#runs, runBytes: this.#runBytes, rest, error: frame && this.#error && unreadable(frame, this.#error) };
+    return { fragments: this.#fragments, fragmentBytes: this.#fragmentBytes, rest, error: frame && this.#error && unreadable(frame, this.#error) };
   }
 }
 
@@ -203,8 +203,8 @@ function unreadable(frame: Frame, cause: QuireError): QuireError {
   return new QuireError(cause.reason, message, { cause, details: cause.reason === "CORRUPT_BATCH" ? { offset: frame.baseOffset, nextOffset } : {} });
 }
 
-/** A run has no producer, like the batches that compaction writes. Its largest timestamp is that of the whole batch. */
-const runOf = (frame: Frame, first: number, recordCount: number, body: Buffer): Frame => ({
+/** A fragment has no producer, like the batches that compaction writes. Its largest timestamp is that of the whole batch. */
+const fragmentOf = (frame: Frame, first: number, recordCount: number, body: Buffer): Frame => ({
   version: frame.version,
   index: frame.index,
   term: frame.term,

@@ -1,13 +1,14 @@
 import { once } from "node:events";
 import { QuireError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-ports.js";
-import type { Consumer, Quire, ReceivedRecord } from "../../client/index.js";
+import type { Consumer, Filter, Quire, ReceivedRecord } from "../../client/index.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { interruption } from "../command-line/signals.js";
 import { formatJsonRecord } from "../lines/json-record.js";
 import { recordFilter } from "../lines/record-filter.js";
 import { type ConnectionArgs, connectionOptions, withQuire } from "../options/connection.js";
+import { filterOf, filterOptions } from "../options/filter-options.js";
 import { OFFSET_VALUES, type OffsetOption, parseOffsetOption } from "../options/offset-option.js";
 import { partitionsOption, topicArgument } from "../options/shared-options.js";
 import { ScanCounter } from "../output/scan-counter.js";
@@ -19,10 +20,12 @@ export const consumeCommand = command({
   positionals: topicArgument,
   options: {
     from: { type: "string", requiresArg: true, default: "earliest", describe: `First record: ${OFFSET_VALUES}` },
+    ...filterOptions,
     filter: {
       type: "string",
       requiresArg: true,
-      describe: "Only records with this text in key, value or headers, in any case. customer.id=7 also finds JSON values with this field",
+      describe:
+        "Only records with this text in key, value or headers, in any case. customer.id=7 also finds JSON values with this field. Downloads all records",
     },
     count: { type: "number", alias: "n", requiresArg: true, describe: "Stop after this many records; with --filter, after this many found ones" },
     follow: { type: "boolean", alias: "f", default: false, describe: "Wait for new records after the last one. This is the default without --to-end" },
@@ -43,6 +46,7 @@ export const consumeCommand = command({
   examples: [
     ["$0 consume orders", "all records, then new ones"],
     ["$0 consume orders --from latest --json", "new records only, with keys and offsets"],
+    ["$0 consume orders --key 'eu.*.#' --where 'amount > 100'", "records that the brokers select by key and headers"],
     ["$0 consume orders --filter c-81 --follow", "records that contain c-81, and new ones as they come"],
     ["$0 consume orders --from 15m --to-end", "the records of the last 15 minutes"],
     ["$0 consume orders --group billing", "records that the group has not processed yet"],
@@ -55,7 +59,7 @@ export const consumeCommand = command({
     if (args.follow && args["to-end"]) throw new QuireError("INVALID_FIELD", "--follow and --to-end exclude each other; give one of them");
     const signal = interruption();
     const format = args.json ? formatJsonRecord : plainLine(args["key-separator"], args.tombstone);
-    const job: Job = { ...args, from, countMax, signal, print: (record) => write(format(record)) };
+    const job: Job = { ...args, selection: filterOf(args), from, countMax, signal, print: (record) => write(format(record)) };
     await (args.group === undefined ? consumeTopic(job) : consumeInGroup(args.group, job));
     // Without --count and --to-end, Ctrl-C is the normal way to end this command.
     const isEndless = args.count === undefined && !args["to-end"];
@@ -69,6 +73,8 @@ interface Job extends ConnectionArgs {
   readonly countMax: number;
   readonly partition: readonly number[] | undefined;
   readonly filter: string | undefined;
+  /** The option `filter` of the client, which brokers apply. `filter` above is the search of this command. */
+  readonly selection: { readonly filter?: Filter };
   readonly "to-end": boolean;
   readonly uncommitted: boolean;
   readonly signal: AbortSignal;
@@ -83,6 +89,7 @@ async function consumeTopic({ topic, from, countMax, partition, filter, signal, 
     const records = quire.topic(topic).read({
       from,
       signal,
+      ...args.selection,
       ...isolationOf(args),
       ...(args["to-end"] && { to: "latest" }),
       ...(partition !== undefined && { partitions: partition }),
@@ -115,7 +122,10 @@ async function consumeTopic({ topic, from, countMax, partition, filter, signal, 
  */
 async function consumeInGroup(group: string, { topic, from, countMax, partition, filter, signal, print, ...args }: Job): Promise<void> {
   if (filter !== undefined) {
-    throw new QuireError("INVALID_FIELD", "--group and --filter exclude each other: the records that are not printed would count as processed, too");
+    throw new QuireError(
+      "INVALID_FIELD",
+      "--group and --filter exclude each other: the records that are not printed would count as processed, too. A group can select its records with --key and --where",
+    );
   }
   if (from !== "earliest" && from !== "latest") {
     throw new QuireError("INVALID_FIELD", "with --group, --from must be earliest or latest; quire group reset moves a group to another offset");
@@ -136,7 +146,7 @@ async function consumeInGroup(group: string, { topic, from, countMax, partition,
     try {
       consumer = await quire
         .topic(topic)
-        .consume(group, handler, { from, signal, ...isolationOf(args), concurrency: 1, clientId: `quire consume (${process.pid})` });
+        .consume(group, handler, { from, signal, ...args.selection, ...isolationOf(args), concurrency: 1, clientId: `quire consume (${process.pid})` });
       if (count >= countMax) void consumer.close();
       await consumer.done;
     } catch (thrown) {

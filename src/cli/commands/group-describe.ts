@@ -1,4 +1,5 @@
 import { QuireError } from "../../base/errors.js";
+import { describeFilter } from "../../base/filters/filter.js";
 import { systemClock } from "../../base/system-ports.js";
 import { printable } from "../../base/text/fit-text.js";
 import type { GroupDescription, GroupMemberDescription, GroupPartitionDescription, Quire } from "../../client/index.js";
@@ -80,7 +81,7 @@ function jsonOf(group: GroupDescription): object {
 }
 
 function summaryOf(group: GroupDescription): string {
-  const { name, state, kafka, coordinator, partitions } = group;
+  const { name, state, kafka, filter, coordinator, partitions } = group;
   const known = partitions.filter(({ lag }) => lag !== undefined);
   const total = known.reduce((sum, { lag = 0 }) => sum + lag, 0);
   const oldestMs = known.reduce((most, { lagMs = 0 }) => Math.max(most, lagMs), 0);
@@ -90,6 +91,7 @@ function summaryOf(group: GroupDescription): string {
     ...(kafka === undefined ? [] : [["kind", kindOf(group)] as const]),
     ["state", state],
     ["strategy", printable(strategyOf(group))],
+    ...(filter === undefined ? [] : [["filter", `${printable(describeFilter(filter))} (lag and rate also count the records that do not match)`] as const]),
     ["coordinator", coordinator === undefined ? "none" : `broker ${coordinator}`],
     ["lag", total === 0 ? "none" : `${plural(total, "record")}, the oldest is ${formatDuration(oldestMs)} old`],
     ["rate", `${formatAbout(rate)} records/s`],

@@ -1,6 +1,6 @@
 /** The columns of the lists in `quire top`. They have the words and numbers of the console's tables. */
 
-import { formatByteRate, formatBytes, formatCount, formatDuration, formatRate, formatShare, UNKNOWN } from "../../base/text/format.js";
+import { formatByteRate, formatBytes, formatCount, formatDuration, formatLag, formatRate, formatShare, UNKNOWN } from "../../base/text/format.js";
 import type { BrokerStatistics, GroupStatistics, QueueStatistics, StalledPartition, TopicStatistics, Traffic } from "../../client/index.js";
 import { diskUse, QUANTITIES } from "../../console/web/model/broker-resources.js";
 import { standOuts } from "../../console/web/model/comparison.js";
@@ -43,7 +43,7 @@ export const topicColumns: readonly Column<TopicStatistics>[] = [
 export const groupColumns = (nowMs: number): readonly Column<GroupStatistics>[] => [
   { head: "CONSUMER GROUP", importance: 10, widthMin: 16, cell: ({ group, kafka }) => (kafka ? `${group} (Kafka)` : group) },
   { head: "BEHIND", align: "right", importance: 9, widthUsual: "up to date".length, cell: ({ lagMs }) => (lagMs === 0 ? "up to date" : formatDuration(lagMs)) },
-  { head: "LAG", align: "right", importance: 6, cell: ({ lagRecords }) => formatCount(lagRecords) },
+  { head: "LAG", align: "right", importance: 6, cell: formatLag },
   { head: "TREND", importance: 7, widthUsual: "↓ done in 10 min".length, cell: (group) => trendCell(group, nowMs) },
   { head: "PROCESSES", align: "right", importance: 4, cell: ({ recordsPerSecond }) => formatRate(recordsPerSecond) },
   { head: "MEMBERS", align: "right", importance: 3, cell: ({ members }) => formatCount(members) },

@@ -1,4 +1,5 @@
 import type { QuireError } from "../../base/errors.js";
+import { type Filter, normalFilter } from "../../base/filters/filter.js";
 import {
   AssignmentStrategyCode,
   type GroupMemberMessage,
@@ -29,6 +30,8 @@ export interface GroupSummary {
   /** The node id of the group coordinator. Undefined if there is none. */
   readonly coordinator: number | undefined;
   readonly strategy: Strategy | undefined;
+  /** Present if the group has a filter. Its lag and rate also count the records that do not match. */
+  readonly filter?: Filter;
   /** Present for a group of Kafka's clients. A Quire group can have the same name. */
   readonly kafka?: KafkaGroupDetails;
 }
@@ -77,7 +80,7 @@ export interface GroupPartitionDescription {
   /** The high watermark. */
   readonly latest: number | undefined;
   /**
-   * The number of records from the committed offset to the high watermark.
+   * The number of records from the committed offset to the high watermark, whether or not they match the group's filter.
    * Without a committed offset, the number of all records in the partition; undefined in a Kafka group, whose consumers then choose where they begin.
    */
   readonly lag: number | undefined;
@@ -99,7 +102,8 @@ function nameOf<Name extends string>(codes: Readonly<Record<Name, number>>, code
 }
 
 /** @internal */
-export function groupSummary({ name, state, members, topics, coordinatorNodeId, strategy, kafka }: GroupSummaryMessage): GroupSummary {
+export function groupSummary({ name, state, members, topics, coordinatorNodeId, strategy, kafka, filter: message }: GroupSummaryMessage): GroupSummary {
+  const filter = normalFilter(message);
   const stateName = nameOf(GroupStateCode, state) ?? "unspecified";
   const strategyName = nameOf(AssignmentStrategyCode, strategy) ?? "unspecified";
   return {
@@ -109,6 +113,7 @@ export function groupSummary({ name, state, members, topics, coordinatorNodeId, 
     topics,
     coordinator: coordinatorNodeId === 0 ? undefined : coordinatorNodeId,
     strategy: strategyName === "unspecified" ? undefined : strategyName,
+    ...(filter !== undefined && { filter }),
     ...(kafka !== null && { kafka: { protocol: kafka.protocol, protocolType: kafka.protocolType, assignor: kafka.assignor } }),
   };
 }

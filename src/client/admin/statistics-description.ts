@@ -170,6 +170,8 @@ export interface GroupStatistics {
   readonly group: string;
   /** Present for a group of Kafka's clients. A Quire group can have the same name. */
   readonly kafka?: true;
+  /** Present if the group has a filter. Its lag and rate also count the records that do not match. */
+  readonly isFiltered?: true;
   /** The number of members. */
   readonly members: number;
   /** The names of the topics in which the group has committed offsets: at most 100. */
@@ -331,10 +333,11 @@ export function partitionStatistics(message: PartitionStatisticsMessage): Partit
 
 /** @internal */
 export function groupStatistics(message: GroupStatisticsMessage): GroupStatistics {
-  const { group, kafka, members, topics, lagRecords, lagMs, lagGrowth, recordsPerSecond, stalled } = message;
+  const { group, kafka, isFiltered, members, topics, lagRecords, lagMs, lagGrowth, recordsPerSecond, stalled } = message;
   return {
     group,
     ...(kafka && { kafka }),
+    ...(isFiltered === true && { isFiltered }),
     members,
     topics,
     lagRecords,

@@ -1,7 +1,9 @@
 import { QuireError } from "../../base/errors.js";
+import type { Filter } from "../../base/filters/filter.js";
 import { KIB, limits, MIB } from "../../base/limits.js";
 import { checkGroupName, checkTopicName } from "../../base/names.js";
 import { AssignmentStrategyCode } from "../../wire/messages/group-messages.js";
+import { checkFilter } from "../options/filter-option.js";
 import { checkNames, checkNumber, type NumberOption, refuse } from "../options/option-checks.js";
 import { type Isolation, isUncommitted } from "../read/read-options.js";
 import type { Serializer } from "../shared/serializers.js";
@@ -37,6 +39,11 @@ export interface RetryOptions {
 export type OnFailure = "stop" | "skip" | { readonly deadLetter: string };
 
 export interface ConsumeOptions {
+  /**
+   * Brokers send only the records that match, for example `{ key: "orders.*.eu", where: "amount > 100" }`. The others count as processed. All members of a
+   * group must have the same filter; the first member of an empty group sets it. Default: all records.
+   */
+  readonly filter?: Filter;
   /**
    * Determines when the offset of a record is committed.
    * - `after` (default): after the record is processed. Each record is processed at least once. After a crash, some records may be processed again.
@@ -149,6 +156,7 @@ export interface ResolvedConsumeOptions {
   readonly commit: "after" | "before" | "manual";
   readonly isTransactional: boolean;
   readonly isUncommitted: boolean;
+  readonly filter?: Filter;
   readonly from: "earliest" | "latest";
   readonly instanceId: string;
   /** Undefined for the default, which is `ClientPorts.processName`. */
@@ -169,7 +177,7 @@ export interface ResolvedConsumeOptions {
 }
 
 const TEXT_NAMES = ["commit", "transactional", "isolation", "from", "instance", "clientId", "strategy", "onFailure"];
-const CONSUME_NAMES = [...TEXT_NAMES, ...Object.keys(NUMBERS), "sessionTimeoutMs", "readAheadBytes", "retries", "signal"];
+const CONSUME_NAMES = [...TEXT_NAMES, ...Object.keys(NUMBERS), "sessionTimeoutMs", "readAheadBytes", "retries", "filter", "signal"];
 const CONSUME_EACH_NAMES = CONSUME_NAMES.filter((name) => !["transactional", "concurrency", "retries", "onFailure"].includes(name));
 const INSTANCE = /^[a-z0-9._-]{1,64}$/;
 const CLIENT_ID_LENGTH_MAX = 249;
@@ -206,6 +214,7 @@ function resolveConsumeOptions(group: string, subscription: ConsumeSubscription,
     refuse("clientId", `clientId must be a string of at most ${CLIENT_ID_LENGTH_MAX} characters`);
   }
   if (strategy !== undefined) choice("strategy", strategy, ["range", "uniform", "sticky"]);
+  const filter = checkFilter(given.filter);
   const checkedSubscription = checkSubscription(subscription);
   if (typeof onFailure === "object" && onFailure !== null && checkedSubscription.topics.includes(onFailure.deadLetter))
     refuse("onFailure", `topic ${onFailure.deadLetter} cannot hold its own dead letters`);
@@ -215,6 +224,7 @@ function resolveConsumeOptions(group: string, subscription: ConsumeSubscription,
     commit: choice("commit", given.commit ?? "after", ["after", "before", "manual"]),
     isTransactional: isTransactional(given),
     isUncommitted: isUncommitted(given.isolation),
+    ...(filter !== undefined && { filter }),
     from: choice("from", given.from ?? "earliest", ["earliest", "latest"]),
     instanceId: instance,
     clientId,

@@ -155,9 +155,9 @@ export class Consumer implements AsyncDisposable {
     });
     this.#hangTimer = ports.clock.every(Math.max(10, Math.min(1_000, progressTimeoutMs / 20)), () => this.#checkHanging());
     this.#stopListening = options.signal === undefined ? () => {} : onAbort(options.signal, () => void this.close());
-    const { topics, pattern, instanceId, clientId = ports.processName(), strategy, sessionTimeoutMs } = options;
+    const { topics, pattern, instanceId, clientId = ports.processName(), strategy, sessionTimeoutMs, filter } = options;
     const begin = options.from === "latest" ? latest : null;
-    const plan = { group, memberId: this.memberId, topics, pattern, instanceId, clientId, strategy, sessionTimeoutMs, progressTimeoutMs, begin };
+    const plan = { group, memberId: this.memberId, topics, pattern, instanceId, clientId, strategy, sessionTimeoutMs, progressTimeoutMs, begin, filter };
     this.#member = parts.members.join(plan, activity, (event) => this.#onMemberEvent(event));
   }
 

@@ -1,6 +1,7 @@
 import type * as grpc from "@grpc/grpc-js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import type { Clock, Random, Timer } from "../../base/ports.js";
+import { filterIgnored } from "../../base/refusals.js";
 import { retryDelayMs } from "../../base/retry.js";
 import { abortable, pause } from "../../base/waiting.js";
 import { openBidi } from "../../wire/call.js";
@@ -170,8 +171,9 @@ export class GroupMember {
           if (silentMs > silenceMs) resolve(new QuireError("BROKER_UNREACHABLE", `the coordinator at ${address} sent nothing for ${Math.round(silentMs)} ms`));
         };
         timers.push(clock.every(Math.max(20, Math.min(500, silenceMs / 5)), checkSilence));
-        const { progressTimeoutMs: _, ...enter } = this.#plan;
-        call.write({ step: "enter", enter: { ...enter, holding: this.#holding() } });
+        // An empty filter asks for all records. Without the field, the coordinator would take this for a client that knows no filters.
+        const { progressTimeoutMs: _, filter = {}, ...enter } = this.#plan;
+        call.write({ step: "enter", enter: { ...enter, filter, holding: this.#holding() } });
       });
     } finally {
       for (const timer of timers) timer.cancel();
@@ -199,7 +201,8 @@ export class GroupMember {
         this.#failuresInRow = 0;
         this.#redirectsInRow = 0;
         if (this.#isLeaving) this.#call?.write({ step: "leave", leave: {} });
-        const { coordinatorNodeId, sessionTimeoutMs, begun = false } = response.entered;
+        const { coordinatorNodeId, sessionTimeoutMs, begun = false, isFiltered } = response.entered;
+        if (this.#plan.filter !== undefined && isFiltered !== true) return this.leave(filterIgnored(`broker ${coordinatorNodeId}`));
         this.#onEvent({ type: "joined", coordinatorNodeId, sessionTimeoutMs, hasBegun: begun });
         break;
       }

@@ -202,10 +202,11 @@ export class PartitionProcessor<Value> implements HandledPartition {
   async #processBatch(buffered: FetchedBatch): Promise<boolean> {
     const { reader, serializer, options, commits } = this.#parts;
     const { topic, partition } = this;
-    this.#highWatermark = Math.max(this.#highWatermark, buffered.highWatermark);
-    if (buffered.from === buffered.to) return this.#passGap(buffered.to);
+    const { from, to, highWatermark } = buffered;
+    this.#highWatermark = Math.max(this.#highWatermark, highWatermark);
+    if (from === to) return this.#passGap(to);
     const body = this.#decompressor.body(buffered, reader.peek(partition));
-    const batch = new ReceivedBatch({ ...buffered, topic, partition }, buffered.batch, body instanceof Promise ? await body : body, serializer);
+    const batch = new ReceivedBatch({ topic, partition, from, to, highWatermark }, buffered.batch, body instanceof Promise ? await body : body, serializer);
     const records = batch[Symbol.iterator]();
     const schema = schemaOf(serializer);
     // A record that is left for a newer program must not be committed ahead.
@@ -326,7 +327,7 @@ export class PartitionProcessor<Value> implements HandledPartition {
     return this.#isPaused && !this.#isStopping && record.offset >= this.#committedAhead;
   }
 
-  /** Moves past aborted or compacted records. With `commit: "manual"`, the program may not have finished the records before them. */
+  /** Moves past records that are aborted, compacted or skipped by the filter. With `commit: "manual"`, the program may not have finished the records before them. */
   #passGap(next: number): true {
     if (this.#parts.options.commit === "manual") this.#parts.commits.markGap(this.#position, next);
     this.#handled(next, next);

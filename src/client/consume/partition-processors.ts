@@ -113,8 +113,8 @@ export class PartitionProcessors {
   #reader(topic: string): PartitionedReader {
     const known = this.#readers.get(topic);
     if (known !== undefined) return known;
-    const { from: outOfRange, isUncommitted: uncommitted } = this.#options;
-    const reader = new PartitionedReader({ ...this.#parts, topic, outOfRange, uncommitted }, (error) => this.#onReadFailure(topic, error));
+    const { from: outOfRange, isUncommitted: uncommitted, filter } = this.#options;
+    const reader = new PartitionedReader({ ...this.#parts, topic, outOfRange, uncommitted, filter }, (error) => this.#onReadFailure(topic, error));
     this.#readers.set(topic, reader);
     return reader;
   }

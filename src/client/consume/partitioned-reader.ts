@@ -1,4 +1,5 @@
 import type { QuireError, Reason } from "../../base/errors.js";
+import type { Filter } from "../../base/filters/filter.js";
 import type { PositionMessage } from "../../wire/messages/messages.js";
 import type { FetchedBatch } from "../read/partition-subscription.js";
 import { ReadSession, type ReadSessionParts } from "../read/read-session.js";
@@ -15,6 +16,7 @@ export interface PartitionedReaderParts extends ReadSessionParts {
   readonly topic: string;
   readonly outOfRange: "earliest" | "latest";
   readonly uncommitted: boolean;
+  readonly filter?: Filter | undefined;
 }
 
 /** Reads several partitions of one topic into separate buffers, so that a slow handler delays only its own partition. */
@@ -27,7 +29,10 @@ export class PartitionedReader {
   readonly #reportedReasons = new Set<Reason>();
 
   /** @param onFailure called with errors that no retry can resolve, once for each reason */
-  constructor({ topic, outOfRange, uncommitted, options, ports, metadata, connections }: PartitionedReaderParts, onFailure: (error: QuireError) => void) {
+  constructor(
+    { topic, outOfRange, uncommitted, filter, options, ports, metadata, connections }: PartitionedReaderParts,
+    onFailure: (error: QuireError) => void,
+  ) {
     this.#onFailure = onFailure;
     const plan = {
       topic,
@@ -36,6 +41,7 @@ export class PartitionedReader {
       includesNewPartitions: false,
       outOfRange,
       uncommitted,
+      filter,
       bytesMaxOf: (partition: number) => this.#buffers.roomBeside(this.#partitions.get(partition)?.buffer.bytes ?? 0),
       onSkip: (partition: number, offset: number) => this.#skipped(partition, offset),
       onFailure: (error: QuireError) => this.#failed(error),

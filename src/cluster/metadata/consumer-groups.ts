@@ -1,5 +1,6 @@
 import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
+import { filterBytes } from "../../base/filters/filter.js";
 import type { ReplicaSetId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import type { GroupChange, GroupInfo, GroupMemberInfo } from "../group-info.js";
@@ -159,8 +160,8 @@ export class ConsumerGroups implements MetadataSection {
   }
 }
 
-function bytesOf({ members, owners, topics }: GroupInfo): number {
-  let bytes = GROUP_BYTES + owners.size * OWNER_BYTES;
+function bytesOf({ members, owners, topics, filter }: GroupInfo): number {
+  let bytes = GROUP_BYTES + owners.size * OWNER_BYTES + filterBytes(filter);
   for (const topic of topics) bytes += topic.length + 3;
   for (const member of members.values()) bytes += bytesOfMember(member);
   return bytes;

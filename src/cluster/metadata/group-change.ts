@@ -33,6 +33,7 @@ export function applyGroupChange(before: GroupInfo | undefined, change: GroupCha
   const hasAssigned = assign(members, owners, change, context);
   if (change.newGeneration === true && members.size > 0) throw groupNotEmpty(change.group, members.size);
   const isNewGeneration = hasAssigned || hasSuccessor || change.newGeneration === true;
+  const filter = change.filter === undefined ? before?.filter : (change.filter ?? undefined);
   return {
     name: change.group,
     version: version + 1,
@@ -40,6 +41,7 @@ export function applyGroupChange(before: GroupInfo | undefined, change: GroupCha
     generation: isNewGeneration ? context.generation : (before?.generation ?? 0),
     coordinator: change.coordinator,
     strategy: change.strategy,
+    ...(filter !== undefined && { filter }),
     members,
     owners,
     topics: topicsOf(before, change),

@@ -1,4 +1,5 @@
 import { assert } from "../../base/assert.js";
+import type { Filter } from "../../base/filters/filter.js";
 import { type NodeId, nodeId, type ReplicaSetId, replicaSetId } from "../../base/ids.js";
 import type { AssignmentStrategy, GroupInfo, GroupMemberInfo, GroupOwner, GroupSubscription } from "../group-info.js";
 
@@ -12,6 +13,7 @@ export interface GroupRow {
   readonly generation: number;
   readonly coordinator: NodeId;
   readonly strategy: AssignmentStrategy;
+  readonly filter?: Filter;
   readonly emptySinceMs: number;
   readonly topics: readonly string[];
   /** The distinct subscriptions of the members. Many members have the same subscription, so the row of a member contains only a position in this list. */

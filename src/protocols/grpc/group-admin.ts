@@ -1,6 +1,7 @@
 /** Lists and deletes consumer groups, and resets their offsets. */
 
 import { type CallContext, maySee } from "../../base/call-context.js";
+import { filterBytes } from "../../base/filters/filter.js";
 import { kafkaGroupLimits, limits, MIB } from "../../base/limits.js";
 import { partitionNotFound, topicNotFound } from "../../base/refusals.js";
 import type { Position } from "../../broker/data-plane-port.js";
@@ -56,7 +57,8 @@ export async function listGroups(edge: Edge, request: ListGroupsRequest, context
   };
 }
 
-const bytesOfSummary = (group: GroupInfo): number => listedTopics(topicsOf(group)).reduce((sum, topic) => sum + bytesOfName(topic), group.name.length + 30);
+const bytesOfSummary = (group: GroupInfo): number =>
+  listedTopics(topicsOf(group)).reduce((sum, topic) => sum + bytesOfName(topic), group.name.length + filterBytes(group.filter) + 30);
 
 export async function deleteGroup(edge: Edge, request: DeleteGroupRequest, context: CallContext): Promise<Empty> {
   const remove = request.kafkaGroup === undefined ? routing.deleteGroup : deleteKafkaGroup;

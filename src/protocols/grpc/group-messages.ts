@@ -1,5 +1,6 @@
 /** Converts descriptions of consumer groups to messages and back. */
 import { QuireError } from "../../base/errors.js";
+import { normalFilter } from "../../base/filters/filter.js";
 import { nodeId } from "../../base/ids.js";
 import { kafkaGroupLimits, MIB } from "../../base/limits.js";
 import type { AssignmentStrategy } from "../../cluster/group-info.js";
@@ -39,7 +40,7 @@ export const bytesOfName = (name: string): number => name.length + 3;
 /** Returns the first topics, as many as fit into one summary. */
 export const listedTopics = (topics: readonly string[]): readonly string[] => topics.slice(0, fitting(topics, TOPICS_BYTES_MAX, bytesOfName));
 
-export const summaryMessage = ({ name, state, members, topics, coordinator, strategy, kafka }: GroupSummary): GroupSummaryMessage => ({
+export const summaryMessage = ({ name, state, members, topics, coordinator, strategy, filter, kafka }: GroupSummary): GroupSummaryMessage => ({
   name,
   state: state === undefined ? GroupStateCode.unspecified : GroupStateCode[state],
   members,
@@ -47,6 +48,7 @@ export const summaryMessage = ({ name, state, members, topics, coordinator, stra
   coordinatorNodeId: coordinator ?? 0,
   strategy: strategy === undefined ? AssignmentStrategyCode.unspecified : strategyCode(strategy),
   kafka: kafka ?? null,
+  ...(filter !== undefined && { filter: { key: "", separator: "", where: "", ...filter } }),
 });
 
 /** Returns the name of the Quire group or the id of the Kafka group that a request names. @throws QuireError INVALID_NAME, INVALID_FIELD */
@@ -60,7 +62,8 @@ export function namedGroup({ group, kafkaGroup }: { readonly group: string; read
 
 const strategies = ["range", "uniform", "sticky"] as const satisfies readonly AssignmentStrategy[];
 
-function summaryFrom({ name, state, members, topics, coordinatorNodeId, strategy }: GroupSummaryMessage): GroupSummary {
+function summaryFrom({ name, state, members, topics, coordinatorNodeId, strategy, filter: message }: GroupSummaryMessage): GroupSummary {
+  const filter = normalFilter(message);
   return {
     name,
     state: stateFrom(state),
@@ -68,6 +71,7 @@ function summaryFrom({ name, state, members, topics, coordinatorNodeId, strategy
     topics,
     coordinator: coordinatorNodeId === 0 ? undefined : nodeId(coordinatorNodeId),
     strategy: strategies.find((each) => strategyCode(each) === strategy) ?? "uniform",
+    ...(filter !== undefined && { filter }),
   };
 }
 

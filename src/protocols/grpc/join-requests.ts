@@ -7,15 +7,15 @@ import type { AssignmentStrategy, GroupSubscription } from "../../cluster/group-
 import type { GroupEntry } from "../../routing/enter-group.js";
 import { AssignmentStrategyCode, type JoinEnter, type OwnedPartitionMessage } from "../../wire/messages/group-messages.js";
 import type { PositionMessage } from "../../wire/messages/messages.js";
-import { count, groupName, integer, integerOr, memberIdField, partitionNumber, positionField, refuseField, topicName } from "./validate.js";
+import { count, filterField, groupName, integer, integerOr, memberIdField, partitionNumber, positionField, refuseField, topicName } from "./validate.js";
 
 const CLIENT_ID_LENGTH_MAX = 249;
 /** Twice the maximum number of partitions that a member can own, because the member may still be releasing as many others. */
 const HOLDING_MAX = 20_000;
 const PATTERN = /^[A-Za-z0-9._*-]+$/;
 
-/** @throws QuireError INVALID_FIELD, INVALID_NAME */
-export function parseEnter(enter: JoinEnter): GroupEntry {
+/** @throws QuireError INVALID_FIELD, INVALID_NAME, FEATURE_LEVEL_UNSUPPORTED */
+export function parseEnter(enter: JoinEnter, featureLevel: number): GroupEntry {
   const group = groupName(enter.group, "enter.group");
   const memberId = memberIdField(enter.memberId, "enter.member_id");
   const instanceId = enter.instanceId === "" ? "" : memberIdField(enter.instanceId, "enter.instance_id");
@@ -27,6 +27,7 @@ export function parseEnter(enter: JoinEnter): GroupEntry {
     group,
     member: { memberId, instanceId, clientId, sessionTimeoutMs, ...parseSubscription(enter) },
     strategy: parseStrategy(enter.strategy),
+    filter: enter.filter == null ? undefined : (filterField(enter.filter, "enter.filter", featureLevel)?.filter ?? null),
     holding: parseHolding(enter.holding, "enter.holding"),
     begin: parseBegin(enter.begin),
   };

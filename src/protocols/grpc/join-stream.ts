@@ -37,6 +37,7 @@ export class JoinStream implements BidiHandler<JoinRequest>, MemberStream {
   #membership: MemberHandle | undefined;
   /** Whether the member is being prepared to enter its group. No messages are read during this time. */
   #isEntering = false;
+  #isFiltered = false;
   /** Whether the start offsets that the member requested are committed. */
   #hasStartOffsets = (): boolean => false;
   /** The newest assignment; undefined after it has been sent. */
@@ -64,7 +65,7 @@ export class JoinStream implements BidiHandler<JoinRequest>, MemberStream {
   entered({ sessionTimeoutMs, strategy }: Parameters<MemberStream["entered"]>[0]): void {
     const heartbeatIntervalMs = Math.min(HEARTBEAT_MS_MAX, Math.floor(sessionTimeoutMs / HEARTBEATS_PER_TIMEOUT));
     const terms = { heartbeatIntervalMs, sessionTimeoutMs, strategy: strategyCode(strategy), coordinatorNodeId: this.#edge.view.self };
-    const entered = this.#hasStartOffsets() ? { ...terms, begun: true } : terms;
+    const entered = { ...terms, ...(this.#hasStartOffsets() && { begun: true }), ...(this.#isFiltered && { isFiltered: true }) };
     this.#write({ step: "entered", entered }, CONTROL_BYTES);
   }
 
@@ -103,7 +104,8 @@ export class JoinStream implements BidiHandler<JoinRequest>, MemberStream {
 
   #enter(enter: JoinEnter): void {
     if (this.#membership !== undefined) throw enteredTwice();
-    const entry = parseEnter(enter);
+    const entry = parseEnter(enter, this.#edge.view.featureLevel);
+    this.#isFiltered = entry.filter != null;
     authorizeStream(this.#stream, streamSteps.Join.enter, enter, this.#edge);
     this.#stream.list(groupSubscription(enter.group));
     this.#isEntering = true;

@@ -72,6 +72,7 @@ export function groupMessage({ view, statistics }: Pick<Edge, "view" | "statisti
   return {
     group: group.info.name,
     kafka: group.info.kafka !== undefined,
+    ...(group.info.filter !== undefined && { isFiltered: true }),
     members: group.info.members.size,
     topics: listedTopics(progress),
     lagRecords,

@@ -5,6 +5,7 @@ import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
 import { type LogIndex, METADATA_REPLICA_SET, type NodeId, type ReplicaSetId, type Term } from "../../../src/base/ids.js";
 import { silentLogger } from "../../../src/base/ports.js";
 import { GroupCoordinator, type MemberHandle } from "../../../src/broker/groups/group-coordinator.js";
+import type { MemberFilter } from "../../../src/broker/groups/group-filter.js";
 import type { MemberStream, Owned } from "../../../src/broker/groups/member-session.js";
 import type { AssignmentStrategy, GroupChange, GroupInfo, GroupMemberInfo } from "../../../src/cluster/group-info.js";
 import { LocalView } from "../../../src/cluster/local-view.js";
@@ -150,6 +151,7 @@ export interface MemberOptions {
   readonly topics?: readonly string[];
   readonly pattern?: string;
   readonly strategy?: AssignmentStrategy;
+  readonly filter?: MemberFilter;
   readonly instanceId?: string;
   readonly sessionTimeoutMs?: number;
 }
@@ -162,6 +164,7 @@ export class TestMember implements MemberStream {
   readonly #info: GroupMemberInfo;
   readonly #group: string;
   readonly #strategy: AssignmentStrategy | undefined;
+  readonly #filter: MemberFilter;
   #membership: MemberHandle | undefined;
   #version = 0;
   at = 0;
@@ -178,12 +181,13 @@ export class TestMember implements MemberStream {
   constructor(
     cluster: Coordinators,
     id: string,
-    { group = "billing", topics, pattern = "", strategy, instanceId = "", sessionTimeoutMs = 10_000 }: MemberOptions = {},
+    { group = "billing", topics, pattern = "", strategy, filter, instanceId = "", sessionTimeoutMs = 10_000 }: MemberOptions = {},
   ) {
     this.id = id;
     this.#cluster = cluster;
     this.#group = group;
     this.#strategy = strategy;
+    this.#filter = filter;
     this.#info = { memberId: id, instanceId, clientId: "", sessionTimeoutMs, topics: topics ?? (pattern === "" ? ["orders"] : []), pattern };
   }
 
@@ -194,7 +198,10 @@ export class TestMember implements MemberStream {
     this.ended = undefined;
     this.#version = 0;
     try {
-      this.#membership = coordinator.enter({ group: this.#group, member: this.#info, strategy: this.#strategy, holding: [...this.held.keys()] }, this);
+      this.#membership = coordinator.enter(
+        { group: this.#group, member: this.#info, strategy: this.#strategy, filter: this.#filter, holding: [...this.held.keys()] },
+        this,
+      );
       this.at = at;
     } catch (error) {
       const other = (error as QuireError).details?.["coordinatorNodeId"];

@@ -1,7 +1,7 @@
 /** Columns about the lag of consumer groups, which several lists share. */
 import type { GroupStatistics } from "../../../client/index.js";
 import { lagTrend } from "../model/conditions.js";
-import { formatAbout, formatCount, formatDuration, formatRate } from "../model/format.js";
+import { formatAbout, formatDuration, formatLag, formatRate } from "../model/format.js";
 import { Condition } from "../parts/mark.js";
 import type { Column } from "../parts/table.js";
 import { measuredMs } from "../shell/cluster.js";
@@ -19,7 +19,7 @@ export const lagColumn: Column<GroupStatistics> = {
   title: "Lag (records)",
   numeric: true,
   order: "lagRecords",
-  cell: ({ lagRecords }) => formatCount(lagRecords),
+  cell: formatLag,
 };
 
 export function Trend({ group }: { readonly group: GroupStatistics }) {

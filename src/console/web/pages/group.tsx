@@ -1,4 +1,5 @@
 import { useSignal } from "@preact/signals";
+import { describeFilter } from "../../../base/filters/filter.js";
 import type {
   GroupDescription,
   GroupMemberDescription,
@@ -52,6 +53,11 @@ export function GroupPage({ name, kafka = false }: { readonly name: string; read
       actions={offersChanges() && answer !== undefined && <Actions group={answer} stalled={statistics?.stalled} />}
     >
       {answer?.kafka !== undefined && <KafkaDetails {...answer.kafka} />}
+      {answer?.filter !== undefined && (
+        <p class="muted">
+          Filter: <code>{describeFilter(answer.filter)}</code>. The numbers on this page also count the records that do not match.
+        </p>
+      )}
       {statistics?.stalled !== undefined && <Stalled stalled={statistics.stalled} members={answer?.memberList ?? []} />}
       {statistics?.stalled === undefined && <Problems problems={problems} isLinked={false} />}
       <Loaded polled={list} rows={2}>
