@@ -2,7 +2,7 @@
 
 import { sumOf } from "../base/algorithms/sum-of.js";
 import { QuireError } from "../base/errors.js";
-import { KAFKA_LEVEL, WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
+import { FILTERS_LEVEL, KAFKA_LEVEL, WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
 import { checkTopicName } from "../base/names.js";
 import { RESTORE_ORIGIN_PREFIX } from "../base/records/copied-batch.js";
 import type { CreateTopicOptions, Quire, TopicDescription } from "../client/index.js";
@@ -87,6 +87,7 @@ export async function planRestore(quire: Quire, destination: Destination, point:
   await checkGroups(quire, topics);
   await checkKafkaGroups(quire, topics);
   await checkHiddenJobs(quire, topics);
+  await checkFilters(quire, topics);
   const needsAccess = choices.access && choices.topics.length === 0 && !topics.some(({ milestones }) => milestones.includes(Milestone.access));
   return { point, topics, groups: choices.groups, access: needsAccess ? point.access : undefined };
 }
@@ -197,13 +198,20 @@ async function checkKafkaGroups(quire: Quire, topics: readonly PlannedTopic[]): 
   );
 }
 
+async function checkFilters(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
+  const found = topics.flatMap(({ source }) => source.queues).find(({ settings }) => settings.filter !== undefined);
+  if (found !== undefined) await checkLevel(quire, FILTERS_LEVEL, `queue group ${found.group} has a filter, which needs`);
+}
+
+/** `subject` ends with the verb of which the level is the object. */
+async function checkLevel(quire: Quire, level: number, subject: string): Promise<void> {
+  const { featureLevel } = await quire.backupCalls();
+  if (featureLevel >= level) return;
+  const problem = `${subject} feature level ${level}, and the cluster has level ${featureLevel}`;
+  throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", `${problem}; run quire cluster upgrade, or use --no-groups`, { details: { featureLevel: level } });
+}
+
 async function checkHiddenJobs(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
   const found = topics.find(({ source }) => source.queues.length > 0 && source.partitions.some(({ chunks }) => chunks.some(({ hasHidden }) => hasHidden)));
-  if (found === undefined) return;
-  const { featureLevel } = await quire.backupCalls();
-  if (featureLevel >= WHOLE_COPIES_LEVEL) return;
-  const problem = `${found.source.name} has jobs whose records compaction has replaced, which need feature level ${WHOLE_COPIES_LEVEL}, and the cluster has level ${featureLevel}`;
-  throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", `${problem}; run quire cluster upgrade, or use --no-groups`, {
-    details: { featureLevel: WHOLE_COPIES_LEVEL },
-  });
+  if (found !== undefined) await checkLevel(quire, WHOLE_COPIES_LEVEL, `${found.source.name} has jobs whose records compaction has replaced, which need`);
 }

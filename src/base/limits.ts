@@ -112,6 +112,8 @@ export const queueLimits = {
   abandonAfterMs: 3_024_000_000,
   groups: 10_000,
   groupsPerTopic: 100,
+  /** Maximum size of the filters of all groups together. They are part of the cluster metadata. */
+  filtersBytes: 4 * MIB,
   schedules: 10_000,
   /** Maximum size of the records of all schedules together. They are part of the cluster metadata. */
   schedulesBytes: 16 * MIB,

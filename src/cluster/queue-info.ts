@@ -10,6 +10,8 @@ export interface QueueGroupInfo {
   /** The group begins at the end of the partitions below this number, and at the start of the others. */
   readonly latestPartitions: number;
   readonly settings: QueueSettings;
+  /** The number of changes of the filter. Absent means 0. From feature level 9 on. */
+  readonly filterVersion?: number;
 }
 
 /** Bytes are in base64. */
@@ -52,7 +54,7 @@ export interface ConfigureQueue {
   readonly kind: "configure-queue";
   readonly topic: string;
   readonly name: string;
-  /** Where a new group begins. Undefined if the group must exist. */
+  /** Where a new group begins. Undefined if the group must exist; only then can the command change its filter. */
   readonly create: "earliest" | "latest" | undefined;
   /** Settings that are left out keep their values. */
   readonly settings: Partial<QueueSettings>;

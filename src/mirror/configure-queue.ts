@@ -3,7 +3,7 @@ import { QUEUE_NUMBERS } from "../base/queues/queue-settings.js";
 import type { QueueOptions, QueueSummary } from "../client/index.js";
 import { at, type MirrorContext } from "./mirror-context.js";
 
-const optionsOf = ({ order, afterDeadLetter, retries, deadLetterTopic, onExpiry, limits, strict }: QueueSummary, prefix = ""): QueueOptions => ({
+const optionsOf = ({ order, afterDeadLetter, retries, deadLetterTopic, onExpiry, limits, strict, filter }: QueueSummary, prefix = ""): QueueOptions => ({
   order,
   afterDeadLetter,
   // A group from an older release may have a lower number than a request may set.
@@ -12,6 +12,7 @@ const optionsOf = ({ order, afterDeadLetter, retries, deadLetterTopic, onExpiry,
   onExpiry,
   limits,
   strict,
+  filter: filter ?? null,
 });
 
 /** Creates the copy of a queue group in a topic of the target, or updates its settings. */
@@ -24,6 +25,7 @@ export async function configureQueue(
   const queue = target.topic(topic).queue(original.group);
   const options = optionsOf(original, choice.prefix);
   if (copy !== undefined && !followsSettings) return;
-  if (copy === undefined || !isDeepStrictEqual(options, optionsOf(copy))) await at("target", queue.create(options));
+  if (copy === undefined) await at("target", queue.create(options));
+  else if (!isDeepStrictEqual(options, optionsOf(copy))) await at("target", queue.update(options));
   if (original.paused !== (copy?.paused ?? false)) await at("target", original.paused ? queue.pause() : queue.resume());
 }

@@ -10,6 +10,7 @@ const OUTCOMES: Readonly<Record<Finish, string>> = {
   cancelled: "cancelled",
   duplicate: "duplicate",
   discarded: "discarded",
+  skipped: "skipped",
 };
 
 const GAUGES = [
@@ -20,6 +21,7 @@ const GAUGES = [
 ] as const;
 
 const labelsOf = ({ info }: MeasuredQueue) => ({ group: info.name, topic: info.topic });
+const hasHadFilter = ({ info }: MeasuredQueue): boolean => info.settings.filter !== undefined || info.filterVersion !== undefined;
 
 /**
  * Registers the metrics of queue groups. If a metric has too many series, the first ones are kept. Gauges therefore begin with the values that matter most,
@@ -37,12 +39,17 @@ export function addQueueMetrics(metrics: Metrics, measured: () => readonly Measu
       for (const queue of led().sort((a, b) => read(b) - read(a))) each(read(queue), labelsOf(queue));
     });
   }
+  metrics.gauge("quire_queue_unfiltered_records", (each) => {
+    for (const queue of led().filter(hasHadFilter)) each(queue.unfiltered, labelsOf(queue));
+  });
   metrics.gauge("quire_queue_workers", (each) => {
     for (const queue of led().sort((a, b) => b.report.waiting - a.report.waiting)) each(queue.report.workers, labelsOf(queue));
   });
   metrics.total("quire_queue_finished_jobs_total", (each) => {
     for (const queue of measured()) {
-      for (const [finish, outcome] of Object.entries(OUTCOMES)) each(queue.totals[finish as Finish], { ...labelsOf(queue), outcome });
+      for (const [finish, outcome] of Object.entries(OUTCOMES)) {
+        if (finish !== "skipped" || hasHadFilter(queue)) each(queue.totals[finish as Finish], { ...labelsOf(queue), outcome });
+      }
     }
   });
   metrics.total("quire_queue_failed_attempts_total", (each) => {

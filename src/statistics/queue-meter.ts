@@ -35,6 +35,8 @@ export interface MeasuredQueue {
   readonly report: QueueGroupReport;
   /** What has happened in partitions while this broker led them. No value ever falls. */
   readonly totals: Totals;
+  /** See `QueueReport.unfiltered`. */
+  readonly unfiltered: number;
 }
 
 /** Measures the queue groups in the partitions that this broker leads. */
@@ -79,7 +81,7 @@ export class QueueMeter<Queue extends MeteredQueue = LocalQueue> {
       ...counters.recent(nowMs),
       ...(Number.isFinite(unusedSinceMs) && { unusedSinceMs }),
     };
-    return { info: queue.info, report, totals: counters.totals };
+    return { info: queue.info, report, totals: counters.totals, unfiltered: jobs?.unfiltered ?? 0 };
   }
 
   #countInTime(): Promise<void> {

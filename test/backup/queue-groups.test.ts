@@ -283,3 +283,19 @@ test("in a restored partition, a job expires without a worker or a producer, and
   await clock.advance("1 hour");
   assert.deepEqual(values, [2, 3]);
 });
+
+test("a restored group keeps its filter, which a cluster below level 9 refuses before anything is written", async (context) => {
+  const { clock, topic, backUp, restore, pretendLevel8 } = await setUp(context);
+  await topic.queue("eu").create({ filter: { key: "eu" } });
+  await topic.sendAll([1, 2], { key: (value) => (value === 1 ? "us" : "eu") });
+  await backUp();
+  const upgrade = pretendLevel8();
+  await assert.rejects(restore(), { reason: "FEATURE_LEVEL_UNSUPPORTED", message: /queue group eu has a filter/ });
+  upgrade();
+  const restored = await restore();
+  await restored.sendAll([3, 4], { key: (value) => (value === 3 ? "us" : "eu") });
+  const values: number[] = [];
+  await restored.work("eu", (value) => void values.push(value));
+  await clock.advance("1 second");
+  assert.deepEqual(values, [2, 4]);
+});

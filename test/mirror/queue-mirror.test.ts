@@ -295,3 +295,22 @@ test("a single run keeps an unfinished job whose record compaction replaces in t
   await clock.advance("1 second");
   assert.deepEqual(values, [1, 2]);
 });
+
+test("a copy gets the filter of a group, and skips no job whose record arrives before a change of the filter", async (context) => {
+  const { clock, mirror, topic, copy, round } = await setUp(context);
+  await topic.queue("a").create({ filter: { key: "eu" } });
+  await topic.send(0, { key: "us" });
+  await clock.advance("1 second");
+  await round();
+  await topic.queue("a").update({ filter: { key: "us" } });
+  await topic.send(1, { key: "us" });
+  await mirror.followTopics(true);
+  await clock.advance("3 seconds");
+  assert.equal((await copy.queue("a").describe()).unfiltered, 1);
+  assert.equal(await round(), "");
+  await topic.send(2, { key: "eu" });
+  const values: unknown[] = [];
+  await copy.work("a", (value) => void values.push(value));
+  await clock.advance("3 seconds");
+  assert.deepEqual(values, [1]);
+});

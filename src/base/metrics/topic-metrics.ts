@@ -98,10 +98,15 @@ export const topicMetrics = {
     labels: ["group", "topic"],
     help: "Partitions that begin no new jobs, because too many jobs have failed or run there.",
   },
+  quire_queue_unfiltered_records: {
+    type: "gauge",
+    labels: ["group", "topic"],
+    help: "Records that the filter of the queue group has not decided on yet. quire_queue_jobs does not count them.",
+  },
   quire_queue_finished_jobs_total: {
     type: "counter",
     labels: ["group", "topic", "outcome"],
-    help: "Jobs that were finished while this broker led their partition, by outcome: done, dead_letter, expired, cancelled, duplicate or discarded.",
+    help: "Jobs that were finished while this broker led their partition, by outcome: done, dead_letter, expired, cancelled, duplicate, discarded or skipped.",
   },
   quire_queue_failed_attempts_total: {
     type: "counter",

@@ -1,5 +1,6 @@
 /** The settings of a queue group. `QueueSettings` in queue.proto describes each of them. */
 import { QuireError } from "../errors.js";
+import type { Filter } from "../filters/filter.js";
 import { limits, queueLimits } from "../limits.js";
 import { checkTopicName } from "../names.js";
 
@@ -19,6 +20,8 @@ export interface QueueSettings {
   readonly paused: boolean;
   /** Absent means 0. From feature level 9 on. */
   readonly abandonAfterMs?: number;
+  /** In normal form; absent if every record is a job. In a change, `{}` stands for no filter. From feature level 9 on. */
+  readonly filter?: Filter;
 }
 
 /** The defaults and bounds of the settings that are numbers. */

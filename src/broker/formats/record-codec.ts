@@ -23,6 +23,8 @@ export interface RecordCursor {
   readonly keyEnd: number;
   readonly valueStart: number;
   readonly timestampDeltaMs: number;
+  /** The size of the record without its tag and length. */
+  readonly bytes: number;
   /** The position after the record. */
   readonly end: number;
 }

@@ -42,7 +42,7 @@ async function offsetsOf(dispatcher: Dispatcher, listed: JobState, from: number,
     .slice(0, countMax);
 }
 
-async function markedOffsets({ state, partition }: Dispatcher, wantsDelayed: boolean, from: number, countMax: number): Promise<number[]> {
+async function markedOffsets({ state, partition, filter }: Dispatcher, wantsDelayed: boolean, from: number, countMax: number): Promise<number[]> {
   const { services } = partition;
   const { marks } = partition.state;
   const nowMs = services.nowMs();
@@ -51,17 +51,18 @@ async function markedOffsets({ state, partition }: Dispatcher, wantsDelayed: boo
     if (offsets.length >= countMax) break;
     if (at % PAGES_PER_SLICE === PAGES_PER_SLICE - 1) await new Promise<void>((resolve) => services.clock.soon(resolve));
     readPage(page, from, page.to, ({ offset, isDelayed, timeMs }) => {
-      if ((isDelayed && timeMs > nowMs) === wantsDelayed && state.isUntouched(offset)) offsets.push(offset);
+      if ((isDelayed && timeMs > nowMs) === wantsDelayed && state.isUntouched(offset) && filter.hasPassed(offset)) offsets.push(offset);
     });
   }
   return offsets;
 }
 
-function plainOffsets({ state, partition }: Dispatcher, from: number, countMax: number): number[] {
+function plainOffsets({ state, partition, filter }: Dispatcher, from: number, countMax: number): number[] {
   const offsets: number[] = [];
-  for (let offset = from; offset < partition.replica.highWatermark && offsets.length < countMax; ) {
+  const { end } = filter;
+  for (let offset = from; offset < end && offsets.length < countMax; ) {
     const next = partition.state.marks.offsets.nextGap(state.leased.nextGap(state.nextUnfinished(offset)));
-    if (next === offset && state.isUntouched(offset)) offsets.push(offset);
+    if (next === offset && state.isUntouched(offset) && !filter.isSkipping(offset)) offsets.push(offset);
     offset = next === offset ? next + 1 : next;
   }
   return offsets;

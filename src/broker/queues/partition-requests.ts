@@ -9,6 +9,7 @@ import type { PartitionAnswer, PartitionRequest, PartitionRequests } from "./que
 export async function answerRequest(dispatcher: Dispatcher, request: PartitionRequest): Promise<PartitionAnswer<keyof PartitionRequests>> {
   switch (request.kind) {
     case "begin":
+      if (dispatcher.state.filterVersion < (request.filterVersion ?? 0)) throw formerFilter(dispatcher);
       return null;
     case "settle":
       return await new Promise((resolve, reject) => {
@@ -26,6 +27,12 @@ export async function answerRequest(dispatcher: Dispatcher, request: PartitionRe
       return unreachable(request);
   }
 }
+
+const formerFilter = ({ group, partition: { topic, partition } }: Dispatcher): QuireError =>
+  new QuireError("NOT_READY", `queue group ${group.info.name} still has its former filter in ${topic}/${partition}; try again in a moment`, {
+    details: { topic, partition, group: group.info.name },
+    retryAfterMs: 20,
+  });
 
 async function cancel({ partition, state, group }: Dispatcher, request: PartitionRequest<"cancel">): Promise<PartitionAnswer<"cancel">> {
   const offset = request.offset ?? partition.state.jobIds.find(request.jobId ?? "")?.offset;

@@ -5,7 +5,7 @@ import { noTotals } from "./state/group-state.js";
 
 /** A report names at most this many workers, those with the most jobs first. */
 const WORKERS_MAX = 100;
-const SUMMED = [...JOB_STATES, "heldKeys", "unwrittenDeadLetters", "fullPartitions"] as const;
+const SUMMED = [...JOB_STATES, "heldKeys", "unwrittenDeadLetters", "fullPartitions", "unfiltered"] as const;
 
 /** Describes a group in the partitions that this broker leads. A partition whose log cannot be read at the moment is left out. */
 export async function reportOf(queue: LocalQueue): Promise<QueueReport> {
@@ -23,7 +23,8 @@ export async function reportOf(queue: LocalQueue): Promise<QueueReport> {
 }
 
 export function sumReports(group: number, reports: readonly QueueReport[]): QueueReport {
-  const sum = (of: (report: QueueReport) => number): number => reports.reduce((total, report) => total + of(report), 0);
+  // The report of an earlier release lacks the numbers of filters.
+  const sum = (of: (report: QueueReport) => number | undefined): number => reports.reduce((total, report) => total + (of(report) ?? 0), 0);
   const workers = new Map<string, QueueReport["workers"][number]>();
   for (const { id, description, running } of reports.flatMap((report) => report.workers)) {
     const known = workers.get(id);

@@ -124,6 +124,8 @@ export interface ListedJob {
 export interface QueueReport extends Readonly<Record<JobState, number>> {
   readonly group: number;
   readonly partitions: readonly number[];
+  /** The records that the filter of the group has not decided on yet. No state counts them. Brokers of earlier releases leave it out. */
+  readonly unfiltered?: number;
   /** The number of waiting jobs of each priority, from 0. */
   readonly waitingByPriority: readonly number[];
   /** The time since which the oldest waiting job has been due. */
@@ -138,7 +140,8 @@ export interface QueueReport extends Readonly<Record<JobState, number>> {
 
 /** The requests for one partition of a group, with their answers. */
 export interface PartitionRequests {
-  begin(request: object): null;
+  /** With `filterVersion`, the request fails with NOT_READY until the partition has that version of the filter or a later one. */
+  begin(request: { readonly filterVersion?: number }): null;
   settle(request: Omit<Settlement, "partition">): Verdict;
   list(request: { readonly state: JobState; readonly from: number; readonly countMax: number }): readonly ListedJob[];
   cancel(request: { readonly offset?: number; readonly jobId?: string }): { readonly offset: number; readonly wasRunning: boolean } | null;

@@ -77,6 +77,7 @@ function notesOf(queue: QueueDescription, words: string): string[] {
       fullPartitions > 0,
       `Full: too many jobs run or have failed in ${plural(fullPartitions, "partition")}, where no new jobs begin. See quire queue jobs ${words} --state retrying`,
     ],
+    [queue.unfiltered > 0, `Unfiltered: the numbers lack ${plural(queue.unfiltered, "record")} that the filter has not decided on yet.`],
     [heldKeys > 0, `Held: the jobs of ${plural(heldKeys, "key")} wait behind a dead letter. See quire queue dead list ${words}`],
     [unwrittenDeadLetters > 0, `Unwritten: topic ${deadLetterTopic} has not acknowledged ${plural(unwrittenDeadLetters, "dead letter")} yet.`],
   ];

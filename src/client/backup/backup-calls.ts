@@ -1,5 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { backupLimits, limits } from "../../base/limits.js";
+import { normalFilter } from "../../base/filters/filter.js";
+import { configureQueue } from "../queue/configure-queue.js";
 import type { QueueSettings } from "../../base/queues/queue-settings.js";
 import type { BackupPartition, CapturedPartition, CaptureJobsResponse, CapturePartitionsResponse } from "../../wire/messages/backup-messages.js";
 import type { ScheduleMessage } from "../../wire/messages/queue-messages.js";
@@ -176,7 +178,11 @@ export class BackupCalls {
     const queues: RawQueue[] = [];
     for (let pageToken = ""; ; ) {
       const page = await this.#client.metadata.calls.call(queueService.ListQueues, { pageToken });
-      for (const { id, topic, group, settings } of page.queues) queues.push({ id, topic, group, settings: withoutMarks(settings ?? {}) });
+      for (const { id, topic, group, settings } of page.queues) {
+        const { filter: message, ...others } = settings ?? {};
+        const filter = normalFilter(message);
+        queues.push({ id, topic, group, settings: { ...withoutMarks(others), ...(filter && { filter }) } });
+      }
       if (page.nextPageToken === "") return queues;
       pageToken = page.nextPageToken;
     }
@@ -184,8 +190,7 @@ export class BackupCalls {
 
   /** Creates or changes a queue group, and returns its id. */
   async configureQueue({ topic, group, settings }: Omit<RawQueue, "id">): Promise<number> {
-    const { queue } = await this.#client.metadata.calls.call(queueService.ConfigureQueue, { topic, group, settings }, this.#adminLimits());
-    return queue?.id ?? 0;
+    return (await configureQueue(this.#client.metadata, { topic, group, settings }, this.#adminLimits())).id;
   }
 
   async schedules(): Promise<RawSchedule[]> {

@@ -1,9 +1,10 @@
+import { type Filter, normalFilter } from "../../base/filters/filter.js";
 import type { JobEventMessage, ListedJobMessage, QueueMessage } from "../../wire/messages/queue-messages.js";
 import { JOB_EVENT_KINDS } from "../../wire/messages/queue-messages.js";
 import type { QueueLimits, QueueOptions, QueueRetries } from "./work-options.js";
 
 /** A queue group with its settings. */
-export interface QueueSummary extends Required<Omit<QueueOptions, "retries" | "limits" | "abandonAfterMs">> {
+export interface QueueSummary extends Required<Omit<QueueOptions, "retries" | "limits" | "abandonAfterMs" | "filter">> {
   readonly topic: string;
   readonly group: string;
   readonly paused: boolean;
@@ -11,6 +12,8 @@ export interface QueueSummary extends Required<Omit<QueueOptions, "retries" | "l
   readonly limits: Required<QueueLimits>;
   /** Absent if the group is never abandoned. */
   readonly abandonAfterMs?: number;
+  /** Absent if every record is a job. */
+  readonly filter?: Filter;
 }
 
 /** A queue group with the numbers of its jobs. */
@@ -26,6 +29,8 @@ export interface QueueDescription extends QueueSummary {
   readonly retrying: number;
   /** Dead letters that nobody has retried or discarded. */
   readonly dead: number;
+  /** Records that the filter of the group has not decided on yet. No other number includes them. */
+  readonly unfiltered: number;
   /** `waiting` for each priority, from 0 to 9. */
   readonly waitingByPriority: readonly number[];
   /** The time in milliseconds since the oldest waiting job is due. */
@@ -41,7 +46,7 @@ export interface QueueDescription extends QueueSummary {
   readonly workers: readonly { readonly id: string; readonly description: string; readonly running: number }[];
 }
 
-/** What has happened since a group was created. Each finished job is counted in one of the first six numbers, and once more each time it was `revived`. */
+/** What has happened since a group was created. Each finished job is counted in one of the first seven numbers, and once more each time it was `revived`. */
 export interface QueueTotals {
   readonly done: number;
   readonly deadLettered: number;
@@ -49,6 +54,8 @@ export interface QueueTotals {
   readonly cancelled: number;
   readonly duplicate: number;
   readonly discarded: number;
+  /** Records that did not match the filter of the group. */
+  readonly skipped: number;
   readonly failedAttempts: number;
   readonly lostLeases: number;
   readonly lateResults: number;
@@ -107,6 +114,7 @@ export interface JobEvent extends JobPlace {
 /** @internal */
 export function queueSummary({ topic, group, settings }: QueueMessage): QueueSummary {
   const { failuresMax = 0, retryDelayMsMin = 0, retryDelayMsMax = 0, lostLeasesMax = 0, concurrencyMax = 0, rateMax = 0, ratePeriodMs = 0 } = settings ?? {};
+  const filter = normalFilter(settings?.filter);
   return {
     topic,
     group,
@@ -119,6 +127,7 @@ export function queueSummary({ topic, group, settings }: QueueMessage): QueueSum
     limits: { concurrency: concurrencyMax, rate: rateMax, ratePeriodMs },
     strict: settings?.strict ?? false,
     ...(settings?.abandonAfterMs ? { abandonAfterMs: settings.abandonAfterMs } : {}),
+    ...(filter && { filter }),
   };
 }
 

@@ -1,11 +1,11 @@
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
-import type { QueueSettings } from "../../base/queues/queue-settings.js";
 import { JOB_STATE_NAMES, type QueueMessage } from "../../wire/messages/queue-messages.js";
 import { queueService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
+import { configureQueue, type QueueConfiguration } from "./configure-queue.js";
 import { JobEvents, type JobEventsParts } from "./job-events.js";
 import {
   type JobDescription,
@@ -143,9 +143,8 @@ export class Queue {
     return { timeoutMs, ...(signal && { signal }) };
   }
 
-  async #configure(request: { settings: Partial<QueueSettings>; mustExist?: boolean; fromLatest?: boolean }, limits: CallLimits): Promise<QueueMessage> {
-    const { queue } = await this.#calls.call(queueService.ConfigureQueue, { ...this.#name, ...request }, this.#limits(limits)).catch(rethrowWithOptionName);
-    return queue as QueueMessage;
+  #configure(request: Omit<QueueConfiguration, "topic" | "group">, limits: CallLimits): Promise<QueueMessage> {
+    return configureQueue(this.#parts.metadata, { ...this.#name, ...request }, this.#limits(limits)).catch(rethrowWithOptionName);
   }
 
   async #resolve(jobs: "all" | readonly JobPlace[], discard: boolean, limits: CallLimits): Promise<number> {

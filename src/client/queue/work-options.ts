@@ -1,7 +1,9 @@
 import { QuireError } from "../../base/errors.js";
+import type { Filter } from "../../base/filters/filter.js";
 import { limits, queueLimits } from "../../base/limits.js";
 import { checkGroupName } from "../../base/names.js";
 import { QUEUE_NUMBERS, type QueueSettings } from "../../base/queues/queue-settings.js";
+import { checkFilter } from "../options/filter-option.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import type { Job } from "./job.js";
 
@@ -31,6 +33,11 @@ export interface QueueOptions {
    * needs `alter` on the topic. Default: 0 if the creator of the group has that permission, otherwise 35 days.
    */
   readonly abandonAfterMs?: number;
+  /**
+   * Only records that match are jobs; the brokers finish the others as `skipped`. `null`: no filter, the default. Only `Queue.update` changes the filter of a
+   * group. Elsewhere, another filter than that of the group fails with INCONSISTENT_GROUP.
+   */
+  readonly filter?: Filter | null;
 }
 
 export interface QueueRetries {
@@ -105,7 +112,7 @@ const NUMBERS = {
   blockedMsMax: { value: 300_000, min: 0, max: TIMER_MS_MAX },
 } as const;
 /** @internal */
-export const QUEUE_NAMES = ["order", "afterDeadLetter", "retries", "deadLetterTopic", "onExpiry", "limits", "strict", "abandonAfterMs"];
+export const QUEUE_NAMES = ["order", "afterDeadLetter", "retries", "deadLetterTopic", "onExpiry", "limits", "strict", "abandonAfterMs", "filter"];
 const WORK_NAMES = [...QUEUE_NAMES, ...Object.keys(NUMBERS), "from", "transactional", "clientId", "signal"];
 const RETRIES = { attempts: "failuresMax", delayMsMin: "retryDelayMsMin", delayMsMax: "retryDelayMsMax", lostLeases: "lostLeasesMax" } as const;
 const LIMITS = { concurrency: "concurrencyMax", rate: "rateMax", ratePeriodMs: "ratePeriodMs" } as const;
@@ -151,6 +158,7 @@ export function settingsOf({
   limits: given = {},
   strict,
   abandonAfterMs,
+  filter,
 }: QueueOptions): Partial<QueueSettings> {
   if (deadLetterTopic !== undefined && typeof deadLetterTopic !== "string") refuse("deadLetterTopic", "deadLetterTopic must be the name of a topic");
   if (strict !== undefined && typeof strict !== "boolean") refuse("strict", `strict is ${JSON.stringify(strict)}; use true or false`);
@@ -161,6 +169,7 @@ export function settingsOf({
     deadLetterTopic,
     strict,
     abandonAfterMs: abandonAfterMs === undefined ? undefined : checkNumber("abandonAfterMs", abandonAfterMs, QUEUE_NUMBERS.abandonAfterMs),
+    filter: filter === null ? {} : checkFilter(filter),
     ...numbersOf("retries", retries, RETRIES),
     ...numbersOf("limits", given, LIMITS),
   };

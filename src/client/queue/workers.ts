@@ -1,7 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import type { Timer } from "../../base/ports.js";
 import { abortable } from "../../base/waiting.js";
-import { queueService } from "../../wire/services.js";
 import { closedError } from "../connection/connections.js";
 import type { MemberHandles } from "../consume/member-handles.js";
 import { checkedJobs } from "../schema/checked-reading.js";
@@ -10,6 +9,7 @@ import type { Serializer } from "../shared/serializers.js";
 import type { Tracing } from "../tracing/tracing.js";
 import { checkTransactionsEnabled } from "../transaction/check-transactions-enabled.js";
 import type { TransactionRunner } from "../transaction/transaction-runner.js";
+import { configureQueue } from "./configure-queue.js";
 import { Isolation } from "./isolation.js";
 import type { Job, JobHandler } from "./job.js";
 import { TICK_MS } from "./job-window.js";
@@ -53,10 +53,10 @@ export class Workers {
     await metadata.topic(topic, limits);
     const schema = schemaOf(serializer);
     for (const needed of schema?.deadLetterTopics ?? []) await metadata.topic(needed, limits);
-    const { queue } = await metadata.calls.call(queueService.ConfigureQueue, { topic, group, settings, fromLatest }, limits).catch(rethrowWithOptionName);
+    const queue = await configureQueue(metadata, { topic, group, settings, fromLatest }, limits).catch(rethrowWithOptionName);
     if (this.#isClosed) throw closedError();
     const id = ports.random.uuid();
-    const queueId = queue?.id ?? 0;
+    const queueId = queue.id;
     // The first handler may block the event loop, so the thread that then renews the leases must run before.
     const renewal = members.renewLeases({ queueId, workerId: id, leaseMs, blockedMsMax });
     try {

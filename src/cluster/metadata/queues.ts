@@ -1,8 +1,9 @@
 import { partitionOfKey } from "../../base/algorithms/murmur2.js";
 import { QuireError } from "../../base/errors.js";
+import { describeFilter, type Filter, isSameFilter, normalFilter } from "../../base/filters/filter.js";
 import { queueLimits } from "../../base/limits.js";
 import { checkTopicNameAtLevel } from "../../base/names.js";
-import { checkQueueSettings, defaultQueueSettings } from "../../base/queues/queue-settings.js";
+import { checkQueueSettings, defaultQueueSettings, type QueueSettings } from "../../base/queues/queue-settings.js";
 import { queueNotFound, topicNotFound } from "../../base/refusals.js";
 import type { ConfigureQueue, DeleteQueue, DeleteSchedule, QueueChange, QueueGroupInfo, QueuesView, ScheduleInfo, SetSchedule } from "../queue-info.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
@@ -89,7 +90,12 @@ export class Queues implements MetadataSection, QueuesView {
     const partitions = partitionsOf(topic, sections);
     const known = this.#groups.find(topic, name);
     if (known === undefined && create === undefined) throw queueNotFound(topic, name);
-    const settings = { ...(known?.settings ?? { ...defaultQueueSettings(topic, name), ...defaults }), ...given };
+    const { filter: named, ...others }: QueueSettings = { ...(known?.settings ?? { ...defaultQueueSettings(topic, name), ...defaults }), ...given };
+    const filter = normalFilter(named);
+    const settings = { ...others, ...(filter && { filter }) };
+    const hasNewFilter = !isSameFilter(filter, known?.settings.filter);
+    if (hasNewFilter && known !== undefined && create !== undefined) throw otherFilter(known, filter);
+    if (hasNewFilter && filter !== undefined) this.#checkRoomForFilter(known);
     if (known !== undefined && settings.orderByKey !== known.settings.orderByKey) {
       const order = known.settings.orderByKey ? "ordered by key" : "not ordered by key";
       throw new QuireError("INCONSISTENT_GROUP", `queue group ${name} is ${order}, which cannot change; leave the order out, or use a new group`, {
@@ -98,7 +104,9 @@ export class Queues implements MetadataSection, QueuesView {
     }
     checkQueueSettings(settings, topic);
     checkTopicNameAtLevel(settings.deadLetterTopic, sections.featureLevel.level);
-    if (known !== undefined) return unlessEqual({ ...known, settings }, known);
+    if (known !== undefined && hasNewFilter) return { ...known, settings, filterVersion: (known.filterVersion ?? 0) + 1 };
+    // The place of the filter among the fields must not count as a change.
+    if (known !== undefined) return unlessEqual({ ...known, settings: { ...known.settings, ...settings } }, known);
     if (sections.groups.all.has(name)) throw kindMismatch(name, "is a consumer group, whose members share partitions", "quire group delete");
     checkCount("the cluster", "queue groups", this.#groups.byId.size, queueLimits.groups);
     checkCount(`topic ${topic}`, "queue groups", this.#groups.of(topic).length, queueLimits.groupsPerTopic);
@@ -121,6 +129,12 @@ export class Queues implements MetadataSection, QueuesView {
     // Services set their schedules at every start, which must also work while the limit is exceeded.
     if (changed !== known) this.#checkRoomBeside(known);
     return changed;
+  }
+
+  #checkRoomForFilter(known: QueueGroupInfo | undefined): void {
+    const filters = [...this.#groups.byId.values()].flatMap((other) => (other === known ? [] : (other.settings.filter ?? [])));
+    const bytes = filters.reduce((sum, { key = "", where = "" }) => sum + Buffer.byteLength(key + where), 0);
+    checkCount("the cluster", "bytes in the filters of queue groups", bytes, queueLimits.filtersBytes);
   }
 
   #checkRoomBeside(known: ScheduleInfo | undefined): void {
@@ -183,6 +197,15 @@ function partitionsOf(topic: string, sections: MetadataSections): number {
 function checkCount(owner: string, what: string, count: number, limit: number): void {
   if (count < limit) return;
   throw new QuireError("QUOTA_EXCEEDED", `${owner} has ${count} ${what}; the limit is ${limit}: delete those that are not needed`, { details: { limit } });
+}
+
+/** Skipped records never return. If a worker could change the filter, two versions of a program would lose each other's jobs. */
+function otherFilter({ name, settings }: QueueGroupInfo, named: Filter | undefined): QuireError {
+  const quoted = (filter: Filter | undefined): string => (filter === undefined ? "no filter" : `the filter "${describeFilter(filter)}"`);
+  const problem = `queue group ${name} has ${quoted(settings.filter)}, and the request names ${quoted(named)}`;
+  return new QuireError("INCONSISTENT_GROUP", `${problem}; leave the filter out, change it first with "quire queue update", or use a new group`, {
+    details: { group: name },
+  });
 }
 
 const kindMismatch = (group: string, what: string, command: string): QuireError =>

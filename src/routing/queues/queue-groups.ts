@@ -1,10 +1,12 @@
 /** Creates, finds, describes and changes queue groups through any broker. */
 import { type CallContext, countdown } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
-import { ABANDONED_QUEUES_LEVEL, QUEUES_LEVEL } from "../../base/feature-level.js";
+import { ABANDONED_QUEUES_LEVEL, FILTERS_LEVEL, QUEUES_LEVEL } from "../../base/feature-level.js";
+import { compileFilter } from "../../base/filters/compile-filter.js";
+import { normalFilter } from "../../base/filters/filter.js";
 import type { NodeId } from "../../base/ids.js";
 import { queueLimits } from "../../base/limits.js";
-import { metadataBehind, queueNotFound, queuesNotEnabled } from "../../base/refusals.js";
+import { filtersNotEnabled, metadataBehind, queueNotFound, queuesNotEnabled } from "../../base/refusals.js";
 import { sumReports } from "../../broker/queues/queue-report.js";
 import type { QueueReport } from "../../broker/queues/queues-port.js";
 import type { ConfigureQueue, QueueChange, QueueCommand, QueueGroupInfo } from "../../cluster/queue-info.js";
@@ -31,18 +33,44 @@ export async function changeQueues(routing: Routing, command: QueueCommand, cont
   return change;
 }
 
-/** Creates or changes a group. A group that skips the present records is returned only after it has begun in every partition, so it misses no later record. */
+/**
+ * Creates or changes a group. A group that skips the present records is returned only after it has begun in every partition, so it misses no later record. For
+ * the same reason, a group with a changed filter is returned only after every partition has that filter.
+ */
 export async function configureQueue(routing: Routing, request: Omit<ConfigureQueue, "kind">, context: CallContext): Promise<QueueGroupInfo> {
   const before = routing.queues.view.groupsOf(request.topic).find(({ name }) => name === request.name);
-  const { id, version } = await changeQueues(routing, { kind: "configure-queue", ...withAbandonment(routing, request, context) }, context);
+  const checked = withAbandonment(routing, withCheckedFilter(routing, request), context);
+  const { id, version } = await changeQueues(routing, { kind: "configure-queue", ...checked }, context);
   const group = routing.queues.view.group(id);
   if (group === undefined)
     throw routing.queues.view.isDeleted(id) ? queueNotFound(request.topic, request.name) : metadataBehind(routing.view.self, request.topic);
   if (request.create === "latest") allAnswered(await askPartitions(routing, forPartitions(routing, group, { kind: "begin" }), context));
+  if (request.create === undefined && checked.settings.filter !== undefined) await awaitFilter(routing, group, version, context);
   const isNew = request.create === "earliest" && before?.id !== id;
   const hasSettings = Object.keys(request.settings).length > 0;
   await Promise.all([isNew && awaitBeginning(routing, group, context), hasSettings && awaitLeaders(routing, group, version, context)]);
   return group;
+}
+
+/** @throws QuireError INVALID_FIELD, FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
+function withCheckedFilter({ view }: Routing, request: Omit<ConfigureQueue, "kind">): Omit<ConfigureQueue, "kind"> {
+  const { filter: given, ...others } = request.settings;
+  if (given === undefined) return request;
+  checkReady(view);
+  const filter = normalFilter(given);
+  if (view.featureLevel < FILTERS_LEVEL) {
+    if (filter !== undefined) throw filtersNotEnabled(view.featureLevel);
+    return { ...request, settings: others };
+  }
+  if (filter !== undefined) compileFilter(filter, "settings.filter");
+  return { ...request, settings: { ...others, filter: filter ?? {} } };
+}
+
+/** Waits until every partition has the filter of a `QueuesView.version`. @throws QuireError if one has not, although the change is committed */
+async function awaitFilter(routing: Routing, group: QueueGroupInfo, version: number, context: CallContext): Promise<void> {
+  if (routing.queues.view.version < version) throw metadataBehind(routing.view.self, group.topic);
+  const { filterVersion } = group;
+  if (filterVersion !== undefined) allAnswered(await askPartitions(routing, forPartitions(routing, group, { kind: "begin", filterVersion }), context));
 }
 
 /**

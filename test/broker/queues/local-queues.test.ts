@@ -21,3 +21,16 @@ test("a limit that is set again counts the jobs that have begun without it", asy
     assert.equal((await queue.describe()).running, 1);
   }
 });
+
+test("a group without a worker expires the jobs that other groups had finished before it was created", async (t) => {
+  const { cluster, topic } = await clusterWithTopic(t, { brokers: 1, now: Date.UTC(2030, 0) });
+  await topic.work("first", () => {});
+  for (const minutes of [1, 3]) await topic.send(minutes, { expiresAt: new Date(Date.UTC(2030, 0, 1, 0, minutes)) });
+  await cluster.clock.advance("2 minutes");
+  const queue = topic.queue("later");
+  await queue.create({ onExpiry: "discard" });
+  for (const [time, expired] of [["3 seconds", 1] as const, ["2 minutes", 2] as const]) {
+    await cluster.clock.advance(time);
+    assert.equal((await queue.describe()).totals.expired, expired);
+  }
+});

@@ -9,8 +9,20 @@ const mailer: QueueDescription = {
   ...{ topic: "orders", group: "mailer", paused: false, order: "key", afterDeadLetter: "hold", deadLetterTopic: "orders.mailer.dead", onExpiry: "deadLetter" },
   ...{ retries: { attempts: 3, delayMsMin: 1_000, delayMsMax: 3_600_000, lostLeases: 10 }, limits: { concurrency: 0, rate: 0, ratePeriodMs: 1_000 } },
   ...{ strict: false, unreportedPartitions: 0, waiting: 1_204_551, delayed: 40, running: 1, retrying: 1, dead: 25, oldestWaitingMs: 725_000 },
-  ...{ waitingByPriority: [1_204_000, 0, 0, 0, 0, 551, 0, 0, 0, 0], heldKeys: 1, unwrittenDeadLetters: 0, fullPartitions: 0 },
-  totals: { done: 9, deadLettered: 25, expired: 0, cancelled: 0, duplicate: 0, discarded: 0, failedAttempts: 76, lostLeases: 0, lateResults: 0, revived: 0 },
+  ...{ waitingByPriority: [1_204_000, 0, 0, 0, 0, 551, 0, 0, 0, 0], heldKeys: 1, unwrittenDeadLetters: 0, fullPartitions: 0, unfiltered: 0 },
+  totals: {
+    done: 9,
+    deadLettered: 25,
+    expired: 0,
+    cancelled: 0,
+    duplicate: 0,
+    discarded: 0,
+    skipped: 0,
+    failedAttempts: 76,
+    lostLeases: 0,
+    lateResults: 0,
+    revived: 0,
+  },
   workers: [{ id: "0f8fad5b-d9cb-469f-a165-70867728950e", description: MARKUP, running: 1 }],
 };
 

@@ -55,9 +55,9 @@ export const transactionMutants: readonly Mutant[] = [
   leftTo(STATE_TESTS, mutant("rule 7: a step settles a held job", ["broker/queues/state/group-steps.js", "if (held.has(offset))", "if (false)"])),
   mutant("rule 7: an abort finishes the held jobs", [OPEN, 'isCommitted ? "done" : "postponed"', '"done"']),
   mutant("rule 8: a queue group does not stop at the readable offset", [
-    "broker/queues/dispatch/job-finder.js",
-    "readableOffset(this.#partition.replica)",
-    "this.#partition.replica.highWatermark",
+    "broker/queues/dispatch/job-filter.js",
+    "const readable = readableOffset(this.#parts.partition.replica)",
+    "const readable = this.#parts.partition.replica.highWatermark",
   ]),
   mutant("rule 8: a trim does not stop at an open transaction", [
     OPEN,

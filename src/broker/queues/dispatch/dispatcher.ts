@@ -1,6 +1,7 @@
 import { queueLimits } from "../../../base/limits.js";
 import type { Timer } from "../../../base/ports.js";
 import { type PrioritySet, PriorityShare } from "../../../base/queues/priority-share.js";
+import { readableOffset } from "../../readable-range.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { Taker } from "../queues-port.js";
 import type { Finish, GroupState } from "../state/group-state.js";
@@ -13,6 +14,7 @@ import { expiresByItself } from "./expires-by-itself.js";
 import { GroupLeases, type GroupLeasesParts } from "./group-leases.js";
 import { JobCounter } from "./job-counter.js";
 import { JobEvents } from "./job-events.js";
+import { JobFilter } from "./job-filter.js";
 import { JobFinder } from "./job-finder.js";
 import { JobLanes } from "./job-lanes.js";
 import { JobLoader } from "./job-loader.js";
@@ -53,6 +55,7 @@ export class Dispatcher implements GroupObserver {
   readonly totalsAtStart: GroupState["totals"];
   readonly leases: GroupLeases;
   readonly counter: JobCounter;
+  readonly filter: JobFilter;
   readonly allowance: Allowance = { running: 0, starts: 0, returnedStarts: 0 };
   /** Each partition has its own. With a common one, the turns of the lower priorities could always fall to the same partition. */
   readonly #share = new PriorityShare();
@@ -77,12 +80,13 @@ export class Dispatcher implements GroupObserver {
     this.state = state;
     this.totalsAtStart = { ...state.totals };
     this.#loader = new JobLoader(partition, state, () => this.wake());
-    this.#events = new JobEvents(partition, this.#loader.excerpts, group.watchers);
+    this.filter = new JobFilter({ partition, group, state, loader: this.#loader, wake: () => this.wake() });
+    this.#events = new JobEvents(partition, this.#loader.excerpts, group.watchers, this.filter);
     this.#unfit = new UnfitJobs(partition, group, state, () => this.wake());
     this.#keyReader = new KeyReader({ partition, state, loader: this.#loader, unfit: this.#unfit, wake: () => this.wake() });
     this.#deadLetters = new DeadLetterWriter(partition, group, state, this.#loader.excerpts);
     this.leases = new GroupLeases({ partition, group, state, events: this.#events, granted: (refused) => this.#granted(refused), wake: () => this.wake() });
-    this.counter = new JobCounter(partition, state);
+    this.counter = new JobCounter(partition, state, this.filter);
     this.#lookUntilMs = partition.services.clock.monotonicMs() + FIRST_LOOK_MS;
     partition.state.observers.set(group.info.id, this);
     group.added(this);
@@ -121,21 +125,24 @@ export class Dispatcher implements GroupObserver {
   /** Finds new and due jobs. */
   advance(): void {
     this.#isWoken = false;
+    if (this.#isClosed) return;
+    if (this.filter.update()) this.#queue = undefined;
+    this.filter.advance();
     this.#events.appended();
     // Lanes are built only when every lease is applied, because the held keys follow from the replicated state.
-    if (this.#isClosed || (this.#queue === undefined && this.leases.granting.size > 0)) return;
+    if (this.#queue === undefined && this.leases.granting.size > 0) return;
     const { services } = this.partition;
     this.#queue ??= this.#build();
     const { lanes, finder } = this.#queue;
     const nowMs = services.nowMs();
-    const loaded = this.#loader.takeAhead();
+    const loaded = this.#loader.take("ahead");
     const isHeldUp = this.#unfit.isFull || this.state.isFull;
     const next = isHeldUp ? (lanes.admitDue(nowMs, DROPPED_MAX) ? "done" : "again") : finder.advance(nowMs, loaded);
     this.#keyReader.advance(lanes);
     this.#unfit.flush();
     if (next === "again") this.wake();
-    else if (next !== "done") this.#loader.load(next, "ahead", lanes);
-    if (next === "done" || services.clock.monotonicMs() >= this.#lookUntilMs) this.#lookUntilMs = 0;
+    else if (next !== "done") this.#loader.load(next, "ahead");
+    if ((next === "done" && !this.filter.isBehind) || services.clock.monotonicMs() >= this.#lookUntilMs) this.#lookUntilMs = 0;
     // Due jobs may wait for the read, which wakes the dispatcher. A timer would fire every millisecond until then.
     if (typeof next === "number" && lanes.nextDueMs <= nowMs) return;
     if (services.clock.calendar === undefined) this.#setTimer(lanes.nextDueMs, nowMs);
@@ -186,8 +193,9 @@ export class Dispatcher implements GroupObserver {
     this.#queue?.lanes.slots.shrink();
     this.#queue?.lanes.keys.shrink();
     this.#keyReader.tick();
+    this.filter.tick();
     this.#loader.tick(this.group.info.settings.paused ? undefined : this.#queue?.lanes, nowMs);
-    if (expiresByItself(this.partition.replica, this.group.info.settings)) this.#unfit.expireMarked(nowMs, this.leases.granting);
+    if (expiresByItself(this.partition.replica, this.group.info.settings)) this.#expire(nowMs);
     // Jobs that were finished without running stay in the lanes until they are taken, which needs a worker.
     const unfinished = this.state.countUnfinished(0, this.partition.replica.highWatermark);
     if ((this.#queue?.lanes.slots.size ?? 0) > 2 * unfinished + DROPPED_MAX) this.cleared();
@@ -199,6 +207,7 @@ export class Dispatcher implements GroupObserver {
     this.#queue = undefined;
     this.#timer?.timer.cancel();
     this.partition.services.clock.calendar?.wakeAt(Number.POSITIVE_INFINITY, this.#wakeWhenDue);
+    this.filter.close();
     this.#loader.close();
     this.leases.close();
     this.#deadLetters.close();
@@ -215,7 +224,7 @@ export class Dispatcher implements GroupObserver {
     if (this.leases.progress.size > 0) this.leases.progress.delete(offset);
     // The job may have kept a limit from being free.
     if (job !== undefined || this.backlog > 0) this.wake();
-    if (!this.#events.isWatched || how === "discarded") return;
+    if (!this.#events.isWatched || how === "discarded" || how === "skipped") return;
     const attempt = (job?.attempts ?? 0) + Number(how === "done");
     this.#events.add(how === "deadLettered" ? "dead" : how, offset, { attempt, error: how === "deadLettered" ? (job?.error ?? "") : "" });
   }
@@ -252,6 +261,13 @@ export class Dispatcher implements GroupObserver {
     this.wake();
   }
 
+  #expire(nowMs: number): void {
+    const { filter, leases, partition } = this;
+    const end = readableOffset(partition.replica);
+    const pages = partition.state.marks.pages.concat(this.#queue?.finder.unmarkedExpiries ?? []);
+    this.#unfit.expire(pages, nowMs, (offset) => offset < end && filter.hasPassed(offset) && !leases.granting.has(offset));
+  }
+
   #granted(refused: Parameters<GroupLeasesParts["granted"]>[0]): void {
     this.allowance.returnedStarts += refused.length;
     for (const { key, offset } of refused) this.keyFreed(key, offset);
@@ -266,7 +282,7 @@ export class Dispatcher implements GroupObserver {
     for (const [offset, job] of state.tried.all) if (job.holdsKey) lanes.keys.hold(job.key, offset);
     const waiting = [...state.tried.all].filter(([offset]) => state.isWaiting(offset)).sort(([a], [b]) => a - b);
     for (const [offset, job] of waiting) addTried(lanes, offset, job);
-    return { lanes, finder: new JobFinder(this.partition, state, lanes, this.#unfit, this.#keyReader) };
+    return { lanes, finder: new JobFinder(this.partition, state, lanes, this.#unfit, this.#keyReader, this.filter) };
   }
 
   #consider(draft: LeaseDraft, lanes: JobLanes, slot: number, nowMs: number): "added" | "dropped" | "unread" | "alone" {

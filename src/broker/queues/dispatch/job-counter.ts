@@ -4,12 +4,15 @@ import type { QueueReport } from "../queues-port.js";
 import type { GroupState } from "../state/group-state.js";
 import { type MarkPage, readPage } from "../state/marks.js";
 import type { TriedJob } from "../state/tried-jobs.js";
+import type { JobFilter } from "./job-filter.js";
 
 export type JobCounts = Omit<QueueReport, "group" | "partitions" | "workers" | "fullPartitions">;
 
 /** The marked jobs of one page that are unfinished and not running. */
 interface PageCounts {
-  /** The counts are valid while the numbers of unfinished and running jobs in the page's range are the same, and until the next job is due. */
+  /** The end of the counted range: that of the page, unless the group's filter has not got so far. */
+  readonly to: number;
+  /** The counts are valid while the numbers of unfinished and running jobs in that range are the same, and until the next job is due. */
   readonly unfinished: number;
   readonly running: number;
   readonly validUntilMs: number;
@@ -38,14 +41,16 @@ function add(counts: number[], at: number, count: number): void {
 export class JobCounter {
   readonly #partition: LedQueuePartition;
   readonly #state: GroupState;
+  readonly #filter: Pick<JobFilter, "jobsEnd">;
   readonly #pages = new WeakMap<MarkPage, PageCounts>();
   /** The state has no time for a job that may run again immediately, such as a retried dead letter. Its wait therefore begins again with a new leader. */
   readonly #returnedMs = new WeakMap<TriedJob, number>();
   /** No untouched record without a mark lies before this offset. */
   #oldestPlain = { offset: 0, acceptedMs: 0 };
 
-  constructor(partition: LedQueuePartition, state: GroupState) {
+  constructor(partition: LedQueuePartition, state: GroupState, filter: Pick<JobFilter, "jobsEnd">) {
     this.#partition = partition;
+    this.#filter = filter;
     this.#state = state;
   }
 
@@ -71,8 +76,12 @@ export class JobCounter {
     let oldestMs = Math.min(plainMs, marked.oldestMs);
     let retrying = 0;
     let unwritten = 0;
+    const { highWatermark } = replica;
+    const jobsEnd = Math.min(this.#filter.jobsEnd, highWatermark);
+    let unfiltered = jobsEnd < highWatermark ? this.#state.countUnfinished(jobsEnd, highWatermark) - leased.count(jobsEnd, highWatermark) : 0;
     for (const [offset, job] of tried.all) {
       const { deadReason, dueMs, priority } = job;
+      if (offset >= jobsEnd && offset < highWatermark && !leased.has(offset)) unfiltered -= 1;
       if (deadReason !== undefined) unwritten += 1;
       else if (leased.has(offset)) continue;
       else if (dueMs > nowMs) retrying += 1;
@@ -82,7 +91,8 @@ export class JobCounter {
       }
     }
     const prioritized = waitingByPriority.slice(1).reduce((sum, count) => sum + count, 0);
-    const waiting = Math.max(prioritized, this.#state.countUnfinished(0, replica.highWatermark) + begunSince - leased.size - unwritten - retrying - delayed);
+    const jobs = this.#state.countUnfinished(0, highWatermark) - unfiltered;
+    const waiting = Math.max(prioritized, jobs + begunSince - leased.size - unwritten - retrying - delayed);
     waitingByPriority[0] = waiting - prioritized;
     return {
       waiting,
@@ -90,6 +100,7 @@ export class JobCounter {
       running: leased.size,
       retrying,
       dead: dead.offsets.size + unwritten,
+      unfiltered,
       waitingByPriority,
       oldestWaitingMs: Math.max(0, nowMs - oldestMs),
       heldKeys: dead.holding.size,
@@ -109,7 +120,8 @@ export class JobCounter {
       const known = this.#pages.get(page);
       const isKept = known !== undefined && decoded >= PAGES_PER_SLICE;
       const counts = isKept ? known : this.#countsOf(page, nowMs);
-      const { from, to } = page;
+      const { from } = page;
+      const { to } = counts;
       if (isKept) sums.begunSince += counts.unfinished - counts.running - (this.#state.countUnfinished(from, to) - this.#state.leased.count(from, to));
       if (counts !== known) decoded += 1;
       sums.delayed += counts.delayed;
@@ -121,13 +133,14 @@ export class JobCounter {
 
   #countsOf(page: MarkPage, nowMs: number): PageCounts {
     const state = this.#state;
-    const unfinished = state.countUnfinished(page.from, page.to);
-    const running = state.leased.count(page.from, page.to);
+    const to = Math.max(page.from, Math.min(page.to, this.#filter.jobsEnd));
+    const unfinished = state.countUnfinished(page.from, to);
+    const running = state.leased.count(page.from, to);
     const known = this.#pages.get(page);
-    if (known?.unfinished === unfinished && known.running === running && known.validUntilMs > nowMs) return known;
-    const counts = { unfinished, running, validUntilMs: Number.POSITIVE_INFINITY, delayed: 0, byPriority: [], oldestMs: Number.POSITIVE_INFINITY };
+    if (known?.to === to && known.unfinished === unfinished && known.running === running && known.validUntilMs > nowMs) return known;
+    const counts = { to, unfinished, running, validUntilMs: Number.POSITIVE_INFINITY, delayed: 0, byPriority: [], oldestMs: Number.POSITIVE_INFINITY };
     const soonMs = nowMs + this.#validMs();
-    readPage(page, page.from, page.to, ({ offset, priority, isDelayed, timeMs }) => {
+    readPage(page, page.from, to, ({ offset, priority, isDelayed, timeMs }) => {
       const isDue = !isDelayed || timeMs <= nowMs;
       // A job can get a history without a change to the two numbers: it is handed out and fails between two counts.
       if (isDue && soonMs < counts.validUntilMs && state.isUnfinished(offset)) counts.validUntilMs = soonMs;
@@ -153,14 +166,15 @@ export class JobCounter {
   async #oldestPlainMs(): Promise<number> {
     const { replica, state, batches } = this.#partition;
     let { offset } = this.#oldestPlain;
-    for (let steps = 1; offset < replica.highWatermark; steps++) {
+    const end = Math.min(replica.highWatermark, this.#filter.jobsEnd);
+    for (let steps = 1; offset < end; steps++) {
       const next = state.marks.offsets.nextGap(this.#state.nextUnleased(offset));
       if (next === offset && this.#state.isUntouched(offset)) break;
-      offset = Math.min(next === offset ? next + 1 : next, replica.highWatermark);
+      offset = Math.min(next === offset ? next + 1 : next, end);
       if (steps % OFFSETS_PER_SLICE === 0) await this.#pause();
     }
-    if (offset !== this.#oldestPlain.offset || this.#oldestPlain.acceptedMs === 0) {
-      const batch = offset < replica.highWatermark ? await batches.load(offset) : undefined;
+    if (offset !== this.#oldestPlain.offset || this.#oldestPlain.acceptedMs === 0 || offset >= end) {
+      const batch = offset < end ? await batches.load(offset) : undefined;
       this.#oldestPlain = { offset, acceptedMs: batch?.acceptedMs(batch.positionOf(offset)) ?? 0 };
     }
     return this.#oldestPlain.acceptedMs || Number.POSITIVE_INFINITY;

@@ -3,6 +3,7 @@ import { abortedOffsets, readableOffset } from "../../readable-range.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { JobEvent, JobEventKind, JobWatcher } from "../queues-port.js";
 import type { Excerpts } from "./excerpts.js";
+import type { JobFilter } from "./job-filter.js";
 
 /** The maximum number of events that wait for a read from disk, and of the appended records for which events are made at once. */
 const WAITING_MAX = 20_000;
@@ -15,6 +16,7 @@ export class JobEvents {
   readonly #partition: LedQueuePartition;
   readonly #excerpts: Excerpts;
   readonly #watchers: ReadonlySet<JobWatcher>;
+  readonly #filter: JobFilter;
   /** Events whose job id, and for new records whose due time, is not looked up yet. */
   readonly #waiting = new Fifo<JobEvent>();
   /** The offset of the next record that watchers have not been told of. */
@@ -22,10 +24,11 @@ export class JobEvents {
   #missed = 0;
   #isSending = false;
 
-  constructor(partition: LedQueuePartition, excerpts: Excerpts, watchers: ReadonlySet<JobWatcher>) {
+  constructor(partition: LedQueuePartition, excerpts: Excerpts, watchers: ReadonlySet<JobWatcher>, filter: JobFilter) {
     this.#partition = partition;
     this.#excerpts = excerpts;
     this.#watchers = watchers;
+    this.#filter = filter;
     this.#next = readableOffset(partition.replica);
   }
 
@@ -33,15 +36,16 @@ export class JobEvents {
     return this.#watchers.size > 0;
   }
 
-  /** Reports the records that were committed since the last call. */
+  /** Reports the records that were committed, and have passed the group's filter, since the last call. */
   appended(): void {
-    const { replica } = this.#partition;
-    const end = readableOffset(replica);
+    const { end } = this.#filter;
     if (this.isWatched) {
-      const aborted = abortedOffsets(replica);
-      for (let offset = aborted.nextGap(this.#next); offset < end; offset = aborted.nextGap(offset + 1)) this.#push("waiting", offset, {});
+      const aborted = abortedOffsets(this.#partition.replica);
+      for (let offset = aborted.nextGap(this.#next); offset < end; offset = aborted.nextGap(offset + 1)) {
+        if (!this.#filter.isActive || this.#filter.hasPassed(offset)) this.#push("waiting", offset, {});
+      }
     }
-    this.#next = end;
+    this.#next = Math.max(this.#next, end);
   }
 
   add(kind: JobEventKind, offset: number, details: Details = {}): void {

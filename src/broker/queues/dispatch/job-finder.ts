@@ -1,8 +1,8 @@
-import { readableOffset } from "../../readable-range.js";
 import { type JobBatch, withRecord } from "../leader/job-batch.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { GroupState } from "../state/group-state.js";
-import type { Mark } from "../state/marks.js";
+import { appendTo, type Mark, type MarkPage } from "../state/marks.js";
+import type { JobFilter } from "./job-filter.js";
 import type { JobLanes } from "./job-lanes.js";
 import type { KeyReader } from "./key-reader.js";
 
@@ -12,6 +12,7 @@ const JOBS_PER_SLICE = 8_192;
 const HORIZON_MS = 60_000;
 const RANGE_MARKS_MAX = 1_024;
 const RANGES_PER_TICK = 200;
+const NO_MARK = { priority: 0, isDelayed: false, timeMs: 0, key: 0, tenant: 0 } as const;
 
 /** A range of marks with jobs that are due after `afterMs`, the first of them at `firstMs`. */
 interface FarRange {
@@ -40,6 +41,7 @@ export class JobFinder {
   readonly #lanes: JobLanes;
   readonly #unfit: Unfit;
   readonly #keys: KeyReader;
+  readonly #filter: JobFilter;
   /** The offsets before which all marked and all other records were examined. */
   #marksNext = 0;
   #plainNext = 0;
@@ -52,17 +54,24 @@ export class JobFinder {
    */
   #isReplaying: boolean;
 
-  constructor(partition: LedQueuePartition, group: GroupState, lanes: JobLanes, unfit: Unfit, keys: KeyReader) {
+  constructor(partition: LedQueuePartition, group: GroupState, lanes: JobLanes, unfit: Unfit, keys: KeyReader, filter: JobFilter) {
     this.#partition = partition;
     this.#group = group;
     this.#lanes = lanes;
     this.#unfit = unfit;
     this.#keys = keys;
+    this.#filter = filter;
     this.#isReplaying = group.isOrdered;
   }
 
   /** Whether the last call to `advance` has stopped because the look-ahead was full. */
   isWaitingForRoom = false;
+
+  /**
+   * The found jobs that can expire but have no replicated mark: the partition had too many, or their marks were swept before this group began. Their pages exist
+   * only on this leader.
+   */
+  unmarkedExpiries: MarkPage[] = [];
 
   /** The time at which the first delayed job that is not in the lanes yet is due; Infinity if there is none. */
   get farFirstMs(): number {
@@ -72,16 +81,16 @@ export class JobFinder {
   /** Examines further records, as far as the look-ahead allows. Jobs that have become due come first, because later records of their keys must follow them. */
   advance(nowMs: number, loaded?: JobBatch): Advance {
     this.#budget = JOBS_PER_SLICE;
-    if (this.#farFirstMs <= nowMs) this.tick(nowMs);
+    if (this.#farFirstMs <= nowMs) this.#addNear(nowMs);
     if (this.#farFirstMs <= nowMs || !this.#lanes.admitDue(nowMs, JOBS_PER_SLICE, this.#isReplaying ? 0 : nowMs)) return "again";
     const next = this.#examine(nowMs, loaded);
-    if (next !== "done" || !this.#isReplaying) return next;
+    if (next !== "done" || !this.#isReplaying || (this.#filter.isBehind && !this.isWaitingForRoom)) return next;
     this.#isReplaying = false;
     return this.#lanes.admitDue(nowMs, JOBS_PER_SLICE) ? "done" : "again";
   }
 
   #examine(nowMs: number, loaded: JobBatch | undefined): Advance {
-    const end = readableOffset(this.#partition.replica);
+    const { end } = this.#filter;
     const { isOrdered } = this.#group;
     while (this.#budget > 0) {
       const plain = this.#skipToPlain(end);
@@ -91,13 +100,19 @@ export class JobFinder {
       if (plain >= end || this.isWaitingForRoom) return "done";
       const batch = this.#partition.batches.find(plain) ?? withRecord(loaded, plain);
       if (batch === undefined) return plain;
-      this.#addPlain(batch, nowMs);
+      this.#addPlain(batch, end, nowMs);
     }
     return "again";
   }
 
-  /** Adds the delayed jobs that will be due soon. Called every second. */
+  /** Called every second. */
   tick(nowMs: number): void {
+    this.unmarkedExpiries = this.unmarkedExpiries.filter(({ from, to }) => this.#group.nextUnfinished(from) < to);
+    this.#addNear(nowMs);
+  }
+
+  /** Adds the delayed jobs that will be due soon. */
+  #addNear(nowMs: number): void {
     const horizonMs = horizonOf(nowMs);
     if (this.#farFirstMs > horizonMs) return;
     const near = this.#far.filter(({ firstMs }) => firstMs <= horizonMs).sort((a, b) => a.firstMs - b.firstMs);
@@ -106,13 +121,17 @@ export class JobFinder {
       range.afterMs = horizonMs;
       range.firstMs = Number.POSITIVE_INFINITY;
       this.#partition.state.marks.forEach(from, to, (mark) => {
-        if (!mark.isDelayed || mark.timeMs <= afterMs || !this.#group.isUntouched(mark.offset)) return;
+        if (!mark.isDelayed || mark.timeMs <= afterMs || !this.#isNewJob(mark.offset)) return;
         if (mark.timeMs <= horizonMs) this.#addMarked(mark, mark.timeMs);
         else range.firstMs = Math.min(range.firstMs, mark.timeMs);
       });
     }
     this.#far = this.#far.filter(({ firstMs }) => firstMs < Number.POSITIVE_INFINITY);
     this.#farFirstMs = this.#far.reduce((first, { firstMs }) => Math.min(first, firstMs), Number.POSITIVE_INFINITY);
+  }
+
+  #isNewJob(offset: number): boolean {
+    return this.#group.isUntouched(offset) && !this.#filter.isSkipping(offset);
   }
 
   /** Moves on to the next record without a mark that is neither finished nor running, as far as the budget allows. */
@@ -138,7 +157,7 @@ export class JobFinder {
       marks.forEach(from, this.#marksNext, (mark) => {
         if (mark.offset >= this.#marksNext) return;
         count += 1;
-        if (!this.#group.isUntouched(mark.offset)) return;
+        if (!this.#isNewJob(mark.offset)) return;
         if (!mark.isDelayed && !this.#replayUntil(Math.min(mark.timeMs, nowMs))) this.#marksNext = mark.offset;
         else if (!mark.isDelayed) this.#addMarked(mark, 0);
         else if (mark.timeMs <= horizonMs) this.#addMarked(mark, this.#waitsUntil(mark.timeMs, nowMs));
@@ -184,19 +203,19 @@ export class JobFinder {
     this.#lanes.add(offset, priority, this.#group.isOrdered ? key : 0, tenant || key, dueMs, isExtra, fingerprint);
   }
 
-  /** Adds the records of a batch from `#plainNext` up to the next mark. */
-  #addPlain(batch: JobBatch, nowMs: number): void {
+  /** Adds the records of a batch from `#plainNext` up to the next mark or `end`. */
+  #addPlain(batch: JobBatch, end: number, nowMs: number): void {
     const group = this.#group;
     const from = this.#plainNext;
-    const to = Math.min(batch.to, from + this.#budget, this.#partition.state.marks.offsets.next(from));
-    for (let offset = from; offset < to; offset = group.nextUnfinished(offset + 1)) {
-      if (!group.isUntouched(offset)) continue;
+    const to = Math.min(batch.to, end, from + this.#budget, this.#partition.state.marks.offsets.next(from));
+    const expiring: Mark[] = [];
+    let offset = from;
+    for (; offset < to; offset = group.nextUnfinished(offset + 1)) {
+      if (!this.#isNewJob(offset)) continue;
       const at = batch.positionOf(offset);
-      if (at < 0 || !this.#replayUntil(Math.min(batch.acceptedMs(at), nowMs))) {
-        this.#plainNext = offset;
-        return;
-      }
+      if (at < 0 || !this.#replayUntil(Math.min(batch.acceptedMs(at), nowMs))) break;
       const job = batch.job(at);
+      if (job !== undefined && job.expiresMs !== 0) expiring.push({ ...NO_MARK, offset, expiresMs: job.expiresMs });
       const problem = batch.problem(at);
       if (job?.isDuplicate === true) this.#unfit.duplicate(offset);
       else if (problem !== undefined) this.#unfit.unreadable(offset, problem);
@@ -209,8 +228,9 @@ export class JobFinder {
           this.#keys.fingerprintOf(batch, at),
         );
     }
-    this.#budget -= to - from;
-    this.#plainNext = to;
+    appendTo(this.unmarkedExpiries, expiring);
+    this.#plainNext = Math.min(offset, to);
+    this.#budget -= this.#plainNext - from;
   }
 }
 

@@ -8,16 +8,19 @@ import type { JobLanes } from "./job-lanes.js";
 
 const READ_RETRY_MS = 500;
 
-/** Provides the records for one dispatcher. It has at most one read in flight for the look-ahead, and one for the next job, and calls `wake` after each. */
+/** What a read is for: the group's filter, the look-ahead, or the next job. */
+type Purpose = "filter" | "ahead" | "next";
+
+/** Provides the records for one dispatcher. It has at most one read in flight for each purpose, and calls `wake` after each. */
 export class JobLoader {
   readonly excerpts: Excerpts;
   readonly #partition: LedQueuePartition;
   readonly #group: GroupState;
   readonly #wake: () => void;
   readonly #dueReader: DueReader;
-  readonly #loading = { ahead: false, next: false };
+  readonly #loading = { filter: false, ahead: false, next: false };
   /** The batches that were just read, until their first use. Two batches that do not fit into the cache together could otherwise evict each other for ever. */
-  readonly #loaded: Record<"ahead" | "next", JobBatch | undefined> = { ahead: undefined, next: undefined };
+  readonly #loaded: Record<Purpose, JobBatch | undefined> = { filter: undefined, ahead: undefined, next: undefined };
   #isClosed = false;
 
   constructor(partition: LedQueuePartition, group: GroupState, wake: () => void) {
@@ -37,14 +40,15 @@ export class JobLoader {
     return this.#partition.batches.find(offset) ?? this.excerpts.find(offset) ?? withRecord(this.#loaded.next, offset);
   }
 
-  /** Returns the batch that was read for the look-ahead since the last call. */
-  takeAhead(): JobBatch | undefined {
-    const { ahead } = this.#loaded;
-    this.#loaded.ahead = undefined;
-    return ahead;
+  /** Returns the batch that was read for a purpose since the last call. */
+  take(purpose: "filter" | "ahead"): JobBatch | undefined {
+    const batch = this.#loaded[purpose];
+    this.#loaded[purpose] = undefined;
+    return batch;
   }
 
-  load(offset: number, purpose: "ahead" | "next", lanes: JobLanes): void {
+  /** With `lanes`, the jobs in them get excerpts of the batch. */
+  load(offset: number, purpose: Purpose, lanes?: JobLanes): void {
     if (this.#loading[purpose]) return;
     this.#loading[purpose] = true;
     const { batches, services, topic, partition } = this.#partition;
@@ -60,7 +64,7 @@ export class JobLoader {
     batches.load(offset).then(
       (batch) => {
         if (batch === undefined && this.#group.isUnfinished(offset)) return fail("its record is missing");
-        if (batch !== undefined && purpose === "next" && !this.#isClosed) this.excerpts.missed(batch, offset, lanes);
+        if (batch !== undefined && lanes !== undefined && !this.#isClosed) this.excerpts.missed(batch, offset, lanes);
         this.#loaded[purpose] = batch;
         resume();
       },

@@ -1,6 +1,5 @@
 import { queueLimits } from "../../../base/limits.js";
 import { OffsetSet } from "../../formats/offset-set.js";
-import { readableOffset } from "../../readable-range.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { GroupState } from "../state/group-state.js";
 import { type MarkPage, readPage } from "../state/marks.js";
@@ -54,11 +53,10 @@ export class UnfitJobs {
     this.#add(offset, problem);
   }
 
-  /** Expires marked jobs although no worker asks for them. `granting` are the jobs that have just been handed out. */
-  expireMarked(nowMs: number, granting: OffsetSet): void {
+  /** Expires the jobs in pages of marks although no worker asks for them. `isAvailable` says whether a waiting record could be handed out. */
+  expire(pages: readonly MarkPage[], nowMs: number, isAvailable: (offset: number) => boolean): void {
     let left = PAGES_PER_TICK;
-    const end = readableOffset(this.#partition.replica);
-    for (const page of this.#partition.state.marks.pages) {
+    for (const page of pages) {
       if ((this.#checkMs.get(page) ?? 0) > nowMs) continue;
       if (left-- === 0 || this.isFull || this.#state.isFull) break;
       let nextMs = Number.POSITIVE_INFINITY;
@@ -66,7 +64,7 @@ export class UnfitJobs {
       readPage(page, page.from, page.to, ({ offset, expiresMs }) => {
         if (expiresMs === 0 || !this.#state.isUnfinished(offset) || this.#state.tried.get(offset)?.mayExpire === false) return;
         hasExpired ||= expiresMs <= nowMs;
-        if (expiresMs <= nowMs && offset < end && this.#state.isWaiting(offset) && !granting.has(offset) && !this.has(offset)) this.expired(offset);
+        if (expiresMs <= nowMs && this.#state.isWaiting(offset) && isAvailable(offset) && !this.has(offset)) this.expired(offset);
         else nextMs = Math.min(nextMs, expiresMs);
       });
       this.#checkMs.set(page, hasExpired ? Math.max(nextMs, nowMs + RECHECK_MS) : nextMs);

@@ -7,3 +7,8 @@ export function forEachRun(offsets: readonly number[], visit: (from: number, to:
     visit(from, to);
   }
 }
+
+/** Calls `visit` for each range in a list that has the start and the end of each. */
+export function forEachRange(bounds: readonly number[], visit: (from: number, to: number) => void): void {
+  for (let at = 1; at < bounds.length; at += 2) visit(bounds[at - 1] as number, bounds[at] as number);
+}

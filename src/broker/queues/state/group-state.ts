@@ -6,7 +6,7 @@ import { Lease, type SavedLease } from "./lease.js";
 import { TriedJobs } from "./tried-jobs.js";
 
 /** The ways in which a job is finished. */
-export type Finish = "done" | "deadLettered" | "expired" | "cancelled" | "duplicate" | "discarded";
+export type Finish = "done" | "deadLettered" | "expired" | "cancelled" | "duplicate" | "discarded" | "skipped";
 
 /** What has happened since the group began. Every record that is not aborted is unfinished or counted under one `Finish`, once more each time it is `revived`. */
 export type Totals = Record<Finish | "failedAttempts" | "lostLeases" | "lateResults" | "revived", number>;
@@ -18,6 +18,7 @@ export const noTotals = (): Totals => ({
   cancelled: 0,
   duplicate: 0,
   discarded: 0,
+  skipped: 0,
   failedAttempts: 0,
   lostLeases: 0,
   lateResults: 0,
@@ -32,6 +33,8 @@ interface SavedGroup {
   readonly unusedSinceMs?: number;
   readonly unusedUntilMs?: number;
   readonly lastStartMs?: number;
+  readonly filterVersion?: number;
+  readonly filteredTo?: number;
 }
 
 /** The number of offsets that a search passes over at once if all their unfinished jobs are running. */
@@ -54,6 +57,10 @@ export class GroupState {
   unusedUntilMs = 0;
   /** The last `GrantStep.startMs`, or 0. */
   lastStartMs = 0;
+  /** The newest `QueueGroupInfo.filterVersion` that a leader has applied. A leader with older cluster metadata must not apply its filter. */
+  filterVersion = 0;
+  /** The untouched records before this offset match that filter. */
+  filteredTo = 0;
   /** All records from this offset on are unfinished, so an append does not change the state. */
   #next: number;
   /** The unfinished records before `#next`. */
@@ -139,21 +146,27 @@ export class GroupState {
 
   write(writer: ByteWriter): void {
     const leases = [...this.leases.values()].map((lease) => lease.save());
-    const times = {
+    // The fields of feature level 9 are left out until they are used, so that snapshots stay the same below it.
+    const totals = { ...this.totals, skipped: this.totals.skipped || undefined };
+    const newer = {
       unusedSinceMs: this.unusedSinceMs || undefined,
       unusedUntilMs: this.unusedUntilMs || undefined,
       lastStartMs: this.lastStartMs || undefined,
+      filterVersion: this.filterVersion || undefined,
+      filteredTo: this.filteredTo || undefined,
     };
-    writer.text(JSON.stringify({ isOrdered: this.isOrdered, next: this.#next, totals: this.totals, leases, ...times }));
+    writer.text(JSON.stringify({ isOrdered: this.isOrdered, next: this.#next, totals, leases, ...newer }));
     for (const part of [this.#unfinished, this.leased, this.tried, this.dead]) part.write(writer);
   }
 
   static read(reader: ByteReader): GroupState {
-    const { isOrdered, next, totals, leases, unusedSinceMs = 0, unusedUntilMs = 0, lastStartMs = 0 } = JSON.parse(reader.text()) as SavedGroup;
+    const { isOrdered, next, totals, leases, ...newer } = JSON.parse(reader.text()) as SavedGroup;
     const group = new GroupState(isOrdered, next);
-    group.unusedSinceMs = unusedSinceMs;
-    group.unusedUntilMs = unusedUntilMs;
-    group.lastStartMs = lastStartMs;
+    group.unusedSinceMs = newer.unusedSinceMs ?? 0;
+    group.unusedUntilMs = newer.unusedUntilMs ?? 0;
+    group.lastStartMs = newer.lastStartMs ?? 0;
+    group.filterVersion = newer.filterVersion ?? 0;
+    group.filteredTo = newer.filteredTo ?? 0;
     Object.assign(group.totals, totals);
     for (const saved of leases) group.leases.set(saved.id, Lease.restore(saved));
     for (const part of [group.#unfinished, group.leased, group.tried, group.dead]) part.read(reader);

@@ -7,6 +7,7 @@ import type { Finish, GroupState } from "./group-state.js";
 import { Lease, someJobs } from "./lease.js";
 import { termOfLease } from "./lease-id.js";
 import type { Ending, FinishedJobs, GrantStep, GroupStep, SettleStep } from "./queue-steps.js";
+import { skipFiltered } from "./skip-filtered.js";
 import { type TriedJob, UNTRIED } from "./tried-jobs.js";
 
 /** Tells the leader what the steps have changed. Its methods are called while an entry is applied, so they must not propose entries. */
@@ -68,6 +69,9 @@ export class GroupSteps {
         break;
       case "skip":
         this.#each(step.offsets, (offset) => this.#isWaiting(offset) && this.#finish(offset, step.why));
+        break;
+      case "filter":
+        skipFiltered(this.#group, step, this.#context.nextOffset);
         break;
       case "condemn":
         this.#each(step.offsets, (offset) => this.#isWaiting(offset) && this.#return(offset, "condemned", { deadReason: step.reason, error: step.error }));

@@ -10,7 +10,7 @@ import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.j
 import type { JobsProgress } from "../../transactions/transactions-port.js";
 import { discardAbandoned } from "./abandoned-jobs.js";
 import { decodeCarriedRange } from "./carried-entry.js";
-import { forEachRun } from "./for-each-run.js";
+import { forEachRange, forEachRun } from "./for-each-run.js";
 import { GroupState } from "./group-state.js";
 import { type GroupObserver, GroupSteps, noResult, type StepResult } from "./group-steps.js";
 import { JobIds } from "./job-ids.js";
@@ -232,7 +232,7 @@ export class QueueState implements ModuleState {
         this.jobIds.sweep(this.keepsJobId(step.nowMs, logStartOffset));
         return undefined;
       case "omit":
-        for (let at = 1; at < step.offsets.length; at += 2) this.omit(step.offsets[at - 1] as number, Math.min(step.offsets[at] as number, this.#compactedTo));
+        forEachRange(step.offsets, (from, to) => this.omit(from, Math.min(to, this.#compactedTo)));
         return undefined;
       case "purge":
         for (const [id, group] of this.groups) stepsOf(id, group).purge(Math.min(step.before, nextOffset));

@@ -83,9 +83,21 @@ export interface FollowDeadStep {
   readonly freed: readonly number[];
 }
 
+/** Finishes untouched records that do not match the filter of the group, and notes how far the leader has examined the log. From feature level 9 on. */
+export interface FilterStep {
+  readonly kind: "filter";
+  readonly group: number;
+  /** See `QueueGroupInfo.filterVersion`. */
+  readonly version: number;
+  readonly before: number;
+  /** The start and the end of each range of such records, in rising order. */
+  readonly offsets: readonly number[];
+}
+
 export type GroupStep =
   | GrantStep
   | SettleStep
+  | FilterStep
   /** Finishes waiting jobs without running them. */
   | (JobsStep<"skip"> & { readonly why: "duplicate" | "expired" })
   /** Makes waiting jobs dead letters. */

@@ -1,5 +1,6 @@
 /** Queue groups, jobs and schedules in words, for the page and for the command line. */
 
+import { describeFilter } from "../../../base/filters/filter.js";
 import { QUEUE_BEHIND_MS } from "../../../base/queues/job-states.js";
 import { formatDuration as formatExactly } from "../../../base/text/exact-units.js";
 import type { JobPlace, QueueSummary, QueueTotals, ScheduleDescription } from "../../../client/index.js";
@@ -19,9 +20,9 @@ export function formatReported(value: number, { unreportedPartitions }: Reported
   return value === 0 ? UNKNOWN : `≥ ${format(value)}`;
 }
 
-/** `12 jobs`, or `at least 12 jobs` while partitions are unreported. */
-export const countedJobs = (count: number, { unreportedPartitions }: Reported, thing = "job"): string =>
-  `${unreportedPartitions > 0 ? "at least " : ""}${plural(count, thing)}`;
+/** `12 jobs`, or `at least 12 jobs` while partitions are unreported or records are unfiltered. */
+export const countedJobs = (count: number, { unreportedPartitions, unfiltered = 0 }: Reported & { readonly unfiltered?: number }, thing = "job"): string =>
+  `${unreportedPartitions + unfiltered > 0 ? "at least " : ""}${plural(count, thing)}`;
 
 export const formatOldest = (queue: Reported & { readonly waiting: number; readonly oldestWaitingMs: number }): string =>
   queue.waiting === 0 && queue.unreportedPartitions === 0 ? "none" : formatReported(queue.oldestWaitingMs, queue, formatDuration);
@@ -58,9 +59,10 @@ export function queueCondition(queue: QueueState): ConditionText | string {
 
 /** Returns the settings of a group as rows of a table. */
 export function queueSettingRows(queue: QueueSummary): (readonly [name: string, value: string])[] {
-  const { order, afterDeadLetter, retries, limits, deadLetterTopic, onExpiry, strict, abandonAfterMs } = queue;
+  const { order, afterDeadLetter, retries, limits, deadLetterTopic, onExpiry, strict, abandonAfterMs, filter } = queue;
   const isAlwaysStrict = order === "key" || limits.concurrency > 0 || limits.rate > 0;
   return [
+    ...(filter === undefined ? [] : [["filter", describeFilter(filter)] as const]),
     ["order", order === "key" ? "by key" : "none"],
     ...(order === "key" ? [["after a dead letter", afterDeadLetter === "hold" ? "later jobs of its key wait" : "later jobs of its key pass"] as const] : []),
     ["attempts", formatCount(retries.attempts)],
@@ -87,9 +89,17 @@ export const formatWorkers = (queue: Reported & { readonly workers: readonly unk
 
 /** Returns what has happened since a group was created as rows of a table, without the rare events that have not happened. */
 export function queueTotalRows(queue: Reported & { readonly totals: QueueTotals }): (readonly [name: string, value: string])[] {
-  const { done, deadLettered, failedAttempts, lostLeases, expired, cancelled, duplicate, discarded, lateResults, revived } = queue.totals;
+  const { done, deadLettered, failedAttempts, lostLeases, expired, cancelled, duplicate, discarded, skipped, lateResults, revived } = queue.totals;
   const usual = { done, "dead-lettered": deadLettered, "failed attempts": failedAttempts, "lost leases": lostLeases };
-  const rare = { expired, cancelled, duplicates: duplicate, discarded, "late results": lateResults, "retried dead letters": revived };
+  const rare = {
+    expired,
+    cancelled,
+    duplicates: duplicate,
+    discarded,
+    "skipped by the filter": skipped,
+    "late results": lateResults,
+    "retried dead letters": revived,
+  };
   const shown = [...Object.entries(usual), ...Object.entries(rare).filter(([, count]) => count > 0)];
   return shown.map(([name, count]) => [name, formatReported(count, queue)]);
 }

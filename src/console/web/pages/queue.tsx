@@ -84,13 +84,14 @@ const Actions = ({ queue, onChange }: QueueProps & { readonly onChange: () => vo
 );
 
 /** The topic, and what the numbers below do not show. */
-const Notes = ({ queue: { topic, paused, unreportedPartitions, unwrittenDeadLetters, deadLetterTopic } }: QueueProps) => (
+const Notes = ({ queue: { topic, paused, unreportedPartitions, unfiltered, unwrittenDeadLetters, deadLetterTopic } }: QueueProps) => (
   <div class="notes">
     <p class="muted">
       Runs the records of the topic <a href={links.topic(topic)}>{topic}</a> as jobs
     </p>
     {paused && <Note>Paused: no jobs begin. Running jobs go on, and new ones wait.</Note>}
     {unreportedPartitions > 0 && <Note>The numbers lack the jobs of {plural(unreportedPartitions, "partition")}, whose leader does not answer.</Note>}
+    {unfiltered > 0 && <p class="muted">The numbers lack {plural(unfiltered, "record")} that the filter has not decided on yet.</p>}
     {unwrittenDeadLetters > 0 && (
       <p class="muted">
         The topic {deadLetterTopic} has not acknowledged {plural(unwrittenDeadLetters, "dead letter")} yet.

@@ -1,7 +1,7 @@
 /** The RPCs about queue groups as a whole. */
 
 import { type CallContext, maySee } from "../../../base/call-context.js";
-import { checkQueueNumbers, QUEUE_NUMBERS, type QueueSettings } from "../../../base/queues/queue-settings.js";
+import { checkQueueNumbers } from "../../../base/queues/queue-settings.js";
 import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
 import { allAnswered, askPartitions } from "../../../routing/queues/peer-requests.js";
 import * as routing from "../../../routing/queues/queue-groups.js";
@@ -14,18 +14,17 @@ import { stepRefusal } from "../security/authorize-step.js";
 import { streamSteps } from "../security/method-table.js";
 import { count, groupName, integer, topicName } from "../validate.js";
 import { newestQueueNamed, queueNamed } from "./queue-fields.js";
+import { settingsIn } from "./settings-in.js";
 
 const GROUPS_PER_PAGE = 100;
 const RENEWALS_MAX = 10_000;
-const SETTING_NAMES = [...Object.keys(QUEUE_NUMBERS), "orderByKey", "holdKeys", "deadLetterTopic", "discardExpired", "strict", "paused"];
 
 export async function configureQueue(
   edge: Edge,
   request: messages.ConfigureQueueRequest,
   context: CallContext,
 ): Promise<Init<messages.ConfigureQueueResponse>> {
-  const given = Object.entries(request.settings ?? {}).filter(([name, value]) => SETTING_NAMES.includes(name) && value !== undefined);
-  const settings: Partial<QueueSettings> = Object.fromEntries(given);
+  const settings = settingsIn(request.settings);
   checkQueueNumbers(settings);
   const group = await routing.configureQueue(
     edge,

@@ -14,6 +14,7 @@ import type { WorkOpen } from "../../../wire/messages/queue-messages.js";
 import type { GetHistoryRequest } from "../../../wire/messages/statistics-messages.js";
 import type * as services from "../../../wire/services.js";
 import { parseJobToken } from "../queues/job-token.js";
+import { settingsIn } from "../queues/settings-in.js";
 import { bySession, type CallRow, type ServiceRows, type StreamRow } from "./method-row.js";
 import {
   asProducer,
@@ -124,7 +125,7 @@ const QueueService = {
   WatchJobs: { needs: ({ queueId }, lookup) => toListJobs(queueOf(lookup, queueId)), waits: true },
   ConfigureQueue: {
     needs: ({ topic, group, mustExist, settings }, lookup) =>
-      toConfigureQueue({ topic, name: group, create: mustExist ? undefined : "earliest", settings: settings ?? {} }, lookup),
+      toConfigureQueue({ topic, name: group, create: mustExist ? undefined : "earliest", settings: settingsIn(settings) }, lookup),
     change: whole,
   },
   DescribeQueue: { needs: (queue) => onQueue("describe", queue) },

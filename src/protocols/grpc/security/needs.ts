@@ -2,6 +2,7 @@
 
 import type { Operation, Permission } from "../../../base/access/access.js";
 import type { Caller } from "../../../base/call-context.js";
+import { isSameFilter, normalFilter } from "../../../base/filters/filter.js";
 import { queueLimits } from "../../../base/limits.js";
 import { defaultQueueSettings, type QueueSettings } from "../../../base/queues/queue-settings.js";
 import type { ConfigureQueue } from "../../../cluster/queue-info.js";
@@ -67,7 +68,8 @@ export function toConfigureQueue({ topic, name, create, settings }: Omit<Configu
   const known = queues.view.groupsOf(topic).find((group) => group.name === name);
   const before = { abandonAfterMs: 0, ...(known?.settings ?? defaultQueueSettings(topic, name)) };
   const given = Object.keys(before).filter((key) => settings[key as keyof QueueSettings] !== undefined) as (keyof QueueSettings)[];
-  const changes = given.filter((key) => known === undefined || settings[key] !== before[key]);
+  const changes = given.filter((key) => key !== "filter" && (known === undefined || settings[key] !== before[key]));
+  if (settings.filter !== undefined && !isSameFilter(normalFilter(settings.filter), before.filter)) changes.push("filter");
   const operation = known === undefined && create !== undefined ? "read" : changes.length > 0 ? "alter" : "describe";
   const keepsLonger = changes.includes("abandonAfterMs") && (settings.abandonAfterMs || Number.POSITIVE_INFINITY) > queueLimits.abandonAfterMs;
   const needed = [...onQueue(operation, { topic, group: name }), ...(keepsLonger ? [onTopic("alter", topic)] : [])];

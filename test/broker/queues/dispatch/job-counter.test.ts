@@ -21,7 +21,7 @@ test("a count stays sliced, and invents no waiting jobs, although all pages of m
     examined = 0;
     run();
   });
-  const counter = new JobCounter(led, group);
+  const counter = new JobCounter(led, group, { jobsEnd: Number.POSITIVE_INFINITY });
 
   assert.equal((await counter.count()).waiting, 0);
   assert.equal(examined, 100 * pageMarks);

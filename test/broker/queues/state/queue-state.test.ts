@@ -3,6 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { leaseId } from "../../../../src/broker/queues/state/lease-id.js";
 import type { Mark } from "../../../../src/broker/queues/state/marks.js";
+import { QueueState } from "../../../../src/broker/queues/state/queue-state.js";
 import type { QueueStep, SettleStep } from "../../../../src/broker/queues/state/queue-steps.js";
 import { Partition } from "./partition.js";
 
@@ -231,4 +232,24 @@ test("a lease of any size and spread knows its unsettled jobs, and a search find
     }),
     { numRuns: 40, seed: 1 },
   );
+});
+
+const filter = (version: number, before: number, offsets: number[]): QueueStep => ({ kind: "filter", group: 1, version, before, offsets });
+
+test("a filter skips no job that a worker has got, and no record beyond the end of the log", () => {
+  const partition = withRecords(5);
+  partition.step(grant(1, [1, 2]));
+  partition.step(settle(1, "failed", [2]));
+  partition.step(filter(0, 9, [0, 4, 4, 9]));
+  const group = partition.group();
+  assert.deepEqual([group.totals.skipped, group.countUnfinished(1, 3), group.isUnfinished(5), group.filteredTo], [3, 2, true, 5]);
+});
+
+test("a new filter begins again at the start, and the step of a former one changes nothing", () => {
+  const partition = withRecords(3);
+  for (const step of [filter(0, 3, [0, 1]), filter(1, 1, []), filter(0, 3, [1, 3])]) partition.step(step);
+  const restored = new QueueState();
+  restored.decode(partition.state.encode());
+  const { filterVersion, filteredTo, totals } = restored.groups.get(1) ?? assert.fail();
+  assert.deepEqual([filterVersion, filteredTo, totals.skipped], [1, 1, 1]);
 });

@@ -4,8 +4,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { MethodDefinition } from "@grpc/proto-loader";
 import { QuireError } from "../../../../src/base/errors.js";
+import { defaultQueueSettings } from "../../../../src/base/queues/queue-settings.js";
 import { methodTable } from "../../../../src/protocols/grpc/security/method-table.js";
-import { type Lookup, onQueue, toProgress } from "../../../../src/protocols/grpc/security/needs.js";
+import { type Lookup, onQueue, toConfigureQueue, toProgress } from "../../../../src/protocols/grpc/security/needs.js";
 import type { ProgressMessage } from "../../../../src/wire/messages/transaction-messages.js";
 import { loadProto, protoRoot } from "../../../support/load-proto.js";
 
@@ -52,4 +53,12 @@ test("the jobs of a deleted queue group need no permission, so that the other pr
   assert.deepEqual(needs(1, 2), onQueue("read", { topic: "chores", group: "kept", via: "queue 2" }));
   // A group that this broker does not know yet may arrive before the handler runs.
   assert.throws(() => needs(2, 3), { reason: "NOT_READY" });
+});
+
+test("a worker may name the filter of its queue group, and another filter needs alter on the group", () => {
+  const group = { name: "eu", settings: { ...defaultQueueSettings("orders", "eu"), filter: { key: "eu.#" } } };
+  const lookup = { queues: { view: { groupsOf: () => [group] } } } as unknown as Lookup;
+  const operationFor = (key: string) =>
+    toConfigureQueue({ topic: "orders", name: "eu", create: undefined, settings: { filter: { key, separator: "", where: "" } } }, lookup)[0]?.operation;
+  assert.deepEqual(["eu.#", "us.#", ""].map(operationFor), ["describe", "alter", "alter"]);
 });

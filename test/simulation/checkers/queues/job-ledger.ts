@@ -83,6 +83,8 @@ export class JobLedger {
   }
 
   #namedBy(step: LedgerStep): LedgerJob[] {
+    // An offset lies in one of the ranges if an odd number of their bounds is at or before it.
+    if (step.kind === "filter") return [...this.open].filter(({ record }) => step.offsets.filter((bound) => bound <= record.offset).length % 2 === 1);
     if ("offsets" in step && step.offsets !== undefined) return step.offsets.flatMap((offset) => this.jobs.get(offset) ?? []);
     return [...this.open].filter((job) => step.kind !== "settle" || (job.stage === "leased" && job.lease === step.lease));
   }
@@ -98,6 +100,8 @@ export class JobLedger {
         return isLateSuccess(job, step, term) ? () => this.#finishLate(job, step) : undefined;
       case "skip":
         return ifIn("waiting", () => this.#finish(job, step.why));
+      case "filter":
+        return job.grants.size === 0 && !job.isRevived ? ifIn("waiting", () => this.#finish(job, "skipped")) : undefined;
       case "condemn":
         return ifIn("waiting", () => Object.assign(job, { stage: "dying", deadReason: step.reason }));
       case "bury":

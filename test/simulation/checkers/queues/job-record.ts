@@ -3,6 +3,8 @@ export interface JobRecord {
   readonly offset: number;
   readonly value: string;
   readonly key: string | undefined;
+  /** See `lots.ts`. */
+  readonly lot?: number;
   readonly priority: number;
   readonly dueMs: number;
   readonly expiresMs: number;

@@ -6,6 +6,7 @@ import type { GrantStep, SettleStep } from "../../../../src/broker/queues/state/
 import type { Problem } from "../violation.js";
 import type { LedgerJob, LedgerStep } from "./job-ledger.js";
 import { isInFuture, type JobRecord, type TrueTime } from "./job-record.js";
+import { isJob } from "./lots.js";
 
 export interface RuleContext {
   readonly settings: QueueSettings;
@@ -19,14 +20,20 @@ export interface RuleContext {
 }
 
 const DUE = "nothing is delivered before it is due";
+const FILTERED = "the jobs of a group are exactly the records that match its filter";
 const DEAD = "a job is a dead letter when its failures or its lost leases are used up, and not before";
 
 export function changeProblem(job: LedgerJob, step: LedgerStep, context: RuleContext): Problem | undefined {
   const { record } = job;
   const name = `job ${record.offset}`;
+  const matches = isJob(record, context.settings.filter);
+  if (!matches && ["grant", "skip", "condemn"].includes(step.kind))
+    return { invariant: FILTERED, expected: `${name} is skipped`, actual: `the step ${step.kind}` };
   switch (step.kind) {
+    case "filter":
+      return matches ? { invariant: FILTERED, expected: `${name} runs`, actual: "it is skipped" } : undefined;
     case "grant":
-      return grantProblem(job, step, context) ?? (context.settings.orderByKey ? orderProblem(job, context.open) : undefined);
+      return grantProblem(job, step, context) ?? (context.settings.orderByKey ? orderProblem(job, context) : undefined);
     case "settle":
       return fateProblem(job, step, context);
     case "skip":
@@ -62,11 +69,12 @@ function grantProblem({ record, dueMs, lostLeases }: LedgerJob, { offsets, lease
   return { invariant: "a job whose workers keep dying runs alone", expected: `a lease of its own for ${name} after ${lostLeases} lost ones`, actual };
 }
 
-function orderProblem(job: LedgerJob, open: Iterable<LedgerJob>): Problem | undefined {
+function orderProblem(job: LedgerJob, { open, settings }: RuleContext): Problem | undefined {
   const { key, offset } = job.record;
   if (key === undefined) return undefined;
   for (const other of open) {
-    if (other === job || other.record.key !== key || !(other.holdsKey || (!job.holdsKey && precedes(other, job)))) continue;
+    if (other === job || other.record.key !== key || !isJob(other.record, settings.filter)) continue;
+    if (!(other.holdsKey || (!job.holdsKey && precedes(other, job)))) continue;
     return {
       invariant: "with order by key, no job begins before its predecessor is settled",
       expected: `job ${offset} waits for job ${other.record.offset} with the key ${key}`,

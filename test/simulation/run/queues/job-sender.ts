@@ -1,6 +1,7 @@
 import { bytes, type SendJobOptions } from "../../../../src/client/index.js";
 import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import { collidingKeys } from "../../../support/colliding-keys.js";
+import { lotHeader } from "../../checkers/queues/lots.js";
 import { digestOf, type HistoryRecorder, outcomeOf } from "../history-recorder.js";
 import type { ClientLife } from "../sim-client.js";
 import type { QueueObserver } from "./queue-observer.js";
@@ -44,7 +45,7 @@ export async function sendJobs(life: ClientLife, { plan, random, recorder, obser
       acks: "quorum",
       mayRepeat: false,
     });
-    await topic.send(body, { ...options, ...(key !== undefined && { key }), partition }).then(
+    await topic.send(body, { ...options, ...(key !== undefined && { key }), headers: lotHeader(value), partition }).then(
       ({ offset }) => settle({ kind: "acknowledged", offset, term: 0 }),
       (thrown: unknown) => settle(outcomeOf(thrown)),
     );

@@ -125,13 +125,13 @@ export class PartitionObserver {
     for (let position = 0; cursor.next(); position++) {
       const value = valueIn(cursor.value);
       const origin = Object.fromEntries(cursor.headers().map((header) => [header.key.replace(DEAD_LETTER_HEADER, ""), header.value.toString()]));
-      const { group, partition, offset, attempts, reason } = origin;
+      const { group, partition, offset, attempts, reason, lot } = origin;
       if (group !== undefined) {
         deadLetters.add(deadLetterOf({ group, partition, offset, attempts, reason, value }));
         continue;
       }
       const options = jobs.find((job) => job.position === position) ?? NO_OPTIONS;
-      const record: JobRecord = { ...options, offset: baseOffset + position, value, key: cursor.key?.toString() };
+      const record: JobRecord = { ...options, offset: baseOffset + position, value, key: cursor.key?.toString(), ...(lot && { lot: Number(lot) }) };
       this.#report(`offset ${record.offset}`, this.#appended.add(record, sent.get(value), proposedMs));
       for (const { ledger } of this.#liveGroups()) ledger.add(record);
     }

@@ -1,5 +1,6 @@
 import type { QueueOptions } from "../../../../src/client/index.js";
 import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
+import { filterFrom, LOTS } from "../../checkers/queues/lots.js";
 import type { Plan, TopicPlan } from "../plan.js";
 
 export interface QueuesPlan {
@@ -79,7 +80,11 @@ export function withQueues(plan: Plan, random: RandomStream): Plan {
   // A transfer makes a new leader build its queues again, without the idle seconds that follow a crash.
   const faultSeconds = { ...plan.faultSeconds, "leadership transfer": random.between(0.5, 5) };
   const readers = topics.slice(0, random.below(2)).map(({ name }) => ({ topic: name, sessionMs: 10_000 }));
-  return { ...plan, topics, faultSeconds, producers: [], readers, groups: [], queues };
+  // Drawn last, so that the seeds that once found a bug keep the rest of their plan.
+  const groups = queues.groups.map((group) =>
+    random.oneIn(3) ? { ...group, settings: { ...group.settings, filter: filterFrom(random.below(LOTS)) } } : group,
+  );
+  return { ...plan, topics, faultSeconds, producers: [], readers, groups: [], queues: { ...queues, groups } };
 }
 
 /** Draws a frequency, or 0 in half of all cases. */

@@ -1,0 +1,28 @@
+import { FILTERS_LEVEL } from "../../base/feature-level.js";
+import { normalFilter } from "../../base/filters/filter.js";
+import type { QueueSettings } from "../../base/queues/queue-settings.js";
+import { filtersNotEnabled } from "../../base/refusals.js";
+import type { QueueMessage } from "../../wire/messages/queue-messages.js";
+import { clusterService, queueService } from "../../wire/services.js";
+import type { CallLimits } from "../connection/calls.js";
+import type { Metadata } from "../connection/metadata.js";
+
+/** @internal */
+export interface QueueConfiguration {
+  readonly topic: string;
+  readonly group: string;
+  readonly settings: Partial<QueueSettings>;
+  readonly mustExist?: boolean;
+  readonly fromLatest?: boolean;
+}
+
+/** Creates or changes a queue group. @throws QuireError FEATURE_LEVEL_UNSUPPORTED, and the errors of `ConfigureQueue` @internal */
+export async function configureQueue({ calls, cache }: Metadata, request: QueueConfiguration, limits: CallLimits): Promise<QueueMessage> {
+  // A broker of an earlier release would ignore the filter, and create a group that gets all records.
+  if (normalFilter(request.settings.filter) !== undefined && cache.featureLevel < FILTERS_LEVEL) {
+    const { metadata } = await calls.call(clusterService.GetMetadata, { pageSize: 1 }, limits);
+    const featureLevel = Math.max(1, metadata?.featureLevel ?? 0);
+    if (featureLevel < FILTERS_LEVEL) throw filtersNotEnabled(featureLevel);
+  }
+  return (await calls.call(queueService.ConfigureQueue, request, limits)).queue as QueueMessage;
+}
