@@ -3,6 +3,7 @@ import type { Clock } from "../base/ports.js";
 import { peerServerOptions } from "../wire/channel-options.js";
 import { isForwardable } from "../wire/forwarding.js";
 import { bindServer, stopServer } from "../wire/server/grpc-server.js";
+import { loadedService } from "../wire/server/loaded-service.js";
 import type { CreateServer, RpcServer } from "../wire/transport.js";
 import { createPeerHandlers, type PeerHandlersOptions } from "./peer-handlers.js";
 import { peerService } from "./peer-service.js";
@@ -18,7 +19,7 @@ export class PeerServer {
   constructor(options: PeerHandlersOptions, createServer: CreateServer, clock: Clock) {
     this.#server = createServer(peerServerOptions);
     this.#clock = clock;
-    this.#server.addService(peerService, createPeerHandlers(options) as unknown as UntypedServiceImplementation);
+    this.#server.addService(loadedService(peerService), createPeerHandlers(options) as unknown as UntypedServiceImplementation);
   }
 
   /** @throws QuireError INVALID_SETTING if the address is not available */

@@ -5,43 +5,73 @@ import { assert } from "../base/assert.js";
 import { type MethodDescriptor, services, types } from "./descriptors.js";
 import { checkMessage, type ListLimits, REQUEST_LISTS, UNLIMITED_LISTS } from "./protobuf/check-message.js";
 
-/** The definition of a gRPC method. Its messages are plain objects. */
-export interface GeneratedMethod {
-  readonly path: string;
-  readonly requestStream: boolean;
-  readonly responseStream: boolean;
+/** The messages are plain objects. */
+export interface MethodCodecs {
   readonly requestSerialize: (message: object) => Buffer;
   readonly requestDeserialize: (bytes: Buffer) => object;
   readonly responseSerialize: (message: object) => Buffer;
   readonly responseDeserialize: (bytes: Buffer) => object;
 }
 
-const DECODING: protobuf.IConversionOptions = { longs: Number, defaults: true, oneofs: true };
-
-/** Returns the methods of a service, by name. @param service the full name of the service, such as `quire.v1.FetchService` */
-export function generatedMethods(service: string): Readonly<Record<string, GeneratedMethod>> {
-  const methods = services[service];
-  assert(methods !== undefined, `the .proto files define ${service}`);
-  return Object.fromEntries(Object.entries(methods).map(([name, method]) => [name, generatedMethod(`/${service}/${name}`, method)]));
+export interface GeneratedMethod extends MethodCodecs {
+  readonly path: string;
+  readonly requestStream: boolean;
+  readonly responseStream: boolean;
 }
 
-const generatedMethod = (path: string, { request, response, requestStream, responseStream }: MethodDescriptor): GeneratedMethod => ({
-  path,
-  requestStream,
-  responseStream,
-  requestSerialize: (message) => serialize(typeNamed(request), message),
+export const DECODING = { longs: Number, defaults: true, oneofs: true } as const;
+
+/**
+ * Returns the methods of a service, by name. Each message is checked before it is decoded.
+ *
+ * @param service the full name of the service, such as `quire.v1.FetchService`
+ * @param codecsOf called when a method is first used
+ */
+export function generatedMethods(
+  service: string,
+  codecsOf: (service: string, method: string, descriptor: MethodDescriptor) => MethodCodecs = (_service, _method, descriptor) => lightCodecs(descriptor),
+): Readonly<Record<string, GeneratedMethod>> {
+  const methods = services[service];
+  assert(methods !== undefined, `the .proto files define ${service}`);
+  return Object.fromEntries(
+    Object.entries(methods).map(([name, method]) => [name, generatedMethod(`/${service}/${name}`, method, () => codecsOf(service, name, method))]),
+  );
+}
+
+function generatedMethod(path: string, { request, response, requestStream, responseStream }: MethodDescriptor, create: () => MethodCodecs): GeneratedMethod {
+  let created: MethodCodecs | undefined;
+  const codecs = (): MethodCodecs => {
+    created ??= create();
+    return created;
+  };
   // The lists in requests between brokers can have an item for every partition.
-  requestDeserialize: (bytes) => deserialize(typeNamed(request), bytes, path.startsWith("/quire.internal.") ? UNLIMITED_LISTS : REQUEST_LISTS),
+  const requestLists = path.startsWith("/quire.internal.") ? UNLIMITED_LISTS : REQUEST_LISTS;
+  return {
+    path,
+    requestStream,
+    responseStream,
+    requestSerialize: (message) => codecs().requestSerialize(message),
+    requestDeserialize: (bytes) => codecs().requestDeserialize(checked(request, bytes, requestLists)),
+    responseSerialize: (message) => codecs().responseSerialize(message),
+    responseDeserialize: (bytes) => codecs().responseDeserialize(checked(response, bytes, UNLIMITED_LISTS)),
+  };
+}
+
+function checked(typeName: string, bytes: Buffer, limits: ListLimits): Buffer {
+  checkMessage(typeNamed(typeName), bytes, limits);
+  return bytes;
+}
+
+const lightCodecs = ({ request, response }: MethodDescriptor): MethodCodecs => ({
+  requestSerialize: (message) => serialize(typeNamed(request), message),
+  requestDeserialize: (bytes) => deserialize(typeNamed(request), bytes),
   responseSerialize: (message) => serialize(typeNamed(response), message),
-  responseDeserialize: (bytes) => deserialize(typeNamed(response), bytes, UNLIMITED_LISTS),
+  responseDeserialize: (bytes) => deserialize(typeNamed(response), bytes),
 });
 
 const serialize = (type: protobuf.Type, message: object): Buffer => type.encode(type.fromObject(message)).finish() as Buffer;
 
-function deserialize(type: protobuf.Type, bytes: Buffer, limits: ListLimits): object {
-  checkMessage(type, bytes, limits);
-  return type.toObject(type.decode(bytes), DECODING);
-}
+const deserialize = (type: protobuf.Type, bytes: Buffer): object => type.toObject(type.decode(bytes), DECODING);
 
 const resolved = new Map<string, protobuf.Type>();
 
@@ -57,13 +87,20 @@ function typeNamed(name: string): protobuf.Type {
 /** Returns a namespace with a type and all types that it needs. */
 function rootWith(name: string): protobuf.Namespace {
   const root = new protobuf.Root();
-  const names = new Set([name]);
-  for (const each of names) {
-    const type = types[each];
-    assert(type !== undefined, `the .proto files define ${each}`);
+  for (const each of withUsedTypes([name])) {
     const dot = each.lastIndexOf(".");
-    root.define(each.slice(0, dot), { [each.slice(dot + 1)]: type.json });
-    for (const used of type.uses) names.add(used);
+    root.define(each.slice(0, dot), { [each.slice(dot + 1)]: types[each]?.json ?? {} });
   }
   return root.resolveAll();
+}
+
+/** Returns the names of these top-level types, and of all that they need. */
+export function withUsedTypes(given: readonly string[]): ReadonlySet<string> {
+  const names = new Set(given);
+  for (const name of names) {
+    const type = types[name];
+    assert(type !== undefined, `the .proto files define ${name}`);
+    for (const used of type.uses) names.add(used);
+  }
+  return names;
 }

@@ -1,7 +1,8 @@
 /** Creates typed definitions of gRPC methods. */
 import type * as grpc from "@grpc/grpc-js";
+import { assert } from "../base/assert.js";
 import { QuireError } from "../base/errors.js";
-import { generatedMethods } from "./generated-methods.js";
+import { type GeneratedMethod, generatedMethods } from "./generated-methods.js";
 import type { Init } from "./messages/messages.js";
 import { MalformedError } from "./protobuf/proto-reader.js";
 
@@ -64,16 +65,18 @@ interface HandWritten<Request, Response> {
   readonly decodeRequest?: (bytes: Buffer, generated: (bytes: Buffer) => Request) => Request;
   /** Replaces only the encoder of responses. */
   readonly encodeResponse?: Codec<Response>["encode"];
+  /** Whether many streams get the same response objects, which are then serialized only once. */
+  readonly sharesResponses?: boolean;
 }
 
 /**
  * Returns the definition of a service. Methods that are not in `codecs` get generated codecs.
  * @param name the full name of the service, such as `quire.v1.FetchService`
  */
-export function service<Service>(name: string, codecs: Codecs<Service> = {}): Service {
+export function service<Service>(name: string, codecs: Codecs<Service> = {}, methodsOf: MethodsOf = generatedMethods): Service {
   const handWritten = codecs as Record<string, HandWritten<object, object> | undefined>;
-  const methods = Object.entries(generatedMethods(name)).map(([methodName, method]) => {
-    const { request, response, decodeRequest, encodeResponse } = handWritten[methodName] ?? {};
+  const methods = Object.entries(methodsOf(name)).map(([methodName, method]) => {
+    const { request, response, decodeRequest, encodeResponse, sharesResponses } = handWritten[methodName] ?? {};
     const generated = checked(method.requestDeserialize);
     return [
       methodName,
@@ -81,12 +84,25 @@ export function service<Service>(name: string, codecs: Codecs<Service> = {}): Se
         ...method,
         requestSerialize: request?.encode ?? method.requestSerialize,
         requestDeserialize: refusing(request?.decode ?? (decodeRequest === undefined ? generated : (bytes) => decodeRequest(bytes, generated))),
-        responseSerialize: response?.encode ?? encodeResponse ?? method.responseSerialize,
+        responseSerialize: response?.encode ?? encodeResponse ?? (sharesResponses ? serializedOnce(method.responseSerialize) : method.responseSerialize),
         responseDeserialize: response?.decode ?? checked(method.responseDeserialize),
       },
     ];
   });
-  return Object.fromEntries(methods) as Service;
+  const definition = Object.fromEntries(methods);
+  recipes.set(definition, (other) => service(name, codecs, other));
+  return definition as Service;
+}
+
+type MethodsOf = (service: string) => Readonly<Record<string, GeneratedMethod>>;
+
+const recipes = new WeakMap<object, (methodsOf: MethodsOf) => unknown>();
+
+/** Returns a definition from `service` with other generated codecs. */
+export function redefined<Service extends object>(definition: Service, methodsOf: MethodsOf): Service {
+  const recipe = recipes.get(definition);
+  assert(recipe !== undefined, "the definition is one that `service` has returned");
+  return recipe(methodsOf) as Service;
 }
 
 function refusing(decode: (bytes: Buffer) => unknown): (bytes: Buffer) => unknown {
@@ -143,7 +159,7 @@ function refuseInexact(value: unknown, path: string): void {
  * Returns a serializer that serializes each message object only once, even if the message is sent on many streams. The bytes stay in memory as long as the
  * object. The object must not change after it was first serialized.
  */
-export function serializedOnce<Message extends object>(serialize: (message: Message) => Buffer): (message: Message) => Buffer {
+function serializedOnce<Message extends object>(serialize: (message: Message) => Buffer): (message: Message) => Buffer {
   const known = new WeakMap<Message, Buffer>();
   return (message) => {
     const bytes = known.get(message) ?? serialize(message);

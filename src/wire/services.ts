@@ -19,7 +19,7 @@ import type * as queue from "./messages/queue-messages.js";
 import type * as security from "./messages/security-messages.js";
 import type * as statistics from "./messages/statistics-messages.js";
 import type * as transaction from "./messages/transaction-messages.js";
-import { type BidiMethod, type ServerStreamMethod, serializedOnce, service, type UnaryMethod } from "./method.js";
+import { type BidiMethod, type ServerStreamMethod, service, type UnaryMethod } from "./method.js";
 
 // The services are type aliases, because grpc-js requires an index signature, which an interface does not have.
 
@@ -69,12 +69,7 @@ export type ClusterService = {
   readonly WatchMetadata: ServerStreamMethod<admin.WatchMetadataRequest, admin.WatchMetadataResponse>;
   readonly DescribeCluster: UnaryMethod<messages.Empty, admin.DescribeClusterResponse>;
 };
-const cluster = service<ClusterService>("quire.v1.ClusterService");
-export const clusterService: ClusterService = {
-  ...cluster,
-  // Many watchers receive the same message, so it is serialized only once.
-  WatchMetadata: { ...cluster.WatchMetadata, responseSerialize: serializedOnce(cluster.WatchMetadata.responseSerialize) },
-};
+export const clusterService = service<ClusterService>("quire.v1.ClusterService", { WatchMetadata: { sharesResponses: true } });
 
 export type AdminService = {
   readonly CreateTopic: UnaryMethod<admin.CreateTopicRequest, admin.CreateTopicResponse>;

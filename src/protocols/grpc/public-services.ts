@@ -9,6 +9,7 @@ import { answerTransactionPeer } from "../../routing/transactions/peer-requests.
 import { WholeTransactions } from "../../routing/transactions/whole-transactions.js";
 import { ProducerIdRate } from "../../security/quotas/producer-id-rate.js";
 import type { Handlers } from "../../wire/method.js";
+import { loadedService } from "../../wire/server/loaded-service.js";
 import {
   accessPeerService,
   adminService,
@@ -86,7 +87,7 @@ function registry(server: Pick<RpcServer, "addService">, edge: Edge, calls: Call
   const writes = <Request, Answer>(deadlineMs: number, handle: Handle<Request, Answer>) =>
     calls.unary<Request, Answer>({ deadlineMs, writes: true }, (request, context) => handle(edge, request, context));
   const add = <Service extends ServiceDefinition>(service: Service, handlers: Handlers<Service>): void =>
-    server.addService(service, handlers as UntypedServiceImplementation);
+    server.addService(loadedService(service), handlers as UntypedServiceImplementation);
   return { reads, writes, add };
 }
 
