@@ -131,6 +131,32 @@ export const queueLimits = {
   jobIdsPerPartition: 1_000_000,
 } as const;
 
+/** For a worker that reaches all partitions through one broker. */
+export const relayedWorkLimits = {
+  jobsPerWorker: 10_000,
+  /** No further messages of a worker are read while this many of its results wait for their commit. */
+  settlingJobs: 50_000,
+  /** The leaders get no credit while this many bytes wait for the client. From `waitingBytesMax` on, the jobs that still arrive are released. */
+  waitingBytes: MIB,
+  waitingBytesMax: 16 * MIB,
+  /** The time for which a leader that does not answer keeps room from the others. It is longer for a leader whose last jobs were slow. */
+  patienceMsMin: 200,
+  patienceMsMax: 2_000,
+  tickMs: 500,
+  renewMsMax: 2_000,
+  /** A link to a leader is opened anew after this time without an answer. A client gets at least as long. */
+  silenceMs: 3_000,
+  retryDelayMsMin: 20,
+  retryDelayMsMax: 250,
+  settleRetryMs: 50,
+  /** A broker that reaches neither a leader nor the controller for this time ends the work. Half a default lease is left for the return through another. */
+  cutOffMs: 5_000,
+  /** The time for which a closed worker's last results are still sent. */
+  closeMs: 5_000,
+  /** The number of leases that are remembered as ended before they have arrived. Most never arrive. */
+  unreceivedLeases: 1_000,
+} as const;
+
 /** The limits of filters. With them, a byte of a key or header takes fewer than 100 steps, and a record fewer than 10,000 more. */
 export const filterLimits = {
   keyBytes: KIB,

@@ -5,6 +5,7 @@ import type { LocalView } from "../cluster/local-view.js";
 import { ForwardedCalls } from "../links/forwarded-calls.js";
 import type { PeerStreams } from "../links/peer-streams.js";
 import { GrpcRemoteBroker } from "../protocols/grpc/grpc-remote-broker.js";
+import { grpcWorkChannels } from "../protocols/grpc/relay/grpc-work-channel.js";
 import { ProduceRelay } from "../protocols/grpc/relay/produce-relay.js";
 import { SubscribeRelay } from "../protocols/grpc/relay/subscribe-relay.js";
 import { createRouting, type Routing } from "../routing/routing.js";
@@ -47,6 +48,7 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics 
     {
       connect: (broker, context) => new GrpcRemoteBroker(calls, broker, context),
       remoteReads: new SubscribeRelay(parts.peerStreams),
+      openWorkChannel: grpcWorkChannels(parts.peerStreams),
       leaderWaitMsMax: LEADER_WAIT_MS_MAX,
       forwardedBytesMax: config.produce.inflightBytesMax,
       writes: {

@@ -16,6 +16,7 @@ import { ProducerIds } from "./producer-ids.js";
 import type { ConnectBroker } from "./remote-broker.js";
 import { Feeds } from "./streams/follow/feeds.js";
 import type { RemoteReads } from "./streams/follow/partition-read.js";
+import type { OpenWorkChannel } from "./streams/work/work-channel.js";
 import { Writer, type WriterSettings } from "./streams/write/writer.js";
 import { TopicLookup } from "./topic-lookup.js";
 
@@ -46,6 +47,7 @@ export interface Routing extends LocalBroker {
   /** Limits the total size of the batches in forwarded requests that are still unanswered. */
   readonly forwardedBytes: InflightBytes;
   readonly writer: Writer;
+  readonly openWorkChannel: OpenWorkChannel;
 }
 
 export interface RoutingOptions {
@@ -54,10 +56,11 @@ export interface RoutingOptions {
   /** The maximum time that a request waits for a leader. It waits less if its deadline is earlier. */
   readonly leaderWaitMsMax: number;
   readonly forwardedBytesMax: number;
+  readonly openWorkChannel: OpenWorkChannel;
   readonly writes: WriterSettings;
 }
 
-export function createRouting(broker: LocalBroker, { connect, remoteReads, leaderWaitMsMax, forwardedBytesMax, writes }: RoutingOptions): Routing {
+export function createRouting(broker: LocalBroker, { connect, remoteReads, leaderWaitMsMax, forwardedBytesMax, writes, openWorkChannel }: RoutingOptions): Routing {
   const { view, admin, dataPlane, groups, groupsAdmin, coordinator, queues, queuesAdmin, transactions, accessAdmin, clock, time, random } = broker;
   const topicLookup = new TopicLookup({ view, clock, connect });
   const forwarder = new Forwarder({ view, clock, connect, topicLookup, leaderWaitMsMax });
@@ -80,6 +83,7 @@ export function createRouting(broker: LocalBroker, { connect, remoteReads, leade
     topicLookup,
     accessCatchUp: new AccessCatchUp({ view, clock, accessAdmin, forwarder }),
     forwarder,
+    openWorkChannel,
     forwardedBytes: new InflightBytes(forwardedBytesMax, clock),
     writer: new Writer({ ...writes, view, clock, dataPlane, takeProducerId: () => producerIds.take(BROKER_OWNER) }),
   };

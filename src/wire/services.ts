@@ -117,6 +117,7 @@ export const statisticsService = service<StatisticsService>("quire.v1.Statistics
 export type QueueService = {
   readonly Take: UnaryMethod<queue.TakeRequest, queue.TakeResponse>;
   readonly Settle: UnaryMethod<queue.SettleRequest, queue.SettleResponse>;
+  readonly StreamJobs: BidiMethod<queue.StreamJobsRequest, queue.StreamJobsResponse>;
   readonly Work: BidiMethod<queue.WorkRequest, queue.WorkResponse>;
   readonly RenewLeases: UnaryMethod<queue.RenewLeasesRequest, messages.Empty>;
   readonly WatchJobs: ServerStreamMethod<queue.WatchJobsRequest, queue.WatchJobsResponse>;

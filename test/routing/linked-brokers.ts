@@ -23,6 +23,7 @@ import { createTopic, deleteTopic, transferLeader, trim, updateTopic } from "../
 import { answerTransactionPeer } from "../../src/routing/transactions/peer-requests.js";
 import { createLocalBroker } from "../support/local-broker.js";
 import { localWrites } from "../support/local-writes.js";
+import { noWorkChannel } from "../support/no-queues.js";
 import { noRemoteReads } from "../support/no-remote-reads.js";
 
 const noAnswer = new NoAnswerError(new QuireError("BROKER_UNREACHABLE", "the connection was closed"), true);
@@ -81,7 +82,7 @@ export function linkBrokers(context: TestContext) {
   };
   const start = (nodeId: number) => {
     const broker = createLocalBroker(context, { nodeId });
-    const routing = createRouting(broker, { connect, remoteReads: noRemoteReads, leaderWaitMsMax: 200, forwardedBytesMax: MIB, writes: localWrites });
+    const routing = createRouting(broker, { connect, remoteReads: noRemoteReads, leaderWaitMsMax: 200, forwardedBytesMax: MIB, writes: localWrites, openWorkChannel: noWorkChannel });
     brokers.set(nodeId, routing);
     broker.view.setAlive(3, false);
     broker.view.addTopic("orders", 2);

@@ -5,6 +5,7 @@ import type { TransactionOptions } from "../../src/broker/transactions/transacti
 import { Queues } from "../../src/cluster/metadata/queues.js";
 import type { QueuesAdmin } from "../../src/cluster/queue-info.js";
 import { recordCodec } from "../../src/node/record-codec.js";
+import type { OpenWorkChannel } from "../../src/routing/streams/work/work-channel.js";
 
 const none = new Queues();
 const unused = (): never => {
@@ -23,3 +24,7 @@ export const noQueues: Omit<QueueOptions, "view" | "clock" | "time"> & Transacti
 };
 
 export const noQueuesAdmin: QueuesAdmin = { changeQueues: unused, controllerTerm: unused, confirmController: unused };
+
+export const noWorkChannel: OpenWorkChannel = () => {
+  throw new Error("this test has no queue groups");
+};

@@ -239,6 +239,25 @@ test("members, workers, watchers of jobs and waiting readers need their permissi
   await waiting;
 });
 
+test("StreamJobs creates no group for a user who may not work, and ends when a permission is withdrawn", async () => {
+  const user = await userWith("read group streamed");
+  await admin.topic("errands").create({ partitions: 3 });
+  const open = () => {
+    const stream = user.open("QueueService.StreamJobs");
+    stream.send({ open: { topic: "errands", group: "streamed" } });
+    return stream;
+  };
+  await open().endsWith("PERMISSION_DENIED");
+  await assert.rejects(admin.topic("errands").queue("streamed").describe(), { reason: "GROUP_NOT_FOUND" });
+
+  await user.grant("read topic errands");
+  const stream = open();
+  await stream.next();
+  await user.withdraw("read topic errands");
+
+  await stream.endsWith("PERMISSION_DENIED");
+});
+
 test("the token of a deleted queue group does not fail the other results of a Settle call", async () => {
   const user = await userWith("read group *", "read topic chores");
   await admin.topic("chores").create({ partitions: 1 });

@@ -31,6 +31,8 @@ export interface Edge extends Routing {
   readonly logger: Logger;
   /** For changes that `methodTable` cannot recognise from the request alone. */
   readonly audit?: Audit | undefined;
+  /** See `RpcServer.ping`. */
+  readonly pingClient?: (address: string) => number | undefined;
   readonly metrics: EdgeMetrics;
   readonly limits: EdgeLimits;
 }

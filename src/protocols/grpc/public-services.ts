@@ -51,6 +51,7 @@ import * as operations from "./operations/operations-service.js";
 import { planMoves } from "./operations/plan-moves.js";
 import { ProduceStream } from "./produce-stream.js";
 import { cancelJob, listJobs, resolveDeadLetters } from "./queues/job-admin.js";
+import { JobStream } from "./queues/job-stream.js";
 import * as queues from "./queues/queue-admin.js";
 import { deleteSchedule, listSchedules, setSchedule } from "./queues/schedule-admin.js";
 import { settle, TAKE_DEADLINE_MS, take } from "./queues/take-and-settle.js";
@@ -154,6 +155,7 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
   add(queueService, {
     Take: writes(TAKE_DEADLINE_MS, take),
     Settle: writes(APPEND_MS, settle),
+    StreamJobs: calls.bidi((stream) => new JobStream(edge, stream)),
     Work: calls.bidi((stream) => new WorkStream(edge, stream)),
     RenewLeases: reads(LOOKUP_MS, queues.renewLeases),
     WatchJobs: calls.serverStream((stream, request) => watchJobs(edge, request, stream)),

@@ -59,7 +59,8 @@ export class PublicServer {
     const { routing, completeness, statistics, diskLimits, connections, logger, audit, limits, metrics, steps = [] } = options;
     this.#server = options.createServer(publicServerOptions);
     const edgeMetrics = new EdgeMetrics(metrics);
-    this.#edge = { ...routing, completeness, statistics, diskLimits, connections, logger, audit, limits, metrics: edgeMetrics };
+    const pingClient = (address: string): number | undefined => this.#server.ping?.(address);
+    this.#edge = { ...routing, completeness, statistics, diskLimits, connections, logger, audit, limits, metrics: edgeMetrics, pingClient };
     const streams = new Map<string, number>();
     this.#limitCalls = limitCalls(limits, streams);
     const loggedIn: CallStep = ({ context }) => this.#server.loggedIn?.(context.caller.address);

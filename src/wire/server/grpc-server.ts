@@ -88,6 +88,10 @@ export class GrpcServer extends Server implements RpcServer {
     this.#sessions.whenClosed(address, closed);
   }
 
+  ping(address: string): number | undefined {
+    return this.#sessions.ping(address);
+  }
+
   loggedIn(address: string): void {
     this.#guard.loggedIn(address);
   }

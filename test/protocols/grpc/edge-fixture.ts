@@ -19,6 +19,7 @@ import type { FakeReplica } from "../../support/fake-replica.js";
 import { createLocalBroker, type LocalBrokerOptions } from "../../support/local-broker.js";
 import { localWrites } from "../../support/local-writes.js";
 import { MemoryMetrics } from "../../support/memory-metrics.js";
+import { noWorkChannel } from "../../support/no-queues.js";
 import { noRemoteReads } from "../../support/no-remote-reads.js";
 import { createOwnStatistics } from "../../support/own-statistics.js";
 import { Stubs } from "../../support/stubs.js";
@@ -75,7 +76,7 @@ export async function startEdge(context: TestContext, { limits = {}, leaderWaitM
   // These brokers have no server for brokers, so they forward requests to the public address.
   const calls = new ForwardedCalls(peerClient, { featureLevelOf: () => OLDEST_FEATURE_LEVEL }, metrics);
   const connect: ConnectBroker = (to, call) => new GrpcRemoteBroker(calls, to, call);
-  const routing = createRouting(broker, { connect, remoteReads: noRemoteReads, leaderWaitMsMax, forwardedBytesMax: 8 * MIB, writes: localWrites });
+  const routing = createRouting(broker, { connect, remoteReads: noRemoteReads, leaderWaitMsMax, forwardedBytesMax: 8 * MIB, writes: localWrites, openWorkChannel: noWorkChannel });
   const statistics = createOwnStatistics({ ...broker, replicas }).cluster;
   const connections = new ConnectionRegistry({ nodeId: broker.view.self, clock, random: broker.random });
   const server = new PublicServer({

@@ -10,6 +10,7 @@ import { queueMutants } from "./queue-mutants.js";
 import { replicaMutants } from "./replica-mutants.js";
 import { storageMutants } from "./storage-mutants.js";
 import { transactionMutants } from "./transaction-mutants.js";
+import { workMutants } from "./work-mutants.js";
 
 /**
  * All deliberate mistakes, at least one for each safety rule. Those in consensus come last, because its own simulation
@@ -23,6 +24,7 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...clientMutants,
   ...groupMutants,
   ...queueMutants,
+  ...workMutants,
   ...transactionMutants,
   ...operationMutants,
   ...compactionMutants,

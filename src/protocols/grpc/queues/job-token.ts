@@ -1,6 +1,6 @@
 import { refuseField } from "../validate.js";
 
-/** What the token of a job from Take names. `group` is the id of the queue group. */
+/** What the token of a job from Take or StreamJobs names. `group` is the id of the queue group. */
 export interface TokenContent {
   readonly group: number;
   readonly partition: number;

@@ -1,7 +1,7 @@
 /** Checks of the fields that several requests about queue groups have. */
 
 import type { CallContext } from "../../../base/call-context.js";
-import { queueLimits } from "../../../base/limits.js";
+import { limits, queueLimits } from "../../../base/limits.js";
 import type { Settlement } from "../../../broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
 import { catchUpWithTopic } from "../../../routing/newest-topic.js";
@@ -29,6 +29,11 @@ export const queueIdField = (value: number, field: string): number => integer(va
 
 export const leaseMsField = (value: number, field: string, otherwise: number): number =>
   integerOr(value, field, queueLimits.leaseMsMin, queueLimits.leaseMsMax, otherwise);
+
+export function descriptionField(value: string, field: string): string {
+  if (value.length > limits.topicNameLength) refuseField(field, `has ${value.length} characters`, `the limit is ${limits.topicNameLength}`);
+  return value;
+}
 
 /** @param field the path of the message */
 export function resultFields(result: Omit<JobResult, "token">, field: string): Pick<Settlement, "outcome" | "error" | "delayMs" | "progress"> {

@@ -4,17 +4,17 @@ import { type CallContext, countdown } from "../../../base/call-context.js";
 import { queueSubscription } from "../../../base/connections/subscription-log.js";
 import { QuireError } from "../../../base/errors.js";
 import { limits, queueLimits } from "../../../base/limits.js";
-import type { LeaseDelivery, PartitionRequest, Verdict } from "../../../broker/queues/queues-port.js";
+import type { PartitionRequest, Verdict } from "../../../broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
 import { askPartitions } from "../../../routing/queues/peer-requests.js";
 import { take as takeLeases } from "../../../routing/queues/take.js";
-import { RecordsCursor } from "../../../wire/codecs/records-codec.js";
 import type { Init } from "../../../wire/messages/messages.js";
-import type { JobMessage, JobResult, SettleRequest, SettleResponse, TakeRequest, TakeResponse } from "../../../wire/messages/queue-messages.js";
+import type { JobResult, SettleRequest, SettleResponse, TakeRequest, TakeResponse } from "../../../wire/messages/queue-messages.js";
 import { toStatus } from "../../../wire/status.js";
 import { type Edge, partRefused } from "../edge.js";
 import { count, integer, integerOr } from "../validate.js";
-import { jobToken, parseJobToken } from "./job-token.js";
+import { jobsOf, refusalIn } from "./job-messages.js";
+import { parseJobToken } from "./job-token.js";
 import { leaseMsField, queueNamed, resultFields } from "./queue-fields.js";
 
 const LEASE_MS = 30_000;
@@ -43,26 +43,6 @@ export async function take(edge: Edge, request: TakeRequest, context: CallContex
   }
 }
 
-function jobsOf(group: number, lease: LeaseDelivery): Init<JobMessage>[] {
-  const { partition, leaseId } = lease;
-  const cursor = new RecordsCursor(lease.records);
-  return lease.offsets.map((offset, at) => {
-    cursor.next();
-    return {
-      token: jobToken({ group, partition, leaseId, offset }),
-      partition,
-      offset,
-      key: cursor.key,
-      value: cursor.value,
-      headers: cursor.headers(),
-      timestampMs: (lease.baseTimestampsMs[at] ?? 0) + cursor.timestampDeltaMs,
-      attempt: (lease.earlierAttempts[at] ?? 0) + 1,
-      priority: lease.priorities[at],
-      jobId: lease.jobIds[at],
-    };
-  });
-}
-
 export async function settle(edge: Edge, { results }: SettleRequest, context: CallContext): Promise<Init<SettleResponse>> {
   count(results, "results", 1, Math.min(queueLimits.jobsAtOnce, limits.offsetsPerRequest));
   const requests = results.map((result, at) => settleRequest(edge, result, `results[${at}]`));
@@ -70,7 +50,7 @@ export async function settle(edge: Edge, { results }: SettleRequest, context: Ca
   const answers = await askPartitions(edge, asked, context);
   let next = 0;
   const outcomes = requests.map((request) => (request instanceof QuireError ? request : (answers[next++] as Verdict | QuireError)));
-  const errors = outcomes.map((outcome, at) => (outcome instanceof QuireError ? outcome : refusalIn(outcome, requests[at] as PartitionRequest<"settle">)));
+  const errors = outcomes.map((outcome, at) => (outcome instanceof QuireError ? outcome : refusalOf(outcome, requests[at] as PartitionRequest<"settle">)));
   const [first] = errors;
   if (first !== undefined && errors.every((error) => error?.reason === first.reason)) throw first;
   return {
@@ -93,15 +73,5 @@ function settleRequest({ queues }: Edge, result: JobResult, field: string): Part
   }
 }
 
-function refusalIn({ lost, settled, cancelled }: Verdict, { topic, partition, offsets: [offset = 0] }: PartitionRequest<"settle">): QuireError | undefined {
-  const job = `the job at offset ${offset} of ${topic}/${partition}`;
-  const details = { partition, offset };
-  if (cancelled.length > 0) return new QuireError("JOB_CANCELLED", `${job} was cancelled; stop it, and settle it with OUTCOME_RELEASE`, { details });
-  if (settled.length > 0) {
-    // The state does not tell a repeated result from one whose job was leased again.
-    const message = `${job} has a result already, or another worker has got it, so this result changes nothing; if the lease has ended, ${LEASE_REMEDY}`;
-    return new QuireError("LEASE_LOST", message, { details });
-  }
-  if (lost.length === 0) return undefined;
-  return new QuireError("LEASE_LOST", `${job} is not leased with this token, and runs again; ${LEASE_REMEDY}`, { details });
-}
+const refusalOf = (verdict: Verdict, { topic, partition, offsets: [offset = 0] }: PartitionRequest<"settle">): QuireError | undefined =>
+  refusalIn(verdict, { topic, partition, offset }, LEASE_REMEDY);

@@ -3,6 +3,7 @@ import { QuireError } from "../../../base/errors.js";
 import { KIB, limits, MIB, queueLimits } from "../../../base/limits.js";
 import type { LocalQueue } from "../../../broker/queues/local-queue.js";
 import type { LeaseDelivery, LeasedOffsets, Settlement, Taker, Verdict } from "../../../broker/queues/queues-port.js";
+import { attachWorker } from "../../../routing/queues/attach-worker.js";
 import type { Init } from "../../../wire/messages/messages.js";
 import type { SettlementMessage, SettlementResult, WorkOpen, WorkRequest, WorkResponse } from "../../../wire/messages/queue-messages.js";
 import { answerOf, type Edge, refused } from "../edge.js";
@@ -10,7 +11,7 @@ import { authorizeStream } from "../security/authorize-step.js";
 import { streamSteps } from "../security/method-table.js";
 import type { BidiHandler, BidiStream } from "../server-stream.js";
 import { count, integer, memberIdField, offsetField, partitionNumber, refuseField, required } from "../validate.js";
-import { leaseMsField, queueIdField, resultFields } from "./queue-fields.js";
+import { descriptionField, leaseMsField, queueIdField, resultFields } from "./queue-fields.js";
 
 /** The worker gets no further jobs while this many bytes wait for it. */
 const WAITING_BYTES_MAX = MIB;
@@ -46,6 +47,8 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
   /** The jobs that were sent or are reserved. */
   #used = 0;
   #reservedBytes = 0;
+  /** The ping that is not answered yet, or 0. */
+  #ping = 0;
   #outbox: Outbox | undefined;
   #outboxBytes = 0;
   /** The highest waiting priority, as it is and as the worker knows it. -1 for none. */
@@ -81,7 +84,8 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
     checked.forEach((settlement, at) => this.#settle(queue, settlements[at]?.id ?? 0, settlement));
     if (ping !== 0) {
       queue.renew(this.workerId);
-      this.#add(0).pong = ping;
+      this.#ping = ping;
+      this.#answerPing();
     }
     if (creditTotal !== undefined) queue.offer(this);
     this.#readOrPause();
@@ -108,6 +112,7 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
     if (jobs > 0) this.#stream.outflow?.sent(jobs, bytes);
     // A reservation may end without a delivery.
     if (jobs < 0) this.#add(0);
+    if (jobs < 0 && this.#ping !== 0) void Promise.resolve().then(() => this.#answerPing());
   }
 
   deliver(lease: LeaseDelivery): void {
@@ -139,17 +144,12 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
   #open({ queueId, workerId, description, leaseMs }: WorkOpen): LocalQueue {
     this.workerId = memberIdField(workerId, "open.worker_id");
     this.leaseMs = leaseMsField(leaseMs, "open.lease_ms", queueLimits.leaseMs);
-    if (description.length > limits.topicNameLength)
-      refuseField("open.description", `has ${description.length} characters`, `the limit is ${limits.topicNameLength}`);
-    this.description = description;
+    this.description = descriptionField(description, "open.description");
     const queue = this.#edge.queues.queue(queueIdField(queueId, "open.queue_id"));
     authorizeStream(this.#stream, streamSteps.Work.open, { queueId }, this.#edge);
     this.#stream.list(queueSubscription(queue.info));
-    queue
-      .takerOf(workerId)
-      ?.end(new QuireError("MEMBER_FENCED", `worker ${workerId} has opened another stream to this broker`, { details: { memberId: workerId } }));
     this.#queue = queue;
-    queue.attach(this);
+    attachWorker(queue, this);
     return queue;
   }
 
@@ -174,6 +174,13 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
       if (!(thrown instanceof QuireError)) throw thrown;
       done(thrown);
     }
+  }
+
+  /** Another broker gives the credit that it has taken back to other leaders when the pong arrives, so the jobs that wait for their commit go first. */
+  #answerPing(): void {
+    if (this.#ping === 0 || (this.#stream.context.forwarded && this.#reservedBytes > 0 && this.#used > this.#creditTotal)) return;
+    this.#add(0).pong = this.#ping;
+    this.#ping = 0;
   }
 
   #stop(hasLeft: boolean): void {

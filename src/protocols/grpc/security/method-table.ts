@@ -111,6 +111,7 @@ const QueueService = {
       return toFinishJobs(queueIds, lookup);
     },
   },
+  StreamJobs: { steps: { open: bySession.needs, maxJobs: follows, results: follows, leave: follows } },
   Work: {
     steps: {
       open: ({ queueId }: Pick<WorkOpen, "queueId">, lookup: Lookup) => onQueue("read", queueOf(lookup, queueId)),

@@ -1,0 +1,43 @@
+import { QuireError } from "../../../base/errors.js";
+import type { BrokerInfo } from "../../../cluster/view.js";
+import type { NumberedSettlement, OpenWorkChannel, WorkerIdentity, WorkReport } from "../../../routing/streams/work/work-channel.js";
+import type { BrokerStreams } from "../../../wire/broker-streams.js";
+import type { Init } from "../../../wire/messages/messages.js";
+import { OUTCOMES, type SettlementMessage, type WorkResponse } from "../../../wire/messages/queue-messages.js";
+import { queueService } from "../../../wire/services.js";
+import { fromStatus } from "../../../wire/status.js";
+
+/** With 1,000 offsets in each, a message stays within the 100,000 that a Work stream accepts. */
+const SETTLEMENTS_PER_MESSAGE = 100;
+
+/** Carries the channels of workers as Work streams to the peer addresses of other brokers. */
+export const grpcWorkChannels =
+  (streams: BrokerStreams<BrokerInfo>): OpenWorkChannel =>
+  (to, worker, events) => {
+    const stream = streams.open(to, queueService.Work, {
+      receive: (response) => events.receive(reportOf(response)),
+      ended: (error) => events.ended(error ?? new QuireError("SHUTTING_DOWN", `broker ${to.nodeId} has ended the work stream`)),
+    });
+    let open: WorkerIdentity | undefined = worker;
+    return {
+      send({ creditTotal, settlements, ping }) {
+        const part = (from: number): Init<SettlementMessage>[] => settlements.slice(from, from + SETTLEMENTS_PER_MESSAGE).map(settlementMessage);
+        stream.send({ open, creditTotal, settlements: part(0), ping });
+        open = undefined;
+        for (let from = SETTLEMENTS_PER_MESSAGE; from < settlements.length; from += SETTLEMENTS_PER_MESSAGE) stream.send({ settlements: part(from) });
+      },
+      close: () => stream.cancel(),
+    };
+  };
+
+const settlementMessage = (settlement: NumberedSettlement): Init<SettlementMessage> => ({ ...settlement, outcome: OUTCOMES.indexOf(settlement.outcome) });
+
+const reportOf = ({ reminders, leases, lost, cancelled, results, pong, waitingPriority = -1 }: WorkResponse): WorkReport => ({
+  reminders,
+  leases,
+  lost,
+  cancelled,
+  results: results.map((result) => ({ id: result.id, outcome: result.error === null ? result : fromStatus(result.error) })),
+  pong,
+  waitingPriority,
+});

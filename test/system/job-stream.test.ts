@@ -1,0 +1,98 @@
+/** StreamJobs as a program in another language uses it: with generated stubs, through one broker that may lead nothing. */
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import type { Quire } from "../../src/client/index.js";
+import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
+import { type Message, type Stream, Stubs } from "../support/stubs.js";
+import { TcpProxy } from "../support/tcp-proxy.js";
+import { createJobs, GROUP, numbers, untilQueue } from "./queue-workload.js";
+
+const Outcome = { release: 4 };
+let cluster: InProcessCluster;
+let quire: Quire;
+let brokers: Stubs[];
+before(async () => {
+  cluster = await InProcessCluster.start({ flags: STEADY_LEADERS });
+  await cluster.untilComplete();
+  quire = await cluster.connect();
+  brokers = cluster.addresses.map((address) => new Stubs(address));
+});
+after(async () => {
+  for (const stubs of brokers) stubs.close();
+  await cluster[Symbol.asyncDispose]();
+});
+
+/** Creates a topic with one partition, and returns a broker that does not lead it. */
+async function create(name: string) {
+  const { topic, queue } = await createJobs(quire, name);
+  const at = ((await topic.partitions())[0]?.leader ?? 0) % 3;
+  return { topic, queue, elsewhere: brokers[at] as Stubs, port: Number(cluster.addresses[at]?.split(":")[1]) };
+}
+
+function open(stubs: Stubs, topic: string, more: Message = {}): Stream {
+  const stream = stubs.open("QueueService.StreamJobs");
+  stream.send({ ...more, open: { topic, group: GROUP, ...more.open } });
+  return stream;
+}
+
+async function collect(stream: Stream, list: string, count: number): Promise<Message[]> {
+  const items = (): Message[] => stream.received.flatMap((message) => message[list]);
+  await stream.until(() => items().length >= count || stream.ended !== undefined);
+  assert.equal(items().length, count, String(stream.ended));
+  return items();
+}
+
+test("a stream gets decoded jobs, whose tokens also Transact and Settle accept", async () => {
+  const { topic, queue, elsewhere } = await create("tokens");
+  await Promise.all(numbers(5).map((value) => topic.send(value, { key: "k", headers: { h: "v" } })));
+  const stream = open(elsewhere, "tokens", { maxJobs: 3 });
+  const [first, second, third] = await collect(stream, "jobs", 3);
+  assert.deepEqual([first.key.toString(), first.value.toString(), first.headers[0].key, first.attempt], ["k", "0", "h", 1]);
+
+  await elsewhere.ask("TransactionService.Transact", { progress: { jobTokens: [first.token] } });
+  await elsewhere.ask("QueueService.Settle", { results: [{ token: second.token }] });
+  stream.send({ results: [{ token: first.token, outcome: Outcome.release }, { token: second.token }, { token: third.token }] });
+  const verdicts = await collect(stream, "verdicts", 3);
+  const rest = (await collect(stream, "jobs", 5)).slice(3);
+  stream.send({ results: rest.map(({ token }) => ({ token })) });
+  stream.call.end();
+  await stream.endsWith("ok");
+
+  const refused = verdicts.filter(({ error }) => error !== null).map(({ token }) => token);
+  assert.deepEqual(refused, [second.token]);
+  await collect(stream, "verdicts", 5);
+  assert.equal((await queue.describe()).totals.done, 5);
+});
+
+test("an invalid message ends the stream, and names its field", async () => {
+  const { elsewhere } = await create("invalid");
+  const cases: [Message, RegExp][] = [
+    [{ open: { group: "" } }, /group name "" is empty/],
+    [{ open: { leaseMs: 1 } }, /open\.lease_ms/],
+    [{ open: { heldTokens: ["1.0.1.0"] } }, /without worker_id/],
+    [{ maxJobs: 10_001 }, /max_jobs/],
+    [{ results: [{ token: "999.0.1.0" }] }, /results\[0\]\.token/],
+  ];
+  for (const [request, field] of cases) {
+    const stream = open(elsewhere, "invalid", request);
+    await stream.until(() => stream.ended !== undefined);
+    assert.match(String(stream.ended), field);
+  }
+  await open(elsewhere, "missing").endsWith("TOPIC_NOT_FOUND");
+});
+
+test("a client whose machine vanishes loses its job, although its connection never closes", async (context) => {
+  const { topic, queue, port } = await create("vanished");
+  const proxy = await TcpProxy.start(port);
+  const stubs = new Stubs(proxy.address);
+  context.after(async () => {
+    stubs.close();
+    await proxy.close();
+  });
+  await topic.send(1);
+  await collect(open(stubs, "vanished", { open: { leaseMs: 2_000 } }), "jobs", 1);
+
+  proxy.freeze();
+
+  await untilQueue(queue, ({ totals, workers }) => totals.lostLeases >= 1 && workers.length === 0);
+});
