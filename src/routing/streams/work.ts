@@ -26,7 +26,7 @@ export interface WorkTaker extends Pick<Taker, "workerId" | "description" | "lea
 export interface Work {
   /** Must be called when the taker's `room` or `isCongested` has changed, other than by a delivery. */
   offer(): void;
-  /** Renews the worker's leases. Must be called about three times per `leaseMs` while the client lives. Without it, the worker gets no further jobs. */
+  /** Renews the worker's leases. Must be called about three times per `leaseMs` while the client lives. Without it, the worker gets no jobs, and loses its own. */
   renew(): void;
   /**
    * Resolves when the result is committed, at whichever broker leads the partition by then. The caller limits the settlements that wait.
@@ -76,11 +76,13 @@ class RelayedWork implements Work {
   #followMs = 0;
   #alarm: { readonly atMs: number; readonly timer: Timer } | undefined;
   #cutOffMs = 0;
+  #renewedMs: number;
 
   constructor(routing: WorkRouting, group: QueueGroupInfo, taker: WorkTaker, call: SessionCall) {
     this.#routing = routing;
     this.#group = group;
     this.#taker = taker;
+    this.#renewedMs = routing.clock.monotonicMs();
     this.#outflow = call.outflow(() => this.offer());
     const worker = { queueId: group.id, workerId: taker.workerId, description: taker.description, leaseMs: taker.leaseMs };
     this.#links = new WorkLinks(routing, group.topic, worker, {
@@ -107,6 +109,7 @@ class RelayedWork implements Work {
   }
 
   renew(): void {
+    this.#renewedMs = this.#routing.clock.monotonicMs();
     this.#links.renew();
     this.offer();
   }
@@ -252,14 +255,17 @@ class RelayedWork implements Work {
       this.#settlements.retry();
     }
     const retryMs = this.#settlements.flush(nowMs);
-    const divideMs = this.#links.flush(this.#room(), nowMs);
+    const divideMs = this.#links.flush(this.#room(nowMs), nowMs);
     if (!this.#isOpen && this.#settlements.isIdle && this.#links.isQuiet) return this.#finish();
     this.#wakeAt(Math.min(this.#followMs, retryMs, divideMs), nowMs);
   }
 
-  /** A quota holds jobs back before they are leased, so that other workers can take them. */
-  #room(): number {
-    const room = this.#phase === "working" && this.#taker.isCongested !== true ? this.#taker.room : 0;
+  #room(nowMs: number): number {
+    const taker = this.#taker;
+    // Each recall of credit renews the leases, so a worker that has stopped renewing must have no credit to move.
+    const isAlive = this.#phase === "working" && nowMs < this.#renewedMs + taker.leaseMs;
+    const room = isAlive && taker.isCongested !== true ? taker.room : 0;
+    // A quota holds jobs back before they are leased, so that other workers can take them.
     return room > 0 && this.#outflow.isOpen() ? Math.min(room, this.#outflow.recordsMax) : 0;
   }
 

@@ -237,13 +237,24 @@ test("reminders release the jobs that never arrived, and a lease that arrives af
 });
 
 test("a lease that may have ended on its way is not delivered", async () => {
-  const { at, pass, taker } = await start(4);
-  await pass(LEASE_MS);
+  const { at, clock, pass, taker } = await start(4);
+  clock.stall(LEASE_MS);
 
   at(2).lease(jobs(0, 1, 0));
   await pass();
 
   assert.deepEqual([taker.events, at(2).outcomes], [[], ["release 1 0"]]);
+});
+
+test("a worker that stops renewing gets no credit until it renews again", async () => {
+  const { credits, pass, worker } = await start(4);
+  await pass(LEASE_MS + tickMs);
+  assert.deepEqual(credits(), [0, 0]);
+
+  worker.renew();
+  await pass();
+
+  assert.deepEqual(credits(), [2, 2]);
 });
 
 test("a job whose lease the new leader does not know is revoked before it is delivered again, or after the lease time", async () => {

@@ -32,6 +32,23 @@ test("a worker with room for one job gets the jobs of all leaders, the most urge
     assert.equal(worker.runningMax, 1);
   }, THREE));
 
+test("jobs that arrive at all leaders at once never need to be released, even if their leases wait for a commit", () =>
+  Scenario.run(async (scenario, client) => {
+    const brokers = await spreadLeaders(scenario, client);
+    await (await client.topic.work(GROUP, () => {}, { strict: true })).close();
+    const worker = new StreamWorker(scenario, client, brokers[0] as SimBroker, { maxJobs: 1, run: () => scenario.sleep(20) });
+    let starts = 0;
+    (await client.queue.events()).on("started", () => ++starts);
+
+    for (const round of numbers(12)) {
+      await scenario.sleep(200);
+      await Promise.all(numbers(3).map((partition) => client.topic.send(round, { partition })));
+    }
+    await scenario.sleep(SECOND_MS);
+
+    assert.deepEqual([worker.runs.length, starts], [36, 36]);
+  }, THREE));
+
 test("a worker keeps its job for many times its lease and through a failover, without sending anything", () =>
   Scenario.run(async (scenario, client) => {
     await client.topic.send(1);
