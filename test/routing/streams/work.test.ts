@@ -80,7 +80,7 @@ class FakeLeader implements WorkChannel {
 type Session = ReturnType<typeof fakeSessionCall>;
 
 /** Broker 1 accepts the worker. Broker 2 leads partition 0, and broker 3 partition 1. */
-async function start(room: number, { held, prepare }: { held?: LeasedOffsets[]; prepare?: (session: Session, view: FakeView) => void } = {}) {
+async function start(room: number, { held = [], prepare }: { held?: LeasedOffsets[]; prepare?: (session: Session, view: FakeView) => void } = {}) {
   const clock = new FakeClock(1_000);
   const view = new FakeView(1);
   view.featureLevel = RELAY_LEVEL;
@@ -238,7 +238,7 @@ test("reminders release the jobs that never arrived, and a lease that arrives af
 
 test("a lease that may have ended on its way is not delivered", async () => {
   const { at, clock, pass, taker } = await start(4);
-  clock.stall(LEASE_MS);
+  clock.stall(LEASE_MS + 1);
 
   at(2).lease(jobs(0, 1, 0));
   await pass();

@@ -36,7 +36,11 @@ const inScenarios: readonly Mutant[] = [
 ];
 
 const withFakes: readonly Mutant[] = [
-  mutant("recalled credit is given away before its leader has answered", [ROOM, "(rest, { claimed }) => rest - claimed", "(rest, claim) => rest - credits.get(claim)"]),
+  mutant("recalled credit is given away before its leader has answered", [
+    ROOM,
+    "(rest, { claimed }) => rest - claimed",
+    "(rest, claim) => rest - credits.get(claim)",
+  ]),
   mutant("a relayed worker gets more jobs than its room", [WORK, " || lease.offsets.length > taker.room", ""]),
   mutant("a leader that does not deliver keeps a relayed worker's room", [LINKS, " && nowMs < link.overdueMs", ""]),
   mutant("a slow leader never gets more time", [LINK, "Math.max(2 * delayMs, patienceMsMin)", "patienceMsMin"]),

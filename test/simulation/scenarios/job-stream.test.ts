@@ -38,7 +38,10 @@ test("jobs that arrive at all leaders at once never need to be released, even if
     await (await client.topic.work(GROUP, () => {}, { strict: true })).close();
     const worker = new StreamWorker(scenario, client, brokers[0] as SimBroker, { maxJobs: 1, run: () => scenario.sleep(20) });
     let starts = 0;
-    (await client.queue.events()).on("started", () => ++starts);
+    const events = await client.queue.events();
+    void (async () => {
+      for await (const { kind } of events) if (kind === "started") starts += 1;
+    })();
 
     for (const round of numbers(12)) {
       await scenario.sleep(200);
