@@ -60,7 +60,10 @@ export interface RoutingOptions {
   readonly writes: WriterSettings;
 }
 
-export function createRouting(broker: LocalBroker, { connect, remoteReads, leaderWaitMsMax, forwardedBytesMax, writes, openWorkChannel }: RoutingOptions): Routing {
+export function createRouting(
+  broker: LocalBroker,
+  { connect, remoteReads, leaderWaitMsMax, forwardedBytesMax, writes, openWorkChannel }: RoutingOptions,
+): Routing {
   const { view, admin, dataPlane, groups, groupsAdmin, coordinator, queues, queuesAdmin, transactions, accessAdmin, clock, time, random } = broker;
   const topicLookup = new TopicLookup({ view, clock, connect });
   const forwarder = new Forwarder({ view, clock, connect, topicLookup, leaderWaitMsMax });

@@ -82,7 +82,14 @@ export function linkBrokers(context: TestContext) {
   };
   const start = (nodeId: number) => {
     const broker = createLocalBroker(context, { nodeId });
-    const routing = createRouting(broker, { connect, remoteReads: noRemoteReads, leaderWaitMsMax: 200, forwardedBytesMax: MIB, writes: localWrites, openWorkChannel: noWorkChannel });
+    const routing = createRouting(broker, {
+      connect,
+      remoteReads: noRemoteReads,
+      leaderWaitMsMax: 200,
+      forwardedBytesMax: MIB,
+      writes: localWrites,
+      openWorkChannel: noWorkChannel,
+    });
     brokers.set(nodeId, routing);
     broker.view.setAlive(3, false);
     broker.view.addTopic("orders", 2);

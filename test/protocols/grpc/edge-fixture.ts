@@ -76,7 +76,14 @@ export async function startEdge(context: TestContext, { limits = {}, leaderWaitM
   // These brokers have no server for brokers, so they forward requests to the public address.
   const calls = new ForwardedCalls(peerClient, { featureLevelOf: () => OLDEST_FEATURE_LEVEL }, metrics);
   const connect: ConnectBroker = (to, call) => new GrpcRemoteBroker(calls, to, call);
-  const routing = createRouting(broker, { connect, remoteReads: noRemoteReads, leaderWaitMsMax, forwardedBytesMax: 8 * MIB, writes: localWrites, openWorkChannel: noWorkChannel });
+  const routing = createRouting(broker, {
+    connect,
+    remoteReads: noRemoteReads,
+    leaderWaitMsMax,
+    forwardedBytesMax: 8 * MIB,
+    writes: localWrites,
+    openWorkChannel: noWorkChannel,
+  });
   const statistics = createOwnStatistics({ ...broker, replicas }).cluster;
   const connections = new ConnectionRegistry({ nodeId: broker.view.self, clock, random: broker.random });
   const server = new PublicServer({

@@ -13,6 +13,7 @@ import { FakeReplica } from "../../support/fake-replica.js";
 import { fakeSessionCall } from "../../support/fake-session-call.js";
 import { createLocalBroker } from "../../support/local-broker.js";
 import { localWrites } from "../../support/local-writes.js";
+import { noWorkChannel } from "../../support/no-queues.js";
 
 export const ORDERS = { topic: "orders", partition: 0 } as const;
 export const EARLIEST = { kind: "earliest" } as const;
@@ -48,7 +49,14 @@ export function startBrokers(context: TestContext, partitions = 1) {
   };
   const { view } = brokers[1];
   const connect = (): never => assert.fail("broker 1 is the controller, and sends no requests");
-  const routing = createRouting(brokers[1], { connect, remoteReads, leaderWaitMsMax: 200, forwardedBytesMax: MIB, writes: localWrites });
+  const routing = createRouting(brokers[1], {
+    connect,
+    remoteReads,
+    leaderWaitMsMax: 200,
+    forwardedBytesMax: MIB,
+    writes: localWrites,
+    openWorkChannel: noWorkChannel,
+  });
   /** Makes a broker the leader, with one batch for each value. The former leader does not learn of it. */
   const lead = (nodeId: 1 | 2 | 3, partition = 0, values: readonly string[] = []): FakeReplica => {
     const { replicaSetId } = brokers[nodeId].view.partition({ topic: "orders", partition }) ?? assert.fail("the partition exists");
