@@ -3,6 +3,11 @@ import { join, posix, sep } from "node:path";
 import { parseSync, Visitor } from "oxc-parser";
 import { type ImportRow, readImportTable } from "./import-table.js";
 
+interface Import {
+  readonly specifier: string;
+  readonly isType: boolean;
+}
+
 /** Compares the imports of the files in `sourceFolder` with the table in its README. Returns a message for each problem. */
 export function checkImports(sourceFolder: string): string[] {
   const read = (file: string): string => readFileSync(join(sourceFolder, file), "utf8");
@@ -11,8 +16,8 @@ export function checkImports(sourceFolder: string): string[] {
     .filter((file) => /\.tsx?$/.test(file))
     .map((file) => file.replaceAll(sep, "/"))
     .sort();
-  const unknownPaths = rows.flatMap(({ folder, allowed }) =>
-    [folder, ...allowed]
+  const unknownPaths = rows.flatMap(({ folder, allowed, allowedTypes }) =>
+    [folder, ...allowed, ...allowedTypes]
       .filter((path) => !existsSync(join(sourceFolder, path)))
       .map((path) => `src/README.md: the row "${folder}" names ${path}, which does not exist`),
   );
@@ -24,31 +29,32 @@ function checkFile(file: string, code: string, rows: readonly ImportRow[]): stri
   const [row] = rows.filter(({ folder }) => isWithin(file, folder)).sort((a, b) => b.folder.length - a.folder.length);
   if (row === undefined) return [`src/${file}: its folder has no row in src/README.md`];
   return importsOf(file, code)
-    .filter((specifier) => !isAllowed(row, file, specifier))
-    .map((specifier) => `src/${file} imports "${specifier}", but the row "${row.folder}" in src/README.md allows: ${row.text}`);
+    .filter((imported) => !isAllowed(row, file, imported))
+    .map(({ specifier }) => `src/${file} imports "${specifier}", but the row "${row.folder}" in src/README.md allows: ${row.text}`);
 }
 
-function isAllowed({ folder, allowed, forbiddenPackages }: ImportRow, file: string, specifier: string): boolean {
+function isAllowed({ folder, isPerFolder, allowed, allowedTypes, forbiddenPackages }: ImportRow, file: string, { specifier, isType }: Import): boolean {
   if (!specifier.startsWith(".")) return forbiddenPackages !== "all" && !forbiddenPackages.some((name) => isWithin(specifier, name));
   const target = posix.join(posix.dirname(file), specifier).replace(/\.js$/, ".ts");
-  return [folder, ...allowed].some((path) => isWithin(target, path));
+  const own = isPerFolder ? file.split("/", folder.split("/").length + 1).join("/") : folder;
+  return [own, ...allowed, ...(isType ? allowedTypes : [])].some((path) => isWithin(target, path));
 }
 
 const isWithin = (path: string, outer: string): boolean => path === outer || path.startsWith(`${outer}/`);
 
 /** Includes imports of types, exports from other modules, `import()` and `require()`. */
-function importsOf(file: string, code: string): string[] {
-  const specifiers: string[] = [];
-  const add = (node: { readonly type: string; readonly value?: unknown } | null | undefined): void => {
-    if (node?.type === "Literal" && typeof node.value === "string") specifiers.push(node.value);
+function importsOf(file: string, code: string): Import[] {
+  const imports: Import[] = [];
+  const add = (node: { readonly type: string; readonly value?: unknown } | null | undefined, isType = false): void => {
+    if (node?.type === "Literal" && typeof node.value === "string") imports.push({ specifier: node.value, isType });
   };
   new Visitor({
-    ImportDeclaration: ({ source }) => add(source),
+    ImportDeclaration: ({ source, importKind }) => add(source, importKind === "type"),
     ImportExpression: ({ source }) => add(source),
     ExportAllDeclaration: ({ source }) => add(source),
     ExportNamedDeclaration: ({ source }) => add(source),
-    TSImportType: ({ source }) => add(source),
+    TSImportType: ({ source }) => add(source, true),
     CallExpression: (call) => add(call.callee.type === "Identifier" && call.callee.name === "require" ? call.arguments[0] : undefined),
   }).visit(parseSync(file, code).program);
-  return specifiers;
+  return imports;
 }

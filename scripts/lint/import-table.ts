@@ -2,8 +2,12 @@
 
 export interface ImportRow {
   readonly folder: string;
+  /** Whether each folder inside `folder` is on its own, and may not import the others. */
+  readonly isPerFolder: boolean;
   /** Folders and files. The row's own folder is always allowed. */
   readonly allowed: readonly string[];
+  /** Folders and files that only `import type` may name. */
+  readonly allowedTypes: readonly string[];
   /** Packages, scopes such as `@grpc`, and modules of Node. */
   readonly forbiddenPackages: readonly string[] | "all";
   /** The cell "May import", for messages. */
@@ -12,6 +16,7 @@ export interface ImportRow {
 
 const HEADER = "| Folder | Content | May import |";
 const FOLDER_CELL = /^\[[^\]]+\]\(([\w/-]+)\/\)$/;
+const TYPES_OF = "types of ";
 const IMPORTS_CELL = /^(?<paths>[^;]+)(?:; (?:(?<none>no packages)|not (?<packages>[^;]+)))?$/;
 
 /** Throws if the page has no such table, or if a row has another form. */
@@ -32,7 +37,11 @@ function readRow(line: string): ImportRow {
   if (folder === undefined || paths === undefined) {
     throw new Error(`a row needs a link to its folder, and imports such as "base, tls", "base; no packages" or "base; not protobufjs": ${line}`);
   }
-  return { folder, allowed: paths === "nothing" ? [] : listOf(paths), forbiddenPackages: none === undefined ? listOf(packages) : "all", text };
+  const listed = paths === "nothing" ? [] : listOf(paths);
+  const allowed = listed.filter((path) => !path.startsWith(TYPES_OF));
+  const allowedTypes = listed.filter((path) => path.startsWith(TYPES_OF)).map((path) => path.slice(TYPES_OF.length));
+  const isPerFolder = cells[1]?.includes("/*]") === true;
+  return { folder, isPerFolder, allowed, allowedTypes, forbiddenPackages: none === undefined ? listOf(packages) : "all", text };
 }
 
 const listOf = (text: string | undefined): string[] => text?.replaceAll("`", "").split(", ") ?? [];

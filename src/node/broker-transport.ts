@@ -40,8 +40,9 @@ export async function openBrokerTransport({ config, ports, logger: parent, metri
     (options) =>
       ports.createServer(options, security);
   const strangers = { clock, limits: { ...strangerLimits, ...(config.auth.mode === "required" && { connections: STRANGER_CONNECTIONS_MAX }) } };
+  const closed = (reason: string): void => metrics.counter("quire_connections_closed_total", { protocol: "grpc", reason }).add();
   if (config.tls.certFile === "") {
-    const createClientServer = serverWith(config.auth.mode === "off" ? {} : { strangers });
+    const createClientServer = serverWith(config.auth.mode === "off" ? { closed } : { strangers, closed });
     return { dial, verifiesNodes: false, createClientServer, createPeerServer: ports.createServer, certificateExpiries: () => [], close() {} };
   }
   const logger = parent.child({ part: "tls" });
@@ -59,7 +60,7 @@ export async function openBrokerTransport({ config, ports, logger: parent, metri
   return {
     dial: dialsTls ? dialWith(new BrokerCredentials({ source, clock, onFailure: ofDial })) : dial,
     verifiesNodes: dialsTls,
-    createClientServer: serverWith({ tls: clientTls, strangers }),
+    createClientServer: serverWith({ tls: clientTls, strangers, closed }),
     clientTls,
     createPeerServer: serverWith({ tls: { ...port, audience: "brokers", onFailure: ofPeer } }),
     certificateExpiries: () => source.expiries,

@@ -1,18 +1,20 @@
 import { limits } from "../base/limits.js";
 import { ForwardedCalls } from "../links/forwarded-calls.js";
 import type { PeerStreams } from "../links/peer-streams.js";
+import type { ClientGuards } from "../listener/client-guards.js";
+import { auditChanges } from "../listener/grpc/audit-changes.js";
+import { authenticate } from "../listener/grpc/authenticate.js";
+import { authorize } from "../listener/grpc/authorize.js";
+import { enforceQuotas, enforceQuotasInTunnel } from "../listener/grpc/enforce-quotas.js";
+import { refusePlaintextSecrets } from "../listener/grpc/refuse-plaintext-secrets.js";
 import { awaitNamedIds } from "../protocols/grpc/await-named-ids.js";
-import { auditChanges } from "../protocols/grpc/security/audit-changes.js";
-import { authenticate } from "../protocols/grpc/security/authenticate.js";
-import { authorize } from "../protocols/grpc/security/authorize.js";
-import { enforceQuotas, enforceQuotasInTunnel } from "../protocols/grpc/security/enforce-quotas.js";
-import { refusePlaintextSecrets } from "../protocols/grpc/security/refuse-plaintext-secrets.js";
+import { methodTable } from "../protocols/grpc/security/method-table.js";
+import { isExempt, usageOf } from "../protocols/grpc/security/method-usage.js";
 import { PublicServer } from "../protocols/grpc/server.js";
 import { Tunnel } from "../protocols/grpc/tunnel.js";
 import type { Routing } from "../routing/routing.js";
 import type { BrokerContext } from "./broker-context.js";
 import { diskLimitsOf } from "./create-auto-balancer.js";
-import type { ClientGuards } from "../listener/client-guards.js";
 import type { ControlPlane } from "./create-control-plane.js";
 import type { BrokerStatistics } from "./create-statistics.js";
 
@@ -24,12 +26,13 @@ interface ClientServerParts extends ClientGuards {
 }
 
 export function createClientServer(context: BrokerContext, parts: ClientServerParts): PublicServer {
-  const { routing, peerStreams, controlPlane, statistics, logins, authorizer, quotas, connections } = parts;
+  const { routing, peerStreams, controlPlane, statistics, logins, isRequired, allowPlaintext, authorizer, quotas, connections } = parts;
   const { config, listen, transport, logger, metrics, audit } = context;
   const { view } = routing;
-  const authorization = config.auth.mode === "off" ? [] : [authorize(routing, authorizer)];
+  const authorization = config.auth.mode === "off" ? [] : [authorize(authorizer, methodTable, routing)];
   const whenDisconnected = (address: string, closed: () => void): void => server.whenDisconnected(address, closed);
-  const quotaStep = enforceQuotas(quotas, whenDisconnected);
+  const usages = { isExempt, usageOf };
+  const quotaStep = enforceQuotas(quotas, usages, whenDisconnected);
   const idsStep = awaitNamedIds(routing);
   const server: PublicServer = new PublicServer({
     routing,
@@ -42,9 +45,9 @@ export function createClientServer(context: BrokerContext, parts: ClientServerPa
     listen,
     createServer: transport.createClientServer,
     metrics,
-    login: logins && authenticate(logins, { isRequired: config.auth.mode === "required", allowPlaintext: config.auth.allowPlaintext, whenDisconnected }),
-    steps: [...(config.auth.allowPlaintext ? [] : [refusePlaintextSecrets]), quotaStep, idsStep, ...authorization, auditChanges(audit)],
-    forwardedSteps: [enforceQuotasInTunnel(quotas), idsStep, ...authorization],
+    login: logins && authenticate(logins, { isRequired, allowPlaintext, rules: methodTable, whenDisconnected }),
+    steps: [refusePlaintextSecrets(parts, methodTable), quotaStep, idsStep, ...authorization, auditChanges(audit, methodTable)],
+    forwardedSteps: [enforceQuotasInTunnel(quotas, usages), idsStep, ...authorization],
     tunnel: new Tunnel({ view, calls: new ForwardedCalls(context.peerClient, view, metrics), streams: peerStreams }),
     limits: {
       recordBytesMax: config.produce.recordBytesMax,

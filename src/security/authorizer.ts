@@ -1,4 +1,4 @@
-import type { Permission, Permissions } from "../base/access/access.js";
+import { checkPermissions, whenWithdrawn } from "../base/access/check-permissions.js";
 import type { CallContext } from "../base/call-context.js";
 import type { QuireError } from "../base/errors.js";
 import { metadataNotRead } from "../base/refusals.js";
@@ -77,21 +77,4 @@ export class Authorizer {
       whenWithdrawn: (needed, withdrawn) => whenWithdrawn(permissions, needed, withdrawn),
     };
   }
-}
-
-/** Decides by the rules that this broker has now. @throws QuireError PERMISSION_DENIED */
-export function checkPermissions(permissions: Permissions, needed: readonly Permission[]): void {
-  const refusal = permissions.refusal(needed);
-  if (refusal !== undefined) throw refusal;
-}
-
-/** See `CallAccess.whenWithdrawn`. */
-export function whenWithdrawn(permissions: Permissions, needed: readonly Permission[], withdrawn: (refusal: QuireError) => void): () => void {
-  const unwatch = permissions.watch(() => {
-    const refusal = permissions.refusal(needed);
-    if (refusal === undefined) return;
-    unwatch();
-    withdrawn(refusal);
-  });
-  return unwatch;
 }

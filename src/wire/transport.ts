@@ -65,6 +65,8 @@ export interface RpcServer extends Pick<Server, "addService" | "bindAsync" | "tr
 
 /** Only the adapter for a real network uses it. */
 export interface ServerSecurity {
+  /** Called for each connection that the server closes or refuses because of a limit. */
+  readonly closed?: (reason: "too_many" | "too_slow" | "idle") => void;
   readonly tls?: PortTls;
   /** The limits for clients that have not logged in. */
   readonly strangers?: { readonly clock: Clock; readonly limits: StrangerLimits };

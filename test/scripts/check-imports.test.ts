@@ -55,6 +55,17 @@ test("the row of an inner folder replaces that of the outer one", () => {
   assertImports("app/page/b.tsx", { allowed: ["./a.js", "../../base/a.js"], refused: ["../a.js", "../../disk/a.js"] });
 });
 
+test("a row for each inner folder keeps them apart, and can allow only the types of a folder", () => {
+  const problems = problemsWith({
+    "README.md": `${TABLE}| [kinds/*](kinds/) | one for each kind | base, types of disk |\n`,
+    "kinds/a/deep/a.ts": `import "../b.js"; import "../../b/a.js"; import type { A } from "../../../disk/a.js"; import { b } from "../../../disk/b.js";`,
+  });
+  assert.deepEqual(
+    problems.map((problem) => /imports "([^"]+)"/.exec(problem)?.[1]),
+    ["../../b/a.js", "../../../disk/b.js"],
+  );
+});
+
 test("a row can forbid all packages, also the modules of Node", () => {
   assertImports("core/b.ts", { allowed: ["./types.js"], refused: ["node:fs", "level"] });
 });

@@ -1,11 +1,11 @@
 import { hasOwner } from "../../base/access/producer-owner.js";
 import type { CallContext } from "../../base/call-context.js";
+import type { CallStep } from "../../listener/grpc/active-call.js";
 import { awaitIds } from "../../routing/issued-ids.js";
 import type { PeerRequest } from "../../routing/queues/peer-requests.js";
 import type { Routing } from "../../routing/routing.js";
 import type { ProgressMessage } from "../../wire/messages/transaction-messages.js";
 import { backupService, produceService, queuePeerService, queueService, transactionService } from "../../wire/services.js";
-import type { CallStep } from "./call-pipeline.js";
 import { queueOfToken } from "./queues/job-token.js";
 
 /** The ids in a request or in a message of a stream. Their fields are not checked yet. */

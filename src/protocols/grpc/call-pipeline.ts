@@ -1,17 +1,11 @@
 import type { handleBidiStreamingCall, handleServerStreamingCall, handleUnaryCall } from "@grpc/grpc-js";
 import { type CallContext, countdown } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
+import { ActiveCall, type CallStep } from "../../listener/grpc/active-call.js";
 import { toServiceError } from "../../wire/status.js";
-import { ActiveCall } from "./active-call.js";
 import { answerOf, type Edge } from "./edge.js";
 import { BidiStream, ServerStream } from "./server-stream.js";
 import type { Tunnel } from "./tunnel.js";
-
-/**
- * A function that runs for every call, unary or stream, before the handler of the call. It may throw a `QuireError` to refuse the call, return a promise to
- * delay it, and use `ActiveCall.onEnd` to learn how the call ends.
- */
-export type CallStep = (call: ActiveCall) => void | Promise<void>;
 
 export interface UnaryOptions {
   /** The time until the deadline if the client has set none. */

@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import type { CallStep } from "./call-pipeline.js";
+import type { CallStep } from "../../listener/grpc/active-call.js";
 import type { EdgeLimits } from "./edge.js";
 
 /** Limits the unary calls in progress, and the open streams of each method. `streams` receives the number of open streams by method. */

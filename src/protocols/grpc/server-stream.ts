@@ -4,10 +4,10 @@ import { assert } from "../../base/assert.js";
 import type { CallContext } from "../../base/call-context.js";
 import type { ConnectionSubscription } from "../../base/connections/connection-description.js";
 import type { QuireError } from "../../base/errors.js";
+import type { ActiveCall } from "../../listener/grpc/active-call.js";
 import type { Outflow } from "../../security/quotas/outflow.js";
 import type { SessionCall } from "../../security/session-call.js";
 import { toServiceError } from "../../wire/status.js";
-import type { ActiveCall } from "./active-call.js";
 import { answerOf, type Edge } from "./edge.js";
 
 type WritableCall = Pick<Writable, "write" | "end" | "emit" | "on"> & Pick<ServerDuplexStream<unknown, unknown>, "sendMetadata">;

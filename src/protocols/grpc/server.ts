@@ -1,12 +1,14 @@
 import { assert } from "../../base/assert.js";
 import { type Metrics, noOpMetrics } from "../../base/ports.js";
 import type { ConnectionRegistry } from "../../listener/connections/connection-registry.js";
+import type { CallStep } from "../../listener/grpc/active-call.js";
+import { withUndecodedRequests } from "../../listener/grpc/undecoded-request.js";
 import { EdgeMetrics } from "../../routing/edge-metrics.js";
 import type { Routing } from "../../routing/routing.js";
 import { publicServerOptions } from "../../wire/channel-options.js";
 import { bindServer, stopServer } from "../../wire/server/grpc-server.js";
 import type { CreateServer, RpcServer } from "../../wire/transport.js";
-import { CallPipeline, type CallStep } from "./call-pipeline.js";
+import { CallPipeline } from "./call-pipeline.js";
 import { GrpcConnections } from "./connections/grpc-connections.js";
 import { countRefusedCalls } from "./count-refused-calls.js";
 import { decodeRequest } from "./decode-request.js";
@@ -18,7 +20,6 @@ import { addBackupService, addOperationsService, addPeerServices, addPublicServi
 import { addReflection } from "./reflection.js";
 import { SubscribeMemory } from "./subscribe-stream.js";
 import type { Tunnel } from "./tunnel.js";
-import { withUndecodedRequests } from "./undecoded-request.js";
 
 export interface PublicServerOptions extends Pick<Edge, "completeness" | "statistics" | "diskLimits" | "logger" | "audit" | "limits"> {
   readonly routing: Routing;

@@ -9,7 +9,7 @@ import type { BrokerStream, BrokerStreamEvents, BrokerStreams } from "../../wire
 import { DESTINATION_KEY, tunnelHeaders } from "../../wire/forwarding.js";
 import type { BidiMethod, ServerStreamMethod, UnaryMethod } from "../../wire/method.js";
 import { adminService, backupService, fetchService, groupService, produceService, queueService, transactionService } from "../../wire/services.js";
-import type { ActiveCall } from "./active-call.js";
+import type { ActiveCall } from "../../listener/grpc/active-call.js";
 import type { BrokerCalls } from "./broker-calls.js";
 import type { ServerStream } from "./server-stream.js";
 import { type Sized, TunnelledStream } from "./tunnelled-stream.js";

@@ -54,6 +54,7 @@ export class GrpcServer extends Server implements RpcServer {
     internals.createHttp2Server = (credentials) => {
       const server = create(credentials);
       server.maxConnections = limits.connectionsPerServer;
+      server.on("drop", () => security.closed?.("too_many"));
       guard.guard(server);
       server.prependListener("stream", (_stream, headers) => dropDistantDeadline(headers));
       // Node creates the session within the event of its connection.
@@ -70,7 +71,10 @@ export class GrpcServer extends Server implements RpcServer {
         });
         session.settings({ initialWindowSize: limits.flowControlWindowBytes });
         session.setLocalWindowSize(limits.flowControlWindowBytes);
-        session.setTimeout(silenceMsMax, () => session.destroy());
+        session.setTimeout(silenceMsMax, () => {
+          security.closed?.("too_slow");
+          session.destroy();
+        });
         session.once("remoteSettings", () => session.setTimeout(0));
         session.on("stream", ({ id = 0 }) => {
           if (id > STREAM_ID_MAX) session.close();

@@ -56,7 +56,7 @@ export class ServerGuard {
 
   /** Call it after grpc-js has added its listeners to `server`. */
   guard(server: Http2Server): void {
-    const { tls, strangers } = this.#security;
+    const { tls, strangers, closed } = this.#security;
     if (tls === undefined && strangers === undefined) return;
     // Node creates the session within the event of its connection, and then hides the socket behind a proxy.
     let socket: Socket;
@@ -65,8 +65,9 @@ export class ServerGuard {
     });
     server.on("session", (session) => {
       if (tls !== undefined) this.#sessions.set(session, securityOf(socket, tls.audience));
-      this.#strangers?.add(socket);
-      if (strangers !== undefined) closeWhenIdle(session, socket, { clock: strangers.clock, periodMs: strangers.limits.idleMs });
+      if (this.#strangers?.add(socket) === true) closed?.("too_many");
+      if (strangers !== undefined)
+        closeWhenIdle(session, socket, { clock: strangers.clock, periodMs: strangers.limits.idleMs, closed: () => closed?.("idle") });
     });
     this.#gate?.guard(server);
     const listeners = server.listeners("stream");

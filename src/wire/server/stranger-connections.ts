@@ -13,14 +13,17 @@ export class StrangerConnections {
     this.#countMax = countMax;
   }
 
-  add(socket: Socket): void {
+  /** Returns whether an older connection gave way. */
+  add(socket: Socket): boolean {
     const address = `${socket.remoteAddress}:${socket.remotePort}`;
     // A client can use one port for several addresses of this machine. The earlier connection would no longer be counted.
     this.#drop(address);
     const [oldest] = this.#sockets.keys();
-    if (oldest !== undefined && this.#sockets.size >= this.#countMax) this.#drop(oldest);
+    const isFull = oldest !== undefined && this.#sockets.size >= this.#countMax;
+    if (isFull) this.#drop(oldest);
     this.#sockets.set(address, socket);
     socket.once("close", () => this.#sockets.get(address) === socket && this.#sockets.delete(address));
+    return isFull;
   }
 
   loggedIn(address: string): void {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { ownedId } from "../../../src/base/access/producer-owner.js";
 import { ownCall } from "../../../src/base/call-context.js";
-import type { ActiveCall } from "../../../src/protocols/grpc/active-call.js";
+import type { ActiveCall } from "../../../src/listener/grpc/active-call.js";
 import { awaitNamedIds } from "../../../src/protocols/grpc/await-named-ids.js";
 import { produceService, transactionService } from "../../../src/wire/services.js";
 import { linkBrokers } from "../../routing/linked-brokers.js";

@@ -6,7 +6,7 @@ import type { Completeness } from "../../../src/cluster/completeness-survey.js";
 import { ForwardedCalls } from "../../../src/links/forwarded-calls.js";
 import { PeerClient } from "../../../src/links/peer-client.js";
 import { ConnectionRegistry } from "../../../src/listener/connections/connection-registry.js";
-import type { CallStep } from "../../../src/protocols/grpc/call-pipeline.js";
+import type { CallStep } from "../../../src/listener/grpc/active-call.js";
 import type { EdgeLimits } from "../../../src/protocols/grpc/edge.js";
 import { GrpcRemoteBroker } from "../../../src/protocols/grpc/grpc-remote-broker.js";
 import type { Readiness } from "../../../src/protocols/grpc/health.js";

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Permissions } from "../../../src/base/access/access.js";
 import { QuireError } from "../../../src/base/errors.js";
 import { term } from "../../../src/base/ids.js";
-import type { CallStep } from "../../../src/protocols/grpc/call-pipeline.js";
+import type { CallStep } from "../../../src/listener/grpc/active-call.js";
 import { produceService } from "../../../src/wire/services.js";
 import { fromStatus } from "../../../src/wire/status.js";
 import { type Message, stalls, until } from "../../support/stubs.js";

@@ -3,11 +3,11 @@ import { connectionLimits } from "../../../base/limits.js";
 import type { Clock, Timer } from "../../../base/ports.js";
 import type { ClientConnection } from "../../../listener/connections/client-connection.js";
 import type { ConnectionRegistry } from "../../../listener/connections/connection-registry.js";
+import type { ActiveCall, CallStep } from "../../../listener/grpc/active-call.js";
+import { clientIdOf } from "../../../listener/grpc/client-id.js";
+import { isLasting } from "../../../listener/grpc/method-rules.js";
 import type { ServerConnection } from "../../../wire/transport.js";
-import type { ActiveCall } from "../active-call.js";
-import type { CallStep } from "../call-pipeline.js";
-import { clientIdOf } from "../security/client-id.js";
-import { LONG_POLLS } from "../security/method-table.js";
+import { methodTable } from "../security/method-table.js";
 
 interface OpenConnection {
   readonly listed: ClientConnection;
@@ -53,7 +53,7 @@ export class GrpcConnections {
     const { listed, lastingCalls } = open;
     listed.countRequest();
     listed.identify(caller, caller.clientId ?? clientIdOf(call));
-    if (!call.isStream && !LONG_POLLS.has(call.method)) return;
+    if (!isLasting(call, methodTable)) return;
     // Only these calls read records.
     call.context = { ...call.context, subscriptions: listed.subscriptions };
     call.listedConnection = listed;

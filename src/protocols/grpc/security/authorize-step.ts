@@ -1,7 +1,8 @@
 /** Applies the rows of `streamSteps`. */
+
+import { checkPermissions, whenWithdrawn } from "../../../base/access/check-permissions.js";
 import type { CallContext } from "../../../base/call-context.js";
 import type { QuireError } from "../../../base/errors.js";
-import { checkPermissions, whenWithdrawn } from "../../../security/authorizer.js";
 import type { Needs } from "./method-row.js";
 import type { Lookup } from "./needs.js";
 

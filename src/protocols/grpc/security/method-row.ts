@@ -1,22 +1,13 @@
 /** The types of the table in `method-table.ts`. */
 import type { Permission } from "../../../base/access/access.js";
-import type { Caller } from "../../../base/call-context.js";
+import type { CallRule } from "../../../listener/grpc/method-rules.js";
 import type { BidiMethod } from "../../../wire/method.js";
 import type { Lookup } from "./needs.js";
 
-/** Returns the permissions that a request or a step needs. The request is decoded, but its fields are not checked yet. */
-export type Needs<Request> = (request: Request, lookup: Lookup, caller: Caller) => readonly Permission[];
+/** Returns the permissions that a request or a step needs. */
+export type Needs<Request> = CallRow<Request>["needs"];
 
-/** The row of a unary method or a server stream. */
-export interface CallRow<Request> {
-  readonly needs: Needs<Request>;
-  /** Whether the call can last long. It then ends when one of its permissions is withdrawn, or its credential is revoked. */
-  readonly waits?: boolean;
-  /** Returns the fields for the audit log if the request is an administrative change. They never include a secret or a record. */
-  readonly change?: (request: Request) => object | undefined;
-  /** Returns further fields for the audit log, from the answer to a successful change. */
-  readonly changed?: (answer: never) => object;
-}
+export type CallRow<Request> = CallRule<Request, Lookup>;
 
 /** The row of a bidirectional stream, with an entry for each field of its request message. The handler of the stream applies them. */
 export interface StreamRow {

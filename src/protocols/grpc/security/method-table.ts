@@ -194,12 +194,13 @@ const StatisticsService = {
 const SecurityService = {
   GetCaller: anyUser,
   SetUser: {
+    carriesSecret: ({ password }) => Boolean(password),
     needs: ({ name, roles }, _lookup, caller) => toSetUser({ user: name, setsRoles: roles !== null }, caller),
     change: ({ name, password, keepOldPasswordMs, roles }) => ({ name, setsPassword: password !== undefined, keepOldPasswordMs, roles: roles?.names }),
   },
   DeleteUser: { ...altersCluster, change: whole },
   ListUsers: filtered,
-  CreateToken: { needs: ({ user }, _lookup, caller) => toCreateToken(user, caller), change: whole },
+  CreateToken: { needs: ({ user }, _lookup, caller) => toCreateToken(user, caller), carriesSecret: () => true, change: whole },
   DeleteToken: {
     needs: ({ user }, _lookup, caller) => toDeleteToken(user, caller),
     // A caller may send the token itself in place of its id.
@@ -276,6 +277,3 @@ export const methodTable: ReadonlyMap<string, CallRow<never> | StreamRow> = new 
   ...byPath("quire.v1", { ClusterService, AdminService, OperationsService, BackupService, StatisticsService, SecurityService, ConnectionService }),
   ...byPath("quire.internal.v1", { QueuePeerService, TransactionPeerService, AccessPeerService, OperationsPeerService }),
 ]);
-
-/** The paths of the methods that can wait a long time for records. Whatever ends the streams of a client also ends these calls. */
-export const LONG_POLLS: ReadonlySet<string> = new Set([...methodTable].flatMap(([path, row]) => ("waits" in row && row.waits ? [path] : [])));

@@ -2,6 +2,7 @@
 
 import { limits } from "../../../base/limits.js";
 import type { CopiedBatch } from "../../../base/records/copied-batch.js";
+import { type Amount, type MethodUsage, NEVER_WAITS } from "../../../listener/grpc/method-rules.js";
 import { bytesOfRecords } from "../../../security/quotas/bytes-of-records.js";
 import type { Usage } from "../../../security/quotas/meter.js";
 import type { ExportBatchesResponse } from "../../../wire/messages/backup-messages.js";
@@ -11,20 +12,6 @@ import type { FetchResponse, Init, ProduceRequest, RecordBatch, SubscribeRequest
 import type { TakeResponse } from "../../../wire/messages/queue-messages.js";
 import type { TransactRequest } from "../../../wire/messages/transaction-messages.js";
 import { backupService, copyService, fetchService, produceService, queueService, securityService, transactionService } from "../../../wire/services.js";
-
-export interface Amount {
-  readonly records: number;
-  readonly bytes: number;
-}
-
-export interface MethodUsage {
-  /** Returns what a request or a message of the client uses. Undefined for a message that never waits. */
-  request(message: unknown): Usage | undefined;
-  /** Returns the records in a response. */
-  response?(message: unknown): Amount | undefined;
-  /** Whether the response waits for its own turn, because clients make many such calls at once. It may be refused, so the call must change nothing. */
-  readonly pacesResponse?: boolean;
-}
 
 const REQUEST: Usage = { requestsPerSecond: 1 };
 const READ: Usage = { ...REQUEST, bytesOutPerSecond: 0, recordsOutPerSecond: 0 };
@@ -65,11 +52,10 @@ const USAGES: Readonly<Record<string, MethodUsage>> = {
 };
 
 const ONE_REQUEST: MethodUsage = { request: () => REQUEST };
-/** The messages of Join, Work and EndTransactions keep sessions and leases alive, or finish work. A wait would also hold up the heartbeats behind them. */
-export const NEVER_WAITS: MethodUsage = { request: () => undefined };
 
 export const isExempt = (method: string): boolean => EXEMPT.has(method);
 
+/** The messages of Join, Work and EndTransactions keep sessions and leases alive, or finish work. A wait would also hold up the heartbeats behind them. */
 export const usageOf = (method: string, isBidi: boolean): MethodUsage => USAGES[method] ?? (isBidi ? NEVER_WAITS : ONE_REQUEST);
 
 function ofBatches(batches: readonly (Init<RecordBatch> | null)[]): Amount {

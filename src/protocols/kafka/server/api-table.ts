@@ -1,5 +1,6 @@
 import { assert } from "../../../base/assert.js";
 import type { Counter, Metrics } from "../../../base/ports.js";
+import { ConnectionRefusal } from "../../../listener/connection-refusal.js";
 import type { ApiFacts } from "../protocol/api-codec.js";
 import { ErrorCode } from "../protocol/error-codes.js";
 import { ApiVersions } from "../protocol/generated/api-versions.js";
@@ -7,7 +8,6 @@ import { SaslAuthenticate } from "../protocol/generated/sasl-authenticate.js";
 import { SaslHandshake } from "../protocol/generated/sasl-handshake.js";
 import { encodeResponse, type RequestHeader } from "../protocol/headers.js";
 import type { ServedApi } from "./api.js";
-import { ConnectionRefusal } from "../../../listener/connection-refusal.js";
 
 export const PRODUCE_KEY = 0;
 export const FETCH_KEY = 1;

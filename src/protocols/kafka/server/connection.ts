@@ -2,12 +2,12 @@ import { Fifo } from "../../../base/algorithms/fifo.js";
 import { QuireError } from "../../../base/errors.js";
 import { KIB } from "../../../base/limits.js";
 import { ConnectionRefusal } from "../../../listener/connection-refusal.js";
+import type { AcceptedSocket, ProtocolConnection } from "../../../listener/listener.js";
 import { type ListenerLimits, SMALL_REQUEST_BYTES } from "../../../listener/listener-limits.js";
 import type { RequestBudget } from "../../../listener/request-budget.js";
-import type { AcceptedSocket, ProtocolConnection } from "../../../listener/listener.js";
+import { ResponseWriter } from "../../../listener/response-writer.js";
 import type { ByteSocket } from "../../../listener/socket-port.js";
 import { RequestReader } from "./request-reader.js";
-import { ResponseWriter } from "../../../listener/response-writer.js";
 
 /** The socket is read this far ahead, so that its end is noticed during a long request. */
 const UNREAD_BYTES_MAX = 64 * KIB;

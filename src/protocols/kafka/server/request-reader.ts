@@ -1,7 +1,7 @@
 import { Fifo } from "../../../base/algorithms/fifo.js";
-import { LENGTH_BYTES } from "../protocol/headers.js";
 import { SMALL_REQUEST_BYTES } from "../../../listener/listener-limits.js";
 import type { RequestBudget } from "../../../listener/request-budget.js";
+import { LENGTH_BYTES } from "../protocol/headers.js";
 
 const API_KEY_BYTES = 2;
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SECURITY_LEVEL } from "../../../../src/base/feature-level.js";
 import type { AccessCommand } from "../../../../src/cluster/access-info.js";
-import type { CallStep } from "../../../../src/protocols/grpc/call-pipeline.js";
+import type { CallStep } from "../../../../src/listener/grpc/active-call.js";
 import { refusal } from "../../../support/refusals.js";
 import { startEdge } from "../edge-fixture.js";
 

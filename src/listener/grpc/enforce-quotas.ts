@@ -1,14 +1,13 @@
-import type { Throttle } from "../../../base/access/access.js";
-import { awaitTurn, callQuota } from "../../../security/quotas/call-quota.js";
-import type { CountedConnection } from "../../../security/quotas/connection-counts.js";
-import type { Meter, Usage } from "../../../security/quotas/meter.js";
-import type { Quotas } from "../../../security/quotas/quotas.js";
-import { acceptsNotices, throttleHeaders } from "../../../wire/codecs/throttle.js";
-import { isTunnelled } from "../../../wire/forwarding.js";
-import type { ActiveCall } from "../active-call.js";
-import type { CallStep } from "../call-pipeline.js";
+import type { Throttle } from "../../base/access/access.js";
+import { awaitTurn, callQuota } from "../../security/quotas/call-quota.js";
+import type { CountedConnection } from "../../security/quotas/connection-counts.js";
+import type { Meter, Usage } from "../../security/quotas/meter.js";
+import type { Quotas } from "../../security/quotas/quotas.js";
+import { acceptsNotices, throttleHeaders } from "../../wire/codecs/throttle.js";
+import { isTunnelled } from "../../wire/forwarding.js";
+import type { ActiveCall, CallStep } from "./active-call.js";
 import { clientIdOf } from "./client-id.js";
-import { isExempt, type MethodUsage, NEVER_WAITS, usageOf } from "./method-usage.js";
+import { type MethodUsage, type MethodUsages, NEVER_WAITS } from "./method-rules.js";
 import { StreamQuota } from "./stream-quota.js";
 
 /** The part of its deadline that a call keeps for its work: one half, up to this time. */
@@ -18,9 +17,9 @@ const OPENING_WAIT_MS_MAX = 10_000;
 
 /** Delays or refuses the calls of clients that exceed their quotas. Forwarded requests do not pass this step, because they were counted where they arrived. */
 export const enforceQuotas =
-  (quotas: Quotas, whenDisconnected: (address: string, closed: () => void) => void): CallStep =>
+  (quotas: Quotas, usages: MethodUsages, whenDisconnected: (address: string, closed: () => void) => void): CallStep =>
   (call) => {
-    if (!call.isStream && (quotas.isEmpty || isExempt(call.method))) return undefined;
+    if (!call.isStream && (quotas.isEmpty || usages.isExempt(call.method))) return undefined;
     const { principal, address } = call.context.caller;
     const meter = quotas.meter({ user: principal, clientId: clientIdOf(call) });
     const connection: CountedConnection = { address, whenClosed: (closed) => whenDisconnected(address, closed) };
@@ -28,16 +27,10 @@ export const enforceQuotas =
     quotas.connect(meter, connection, throttled);
     if (call.isStream) call.onEnd(quotas.follow(meter, connection));
     const isBidi = call.isStream && call.request === undefined;
-    const usage = usageOf(call.method, isBidi);
+    const usage = usages.usageOf(call.method, isBidi);
+    if (call.isStream) paceStream(call, quotas, meter, isBidi ? usage : NEVER_WAITS);
+    if (isBidi || !meter.isLimited) return undefined;
     const { signal } = call.context;
-    if (call.isStream) {
-      const quota = new StreamQuota({ meter, usage: isBidi ? usage : NEVER_WAITS, room: quotas.room, acceptsNotices: acceptsNotices(call.headers) });
-      call.quota = quota;
-      call.guards = { ...call.guards, ...callQuota(quotas.room, meter, { signal, throttled: (throttle) => quota.tell(throttle) }) };
-      call.onEnd(() => quota.close());
-      if (isBidi) return undefined;
-    }
-    if (!meter.isLimited) return undefined;
     const turn: Turn = (amounts) => awaitTurn(quotas.room, meter, amounts, { signal, throttled, waitMsMax: waitMsMaxOf(call) });
     if (usage.pacesResponse === true) return admitAndPace(call, meter, usage, turn);
     call.onEnd(() => meter.charge(usageOfAnswer(usage, call.answer)));
@@ -46,14 +39,19 @@ export const enforceQuotas =
 
 /** Paces a bidirectional stream that another broker passes on for a client. That broker has counted the connection. */
 export const enforceQuotasInTunnel =
-  (quotas: Quotas): CallStep =>
+  (quotas: Quotas, usages: MethodUsages): CallStep =>
   (call) => {
     if (!isTunnelled(call.headers)) return;
     const meter = quotas.meter({ user: call.context.caller.principal, clientId: clientIdOf(call) });
-    const quota = new StreamQuota({ meter, usage: usageOf(call.method, true), room: quotas.room, acceptsNotices: acceptsNotices(call.headers) });
-    call.quota = quota;
-    call.onEnd(() => quota.close());
+    paceStream(call, quotas, meter, usages.usageOf(call.method, true));
   };
+
+function paceStream(call: ActiveCall, { room }: Quotas, meter: Meter, usage: MethodUsage): void {
+  const quota = new StreamQuota({ meter, usage, room, acceptsNotices: acceptsNotices(call.headers) });
+  call.quota = quota;
+  call.guards = { ...call.guards, ...callQuota(room, meter, { signal: call.context.signal, throttled: (throttle) => quota.tell(throttle) }) };
+  call.onEnd(() => quota.close());
+}
 
 type Turn = (usage: Usage) => Promise<void> | undefined;
 

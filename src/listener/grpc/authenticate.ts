@@ -1,18 +1,16 @@
-import { QuireError, toQuireError } from "../../../base/errors.js";
-import { KIB, MIB } from "../../../base/limits.js";
-import { type Credentials, callerOf, type Login, type LoginConnection } from "../../../security/logins/login.js";
-import type { Logins } from "../../../security/logins/logins.js";
-import type { ActiveCall } from "../active-call.js";
-import type { CallStep } from "../call-pipeline.js";
-import { UndecodedRequest } from "../undecoded-request.js";
-import { credentialsOf } from "./call-credentials.js";
+import { QuireError } from "../../base/errors.js";
+import { KIB, MIB } from "../../base/limits.js";
+import { callerOf, type Login, type LoginConnection } from "../../security/logins/login.js";
+import { credentialsToCheck, type LoginPolicy } from "../../security/logins/login-policy.js";
+import type { Logins } from "../../security/logins/logins.js";
+import type { ActiveCall, CallStep } from "./active-call.js";
+import { LOGIN_MESSAGES, secretOf } from "./call-credentials.js";
 import { clientIdOf } from "./client-id.js";
-import { LONG_POLLS } from "./method-table.js";
+import { isLasting, type MethodRules } from "./method-rules.js";
+import { UndecodedRequest } from "./undecoded-request.js";
 
-export interface AuthenticateOptions {
-  /** Whether a call without credentials is refused. Wrong credentials are always refused. */
-  readonly isRequired: boolean;
-  readonly allowPlaintext: boolean;
+export interface AuthenticateOptions extends Omit<LoginPolicy, "logins"> {
+  readonly rules: MethodRules;
   readonly whenDisconnected: (address: string, closed: () => void) => void;
 }
 
@@ -24,21 +22,16 @@ const SMALL_REQUEST_BYTES = 16 * KIB;
 /** Sets `context.caller` from the credentials of a call, and ends a stream when they are revoked or expire. */
 export function authenticate(logins: Logins, options: AuthenticateOptions): CallStep {
   const connectionOf = loginConnections(options);
+  const policy = { ...options, logins };
   const wait = waitingRoom();
   const accept = (call: ActiveCall, login: Login): void => {
     if (call.hasEnded) return;
     call.context = { ...call.context, caller: { ...call.context.caller, ...callerOf(login), ...namedClient(call) } };
-    if (call.isStream || LONG_POLLS.has(call.method)) call.onEnd(logins.watch(login, (error) => call.end(error)));
+    if (isLasting(call, options.rules)) call.onEnd(logins.watch(login, (error) => call.end(error)));
   };
   return (call) => {
-    let credentials: Credentials | undefined;
-    try {
-      credentials = credentialsOf(call, options);
-      if (credentials === undefined && options.isRequired) throw credentialsRequired();
-    } catch (thrown) {
-      logins.reports.refusedUnchecked(toQuireError(thrown), undefined, connectionOf(call));
-      throw thrown;
-    }
+    const attempt = { security: call.connection, messages: LOGIN_MESSAGES, connection: () => connectionOf(call), readSecret: secretOf(call) };
+    const credentials = credentialsToCheck(policy, attempt);
     if (credentials === undefined) return undefined;
     const login = logins.logIn(credentials, connectionOf(call), call.context.signal);
     return login instanceof Promise ? wait(login, requestBytesOf(call)).then((accepted) => accept(call, accepted)) : accept(call, login);
@@ -83,9 +76,3 @@ function waitingRoom(): (login: Promise<Login>, requestBytes: number) => Promise
     });
   };
 }
-
-const credentialsRequired = (): QuireError =>
-  new QuireError(
-    "CREDENTIALS_REQUIRED",
-    'this broker requires a login; connect with a password, an API token, a JWT or a client certificate, or run "quire login"',
-  );

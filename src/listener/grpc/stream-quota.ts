@@ -1,8 +1,8 @@
-import type { Throttle } from "../../../base/access/access.js";
-import type { Meter } from "../../../security/quotas/meter.js";
-import { Outflow } from "../../../security/quotas/outflow.js";
-import type { WaitingRoom } from "../../../security/quotas/waiting-room.js";
-import type { MethodUsage } from "./method-usage.js";
+import type { Throttle } from "../../base/access/access.js";
+import type { Meter } from "../../security/quotas/meter.js";
+import { Outflow } from "../../security/quotas/outflow.js";
+import type { WaitingRoom } from "../../security/quotas/waiting-room.js";
+import type { MethodUsage } from "./method-rules.js";
 
 /** The notice of a shorter delay is not worth a message of its own. */
 const NOTICE_DELAY_MS_MIN = 100;

@@ -2,15 +2,21 @@ import { setMaxListeners } from "node:events";
 import type { Metadata, ServerUnaryCall } from "@grpc/grpc-js";
 import type { CallContext } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
-import type { ClientConnection } from "../../listener/connections/client-connection.js";
 import { FULL_ACCESS } from "../../security/authorizer.js";
 import { NO_QUOTA } from "../../security/quotas/call-quota.js";
 import type { SessionCall } from "../../security/session-call.js";
 import type { ConnectionSecurity } from "../../tls/connection-security.js";
 import { connectionOf } from "../../wire/server/call-connection.js";
-import type { StreamQuota } from "./security/stream-quota.js";
+import type { ClientConnection } from "../connections/client-connection.js";
+import type { StreamQuota } from "./stream-quota.js";
 
 type ReceivedCall = Pick<ServerUnaryCall<unknown, unknown>, "getPath" | "getPeer" | "metadata" | "sendMetadata">;
+
+/**
+ * A function that runs for every call, unary or stream, before the handler of the call. It may throw a `QuireError` to refuse the call, return a promise to
+ * delay it, and use `ActiveCall.onEnd` to learn how the call ends.
+ */
+export type CallStep = (call: ActiveCall) => void | Promise<void>;
 
 export interface ActiveCallOptions {
   readonly isStream: boolean;

@@ -1,15 +1,15 @@
-import { type Audit, changeEvent } from "../../../security/audit.js";
-import type { CallStep } from "../call-pipeline.js";
-import { methodTable } from "./method-table.js";
+import { type Audit, changeEvent } from "../../security/audit.js";
+import type { CallStep } from "./active-call.js";
+import { callRuleOf, type MethodRules } from "./method-rules.js";
 
 /** Records each administrative change with its outcome, on the broker that the client has called. A call that is refused before this step is no change. */
 export const auditChanges =
-  (audit: Audit): CallStep =>
+  (audit: Audit, rules: MethodRules): CallStep =>
   (call) => {
     if (call.isStream)
       call.guards = { ...call.guards, auditChange: (object, outcome) => audit(changeEvent(call.context.caller, call.method, object, outcome)) };
-    const row = methodTable.get(call.method);
-    if (row === undefined || "steps" in row) return;
+    const row = callRuleOf(call, rules);
+    if (row === undefined) return;
     const requested = row.change?.(call.request as never);
     if (requested === undefined) return;
     call.onEnd((error) => {
