@@ -25,7 +25,7 @@ export interface CallContext {
   /** Absent if the caller may do everything. */
   readonly permissions?: Permissions;
   /** The subscriptions of the caller's connection. Absent for a forwarded request, and for the calls of a broker itself. */
-  readonly subscriptions?: SubscriptionLog;
+  readonly subscriptions?: SubscriptionLog | undefined;
   /** Whether another broker forwarded the request. This broker answers or refuses a forwarded request, and never forwards it again. */
   readonly forwarded: boolean;
   /** Aborted when the call ends, for example because the caller cancels it or its deadline has passed. */

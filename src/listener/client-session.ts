@@ -1,10 +1,11 @@
+import type { AcceptedConnection, ClientConnection } from "./connections/client-connection.js";
 import { setMaxListeners } from "node:events";
 import { type Caller, countdown } from "../base/call-context.js";
 import type { QuireError } from "../base/errors.js";
 import { onAbort } from "../base/on-abort.js";
 import type { Clock } from "../base/ports.js";
 import { changeEvent } from "../security/audit.js";
-import { callerOf } from "../security/logins/login.js";
+import { callerOf, type Login } from "../security/logins/login.js";
 import { boundedClientId, type LoginMessages } from "../security/logins/login-policy.js";
 import type { SessionCall } from "../security/session-call.js";
 import type { ConnectionSecurity } from "../tls/connection-security.js";
@@ -21,6 +22,8 @@ export interface ClientSessionOptions {
   readonly security: ConnectionSecurity;
   /** Closes the connection at once, because its login was revoked or has expired. */
   disconnect(why: QuireError): void;
+  /** Puts the connection into the list of connections. Absent if a gRPC server has accepted it, because that server lists it. */
+  readonly listing?: Pick<AcceptedConnection, "traffic" | "close">;
 }
 
 export interface CallOptions {
@@ -40,10 +43,11 @@ export class ClientSession {
   readonly #options: ClientSessionOptions;
   readonly #cancelled = new AbortController();
   readonly #closed = new AbortController();
+  readonly #listed: ClientConnection | undefined;
   #quota: SessionQuota | undefined;
 
   constructor(guards: ClientGuards, clock: Clock, options: ClientSessionOptions) {
-    const { address, security, messages, disconnect } = options;
+    const { protocol, address, security, messages, disconnect, listing } = options;
     this.#guards = guards;
     this.#clock = clock;
     this.#options = options;
@@ -52,7 +56,9 @@ export class ClientSession {
       this.cancel(why);
       disconnect(why);
     };
-    this.login = new SessionLogin(guards, { address, security, messages, signal: this.signal, ended });
+    this.#listed = listing && guards.connections.add({ ...listing, protocol, address, isEncrypted: security.isEncrypted });
+    const identified = (login: Login | undefined, clientId: string): void => this.#listed?.identify(login && callerOf(login), boundedClientId(clientId));
+    this.login = new SessionLogin(guards, { address, security, messages, signal: this.signal, ended, identified });
   }
 
   /** Aborted with the reason when the client has gone, its login has ended, or the broker stops. Requests should end their waits then. */
@@ -84,7 +90,9 @@ export class ClientSession {
     const quota = this.quotaOf(clientId);
     const caller = this.#callerOf(quota.client.clientId);
     const method = `${this.#options.protocol}/${name}`;
-    const context = { caller, forwarded: false, signal, remainingMs: countdown(this.#clock, timeoutMs) };
+    this.#listed?.countRequest();
+    this.#listed?.identify(caller, quota.client.clientId);
+    const context = { caller, forwarded: false, signal, remainingMs: countdown(this.#clock, timeoutMs), subscriptions: this.#listed?.subscriptions };
     const auditChange = (object: object, outcome: string): void => audit(changeEvent(caller, method, object, outcome));
     return Object.assign(context, authorizer.accessOf(context, method), quota.ofCall(signal), { auditChange });
   }
@@ -99,6 +107,7 @@ export class ClientSession {
     this.#closed.abort(why);
     this.login.close();
     this.#quota?.close();
+    if (this.#listed !== undefined) this.#guards.connections.remove(this.#listed);
   }
 
   #callerOf(clientId: string): Caller {

@@ -12,6 +12,8 @@ export interface SessionLoginOptions {
   readonly signal: AbortSignal;
   /** Called when the login was revoked or has expired. */
   ended(why: QuireError): void;
+  /** Called without a login when a client names itself, and again when it has logged in. */
+  identified(login: Login | undefined, clientId: string): void;
 }
 
 /** Takes the client's next message, and returns the answer. @throws QuireError like `SessionLogin.logIn` */
@@ -74,8 +76,9 @@ export class SessionLogin {
    */
   async logIn(secret: Credentials | undefined, clientId: string): Promise<void> {
     const { logins } = this.#policy;
+    const { security, messages, signal, identified } = this.#options;
+    identified(undefined, clientId);
     if (logins === undefined) return;
-    const { security, messages, signal } = this.#options;
     const connection = this.#connection(clientId);
     const credentials = credentialsToCheck(this.#policy, { security, messages, connection: () => connection, readSecret: secret && (() => secret) });
     // A client with a certificate may send its records and close at once, so only the check of a secret is cancelled.
@@ -83,6 +86,7 @@ export class SessionLogin {
     if (this.isAdmitted && this.#login?.user !== login?.user) throw credentialsRefused("the user of a connection cannot change; connect again");
     this.#login = login;
     this.#isAnonymous = login === undefined;
+    identified(login, clientId);
     this.#unwatch?.();
     if (login !== undefined && !this.#isClosed) this.#unwatch = logins.watch(login, this.#options.ended);
   }

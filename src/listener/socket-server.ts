@@ -1,3 +1,5 @@
+import { onAbort } from "../base/on-abort.js";
+import { connectionLimits } from "../base/limits.js";
 import { QuireError } from "../base/errors.js";
 import type { Clock, Logger, Metrics } from "../base/ports.js";
 import type { ClusterView } from "../cluster/view.js";
@@ -116,7 +118,9 @@ class PortListener implements SocketListener {
       return this.#report(host, refusal);
     }
     const { messages } = this.#protocol;
-    const session = this.#options.openSession({ protocol: this.#port.name, messages, address, security, disconnect: (why) => connection.close(why) });
+    const listing = { traffic: socket, close: (why: QuireError) => this.#dismiss(connection, session, why) };
+    const disconnect = (why: QuireError): void => connection.close(why);
+    const session: ClientSession = this.#options.openSession({ protocol: this.#port.name, messages, address, security, disconnect, listing });
     const connection: ProtocolConnection = this.#protocol.accept({
       socket,
       session,
@@ -125,6 +129,14 @@ class PortListener implements SocketListener {
     });
     this.#sessions.set(connection, session);
     this.#open.add(connection, session);
+  }
+
+  /** Closes a connection for an administrator. Draining lets the protocol send the reason, but a client that does not read could prolong it. */
+  #dismiss(connection: ProtocolConnection, session: ClientSession, why: QuireError): void {
+    const grace = this.#options.clock.after(connectionLimits.closeGraceMs, () => connection.close());
+    onAbort(session.closed, () => grace.cancel());
+    connection.drain(why);
+    session.cancel(why);
   }
 
   #refusal(): ConnectionRefusal | undefined {

@@ -69,9 +69,10 @@ export class ClientConnection {
   }
 
   /** Notes who uses the connection. A request without a user or a client id leaves the known one, so that a client cannot hide behind a later request. */
-  identify({ principal, credential }: Pick<Caller, "principal" | "credential">, clientId: string): void {
+  identify(caller: Pick<Caller, "principal" | "credential"> | undefined, clientId: string): void {
     if (clientId !== "") this.#clientId = clientId;
-    if (principal === undefined) return;
+    if (caller?.principal === undefined) return;
+    const { principal, credential } = caller;
     if (principal !== this.#user) this.#otherUsers = this.users.filter((user) => user !== principal).slice(0, connectionLimits.otherUsers);
     this.#user = principal;
     this.#credential = credential;

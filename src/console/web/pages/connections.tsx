@@ -21,16 +21,15 @@ const COLUMNS: readonly Column<ConnectionDescription>[] = [
   { title: "User", cell: (connection) => <User connection={connection} /> },
   {
     title: "Connection",
-    cell: ({ id, protocol, tls }) => (
+    cell: ({ id, nodeId, protocol, tls }) => (
       <span class="two-lines">
         <span>
-          {protocol} {tls && <span class="tag">TLS</span>}
+          {protocol} {tls && <span class="tag">TLS</span>} to <a href={links.broker(nodeId)}>broker {nodeId}</a>
         </span>
         <small>{id}</small>
       </span>
     ),
   },
-  { title: "Broker", cell: ({ nodeId }) => <a href={links.broker(nodeId)}>{nodeId}</a> },
   { title: "Subscriptions", cell: (connection) => <Subscriptions connection={connection} /> },
   { title: "In", numeric: true, order: "bytesIn", cell: ({ bytesIn }) => formatByteRate(bytesIn) },
   { title: "Out", numeric: true, order: "bytesOut", cell: ({ bytesOut }) => formatByteRate(bytesOut) },
@@ -56,7 +55,7 @@ export const Connections = () => (
       <PagedTable<ConnectionDescription, ConnectionPage>
         path="/connections"
         thing="connection"
-        searched="user, client, address or subscription"
+        searched="user, client, address or topic"
         columns={COLUMNS}
         actions={mayChange(onCluster("alter")) ? actionsColumn : undefined}
         keyOf={({ id }) => id}
@@ -76,7 +75,7 @@ const Client = ({ connection: { clientId, address } }: ConnectionProps) => (
 );
 
 function User({ connection: { user, credential, otherUsers } }: ConnectionProps) {
-  if (user === undefined) return <span class="muted">no login</span>;
+  if (user === undefined) return <span class="muted">{UNKNOWN}</span>;
   return (
     <span class="two-lines">
       <bdi class="client-text">{user}</bdi>
@@ -107,7 +106,7 @@ function Subscriptions({ connection }: ConnectionProps) {
 
 const subscriptionLine = (subscription: ConnectionSubscription) => (
   <div key={`${subscription.kind} ${subscriptionName(subscription)}`}>
-    <span class="muted">{kindText(subscription)} </span>
+    <span class="muted">{kindText(subscription)}</span>{" "}
     <a href={linkOf(subscription)}>
       <bdi class="client-text">{subscriptionName(subscription)}</bdi>
     </a>

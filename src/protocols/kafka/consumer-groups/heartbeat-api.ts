@@ -1,4 +1,5 @@
 /** Answers ConsumerGroupHeartbeat. */
+import { kafkaGroupSubscription } from "../../../base/connections/subscription-log.js";
 import { hostOf } from "../../../base/address.js";
 import { maySee } from "../../../base/call-context.js";
 import { kafkaGroupLimits, limits } from "../../../base/limits.js";
@@ -33,6 +34,7 @@ export async function answerHeartbeat(routing: Routing, patterns: TopicPatterns,
   const owned = listed && partitionSet(listed.map(({ topicId, partitions }) => [topicId, partitions]));
   const answer = await membership.heartbeat({ memberId, epoch: request.memberEpoch, owned, profile: profileOf(request, call), match });
   if ("refusal" in answer) return refuse(answer.refusal, answer.message);
+  call.subscriptions?.touch(kafkaGroupSubscription(request.groupId));
   const { epoch, assigned, intervalMs } = answer;
   const topicPartitions = assigned && Object.entries(assigned).map(([topicId, partitions]) => ({ topicId, partitions }));
   return { memberId, memberEpoch: epoch, heartbeatIntervalMs: intervalMs, assignment: topicPartitions === undefined ? null : { topicPartitions } };

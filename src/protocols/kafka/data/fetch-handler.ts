@@ -1,3 +1,4 @@
+import { topicSubscription } from "../../../base/connections/subscription-log.js";
 import { QuireError } from "../../../base/errors.js";
 import { offset } from "../../../base/ids.js";
 import { MIB } from "../../../base/limits.js";
@@ -104,6 +105,7 @@ export class FetchHandler {
       const refusal = isById && info === undefined ? ErrorCode.UNKNOWN_TOPIC_ID : topicRefusal(call, "read", info?.name ?? topic);
       const errorCode = (typeof refusal === "number" ? refusal : await refusal) || (info ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
       isRefused ||= errorCode !== ErrorCode.NONE;
+      if (info !== undefined && errorCode === ErrorCode.NONE) call.subscriptions?.touch(topicSubscription(info.name));
       const answers = partitions.map(({ index, offset: from, maxBytes }) => {
         const data: PartitionData = { index, errorCode, highWatermark: -1, lastStableOffset: -1, logStartOffset: -1, batches: [] };
         if (info !== undefined && errorCode === ErrorCode.NONE) {

@@ -1,4 +1,5 @@
 /** JoinGroup, SyncGroup, Heartbeat and LeaveGroup. */
+import { kafkaGroupSubscription } from "../../../base/connections/subscription-log.js";
 import { hostOf } from "../../../base/address.js";
 import { checkJoinRequest } from "../../../broker/kafka-groups/classic/check-join.js";
 import { ClassicMembership } from "../../../broker/kafka-groups/classic/classic-membership.js";
@@ -25,6 +26,7 @@ export function joinGroup(edge: GroupEdge, request: JoinGroupRequest, call: Kafk
   return edge.withGroup(call, { operation: "read", groupId }, refuse, async (coordinator) => {
     const answer = await whileConnected(call, join(coordinator, groupId, toJoinRequest(request, call)));
     if ("refusal" in answer) return refuse(edge.codeOf(groupId, answer), "memberId" in answer ? answer.memberId : undefined);
+    call.subscriptions?.touch(kafkaGroupSubscription(groupId));
     const { memberId, generation, protocolType, protocol, leader, skipAssignment } = answer;
     const members = answer.members.map((each) => ({
       memberId: each.memberId,
@@ -51,6 +53,7 @@ export function heartbeat(edge: GroupEdge, request: HeartbeatRequest, call: Kafk
   const { groupId, memberId, groupInstanceId: instanceId, generationId: generation } = request;
   return edge.withGroup(call, { operation: "read", groupId }, refuseMember, (coordinator) => {
     const group = classicGroupOf(coordinator, groupId);
+    if (!("refusal" in group)) call.subscriptions?.touch(kafkaGroupSubscription(groupId));
     return { errorCode: edge.codeOf(groupId, "refusal" in group ? group : group.heartbeat({ memberId, instanceId, generation })) };
   });
 }
