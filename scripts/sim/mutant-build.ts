@@ -16,13 +16,13 @@ export class MutantBuild {
     this.folder = join(dirname(BUILT), `${basename(BUILT)}-mutant-${at}`);
     this.remove();
     for (const part of ["src", "test", "scripts"]) linkAll(join(BUILT, part), join(this.folder, part));
+    // The bundle of the in-memory cluster has its own copy of the correct code.
+    replaceFile(join(this.folder, "src/testing/testing-bundle.js"), 'export * from "./start-test-cluster.js";\n');
     for (const { file, find, replace } of edits) {
       const path = join(this.folder, file);
       const code = readFileSync(path, "utf8");
       if (code.split(find).length !== 2) throw new Error(`${file} should contain this once: ${find}`);
-      // Removed first, because it is a hard link to the original file.
-      rmSync(path);
-      writeFileSync(
+      replaceFile(
         path,
         code.replace(find, () => replace),
       );
@@ -37,6 +37,12 @@ export class MutantBuild {
   remove(): void {
     rmSync(this.folder, { recursive: true, force: true });
   }
+}
+
+/** Removes the file first, because it is a hard link to the original. */
+function replaceFile(path: string, code: string): void {
+  rmSync(path);
+  writeFileSync(path, code);
 }
 
 function linkAll(from: string, to: string): void {
