@@ -103,6 +103,19 @@ test("an update that lets a group discard jobs asks at a terminal, and a refusal
   assert.match(await quire("queue describe renderer"), /After 40\s?d without one, retention discards them/);
 });
 
+test("a filter is set after a confirmation, shown with what it has skipped, and removed", async () => {
+  const queue = await createQueue("shipments", "carrier");
+  await client.topic("shipments").sendAll(["eu", "us"], { key: (value) => `${value}.1` });
+  const update = "queue update carrier --key eu.#";
+  assert.match((await run(update, typing("n"))).stderr, /discards the jobs of queue group carrier that have not begun and do not match: key eu\.#/);
+  assert.match(await quire(update, typing("carrier")), /filter +none +key eu\.#/);
+  await untilQueue(queue, ({ waiting, totals }) => waiting === 1 && totals.skipped === 1);
+  assert.match(await quire("queue describe carrier"), /skipped by the filter +1.*filter +key eu\.#/s);
+  assert.match((await run(`${update} --remove-filter`)).stderr, /--remove-filter excludes --key/);
+  assert.match(await quire("queue update carrier --remove-filter"), /filter +key eu\.# +none/);
+  await queue.delete();
+});
+
 test("a command that gets a name of another kind says what the name is", async () => {
   await createQueue("invoices", "printer");
   await until("the group is known", async () => (await run("queue describe printer")).code === 0);

@@ -1,3 +1,4 @@
+import { describeFilter, isSameFilter } from "../../base/filters/filter.js";
 import type { QueueOptions, QueueSummary } from "../../client/index.js";
 import { formatDuration } from "../../config/units.js";
 import { queueSettingRows } from "../../console/web/model/queues.js";
@@ -11,13 +12,14 @@ import { queueArgument, queueTopicOption, withQueue } from "../queues/find-queue
 
 export const queueUpdateCommand = command({
   usage: "queue update <group>",
-  summary: "Change the retries, limits and other settings of a queue group",
+  summary: "Change the retries, limits, filter and other settings of a queue group",
   positionals: queueArgument,
   options: { ...queueTopicOption, ...queueSettingOptions, ...yesOption, ...jsonOption, ...connectionOptions },
   examples: [
     ["$0 queue update mailer --attempts 5 --retry-delay-min 10s", "everything else stays unchanged"],
     ["$0 queue update mailer --rate 100 --rate-period 1min", "at most 100 jobs per minute, for all workers together"],
     ["$0 queue update mailer --rate 0", "remove this limit"],
+    ["$0 queue update mailer --key 'eu.#'", "replace the filter: only records with such keys are jobs"],
   ],
   async run(args) {
     const change = queueSettingsFrom(args);
@@ -32,22 +34,25 @@ export const queueUpdateCommand = command({
 });
 
 /** Returns a sentence for each way in which the change discards jobs that the group keeps now. */
-function lossesOf(before: QueueSummary, { onExpiry, abandonAfterMs = 0 }: QueueOptions): string[] {
+function lossesOf(before: QueueSummary, { onExpiry, abandonAfterMs = 0, filter }: QueueOptions): string[] {
   const losses: string[] = [];
   const discards = `This permanently discards the jobs of queue group ${before.group}`;
   if (onExpiry === "discard" && before.onExpiry !== "discard") losses.push(`${discards} that expire, instead of keeping them as dead letters.`);
   if (abandonAfterMs > 0 && abandonAfterMs < (before.abandonAfterMs ?? Number.POSITIVE_INFINITY))
     losses.push(`${discards} that are past the topic's retention, once the group has had no worker for ${formatDuration(abandonAfterMs)}.`);
+  if (filter != null && !isSameFilter(filter, before.filter)) losses.push(`${discards} that have not begun and do not match: ${describeFilter(filter)}.`);
   return losses;
 }
 
 function difference(before: QueueSummary, after: QueueSummary): string {
-  const former = new Map(queueSettingRows(before));
-  const rows = queueSettingRows(after).flatMap(([name, now]) => (former.get(name) === now ? [] : [[name, former.get(name) ?? "", now]]));
+  const [former, present] = [new Map(queueSettingRows(before)), new Map(queueSettingRows(after))];
+  const changed = [...new Set([...present.keys(), ...former.keys()])].filter((name) => former.get(name) !== present.get(name));
+  const rows = changed.map((name) => [name, former.get(name) ?? "none", present.get(name) ?? "none"]);
   if (rows.length === 0) return `Queue group ${after.group} works as before.`;
   return [
     `Queue group ${after.group} is changed.`,
     table(["SETTING", "BEFORE", "NOW"], rows),
-    "A worker whose program names one of these settings sets it again when it starts.",
+    ...(changed.some((name) => name !== "filter") ? ["A worker whose program names one of these settings sets it again when it starts."] : []),
+    ...(changed.includes("filter") ? ["Running workers continue. A worker whose program names another filter cannot start."] : []),
   ].join("\n\n");
 }

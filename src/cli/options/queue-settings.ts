@@ -5,6 +5,7 @@ import { QuireError } from "../../base/errors.js";
 import { QUEUE_NUMBERS } from "../../base/queues/queue-settings.js";
 import type { QueueOptions, QueueSummary } from "../../client/index.js";
 import { formatDuration } from "../../config/units.js";
+import { filterOf, filterOptions } from "./filter-options.js";
 import { durationWithin, numberWithin } from "./job-options.js";
 import { ifGiven } from "./topic-settings.js";
 
@@ -28,7 +29,17 @@ export const queueSettingOptions = {
   "on-expiry": { choices: ["dead-letter", "discard"], requiresArg: true, describe: "What happens to a job that expires" },
   strict: { choices: ["yes", "no"], requiresArg: true, describe: "Whether a job is sent only after its lease is committed" },
   "abandon-after": text("Time for which jobs may wait without a worker before retention discards them, such as 35d. 0: never"),
+  ...filterOptions,
+  "remove-filter": { type: "boolean", describe: "Make every record a job again" },
 } as const;
+
+/** `--key` and `--where` replace the whole filter. @throws QuireError INVALID_FIELD */
+function filterChange(args: InferredOptionTypes<typeof queueSettingOptions>): Pick<QueueOptions, "filter"> {
+  const named = filterOf(args);
+  if (args["remove-filter"] !== true) return named;
+  if (named.filter !== undefined) throw new QuireError("INVALID_FIELD", "--remove-filter excludes --key and --where; a new filter replaces the old one");
+  return { filter: null };
+}
 
 /** Returns the settings that the options name. @throws QuireError INVALID_FIELD */
 export function queueSettingsFrom(args: InferredOptionTypes<typeof queueSettingOptions>): QueueOptions {
@@ -52,6 +63,7 @@ export function queueSettingsFrom(args: InferredOptionTypes<typeof queueSettingO
     ...ifGiven("onExpiry", args["on-expiry"] === "dead-letter" ? ("deadLetter" as const) : args["on-expiry"]),
     ...ifGiven("strict", args.strict && args.strict === "yes"),
     ...ifGiven("abandonAfterMs", durationWithin("abandon-after", args["abandon-after"], QUEUE_NUMBERS.abandonAfterMs)),
+    ...filterChange(args),
   };
 }
 

@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { JobFilter } from "../../../../src/broker/queues/dispatch/job-filter.js";
+import type { JobBatch } from "../../../../src/broker/queues/leader/job-batch.js";
 import type { Queue, SendOptions, Topic, WorkOptions } from "../../../../src/client/index.js";
+import { recordCodec } from "../../../../src/node/record-codec.js";
 import { clusterWithTopic } from "../../../testing/support.js";
+import { leaderOf } from "../leader/led-partition.js";
+import { Partition } from "../state/partition.js";
+import { withGroup } from "../with-group.js";
 
 const EU = { key: "eu.#" };
 const US = { key: "us.#" };
@@ -103,3 +109,25 @@ test("a new filter applies to the jobs that no worker has got, and brings no ski
   await clock.advance("1 minute");
   assert.deepEqual([(await work()).sort(), (await queue.describe()).totals.skipped], [[0, 4], 2]);
 });
+
+for (const [records, keyBytes, prompt, perTurn] of [["small", 2, 256, 8_192] as const, ["large", 50_000, 1, 10] as const]) {
+  test(`${perTurn} ${records} records are examined in one turn of the event loop, and the rest waits for further turns`, async () => {
+    const partition = new Partition();
+    partition.append(20_000);
+    partition.step({ kind: "begin", group: 1, isOrdered: false, from: "earliest" });
+    const record = recordCodec.encode({ key: Buffer.alloc(keyBytes, "u"), value: undefined, headers: [], timestampDeltaMs: 0 });
+    const { led, written } = leaderOf(partition, () => ({ positionOf: () => 0, problem: () => undefined, slice: () => record }) as unknown as JobBatch);
+    const turns: (() => void)[] = [];
+    Object.assign(led.services, { records: recordCodec, turns: { next: () => new Promise<void>((resolve) => turns.push(resolve)) } });
+    Object.assign(led.writer, { addLater: led.writer.add });
+    const group = { info: withGroup(1, { filter: EU }).group(1) ?? assert.fail(), visits: 0 };
+    const filter = new JobFilter({ partition: led, group, state: partition.group(), loader: { load() {}, take: () => undefined }, wake() {} });
+    filter.advance();
+    filter.advance();
+    assert.equal(filter.end, prompt);
+    turns.shift()?.();
+    await Promise.resolve();
+    assert.deepEqual([filter.end, turns.length], [prompt + perTurn, 1]);
+    assert.deepEqual(written.at(-1), { kind: "filter", group: 1, version: 0, before: filter.end, offsets: [prompt, filter.end] });
+  });
+}
