@@ -1,3 +1,6 @@
+import { SimNetwork } from "../../src/testing/network/sim-network.js";
+import { openBidi, openServerStream } from "../../src/wire/call.js";
+import { fetchService, queueService } from "../../src/wire/services.js";
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { ownCall } from "../../src/base/call-context.js";
@@ -54,6 +57,27 @@ test("one broker lists the clients of all brokers in pages, with their subscript
   await shop.close();
   await cluster.clock.advance("2 seconds");
   assert.deepEqual(await list({ clientId: "shop" }), []);
+});
+
+test("subscriptions that a broker relays are listed with the client's connection, until they end", async (t) => {
+  const portsOf = t.mock.method(SimNetwork.prototype, "portsOf");
+  const { cluster, admin, list } = await startCluster(t);
+  await admin.topic("mails").create({ partitions: 1 });
+  const orders = (await cluster.connect({ clientId: "shop", direct: false })).topic("orders");
+  const readers = [await orders.consume("billing", () => {}), await orders.work("mailer", () => {})];
+  const channel = portsOf.mock.calls.at(-1)?.result?.dial("broker-2.invalid:9701", {}) ?? assert.fail("the client has ports");
+  const follow = openServerStream(channel, fetchService.Follow, { topic: "mails" });
+  const jobs = openBidi(channel, queueService.StreamJobs);
+  jobs.write({ open: { topic: "mails", group: "sender" }, maxJobs: 1 });
+  for (const stream of [follow, jobs]) stream.on("data", () => {}).on("error", () => {});
+  await cluster.clock.advance("2 seconds");
+  assert.deepEqual(subscriptionsOf(await list({ topic: "mails" })), ["queue mails/sender", "topic mails/"]);
+  assert.deepEqual(subscriptionsOf(await list({ clientId: "shop" })), ["group /billing", "queue orders/mailer", "topic orders/"]);
+
+  for (const stream of [follow, jobs]) stream.cancel();
+  for (const reader of readers) await reader.close();
+  await cluster.clock.advance("2 seconds");
+  assert.deepEqual(subscriptionsOf(await list()), []);
 });
 
 test("clients whose connections are closed connect again, and neither lose nor repeat a record", async (t) => {

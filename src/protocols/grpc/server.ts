@@ -1,3 +1,4 @@
+import { methodTable } from "./security/method-table.js";
 import { assert } from "../../base/assert.js";
 import { type Metrics, noOpMetrics } from "../../base/ports.js";
 import type { ConnectionRegistry } from "../../listener/connections/connection-registry.js";
@@ -9,7 +10,7 @@ import { publicServerOptions } from "../../wire/channel-options.js";
 import { bindServer, stopServer } from "../../wire/server/grpc-server.js";
 import type { CreateServer, RpcServer } from "../../wire/transport.js";
 import { CallPipeline } from "./call-pipeline.js";
-import { GrpcConnections } from "./connections/grpc-connections.js";
+import { GrpcConnections } from "../../listener/grpc/grpc-connections.js";
 import { countRefusedCalls } from "./count-refused-calls.js";
 import { decodeRequest } from "./decode-request.js";
 import type { Edge } from "./edge.js";
@@ -65,7 +66,7 @@ export class PublicServer {
     const streams = new Map<string, number>();
     this.#limitCalls = limitCalls(limits, streams);
     const loggedIn: CallStep = ({ context }) => this.#server.loggedIn?.(context.caller.address);
-    const listed = new GrpcConnections(connections, routing.clock);
+    const listed = new GrpcConnections({ protocol: "grpc", rules: methodTable, registry: connections, clock: routing.clock });
     this.#server.onConnection((connection) => listed.accept(connection));
     const login = [...(options.login === undefined ? [] : [options.login, loggedIn]), listed.step];
     const allSteps = [countRefusedCalls(edgeMetrics), this.#limitCalls, acceptForwardedFromOldBrokers(routing.view), ...login, decodeRequest, ...steps];

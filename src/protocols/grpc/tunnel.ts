@@ -2,6 +2,8 @@
  * Passes a call on to the broker that its header `quire-broker` names, for clients that know the leaders but can reach only one address. The client keeps its
  * own sequences, sessions and leases, so it has the same guarantees as on a direct connection, also if this broker dies.
  */
+import type { QueuesView } from "../../cluster/queue-info.js";
+import { tunnelledSubscriptions } from "./connections/tunnelled-subscriptions.js";
 import { RELAY_LEVEL } from "../../base/feature-level.js";
 import { notConnected, relayNotEnabled } from "../../base/refusals.js";
 import type { BrokerInfo, ClusterView } from "../../cluster/view.js";
@@ -41,6 +43,7 @@ interface Route {
 
 export interface TunnelOptions {
   readonly view: Pick<ClusterView, "self" | "featureLevel" | "brokers" | "isAlive">;
+  readonly queues: Pick<QueuesView, "group">;
   readonly calls: BrokerCalls;
   readonly streams: BrokerStreams<BrokerInfo>;
 }
@@ -64,7 +67,8 @@ export class Tunnel {
     if (route === undefined) return false;
     // The other broker applies the quotas, because only it can hold records back without delaying the heartbeats among them.
     call.quota = undefined;
-    new TunnelledStream(stream, { open: (events) => this.#openAt(route, call, events), drains: call.method === produceService.Produce.path });
+    const observer = tunnelledSubscriptions(call, this.#options.queues);
+    new TunnelledStream(stream, { open: (events) => this.#openAt(route, call, events), drains: call.method === produceService.Produce.path, observer });
     return true;
   }
 

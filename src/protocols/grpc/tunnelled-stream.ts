@@ -1,3 +1,4 @@
+import type { MessageObserver } from "./connections/tunnelled-subscriptions.js";
 import type { QuireError } from "../../base/errors.js";
 import { MIB } from "../../base/limits.js";
 import type { BrokerStream, BrokerStreamEvents } from "../../wire/broker-streams.js";
@@ -18,6 +19,7 @@ export interface TunnelledStreamOptions {
   readonly open: (events: BrokerStreamEvents<Sized>) => BrokerStream<unknown>;
   /** Whether the other broker ends the stream soon after a half close, with the outcomes of all requests. */
   readonly drains: boolean;
+  readonly observer?: MessageObserver | undefined;
 }
 
 /** Copies the messages between a client's stream and a stream to another broker. Each side is read only as fast as the other one accepts messages. */
@@ -25,14 +27,17 @@ export class TunnelledStream implements BidiHandler<unknown> {
   readonly #client: ServerStream<unknown>;
   readonly #broker: BrokerStream<unknown>;
   readonly #drains: boolean;
+  readonly #observer: MessageObserver | undefined;
   #sending = 0;
   #shutdown: QuireError | undefined;
 
-  constructor(client: ServerStream<unknown>, { open, drains }: TunnelledStreamOptions) {
+  constructor(client: ServerStream<unknown>, { open, drains, observer }: TunnelledStreamOptions) {
     this.#client = client;
     this.#drains = drains;
+    this.#observer = observer;
     this.#broker = open({
       receive: ({ message, bytes }) => {
+        observer?.response?.(message);
         client.write(message, bytes);
         if (!client.writable) this.#broker.read(false);
       },
@@ -44,6 +49,7 @@ export class TunnelledStream implements BidiHandler<unknown> {
 
   receive(message: unknown): void {
     if (this.#shutdown !== undefined) return;
+    this.#observer?.request(message);
     this.#sending += 1;
     this.#readOrPause();
     this.#broker.send(message as never, () => {

@@ -1,13 +1,19 @@
-import type { QuireError } from "../../../base/errors.js";
-import { connectionLimits } from "../../../base/limits.js";
-import type { Clock, Timer } from "../../../base/ports.js";
-import type { ClientConnection } from "../../../listener/connections/client-connection.js";
-import type { ConnectionRegistry } from "../../../listener/connections/connection-registry.js";
-import type { ActiveCall, CallStep } from "../../../listener/grpc/active-call.js";
-import { clientIdOf } from "../../../listener/grpc/client-id.js";
-import { isLasting } from "../../../listener/grpc/method-rules.js";
-import type { ServerConnection } from "../../../wire/transport.js";
-import { methodTable } from "../security/method-table.js";
+import type { QuireError } from "../../base/errors.js";
+import { connectionLimits } from "../../base/limits.js";
+import type { Clock, Timer } from "../../base/ports.js";
+import type { ClientConnection } from "../connections/client-connection.js";
+import type { ConnectionRegistry } from "../connections/connection-registry.js";
+import type { ActiveCall, CallStep } from "./active-call.js";
+import { clientIdOf } from "./client-id.js";
+import { isLasting, type MethodRules } from "./method-rules.js";
+import type { ServerConnection } from "../../wire/transport.js";
+
+export interface GrpcConnectionsOptions {
+  readonly protocol: string;
+  readonly rules: MethodRules;
+  readonly registry: ConnectionRegistry;
+  readonly clock: Clock;
+}
 
 interface OpenConnection {
   readonly listed: ClientConnection;
@@ -17,30 +23,29 @@ interface OpenConnection {
 
 /** Keeps the connections of a gRPC server in the registry, and attributes each call to its connection. */
 export class GrpcConnections {
-  readonly #registry: ConnectionRegistry;
-  readonly #clock: Clock;
+  readonly #options: GrpcConnectionsOptions;
   readonly #byAddress = new Map<string, OpenConnection>();
 
-  constructor(registry: ConnectionRegistry, clock: Clock) {
-    this.#registry = registry;
-    this.#clock = clock;
+  constructor(options: GrpcConnectionsOptions) {
+    this.#options = options;
   }
 
   accept(connection: ServerConnection): void {
+    const { protocol, registry, clock } = this.#options;
     const { address, isEncrypted, traffic } = connection;
     const lastingCalls = new Set<ActiveCall>();
     let grace: Timer | undefined;
     // Other calls may finish, because one of them may be the request to close this very connection.
     const close = (why: QuireError): void => {
-      grace = this.#clock.after(connectionLimits.closeGraceMs, () => connection.destroy());
+      grace = clock.after(connectionLimits.closeGraceMs, () => connection.destroy());
       connection.close();
       for (const call of [...lastingCalls]) call.end(why);
     };
-    const open = { listed: this.#registry.add({ protocol: "grpc", address, isEncrypted, traffic, close }), lastingCalls };
+    const open = { listed: registry.add({ protocol, address, isEncrypted, traffic, close }), lastingCalls };
     this.#byAddress.set(address, open);
     connection.onClose(() => {
       grace?.cancel();
-      this.#registry.remove(open.listed);
+      registry.remove(open.listed);
       if (this.#byAddress.get(address) === open) this.#byAddress.delete(address);
     });
   }
@@ -53,7 +58,7 @@ export class GrpcConnections {
     const { listed, lastingCalls } = open;
     listed.countRequest();
     listed.identify(caller, caller.clientId ?? clientIdOf(call));
-    if (!isLasting(call, methodTable)) return;
+    if (!isLasting(call, this.#options.rules)) return;
     // Only these calls read records.
     call.context = { ...call.context, subscriptions: listed.subscriptions };
     call.listedConnection = listed;
