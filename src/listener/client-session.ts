@@ -1,4 +1,3 @@
-import type { AcceptedConnection, ClientConnection } from "./connections/client-connection.js";
 import { setMaxListeners } from "node:events";
 import { type Caller, countdown } from "../base/call-context.js";
 import type { QuireError } from "../base/errors.js";
@@ -10,6 +9,7 @@ import { boundedClientId, type LoginMessages } from "../security/logins/login-po
 import type { SessionCall } from "../security/session-call.js";
 import type { ConnectionSecurity } from "../tls/connection-security.js";
 import type { ClientGuards } from "./client-guards.js";
+import type { AcceptedConnection, ClientConnection } from "./connections/client-connection.js";
 import { SessionLogin } from "./session-login.js";
 import { SessionQuota } from "./session-quota.js";
 

@@ -1,6 +1,6 @@
-import { onAbort } from "../base/on-abort.js";
-import { connectionLimits } from "../base/limits.js";
 import { QuireError } from "../base/errors.js";
+import { connectionLimits } from "../base/limits.js";
+import { onAbort } from "../base/on-abort.js";
 import type { Clock, Logger, Metrics } from "../base/ports.js";
 import type { ClusterView } from "../cluster/view.js";
 import type { PortTls } from "../tls/tls-gate.js";

@@ -1,6 +1,3 @@
-import { SimNetwork } from "../../src/testing/network/sim-network.js";
-import { openBidi, openServerStream } from "../../src/wire/call.js";
-import { fetchService, queueService } from "../../src/wire/services.js";
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { ownCall } from "../../src/base/call-context.js";
@@ -9,7 +6,10 @@ import type { ConnectionDescription, ListConnectionsOptions } from "../../src/cl
 import { ConnectionRegistry } from "../../src/listener/connections/connection-registry.js";
 import { type ConnectionRouting, closeConnection, listConnections } from "../../src/routing/connections.js";
 import { RandomStream } from "../../src/testing/kernel/random-stream.js";
+import { SimNetwork } from "../../src/testing/network/sim-network.js";
 import { startTestCluster } from "../../src/testing/start-test-cluster.js";
+import { openBidi, openServerStream } from "../../src/wire/call.js";
+import { fetchService, queueService } from "../../src/wire/services.js";
 import { FakeClock } from "../support/fake-clock.js";
 import { refusal } from "../support/refusals.js";
 

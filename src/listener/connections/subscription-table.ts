@@ -26,6 +26,11 @@ export class SubscriptionTable implements SubscriptionLog {
     return this.#entries === undefined ? [] : Array.from(this.#entries.values(), ({ subscription }) => subscription);
   }
 
+  some(test: (subscription: ConnectionSubscription) => boolean): boolean {
+    for (const { subscription } of this.#entries?.values() ?? []) if (test(subscription)) return true;
+    return false;
+  }
+
   hold(subscription: ConnectionSubscription): () => void {
     const key = keyOf(subscription);
     const use = this.#useOf(key, subscription);

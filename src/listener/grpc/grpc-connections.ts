@@ -1,12 +1,12 @@
 import type { QuireError } from "../../base/errors.js";
 import { connectionLimits } from "../../base/limits.js";
 import type { Clock, Timer } from "../../base/ports.js";
+import type { ServerConnection } from "../../wire/transport.js";
 import type { ClientConnection } from "../connections/client-connection.js";
 import type { ConnectionRegistry } from "../connections/connection-registry.js";
 import type { ActiveCall, CallStep } from "./active-call.js";
 import { clientIdOf } from "./client-id.js";
 import { isLasting, type MethodRules } from "./method-rules.js";
-import type { ServerConnection } from "../../wire/transport.js";
 
 export interface GrpcConnectionsOptions {
   readonly protocol: string;

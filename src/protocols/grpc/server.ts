@@ -1,8 +1,8 @@
-import { methodTable } from "./security/method-table.js";
 import { assert } from "../../base/assert.js";
 import { type Metrics, noOpMetrics } from "../../base/ports.js";
 import type { ConnectionRegistry } from "../../listener/connections/connection-registry.js";
 import type { CallStep } from "../../listener/grpc/active-call.js";
+import { GrpcConnections } from "../../listener/grpc/grpc-connections.js";
 import { withUndecodedRequests } from "../../listener/grpc/undecoded-request.js";
 import { EdgeMetrics } from "../../routing/edge-metrics.js";
 import type { Routing } from "../../routing/routing.js";
@@ -10,7 +10,6 @@ import { publicServerOptions } from "../../wire/channel-options.js";
 import { bindServer, stopServer } from "../../wire/server/grpc-server.js";
 import type { CreateServer, RpcServer } from "../../wire/transport.js";
 import { CallPipeline } from "./call-pipeline.js";
-import { GrpcConnections } from "../../listener/grpc/grpc-connections.js";
 import { countRefusedCalls } from "./count-refused-calls.js";
 import { decodeRequest } from "./decode-request.js";
 import type { Edge } from "./edge.js";
@@ -19,6 +18,7 @@ import { Health, type Readiness } from "./health.js";
 import { limitCalls } from "./limit-calls.js";
 import { addBackupService, addOperationsService, addPeerServices, addPublicServices, addSecurityService } from "./public-services.js";
 import { addReflection } from "./reflection.js";
+import { methodTable } from "./security/method-table.js";
 import { SubscribeMemory } from "./subscribe-stream.js";
 import type { Tunnel } from "./tunnel.js";
 

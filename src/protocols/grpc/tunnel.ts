@@ -2,17 +2,18 @@
  * Passes a call on to the broker that its header `quire-broker` names, for clients that know the leaders but can reach only one address. The client keeps its
  * own sequences, sessions and leases, so it has the same guarantees as on a direct connection, also if this broker dies.
  */
-import type { QueuesView } from "../../cluster/queue-info.js";
-import { tunnelledSubscriptions } from "./connections/tunnelled-subscriptions.js";
+
 import { RELAY_LEVEL } from "../../base/feature-level.js";
 import { notConnected, relayNotEnabled } from "../../base/refusals.js";
+import type { QueuesView } from "../../cluster/queue-info.js";
 import type { BrokerInfo, ClusterView } from "../../cluster/view.js";
+import type { ActiveCall } from "../../listener/grpc/active-call.js";
 import type { BrokerStream, BrokerStreamEvents, BrokerStreams } from "../../wire/broker-streams.js";
 import { DESTINATION_KEY, tunnelHeaders } from "../../wire/forwarding.js";
 import type { BidiMethod, ServerStreamMethod, UnaryMethod } from "../../wire/method.js";
 import { adminService, backupService, fetchService, groupService, produceService, queueService, transactionService } from "../../wire/services.js";
-import type { ActiveCall } from "../../listener/grpc/active-call.js";
 import type { BrokerCalls } from "./broker-calls.js";
+import { tunnelledSubscriptions } from "./connections/tunnelled-subscriptions.js";
 import type { ServerStream } from "./server-stream.js";
 import { type Sized, TunnelledStream } from "./tunnelled-stream.js";
 

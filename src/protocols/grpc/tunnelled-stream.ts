@@ -1,7 +1,7 @@
-import type { MessageObserver } from "./connections/tunnelled-subscriptions.js";
 import type { QuireError } from "../../base/errors.js";
 import { MIB } from "../../base/limits.js";
 import type { BrokerStream, BrokerStreamEvents } from "../../wire/broker-streams.js";
+import type { MessageObserver } from "./connections/tunnelled-subscriptions.js";
 import { type BidiHandler, BidiStream, type ServerStream } from "./server-stream.js";
 
 /** The limit on the bytes that wait for the client. */

@@ -101,7 +101,8 @@ test("a selection needs all of its fields to match", () => {
   for (const selection of [...selections, ...["tILL", "mail", "0.1:", "ann"].map((contains) => ({ contains }))]) {
     assert.deepEqual(found(selection), ["kafka"], JSON.stringify(selection));
   }
-  for (const selection of [{ user: "ann", protocol: "grpc" }, { topic: "mailer" }, { clientId: "Till" }]) assert.deepEqual(found(selection), []);
+  for (const selection of [{ user: "ann", protocol: "grpc" }, { topic: "mailer" }, { clientId: "Till" }, { contains: "t.ll" }, { contains: "([\\" }])
+    assert.deepEqual(found(selection), []);
 });
 
 test("pages by rate contain each connection once, the busiest first", () => {

@@ -1,7 +1,8 @@
 /** Answers ConsumerGroupHeartbeat. */
-import { kafkaGroupSubscription } from "../../../base/connections/subscription-log.js";
+
 import { hostOf } from "../../../base/address.js";
 import { maySee } from "../../../base/call-context.js";
+import { kafkaGroupSubscription } from "../../../base/connections/subscription-log.js";
 import { kafkaGroupLimits, limits } from "../../../base/limits.js";
 import type { Sliced } from "../../../broker/groups/sliced.js";
 import { ASSIGNORS, AWAY, JOIN, type Profile } from "../../../broker/kafka-groups/consumer/consumer-group.js";

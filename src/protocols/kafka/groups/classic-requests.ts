@@ -1,6 +1,7 @@
 /** JoinGroup, SyncGroup, Heartbeat and LeaveGroup. */
-import { kafkaGroupSubscription } from "../../../base/connections/subscription-log.js";
+
 import { hostOf } from "../../../base/address.js";
+import { kafkaGroupSubscription } from "../../../base/connections/subscription-log.js";
 import { checkJoinRequest } from "../../../broker/kafka-groups/classic/check-join.js";
 import { ClassicMembership } from "../../../broker/kafka-groups/classic/classic-membership.js";
 import type { JoinAnswer, JoinRequest, MemberName } from "../../../broker/kafka-groups/classic/classic-port.js";
