@@ -15,20 +15,24 @@ export const bundleBroker = () =>
 /** Returns the files of the client's bundle. */
 export const bundleClient = () => bundleBesideIndex(join(SOURCE, "client", "connect.js"), "client-bundle.js");
 
-/** Returns the files of the test cluster's bundle, which contains the broker and the client. */
-export const bundleTesting = () => bundleBesideIndex(join(SOURCE, "testing", "start-test-cluster.js"), "testing-bundle.js");
+/** Returns the files of the test cluster's bundle, which contains the broker and the client. It leaves out the listeners, which its options cannot turn on. */
+export const bundleTesting = () => bundleBesideIndex(join(SOURCE, "testing", "start-test-cluster.js"), "testing-bundle.js", isListener);
+
+/** @param {string} file */
+const isListener = (file) => file.startsWith(join(SOURCE, "protocols", sep)) && !file.startsWith(join(SOURCE, "protocols", "grpc", sep));
 
 /**
  * Shares the modules of the client's public index, whose classes programs test with `instanceof`.
  *
  * @param {string} entry
  * @param {string} name
+ * @param {(file: string) => boolean} isLeftOut
  */
-function bundleBesideIndex(entry, name) {
+function bundleBesideIndex(entry, name, isLeftOut = () => false) {
   const shared = importedBy(join(SOURCE, "client", "index.js"));
   // Only clients with consumers or workers load this large module.
   shared.add(join(SOURCE, "client", "consume", "member-thread-program.js"));
-  return bundle(entry, name, (file) => shared.has(file));
+  return bundle(entry, name, (file) => shared.has(file) || isLeftOut(file));
 }
 
 /**

@@ -1,5 +1,5 @@
 import { refuse } from "../client/options/option-checks.js";
-import { isListenerAddress } from "../config/listeners.js";
+import { isListenerAddress, listeners, type ProtocolName } from "../config/listeners.js";
 import { resolve } from "../config/resolve.js";
 import { type Config, flagOf, type SettingName, settingNames } from "../config/settings.js";
 
@@ -23,8 +23,12 @@ const FIXED = /^(nodeId|dataFolder|listen|advertise|peerListen|peerAdvertise|pee
 /** The top-level domain `invalid` never resolves, so these names cannot reach a real host (RFC 2606). */
 export const hostOf = (nodeId: number): string => `broker-${nodeId}.invalid`;
 
+/** Returns the flags that turn listeners on at their usual ports. */
+export const listenerFlags = (host: string, protocols: readonly ProtocolName[]): Record<string, string> =>
+  Object.fromEntries(listeners.filter(({ name }) => protocols.includes(name)).map(({ name, usualPort }) => [`${name}-listen`, `${host}:${usualPort}`]));
+
 /** Returns the configuration of each broker. @throws QuireError INVALID_SETTING */
-export function brokerConfigs(brokers: number, settings: object): Config[] {
+export function brokerConfigs(brokers: number, settings: object, protocols: readonly ProtocolName[] = []): Config[] {
   const file = { name: "settings", origin: "option settings", content: settings };
   const ids = Array.from({ length: brokers }, (_, at) => at + 1);
   const given = namesIn(settings);
@@ -35,7 +39,7 @@ export function brokerConfigs(brokers: number, settings: object): Config[] {
   const peers = ids.map((id) => `${id}@${hostOf(id)}:${PEER_PORT}`).join(",");
   return ids.map((id) => {
     const own = { "node-id": id, "data-folder": "/data", listen: `${hostOf(id)}:${CLIENT_PORT}`, "peer-listen": `${hostOf(id)}:${PEER_PORT}`, peers };
-    return resolve({ file, flags: { ...Object.fromEntries(defaults), ...own } }).config;
+    return resolve({ file, flags: { ...Object.fromEntries(defaults), ...own, ...listenerFlags(hostOf(id), protocols) } }).config;
   });
 }
 

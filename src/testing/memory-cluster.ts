@@ -83,17 +83,23 @@ export class MemoryCluster implements TestCluster {
   async connect(options: Partial<ConnectOptions> = {}): Promise<Quire> {
     this.#checkRunning();
     if (typeof options !== "object" || options === null) refuse("connect", "connect takes an object of options");
-    const machine = new TestMachine(this.#timeline, `${CLIENT_HOST}${this.#clientMachines.length + 1}`);
-    this.#clientMachines.push(machine);
-    const process = machine.start();
-    const { random, hold, name } = process;
-    const ports = { clock: machine.clockOf(process), random, hold, dial: this.#network.portsOf(process).dial, processName: () => name };
+    const ports = this.startClient();
     const brokers = this.#brokers.map(({ address }) => address);
     const signal = options.signal === undefined ? this.#ending.signal : AbortSignal.any([options.signal, this.#ending.signal]);
     this.#timeline.hurry(this.#isWhole ? ACTIVITY_MS : FAULT_MS);
     const quire = await connectWith({ ...options, brokers, tls: false, allowPlaintext: true, signal }, ports);
     this.#clients.push(quire);
     return quire;
+  }
+
+  /** Starts the process of a client, and returns its ports. `connectSocket` reaches the listeners that `brokerConfigs` has turned on. */
+  startClient() {
+    const machine = new TestMachine(this.#timeline, `${CLIENT_HOST}${this.#clientMachines.length + 1}`);
+    this.#clientMachines.push(machine);
+    const process = machine.start();
+    const { random, hold, name } = process;
+    const { dial, connectSocket } = this.#network.portsOf(process);
+    return { clock: machine.clockOf(process), random, hold, dial, connectSocket, processName: () => name };
   }
 
   kill(broker: number): void {

@@ -51,4 +51,12 @@ export const brokerMutants: readonly Mutant[] = [
     mutant("waiting batches are proposed in a later term", ["broker/merge/batch-merger.js", "this.#replica.term !== this.term", "false"]),
   ),
   mutant("a snapshot does not contain the producers", ["broker/producers/producer-table.js", "return this.size === 0 && this.#timeMs === 0;", "return true;"]),
+  leftTo(
+    "test/simulation/scenarios/kafka-clients.slow.test.ts",
+    mutant("the batch of a Kafka client loses its producer id", [
+      "protocols/kafka/records/offer-kafka-batch.js",
+      "Math.max(0, readInt64BE(bytes, At.producerId))",
+      "0",
+    ]),
+  ),
 ];

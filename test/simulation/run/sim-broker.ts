@@ -1,10 +1,12 @@
 import { KIB } from "../../../src/base/limits.js";
 import type { ProcessUsage } from "../../../src/base/ports.js";
+import type { ProtocolName } from "../../../src/config/listeners.js";
 import { resolve } from "../../../src/config/resolve.js";
 import type { Config } from "../../../src/config/settings.js";
 import { type RunningBroker, startBroker } from "../../../src/node/broker.js";
 import type { ReplicaManagerObserver } from "../../../src/node/create-replica-manager.js";
 import type { LocalReplicaManager } from "../../../src/replica/replica-manager.js";
+import { listenerFlags } from "../../../src/testing/broker-configs.js";
 import { Machine } from "../../../src/testing/kernel/machine.js";
 import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
 import type { SimNetwork } from "../../../src/testing/network/sim-network.js";
@@ -41,6 +43,8 @@ export interface SimBrokerOptions {
   readonly compactionMemoryBytes?: number | undefined;
   /** Whether the broker takes regular measurements, without which no disk is relieved. */
   readonly measures?: boolean;
+  /** The protocols that the broker serves beside gRPC, at their usual ports. */
+  readonly listeners?: readonly ProtocolName[];
   readonly observer: { observe(...parts: Parameters<ClusterObserver["observe"]>): ReplicaManagerObserver };
   /** Called after the process has died, for any reason. */
   readonly onDeath: (broker: SimBroker) => void;
@@ -151,6 +155,7 @@ function configOf(options: SimBrokerOptions, { isFounder }: { readonly isFounder
       "data-folder": FOLDER,
       listen: `b${nodeId}:${CLIENT_PORT}`,
       "peer-listen": `b${nodeId}:${PEER_PORT}`,
+      ...listenerFlags(`b${nodeId}`, options.listeners ?? []),
       ...(isFounder && { peers }),
       "new-cluster": String(options.listensForCalls !== true),
       ...(brokers > founders && { join: others.map((other) => `b${other}:${PEER_PORT}`).join(",") }),

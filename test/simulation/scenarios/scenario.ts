@@ -29,12 +29,12 @@ export interface ScenarioClient {
   readonly process: SimProcess;
 }
 
-type BrokerChoices = Partial<Pick<SimBrokerOptions, "measures" | "racks" | "listensForCalls">>;
+type BrokerChoices = Partial<Pick<SimBrokerOptions, "measures" | "racks" | "listensForCalls" | "listeners" | "keepsGroups">> & { readonly seed?: number };
 
 /** Three simulated brokers, to which nothing happens but what a test does. */
 export class Scenario {
-  readonly world = new World({ seed: 1 });
-  readonly network = new SimNetwork(this.world, this.world.random("network"));
+  readonly world: World;
+  readonly network: SimNetwork;
   /** The founders. */
   readonly brokers: readonly SimBroker[];
   /** The node ids of the brokers that have ended because they were removed. */
@@ -43,7 +43,9 @@ export class Scenario {
   readonly #isolations = new Map<SimProcess, Isolation>();
   #clients = 0;
 
-  private constructor(choices: BrokerChoices) {
+  private constructor({ seed = 1, ...choices }: BrokerChoices) {
+    this.world = new World({ seed });
+    this.network = new SimNetwork(this.world, this.world.random("network"));
     this.#choices = choices;
     this.brokers = [1, 2, 3].map((nodeId) => this.#newBroker({ nodeId }));
   }

@@ -7,7 +7,7 @@ import { KafkaConnection, type KafkaConnectionOptions } from "./kafka-connection
 import { succeeded } from "./kafka-error.js";
 import { type SaslLogin, saslLogin } from "./sasl-login.js";
 
-export interface KafkaAccess {
+export interface KafkaAccess extends Pick<KafkaConnectionOptions, "connectSocket"> {
   /** `host:port` of one or more brokers. */
   readonly brokers: readonly string[];
   readonly tls: ClientTls | undefined;
@@ -73,9 +73,17 @@ export class KafkaBrokers {
   }
 
   async #open(address: string, isBulk: boolean): Promise<Link> {
-    const { clientId, clock, login, timeoutMs } = this.#access;
+    const { clientId, clock, login, timeoutMs, connectSocket } = this.#access;
     const responseMs = isBulk ? Math.max(timeoutMs, BULK_TIMEOUT_MS_MIN) : timeoutMs;
-    const connection = await KafkaConnection.open(address, { clientId, clock, timeoutMs, responseMs, tls: this.#tls(), signal: this.#closing.signal });
+    const connection = await KafkaConnection.open(address, {
+      clientId,
+      clock,
+      timeoutMs,
+      responseMs,
+      connectSocket,
+      tls: this.#tls(),
+      signal: this.#closing.signal,
+    });
     try {
       // Every broker knows version 0.
       const { apiKeys } = succeeded(`asking ${address} for its versions`, await connection.send(ApiVersionsClient, 0, {}));

@@ -1,6 +1,7 @@
 import { connect as connectTcp, isIP, type Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
-import { addressProblem, hostOf } from "../../../base/address.js";
+import { addressProblem, splitAddress } from "../../../base/address.js";
 import { QuireError } from "../../../base/errors.js";
 import { onAbort } from "../../../base/on-abort.js";
 import type { Clock, Timer } from "../../../base/ports.js";
@@ -26,6 +27,8 @@ export interface KafkaConnectionOptions {
   /** Replaces `timeoutMs` for responses. */
   readonly responseMs?: number;
   readonly clock?: Clock;
+  /** Replaces the real network, for example by the simulated one. The socket emits `connect`. */
+  readonly connectSocket?: ((address: string) => Duplex) | undefined;
   /** Closes the connection. */
   readonly signal?: AbortSignal;
 }
@@ -37,12 +40,18 @@ interface Waiter {
   reject(error: QuireError): void;
 }
 
+function connectReal(address: string, tls: ConnectionOptions | undefined): Socket {
+  const { host, port } = splitAddress(address);
+  const socket = tls === undefined ? connectTcp({ host, port }) : connectTls({ host, port, ...(isIP(host) === 0 ? { servername: host } : {}), ...tls });
+  return socket.setNoDelay(true);
+}
+
 /** One connection to a broker that speaks Kafka's protocol. It sends requests and matches responses; it neither retries nor looks at error codes. */
 export class KafkaConnection {
   /** Resolves with the reason when the connection has ended. */
   readonly closed: Promise<QuireError>;
   readonly address: string;
-  readonly #socket: Socket;
+  readonly #socket: Duplex;
   readonly #options: KafkaConnectionOptions;
   readonly #waiters: Waiter[] = [];
   #chunks: Buffer[] = [];
@@ -59,10 +68,8 @@ export class KafkaConnection {
     // The address may come from another broker.
     const problem = addressProblem(address, { portMin: 1 });
     if (problem !== undefined) throw new QuireError("INVALID_SETTING", `the address ${JSON.stringify(address)} ${problem}`);
-    const host = hostOf(address).replace(/^\[|\]$/g, "");
-    const port = Number(address.slice(address.lastIndexOf(":") + 1));
-    const { tls } = options;
-    const socket = tls === undefined ? connectTcp({ host, port }) : connectTls({ host, port, ...(isIP(host) === 0 ? { servername: host } : {}), ...tls });
+    const { tls, connectSocket } = options;
+    const socket = connectSocket?.(address) ?? connectReal(address, tls);
     const connection = new KafkaConnection(address, socket, options);
     const timer = connection.#startTimer("accept the connection");
     const connected = new Promise<undefined>((resolve) => socket.once(tls === undefined ? "connect" : "secureConnect", () => resolve(undefined)));
@@ -72,11 +79,10 @@ export class KafkaConnection {
     return connection;
   }
 
-  private constructor(address: string, socket: Socket, options: KafkaConnectionOptions) {
+  private constructor(address: string, socket: Duplex, options: KafkaConnectionOptions) {
     this.address = address;
     this.#socket = socket;
     this.#options = options;
-    socket.setNoDelay(true);
     socket.on("data", (chunk: Buffer) => {
       this.#receive(chunk);
       this.#restartSilenceTimer();
@@ -90,6 +96,8 @@ export class KafkaConnection {
         "close",
         onAbort(options.signal, () => this.close()),
       );
+    // A broker that has ended its side answers nothing more.
+    socket.on("end", () => socket.destroy());
     this.closed = new Promise((resolve) => socket.once("close", () => resolve(this.#fail(this.#unreachable("was closed by the broker")))));
   }
 
