@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { CallStep } from "../../../src/protocols/grpc/call-pipeline.js";
+import type { CallStep } from "../../../src/listener/grpc/active-call.js";
 import { until } from "../../support/stubs.js";
 import { startEdge } from "./edge-fixture.js";
 
