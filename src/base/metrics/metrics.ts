@@ -315,6 +315,16 @@ export const metrics = {
     labels: [],
     help: "Size of the Kafka requests that are being received or handled. Above 64 MiB, large requests wait.",
   },
+  quire_feeds: {
+    type: "gauge",
+    labels: [],
+    help: "Reads of partitions for Follow streams. Streams at nearby offsets share one.",
+  },
+  quire_feed_bytes: {
+    type: "gauge",
+    labels: [],
+    help: "Memory of the recent batches that Follow streams share, at most 64 MiB.",
+  },
   quire_client_streams: {
     type: "gauge",
     labels: ["method"],

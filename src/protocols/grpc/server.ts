@@ -76,6 +76,8 @@ export class PublicServer {
     addOperationsService(server, this.#edge, this.#calls);
     addSecurityService(server, this.#edge, this.#calls);
     addBackupService(server, this.#edge, this.#calls);
+    metrics.gauge("quire_feeds", (report) => report(routing.feeds.size, {}));
+    metrics.gauge("quire_feed_bytes", (report) => report(routing.feeds.memory.bytes, {}));
     metrics.gauge("quire_client_streams", (report) => {
       for (const [method, count] of streams) report(count, { method });
     });

@@ -36,7 +36,7 @@ const BATCH_HEADER_BYTES = 100;
 
 /** Divides the memory for messages that wait for slow clients. All Subscribe streams of a broker have equal shares. */
 export class SubscribeMemory {
-  /** The open Subscribe streams of the broker. */
+  /** The open Subscribe and Follow streams of the broker. */
   readonly streams = new Set<{ readonly waitingBytes: number }>();
 
   get shareBytes(): number {

@@ -3,6 +3,7 @@ import { clientMutants } from "./client-mutants.js";
 import { clusterMutants } from "./cluster-mutants.js";
 import { compactionMutants } from "./compaction-mutants.js";
 import { consensusMutants } from "./consensus-mutants.js";
+import { followMutants } from "./follow-mutants.js";
 import { groupMutants } from "./group-mutants.js";
 import type { Mutant } from "./mutant.js";
 import { operationMutants } from "./operation-mutants.js";
@@ -22,6 +23,7 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...clusterMutants,
   ...brokerMutants,
   ...clientMutants,
+  ...followMutants,
   ...groupMutants,
   ...queueMutants,
   ...workMutants,
