@@ -2,7 +2,7 @@
 
 import { decodeAppendRequest, decodeTransactRequest } from "./codecs/append-codec.js";
 import { fetchRequestCodec, fetchResponseCodec } from "./codecs/fetch-codec.js";
-import { withEncodedRecords } from "./codecs/follow-codec.js";
+import { encodeFollowResponse } from "./codecs/follow-codec.js";
 import { produceRequestCodec, produceResponseCodec } from "./codecs/produce-codec.js";
 import { decodeSendRequest, encodeSendResponse } from "./codecs/send-codec.js";
 import { subscribeRequestCodec, subscribeResponseCodec } from "./codecs/subscribe-codec.js";
@@ -41,11 +41,11 @@ export type FetchService = {
   readonly Subscribe: BidiMethod<messages.SubscribeRequest, messages.SubscribeResponse>;
   readonly ListOffsets: UnaryMethod<data.ListOffsetsRequest, data.ListOffsetsResponse>;
 };
-const fetch = service<FetchService>("quire.v1.FetchService", {
+export const fetchService = service<FetchService>("quire.v1.FetchService", {
+  Follow: { encodeResponse: encodeFollowResponse },
   Fetch: { request: fetchRequestCodec, response: fetchResponseCodec },
   Subscribe: { request: subscribeRequestCodec, response: subscribeResponseCodec },
 });
-export const fetchService: FetchService = { ...fetch, Follow: { ...fetch.Follow, responseSerialize: withEncodedRecords(fetch.Follow.responseSerialize) } };
 
 export type CopyService = {
   readonly ReadCopy: UnaryMethod<copy.ReadCopyRequest, copy.ReadCopyResponse>;

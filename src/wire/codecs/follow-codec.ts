@@ -1,14 +1,17 @@
-/** Converts the body of a batch to the field `records` of `FollowResponse` (fetch.proto). The result serves every stream that follows the partition. */
+/** The encoder of `FollowResponse` (fetch.proto). The body of a batch is converted to its field `records` once, and then serves every stream that follows the partition. */
+import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import type { FollowResponse } from "../messages/data-messages.js";
 import type { Header, Init } from "../messages/messages.js";
-import { type Serializer, serializerInParts } from "../protobuf/message-parts.js";
+import { serializerInParts } from "../protobuf/message-parts.js";
 import { encodeInParts, type Sink, varintSize, writeVarint } from "../protobuf/proto-writer.js";
 import { bytesField, varintField } from "../protobuf/tags.js";
 import { fieldSize, HeaderField, RecordsCursor } from "./records-codec.js";
+import { writeThrottle } from "./throttle.js";
 
-const RECORDS = bytesField(1);
+const Response = { records: bytesField(1), offsets: bytesField(2), topicId: bytesField(3), throttle: bytesField(4) } as const;
+const MapEntry = { key: varintField(1), value: varintField(2) } as const;
 const Field = {
   key: bytesField(1),
   value: bytesField(2),
@@ -85,7 +88,7 @@ export class FollowedRecordsEncoder {
     if (valueStart >= 0) size += fieldSize(valueEnd - valueStart);
     for (const header of headers) size += fieldSize(sizeOf(header));
     this.#reserve(fieldSize(size));
-    this.#number(RECORDS, size);
+    this.#number(Response.records, size);
     if (keyStart >= 0) this.#bytes(Field.key, this.#body, keyStart, keyEnd);
     if (valueStart >= 0) this.#bytes(Field.value, this.#body, valueStart, valueEnd);
     for (const header of headers) this.#header(header);
@@ -126,10 +129,18 @@ export class FollowedRecordsEncoder {
 const sizeOf = ({ key, value, isNull }: Header): number =>
   (key === "" ? 0 : fieldSize(Buffer.byteLength(key))) + (value.length === 0 ? 0 : fieldSize(value.length)) + (isNull === true ? NULL_BYTES : 0);
 
-/** Extends the generated serializer of `FollowResponse` by `encodedRecords`. */
-export const withEncodedRecords = (generated: (response: Init<FollowResponse>) => Buffer): Serializer<Init<FollowResponse>> =>
-  serializerInParts((response) => encodeInParts(writeParts, [...(response.encodedRecords ?? []), generated(response)]));
+/** Takes the records from `encodedRecords`, and does not copy large slices. */
+export const encodeFollowResponse = serializerInParts((response: Init<FollowResponse>) => encodeInParts(writeResponse, response));
 
-function writeParts(sink: Sink, parts: readonly Uint8Array[]): void {
-  for (const part of parts) sink.content(part);
+function writeResponse(sink: Sink, { records = [], encodedRecords = [], offsets = {}, topicId, throttle }: Init<FollowResponse>): void {
+  assert(records.length === 0, "the records of a response are encoded before");
+  for (const part of encodedRecords) sink.content(part);
+  for (const [partition, offset = 0] of Object.entries(offsets)) {
+    sink.begin(Response.offsets);
+    sink.alwaysInteger(MapEntry.key, Number(partition));
+    sink.alwaysInteger(MapEntry.value, offset);
+    sink.end();
+  }
+  sink.string(Response.topicId, topicId);
+  writeThrottle(sink, Response.throttle, throttle);
 }
