@@ -1,12 +1,11 @@
 /** Reads topics continuously through any broker, for any protocol. The README of `follow/` has the design. */
-import { RELAY_LEVEL } from "../../base/feature-level.js";
-import { metadataBehind, partitionNotFound, relayNotEnabled, topicNotFound } from "../../base/refusals.js";
+import { metadataBehind, partitionNotFound, topicNotFound } from "../../base/refusals.js";
 import type { Position } from "../../broker/data-plane-port.js";
 import type { ClusterView, TopicInfo, TopicPartition } from "../../cluster/view.js";
 import type { SessionCall } from "../../security/session-call.js";
 import type { Routing } from "../routing.js";
-import { checkReady } from "../topics.js";
 import { TopicReader, type TopicSelection, topicReplaced, toRead } from "./follow/topic-reader.js";
+import { checkRelayLevel } from "./relay-level.js";
 
 export type FollowTarget = TopicPartition & Omit<TopicSelection, "partitions" | "starts" | "from">;
 
@@ -32,9 +31,8 @@ export function follow(routing: Routing, at: FollowTarget, from: Position, call:
 export async function followTopic(routing: Routing, selection: TopicSelection, call: SessionCall): Promise<TopicReader> {
   const { view, topicLookup } = routing;
   const needed = toRead(selection.topic);
-  checkReady(view);
+  checkRelayLevel(view);
   await call.require(needed);
-  if (view.featureLevel < RELAY_LEVEL) throw relayNotEnabled(view.featureLevel);
   // The lookup remembers the controller's answer for each context, and a call may last for days.
   await topicLookup.withNewest([selection.topic], { ...call }, () => findTopic(view, selection));
   // The reader watches only later changes, so these checks must follow the last wait.

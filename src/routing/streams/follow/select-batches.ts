@@ -24,11 +24,11 @@ export interface BatchSelection {
 export async function selectBatches(selector: DataPlane["selector"], { read, replicaSetId, matcher, bytesMax }: BatchSelection): Promise<FollowedBatches> {
   const { partition, fromOffset, readableOffset } = read;
   const frames = read.batches.map(frameOf);
-  const { runs, rest, error } = await selector.select({ frames, replicaSetId, matcher, from: fromOffset, bytesMax, atLeastOne: true });
+  const { fragments, rest, error } = await selector.select({ frames, replicaSetId, matcher, from: fromOffset, bytesMax, atLeastOne: true });
   if (error !== undefined && rest?.offset === fromOffset) {
     throw new QuireError(error.reason, `in partition ${partition}, ${error.message}`, { details: { ...error.details, partition }, cause: error });
   }
-  return { partition, fromOffset, batches: runs.map(fetchedBatch), nextOffset: rest?.offset ?? read.nextOffset, readableOffset };
+  return { partition, fromOffset, batches: fragments.map(fetchedBatch), nextOffset: rest?.offset ?? read.nextOffset, readableOffset };
 }
 
 /** Supplies the fields that do not travel between brokers with a batch. A selection does not depend on them. */

@@ -27,7 +27,7 @@ export interface TopicSelection {
   readonly from: Position;
   /** Whether the records of open and aborted transactions are read too. */
   readonly uncommitted?: boolean | undefined;
-  /** The reader gets only the matching records, in an uncompressed batch for each run of them. Its quotas count only these. */
+  /** The reader gets only the matching records, in uncompressed batches of consecutive ones. Its quotas count only these. */
   readonly filter?: RecordMatcher | undefined;
 }
 
