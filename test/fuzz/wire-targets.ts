@@ -37,7 +37,11 @@ const ofCodec = <Message>(name: string, { encode: write, decode }: Codec<Message
   refusals: ["malformed"],
 });
 
-function ofRequest(name: string, method: typeof produceService.Append | typeof transactionService.Transact, arbitrary: fc.Arbitrary<object>): Target {
+function ofRequest(
+  name: string,
+  method: typeof produceService.Append | typeof produceService.Send | typeof transactionService.Transact,
+  arbitrary: fc.Arbitrary<object>,
+): Target {
   const decode = (bytes: Buffer): object => {
     const request = method.requestDeserialize(bytes);
     if (request instanceof MalformedRequest) throw request.error;
@@ -117,6 +121,7 @@ export const wireTargets: readonly Target[] = [
   ofCodec("WorkRequest", workRequestCodec, messages.workRequest),
   ofCodec("WorkResponse", workResponseCodec, throttled(messages.workResponse)),
   ofRequest("AppendRequest", produceService.Append, messages.appendRequest),
+  ofRequest("SendRequest", produceService.Send, messages.sendRequest),
   ofRequest("TransactRequest", transactionService.Transact, messages.transactRequest),
   ofCodec("a request for completeness", completenessRequestCodec, fc.array(fc.maxSafeNat())),
   ofCodec("a report of completeness", completenessReportCodec, fc.constant(report)),

@@ -196,6 +196,23 @@ test("on a Produce stream a forbidden batch fails alone, also after a change of 
   stream.call.cancel();
 });
 
+test("on a Send stream a forbidden request fails alone, and no user may write with the broker's producer id", async () => {
+  const user = await userWith("write topic shop");
+  const stream = user.open("ProduceService.Send");
+  const records = [{ value: Buffer.from("1") }];
+  const send = (topic: string) => {
+    stream.send({ topic, partition: 0, records });
+    return stream.next();
+  };
+  assert.equal(fromStatus((await send("secret")).error).reason, "PERMISSION_DENIED");
+  const [{ offset }] = (await send("shop")).records;
+  const [{ producerId }] = (await ask("FetchService.Fetch", { topic: "shop", offset })).batches;
+  await assert.rejects(user.ask("ProduceService.Append", { topic: "shop", partition: 0, records, producerId, producerEpoch: 1_000 }), DENIED);
+  await user.withdraw("write topic shop");
+  await until("the refusal", async () => (await send("shop")).error !== null);
+  stream.call.cancel();
+});
+
 test("on a Subscribe stream a forbidden subscription ends alone, also in the middle", async () => {
   const user = await userWith("read topic shop");
   const stream = user.open("FetchService.Subscribe", undefined, await leaderOf("shop"));

@@ -161,6 +161,7 @@ export const appendRequest = fc.record(
   },
   { requiredKeys: [] },
 );
+export const sendRequest = fc.record({ topic: text, partition: int32, records: appendRecords, stopOnError: fc.boolean() }, { requiredKeys: [] });
 export const transactRequest = record({
   topics: fc.array(fc.record({ topic: text, partition: int32, records: appendRecords }, { requiredKeys: [] }), { maxLength: 3 }),
   progress: orNull(record({ jobTokens: fc.array(text, { maxLength: 2 }) })),

@@ -105,6 +105,7 @@ function awaitPermission({ call, topic }: Write): Promise<void> | undefined {
 
 function awaitTopic({ routing: { view, topicLookup }, topic, partition = 0, call }: Write): Promise<unknown> | undefined {
   if (view.featureLevel < RELAY_LEVEL) throw relayNotEnabled(view.featureLevel);
+  if (partition < 0) throw invalidField("partition", `is ${partition}; partitions are numbered from 0`);
   // A copy of the call, because the lookup asks the controller only once for each call, and a stream can last for months.
   return view.partition({ topic, partition }) === undefined ? topicLookup.checkMissing([topic], { ...call }) : undefined;
 }

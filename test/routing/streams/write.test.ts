@@ -6,6 +6,7 @@ import { KIB, limits, writeLimits } from "../../../src/base/limits.js";
 import { NO_JOB_OPTIONS } from "../../../src/base/queues/job-options.js";
 import { WriteChain } from "../../../src/routing/streams/write/write-chain.js";
 import { write, writeBacklog } from "../../../src/routing/streams/write.js";
+import { batchOf } from "../../support/batches.js";
 import { settle } from "../../support/fake-clock.js";
 import type { FakeReplica } from "../../support/fake-replica.js";
 import { fakeSessionCall } from "../../support/fake-session-call.js";
@@ -48,6 +49,27 @@ test("a partition that this broker leads is written without the relay", async (c
   assert.deepEqual([await send("a"), await send("b")], [0, 1]);
   assert.equal(recordsOf(replica).length, 2);
   assert.equal(attempts.length, 0);
+});
+
+test("while the memory of this broker is full, a write gets its turn before a producer that has waited less long", async (context) => {
+  const { asked, send } = writeFixture(context);
+  const { dataPlane } = asked;
+  const replica = asked.lead("orders", 0);
+  await send("takes the producer id");
+  replica.commitsAtOnce = false;
+  const batch = batchOf(new Array(30).fill("x".repeat(60 * KIB)));
+  const fill = (): void => {
+    while (dataPlane.inflightBytes < dataPlane.inflightBytesMax) dataPlane.produce({ ...FIRST, acks: "quorum", timeoutMs: 60_000, batch }, () => {});
+  };
+  fill();
+  const before = replica.log.endOffset;
+  const result = send("a");
+  await settle();
+  dataPlane.onDrain(fill);
+  replica.commitAll();
+  await settle();
+  replica.commitAll();
+  assert.equal(await Promise.race([result, settle()]), before);
 });
 
 test("the jobs of a shared batch keep their records, and each caller gets its own duplicates", async (context) => {
@@ -218,7 +240,7 @@ test("a bad write is refused before it is queued", async (context) => {
   assert.equal(await send("x".repeat(64 * KIB)), "RECORD_TOO_LARGE");
   assert.equal(await send(new Array(40).fill(large)), "BATCH_TOO_LARGE");
   assert.equal(await send(new Array(25_000).fill(wordy)), "BATCH_TOO_LARGE");
-  assert.equal(await send("a", { partition: -1 }), "PARTITION_NOT_FOUND");
+  assert.equal(await send("a", { partition: -1 }), "INVALID_FIELD");
   view.addTopic("$internal");
   await assert.rejects(write(routing, "$internal", [large], session.call), { reason: "INVALID_NAME" });
   const { settings } = view.addTopic("orders", 2);

@@ -12,6 +12,7 @@ import { replicaMutants } from "./replica-mutants.js";
 import { storageMutants } from "./storage-mutants.js";
 import { transactionMutants } from "./transaction-mutants.js";
 import { workMutants } from "./work-mutants.js";
+import { writeMutants } from "./write-mutants.js";
 
 /**
  * All deliberate mistakes, at least one for each safety rule. Those in consensus come last, because its own simulation
@@ -30,5 +31,6 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...transactionMutants,
   ...operationMutants,
   ...compactionMutants,
+  ...writeMutants,
   ...consensusMutants,
 ];

@@ -32,6 +32,12 @@ export function openSend(scenario: Scenario, broker: SimBroker) {
   };
 }
 
+/** Returns a broker that does not lead the first partition. */
+export async function follower(scenario: Scenario): Promise<SimBroker> {
+  await scenario.until(() => scenario.leader);
+  return scenario.brokers.find((broker) => broker !== scenario.leader) as SimBroker;
+}
+
 export const recordOf = (value: number) => ({ value: Buffer.from(JSON.stringify(value)) });
 
 export const reasonOf = ({ error }: Pick<SendResponse, "error">): string | undefined => (error === null ? undefined : fromStatus(error).reason);

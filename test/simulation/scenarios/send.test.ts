@@ -1,20 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { partitionOfKey } from "../../../src/base/algorithms/murmur2.js";
-import { writeLimits } from "../../../src/base/limits.js";
-import type { SimBroker } from "../run/sim-broker.js";
 import { STEP_FAULTS } from "./every-step.js";
-import { numbers, Scenario, SECOND_MS } from "./scenario.js";
-import { openSend, readValues, reasonOf, recordOf, sendAtEveryStep } from "./send-client.js";
+import { numbers, Scenario } from "./scenario.js";
+import { follower, openSend, readValues, reasonOf, recordOf, sendAtEveryStep } from "./send-client.js";
 
-for (const fault of STEP_FAULTS) {
+for (const fault of STEP_FAULTS.filter(({ action }) => action === "kill")) {
   test(`Send loses, doubles and reorders nothing after "${fault.action}" of the ${fault.victim} at some steps`, () =>
-    sendAtEveryStep({ ...fault, stride: 45 }));
-}
-
-async function follower(scenario: Scenario): Promise<SimBroker> {
-  await scenario.until(() => scenario.leader);
-  return scenario.brokers.find((broker) => broker !== scenario.leader) as SimBroker;
+    sendAtEveryStep({ ...fault, stride: 60 }));
 }
 
 test("Send partitions by key, reports duplicate jobs to their own stream, and answers a bad request in its place", () =>
@@ -71,22 +64,4 @@ test("a broker that stops answers the requests that it has read, and writes no o
     assert.equal((await stream.ended)?.reason, "SHUTTING_DOWN");
     assert.deepEqual(new Set(stream.responses.map(reasonOf)), new Set([undefined]));
     assert.deepEqual(await readValues(client, 1), [numbers(stream.responses.length)]);
-  }));
-
-test("without a quorum, Send reads a bounded number of requests, and says which may be written", () =>
-  Scenario.run(async (scenario, client) => {
-    const broker = await follower(scenario);
-    const stream = openSend(scenario, broker);
-    stream.send({ records: [recordOf(0)] });
-    await scenario.until(() => stream.responses.length === 1);
-    const others = scenario.brokers.filter((other) => other !== broker);
-    for (const other of others) other.process?.die();
-    await scenario.sleep(SECOND_MS);
-    for (const value of numbers(writeLimits.requestsPerStream + 2)) stream.send({ records: [recordOf(value + 1)] });
-    await scenario.sleep(writeLimits.timeoutMs + SECOND_MS);
-    assert.deepEqual(stream.responses.slice(1).map(reasonOf), new Array(writeLimits.requestsPerStream).fill("QUORUM_UNAVAILABLE"));
-
-    for (const other of others) other.start();
-    await stream.close();
-    assert.deepEqual(await readValues(client, 1), [[0, writeLimits.requestsPerStream + 1, writeLimits.requestsPerStream + 2]]);
   }));

@@ -140,6 +140,7 @@ test("groups that are nested too deeply are refused", () => {
 
 for (const [service, name, method, arbitrary] of [
   ["ProduceService", "Append", produceService.Append, arbitraries.appendRequest],
+  ["ProduceService", "Send", produceService.Send, arbitraries.sendRequest],
   ["TransactionService", "Transact", transactionService.Transact, arbitraries.transactRequest],
 ] as const) {
   test(`${name}: the hand-written decoder reads the same as the generated one`, () => {

@@ -127,12 +127,13 @@ export class WriteQueue {
 
   /** Begins an attempt if one is due. */
   send(): void {
-    const { view } = this.#services;
+    const { view, dataPlane } = this.#services;
     if (this.#attempt !== undefined || this.#pause !== undefined || this.isEmpty) return;
     if (view.partitionOf(this.#replicaSetId) === undefined) return this.failAll(topicDeleted(this.#at));
     const leader = view.leader(this.#replicaSetId);
     const remote = otherBroker(view, leader?.nodeId);
     if (leader === undefined || (remote === undefined && leader.nodeId !== view.self)) return this.#pauseAfter(this.#lastError);
+    if (remote === undefined && dataPlane.inflightBytes >= dataPlane.inflightBytesMax) return this.#awaitMemory();
     this.#batch ??= this.#nextBatch();
     if (this.#batch !== undefined) this.#begin(this.#batch, leader, remote);
     else if (!this.isEmpty) this.#pauseAfter(this.#services.producer.failure);
@@ -264,6 +265,17 @@ export class WriteQueue {
     this.#lastError = error;
     this.#pause = this.#services.clock.after(this.#pauseMs, () => this.wake());
     this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
+  }
+
+  /** Waits in line with the Produce streams. They take freed memory at once, so an attempt after a pause would seldom find any. */
+  #awaitMemory(): void {
+    const { dataPlane, relay } = this.#services;
+    const cancel = dataPlane.onDrain(() => {
+      this.#pause = undefined;
+      this.send();
+      relay.flush();
+    });
+    this.#pause = { cancel };
   }
 
   /** Does nothing if the part has an outcome already. */

@@ -14,7 +14,7 @@ import type { WriteRelay } from "./write-relay.js";
 export interface WriterSettings {
   readonly relay: WriteRelay;
   readonly limits: BatchLimits;
-  /** The total size of the queues above which each caller has only one write in progress. */
+  /** The total size of the queues above which each session has only one write in progress. */
   readonly bytesMax: number;
   /** The longest wait of queued records. It must not exceed the time for which a partition remembers a producer, or a repeated batch could be written twice. */
   readonly timeoutMs: number;
@@ -23,7 +23,7 @@ export interface WriterSettings {
 export interface WriterOptions extends WriterSettings {
   readonly view: ClusterView;
   readonly clock: Clock;
-  readonly dataPlane: Pick<DataPlane, "produce">;
+  readonly dataPlane: Pick<DataPlane, "produce" | "inflightBytes" | "inflightBytesMax" | "onDrain">;
   /** Returns an unused producer id with which no client may write. */
   takeProducerId(): Promise<ProducerInfo>;
 }

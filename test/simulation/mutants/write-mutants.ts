@@ -1,0 +1,55 @@
+import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
+
+const mutant = mutantsOf("streams");
+const foundBy =
+  (tests: string) =>
+  (name: string, file: string, find: string, replace: string): Mutant =>
+    leftTo(tests, mutant(`write: ${name}`, [file, find, replace]));
+const inSlowScenario = foundBy("test/simulation/scenarios/send.slow.test.ts");
+const inScenario = foundBy("test/simulation/scenarios/send.test.ts");
+const inUnit = foundBy("test/routing/streams/write.test.ts");
+
+const WRITE = "routing/streams/write.js";
+const QUEUE = "routing/streams/write/write-queue.js";
+const VERDICT = "routing/streams/write/verdict.js";
+const SEND = "protocols/grpc/send-stream.js";
+
+export const writeMutants: readonly Mutant[] = [
+  inSlowScenario("a batch without an answer is sent again in a new epoch", VERDICT, 'error.wasSent ? "no answer" : "passing"', '"sequences"'),
+  inSlowScenario("a batch on a broken stream counts as unsent", "protocols/grpc/relay/produce-relay.js", "!this.#unsent.has(id)", "false"),
+  inSlowScenario(
+    "a restarted broker has its former producer id",
+    "routing/routing.js",
+    "producerIds.take(BROKER_OWNER)",
+    "({ producerId: 1, epoch: 0, epochs: 99 })",
+  ),
+  inSlowScenario("an unknown outcome is reported as not written", QUEUE, "part.isSent ? this.#unknown() : ", ""),
+  inScenario("a stream ends before its responses when the broker stops", SEND, "this.#ending ??= reason;", "this.#stream.fail(reason);"),
+  inSlowScenario("a stream reads any number of requests", SEND, "&& hasRoom ", ""),
+  inScenario("a response overtakes an earlier one", SEND, "request.outcome = outcome;", "this.#unanswered.find((each) => !each.outcome).outcome = outcome;"),
+  inUnit("a refusal ends the doubt about an earlier attempt", VERDICT, 'isInDoubt ? "repeat" : "retry"', '"retry"'),
+  inUnit("a batch in doubt is written again after the partition forgot its producer", VERDICT, 'isInDoubt ? "unknown" : "restart"', '"restart"'),
+  inUnit("a forgotten producer keeps its epoch", QUEUE, 'verdict === "restart"', "false"),
+  inUnit(
+    "the epoch continues after an unknown outcome",
+    QUEUE,
+    "this.#settle(part, unknown);\n        this.#epoch = undefined;",
+    "this.#settle(part, unknown);",
+  ),
+  inUnit("a new queue begins with the first epoch", "routing/streams/write/write-producer.js", "this.#usedEpochs++", "0"),
+  inUnit("a replaced leader has certainly not written its batch", QUEUE, "this.#batch.isInDoubt = true;", ""),
+  inUnit("the answer to an abandoned attempt counts", QUEUE, "this.#attempt !== attempt", "false"),
+  inUnit("a second batch is sent while one is in flight", QUEUE, "this.#attempt === undefined)\n", "(this.#attempt = undefined) === undefined)\n"),
+  inUnit("records for a deleted topic go to its successor", QUEUE, "view.partitionOf(this.#replicaSetId)", "view.partition(this.#at)"),
+  inUnit("a stream looks a topic up only once", WRITE, "{ ...call }", "call"),
+  inUnit("one bad record fails the whole shared batch", VERDICT, 'isShared ? "split" : "refuse"', '"refuse"'),
+  inUnit("duplicates keep their positions in the shared batch", "routing/streams/write/shared-batch.js", "duplicate.position - first", "duplicate.position"),
+  inUnit("queued records ignore the failure of their chain", QUEUE, "part.link?.isRefused() === true", "false"),
+  inUnit("a write overtakes one that waits", "routing/streams/write/write-lines.js", "line === undefined ? admit() : line.end.then(admit)", "admit()"),
+  inUnit("permissions are not checked", WRITE, "awaitPermission, awaitTopic", "awaitTopic"),
+  inUnit("quotas are not charged", WRITE, "[awaitQuota, ", "["),
+  inUnit("a full queue does not hold back its writers", WRITE, "queues.some((queue) => queue.isFull)", "false"),
+  inUnit("one stalled partition may take all memory", QUEUE, " * FREE_SHARE", ""),
+  inUnit("other producers take all freed memory of the leader", QUEUE, "dataPlane.inflightBytes >= dataPlane.inflightBytesMax", "false"),
+  inUnit("idle queues are kept", "routing/streams/write/writer.js", "queue.isEmpty && !queue.wasUsed", "false"),
+];
