@@ -172,7 +172,7 @@ export const settings = {
     default: 16 * MIB,
     min: 4 * MIB,
     max: 4 * GIB,
-    doc: "Maximum total size of the batches that this broker has accepted from producers. A batch counts until it is committed or has failed. Above this limit, producers wait.",
+    doc: "Maximum total size of the batches that this broker has accepted from producers. A batch counts until it is committed or has failed. Above this limit, producers wait. Records of Send streams that wait for their leaders have a separate limit of the same size.",
   }),
   "producers.expireMs": duration({
     default: 7 * DAY_MS,

@@ -1,9 +1,8 @@
 /** Writes records for a client of any protocol, through whichever broker the client is connected to. */
 import { type QuireError, toQuireError } from "../../base/errors.js";
-import { RELAY_LEVEL } from "../../base/feature-level.js";
 import { writeLimits } from "../../base/limits.js";
 import { checkTopicName } from "../../base/names.js";
-import { metadataNotRead, partitionNotFound, relayNotEnabled, topicNotFound } from "../../base/refusals.js";
+import { metadataNotRead, partitionNotFound, topicNotFound } from "../../base/refusals.js";
 import { compactionOf } from "../../base/topics/cleanup.js";
 import type { PartitionInfo, TopicInfo } from "../../cluster/view.js";
 import { bytesOfRecords } from "../../security/quotas/bytes-of-records.js";
@@ -12,6 +11,7 @@ import { distributeRecords, type PartitionRecords, type PlainRecord, type Writte
 import { awaitView } from "../await-view.js";
 import { batchBytesMaxOf, checkRecords, encodeBatches, invalidField, type PlainBatch } from "../encode-batch.js";
 import type { Routing } from "../routing.js";
+import { checkRelayLevel } from "./relay-level.js";
 import { type EncodedPart, encodedPart } from "./write/shared-batch.js";
 import { type ChainLink, earlierWriteFailed, type WriteChain } from "./write/write-chain.js";
 
@@ -104,7 +104,7 @@ function awaitPermission({ call, topic }: Write): Promise<void> | undefined {
 }
 
 function awaitTopic({ routing: { view, topicLookup }, topic, partition = 0, call }: Write): Promise<unknown> | undefined {
-  if (view.featureLevel < RELAY_LEVEL) throw relayNotEnabled(view.featureLevel);
+  checkRelayLevel(view);
   if (partition < 0) throw invalidField("partition", `is ${partition}; partitions are numbered from 0`);
   // A copy of the call, because the lookup asks the controller only once for each call, and a stream can last for months.
   return view.partition({ topic, partition }) === undefined ? topicLookup.checkMissing([topic], { ...call }) : undefined;

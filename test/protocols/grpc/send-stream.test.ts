@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { RELAY_LEVEL } from "../../../src/base/feature-level.js";
-import { enforceQuotas } from "../../../src/protocols/grpc/security/enforce-quotas.js";
+import { enforceQuotas } from "../../../src/listener/grpc/enforce-quotas.js";
+import { isExempt, usageOf } from "../../../src/protocols/grpc/security/method-usage.js";
 import { fromStatus } from "../../../src/wire/status.js";
 import { createQuotas } from "../../support/quotas.js";
 import { type Message, until } from "../../support/stubs.js";
@@ -10,7 +11,7 @@ import { startEdge } from "./edge-fixture.js";
 /** A broker that leads both partitions of `orders`. Its quotas have a clock that only the test moves. */
 async function start(context: TestContext) {
   const { quotas, ...quotaParts } = createQuotas();
-  const edge = await startEdge(context, { steps: [enforceQuotas(quotas, () => {})] });
+  const edge = await startEdge(context, { steps: [enforceQuotas(quotas, { isExempt, usageOf }, () => {})] });
   context.after(() => edge.routing.writer.close());
   edge.view.featureLevel = RELAY_LEVEL;
   edge.view.addTopic("orders", 2);
