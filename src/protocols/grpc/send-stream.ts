@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { MIB, writeLimits } from "../../base/limits.js";
-import { type WrittenPart, write, writeBacklog } from "../../routing/streams/write.js";
 import { WriteChain } from "../../routing/streams/write/write-chain.js";
+import { type WrittenPart, write, writeBacklog } from "../../routing/streams/write.js";
 import type { SendRequest, SendResponse } from "../../wire/messages/data-messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import { statusBytes, toStatus } from "../../wire/status.js";

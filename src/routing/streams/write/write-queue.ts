@@ -10,9 +10,9 @@ import type { WrittenRecords } from "../../append.js";
 import { batchBytesMaxOf } from "../../encode-batch.js";
 import { otherBroker } from "../../remote-broker.js";
 import { divideResult, type EncodedPart, joinParts } from "./shared-batch.js";
+import { verdictOn } from "./verdict.js";
 import { type ChainLink, earlierWriteFailed } from "./write-chain.js";
 import type { ProducerEpoch, WriteProducer } from "./write-producer.js";
-import { verdictOn } from "./verdict.js";
 import type { WriterOptions } from "./writer.js";
 
 /** What the queues of a broker share. */
