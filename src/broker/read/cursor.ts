@@ -381,7 +381,7 @@ export class Cursor {
 
 const toError = (thrown: unknown): Error => (thrown instanceof Error ? thrown : new Error(String(thrown)));
 
-const bytesOf = (frames: readonly Frame[]): number => {
+export const bytesOf = (frames: readonly Frame[]): number => {
   let bytes = 0;
   for (const frame of frames) bytes += frameBytes(frame);
   return bytes;

@@ -6,7 +6,7 @@ import type { Replica } from "../../replica/replica-ports.js";
 import type { FetchResult, PartitionReader, ReadTarget } from "../data-plane-port.js";
 import { type ConfirmOptions, withConfirmedRange } from "../partition/confirm-read.js";
 import type { PartitionWatch } from "../partition/partition-watch.js";
-import { Cursor, type CursorOptions } from "./cursor.js";
+import { bytesOf, Cursor, type CursorOptions } from "./cursor.js";
 import { fetchResult } from "./fetch.js";
 
 export interface ReaderOptions extends CursorOptions, ConfirmOptions {
@@ -16,8 +16,11 @@ export interface ReaderOptions extends CursorOptions, ConfirmOptions {
 
 /** While a reader keeps up and its filter matches nothing, it reports its position at this interval instead of after each batch. */
 const PROGRESS_MS = 250;
-/** A reader that is behind reports its position after this many scans without a match. The other subscriptions of its stream then get their turn. */
-const EMPTY_SCANS_MAX = 4;
+/**
+ * A filtered reader that is behind answers after this many scans, with or without a match. A message for each scan would cost the client more than the few
+ * records in it, and more scans would hold up the other subscriptions of the stream.
+ */
+const SCANS_MAX = 8;
 
 /** Reads a partition in order for a subscription. A reader that has caught up costs little: it only has a callback registered with `PartitionWatch`. */
 export class LocalReader implements PartitionReader {
@@ -65,11 +68,17 @@ export class LocalReader implements PartitionReader {
         if (this.#isClosed) return undefined;
         const replica = this.#replica();
         this.#cursor.check();
-        if (frames.length > 0) return this.#report(replica, frames);
+        if (frames.length > 0) {
+          const result = this.#report(replica, frames);
+          if (this.#at.filter === undefined) return result;
+          const extended = await this.#extend(result, bytesMax, SCANS_MAX - scans);
+          if (extended !== undefined || this.#isClosed) return extended;
+          continue;
+        }
         const { position } = this.#cursor;
         if (position > this.#reported && this.#seeks === seeks) {
           const isBehind = position < this.#cursor.end(replica);
-          if (this.#at.filter === undefined || (isBehind ? scans >= EMPTY_SCANS_MAX : !this.#keepsUp || this.#isProgressDue)) return this.#report(replica, []);
+          if (this.#at.filter === undefined || (isBehind ? scans >= SCANS_MAX : !this.#keepsUp || this.#isProgressDue)) return this.#report(replica, []);
           if (isBehind) continue;
           this.#progressTimer ??= this.#options.clock.after(PROGRESS_MS, this.#onProgressDue);
         }
@@ -99,6 +108,32 @@ export class LocalReader implements PartitionReader {
     this.#isClosed = true;
     this.#stopWatching();
     this.#progressTimer?.cancel();
+  }
+
+  /** Adds the matches of further scans while the result is small. Returns undefined if the reader was moved or closed meanwhile. */
+  async #extend(first: FetchResult, bytesMax: number, scansMax: number): Promise<FetchResult | undefined> {
+    const seeks = this.#seeks;
+    let result = first;
+    for (let scans = 0; scans < scansMax && result.nextOffset < result.readableOffset; scans++) {
+      const bytes = bytesOf(result.frames);
+      if (bytes > bytesMax / SCANS_MAX) break;
+      let more: FetchResult | undefined;
+      try {
+        const frames = await this.#cursor.read(bytesMax - bytes, false, () => !this.#isClosed);
+        if (seeks === this.#seeks) more = this.#report(this.#replica(), result.frames.concat(frames));
+      } catch (thrown) {
+        // The records so far are returned first. The next read meets the error again.
+        if (!(thrown instanceof QuireError)) throw thrown;
+      }
+      if (this.#isClosed || seeks !== this.#seeks) break;
+      if (more === undefined) this.#cursor.seek(result.nextOffset);
+      if (more === undefined || more.nextOffset === result.nextOffset) break;
+      result = more;
+    }
+    if (seeks === this.#seeks) return this.#isClosed ? undefined : result;
+    // The last scan may have read records at the new position.
+    this.#cursor.seek(this.#reported);
+    return undefined;
   }
 
   #report(replica: Replica, frames: FetchResult["frames"]): FetchResult {

@@ -93,15 +93,25 @@ test("a batch that cannot be read is never sent unfiltered, and stops a reader o
 
 test("a long stretch without a match ends a read early, unless a fetch may wait", async () => {
   const cluster = await CompactedCluster.start();
-  for (let batch = 0; batch < 6; batch++) await cluster.write(`b=${"v".repeat(600 * KIB)}`);
+  for (let batch = 0; batch < 10; batch++) await cluster.write(`b=${"v".repeat(600 * KIB)}`);
   await cluster.write("a=v");
   const reader = cluster.dataPlane.reader({ ...AT, filter }, offset(0));
   const first = await reader.next(MIB);
-  assert.deepEqual([first?.frames, first?.nextOffset], [[], 4]);
-  assert.deepEqual(keysOf((await reader.next(MIB))?.frames ?? []), ["6:a"]);
+  assert.deepEqual([first?.frames, first?.nextOffset], [[], 8]);
+  assert.deepEqual(keysOf((await reader.next(MIB))?.frames ?? []), ["10:a"]);
   reader.close();
   assert.deepEqual((await fetch(cluster, 0)).nextOffset, 1);
-  assert.deepEqual(keysOf((await fetch(cluster, 0, { waitMsMax: 1_000 })).frames), ["6:a"]);
+  assert.deepEqual(keysOf((await fetch(cluster, 0, { waitMsMax: 1_000 })).frames), ["10:a"]);
+});
+
+test("a reader that is behind gets the matches of several scans together, and before the error of a later batch", async () => {
+  const cluster = await CompactedCluster.start();
+  for (let batch = 0; batch < 3; batch++) await cluster.write("a=v", `b=${"v".repeat(600 * KIB)}`);
+  await produceKafka(cluster, ["b"], { packing: "lz4", damage: (bytes) => bytes.subarray(1) });
+  const reader = cluster.dataPlane.reader({ ...AT, filter }, offset(0));
+  assert.deepEqual(keysOf((await reader.next(MIB))?.frames ?? []), ["0:a", "2:a", "4:a"]);
+  await assert.rejects(reader.next(MIB), { reason: "CORRUPT_BATCH" });
+  reader.close();
 });
 
 test("a reader that keeps up gets a match at once, but skipped batches only as one later report", async () => {
