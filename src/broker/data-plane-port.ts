@@ -3,8 +3,8 @@
  * with NOT_LEADER or LEADER_UNKNOWN. Every refusal is a QuireError.
  */
 
-import type { RecordMatcher } from "../base/filters/compile-filter.js";
 import type { QuireError } from "../base/errors.js";
+import type { RecordMatcher } from "../base/filters/compile-filter.js";
 import type { NodeId, Offset, Term } from "../base/ids.js";
 import type { BatchJob, Duplicate } from "../base/queues/job-options.js";
 import type { AcksName, RecordBatchHeader } from "../base/records/record-batch.js";

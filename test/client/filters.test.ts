@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import type { ConsumeOptions, Filter, ReadOptions, Topic } from "../../src/client/index.js";
+import type { ConsumeOptions, Filter, HandlerContext, ReadOptions, Topic } from "../../src/client/index.js";
 import { startMemoryCluster } from "../support/memory-cluster.js";
 import { withRecords } from "./harness.js";
 
@@ -76,12 +76,12 @@ for (const [name, options] of Object.entries(MODES)) {
 test("skipped records never commit a matching one that the program has not committed", async () => {
   const topic = await topicNamed("held");
   await send(topic, "xkk");
-  let commit: (() => Promise<void>) | undefined;
-  const consumer = await topic.consume("held", (_, context) => void (commit = () => context.commit()), { commit: "manual", filter });
+  const contexts: HandlerContext[] = [];
+  const consumer = await topic.consume("held", (_, context) => void contexts.push(context), { commit: "manual", filter });
   await until("the gap is passed", () => consumer.assignment()[0]?.position === 3);
   await cluster.clock.advance(1_000);
   assert.equal(consumer.assignment()[0]?.committed, undefined);
-  await commit?.();
+  await contexts[0]?.commit();
   await untilCommitted("held", 3);
   await consumer.close();
 });
