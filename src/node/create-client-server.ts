@@ -48,7 +48,7 @@ export function createClientServer(context: BrokerContext, parts: ClientServerPa
     login: logins && authenticate(logins, { isRequired, allowPlaintext, rules: methodTable, whenDisconnected }),
     steps: [refusePlaintextSecrets(parts, methodTable), quotaStep, idsStep, ...authorization, auditChanges(audit, methodTable)],
     forwardedSteps: [enforceQuotasInTunnel(quotas, usages), idsStep, ...authorization],
-    tunnel: new Tunnel({ view, queues: routing.queues.view, calls: new ForwardedCalls(context.peerClient, view, metrics), streams: peerStreams }),
+    tunnel: new Tunnel({ view, queues: routing.queues, calls: new ForwardedCalls(context.peerClient, view, metrics), streams: peerStreams }),
     limits: {
       recordBytesMax: config.produce.recordBytesMax,
       batchBytesMax: config.produce.batchBytesMax,

@@ -5,11 +5,14 @@ import type { ConnectionQuery } from "../../src/base/connections/connection-quer
 import type { ConnectionDescription, ListConnectionsOptions } from "../../src/client/index.js";
 import { ConnectionRegistry } from "../../src/listener/connections/connection-registry.js";
 import { type ConnectionRouting, closeConnection, listConnections } from "../../src/routing/connections.js";
+import { hostOf } from "../../src/testing/broker-configs.js";
 import { RandomStream } from "../../src/testing/kernel/random-stream.js";
+import type { SimProcess } from "../../src/testing/kernel/sim-process.js";
 import { SimNetwork } from "../../src/testing/network/sim-network.js";
 import { startTestCluster } from "../../src/testing/start-test-cluster.js";
 import { openBidi, openServerStream } from "../../src/wire/call.js";
 import { fetchService, queueService } from "../../src/wire/services.js";
+import type { Dial } from "../../src/wire/transport.js";
 import { FakeClock } from "../support/fake-clock.js";
 import { refusal } from "../support/refusals.js";
 
@@ -60,19 +63,27 @@ test("one broker lists the clients of all brokers in pages, with their subscript
 });
 
 test("subscriptions that a broker relays are listed with the client's connection, until they end", async (t) => {
-  const portsOf = t.mock.method(SimNetwork.prototype, "portsOf");
   const { cluster, admin, list } = await startCluster(t);
   await admin.topic("mails").create({ partitions: 1 });
+  // The next client reaches only broker 2, which passes its streams on to the leaders and coordinators.
+  const { portsOf } = SimNetwork.prototype;
+  const redirected = t.mock.method(SimNetwork.prototype, "portsOf", function (this: SimNetwork, process: SimProcess) {
+    const ports = portsOf.call(this, process);
+    const dial: Dial = (_address, options) => ports.dial(`${hostOf(2)}:9701`, options);
+    return { ...ports, dial };
+  });
   const orders = (await cluster.connect({ clientId: "shop", direct: false })).topic("orders");
-  const readers = [await orders.consume("billing", () => {}), await orders.work("mailer", () => {})];
-  const channel = portsOf.mock.calls.at(-1)?.result?.dial("broker-2.invalid:9701", {}) ?? assert.fail("the client has ports");
+  const readers = await Promise.all([...["a", "b", "c"].map((group) => orders.consume(group, () => {})), orders.work("mailer", () => {})]);
+  const channel = redirected.mock.calls[0]?.result?.dial("", {}) ?? assert.fail("the client has ports");
   const follow = openServerStream(channel, fetchService.Follow, { topic: "mails" });
   const jobs = openBidi(channel, queueService.StreamJobs);
   jobs.write({ open: { topic: "mails", group: "sender" }, maxJobs: 1 });
   for (const stream of [follow, jobs]) stream.on("data", () => {}).on("error", () => {});
   await cluster.clock.advance("2 seconds");
   assert.deepEqual(subscriptionsOf(await list({ topic: "mails" })), ["queue mails/sender", "topic mails/"]);
-  assert.deepEqual(subscriptionsOf(await list({ clientId: "shop" })), ["group /billing", "queue orders/mailer", "topic orders/"]);
+  assert.deepEqual(subscriptionsOf(await list({ clientId: "shop" })), ["group /a", "group /b", "group /c", "queue orders/mailer", "topic orders/"]);
+  const toEachLeader = (await list({ topic: "orders", nodeId: 2 })).map(({ subscriptions }) => subscriptions.length);
+  assert.deepEqual(toEachLeader, [2, 2, 2]);
 
   for (const stream of [follow, jobs]) stream.cancel();
   for (const reader of readers) await reader.close();

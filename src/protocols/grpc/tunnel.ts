@@ -5,7 +5,7 @@
 
 import { RELAY_LEVEL } from "../../base/feature-level.js";
 import { notConnected, relayNotEnabled } from "../../base/refusals.js";
-import type { QueuesView } from "../../cluster/queue-info.js";
+import type { LocalQueues } from "../../broker/queues/local-queues.js";
 import type { BrokerInfo, ClusterView } from "../../cluster/view.js";
 import type { ActiveCall } from "../../listener/grpc/active-call.js";
 import type { BrokerStream, BrokerStreamEvents, BrokerStreams } from "../../wire/broker-streams.js";
@@ -44,7 +44,7 @@ interface Route {
 
 export interface TunnelOptions {
   readonly view: Pick<ClusterView, "self" | "featureLevel" | "brokers" | "isAlive">;
-  readonly queues: Pick<QueuesView, "group">;
+  readonly queues: Pick<LocalQueues, "view">;
   readonly calls: BrokerCalls;
   readonly streams: BrokerStreams<BrokerInfo>;
 }

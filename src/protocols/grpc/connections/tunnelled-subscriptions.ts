@@ -2,11 +2,12 @@
  * Finds the subscriptions of a stream that the `Tunnel` passes on. Its handler runs on another broker, which does not have the client's connection. A
  * subscription is listed from its request on. If the other broker refuses it, the end of the subscription or of the stream removes it again.
  */
+
 import type { ConnectionSubscription } from "../../../base/connections/connection-description.js";
 import { groupSubscription, queueSubscription, topicSubscription } from "../../../base/connections/subscription-log.js";
 import { limits } from "../../../base/limits.js";
 import { isTopicName } from "../../../base/names.js";
-import type { QueuesView } from "../../../cluster/queue-info.js";
+import type { LocalQueues } from "../../../broker/queues/local-queues.js";
 import type { ActiveCall } from "../../../listener/grpc/active-call.js";
 import type { JoinRequest } from "../../../wire/messages/group-messages.js";
 import type { SubscribeRequest, SubscribeResponse } from "../../../wire/messages/messages.js";
@@ -20,7 +21,7 @@ export interface MessageObserver {
 }
 
 /** Returns undefined for a stream without subscriptions. */
-export function tunnelledSubscriptions(call: ActiveCall, queues: Pick<QueuesView, "group">): MessageObserver | undefined {
+export function tunnelledSubscriptions(call: ActiveCall, queues: Pick<LocalQueues, "view">): MessageObserver | undefined {
   if (call.method === fetchService.Subscribe.path) return ofSubscribe(call);
   if (call.method === groupService.Join.path) {
     return ofFirst(call, (message: JoinRequest) =>
@@ -32,7 +33,7 @@ export function tunnelledSubscriptions(call: ActiveCall, queues: Pick<QueuesView
   // This broker may learn of a new queue group only after the stream has opened.
   return ofFirst(call, ({ open }: WorkRequest) => {
     queueId = open?.queueId ?? queueId;
-    const group = queues.group(queueId);
+    const group = queues.view.group(queueId);
     return group && queueSubscription(group);
   });
 }
