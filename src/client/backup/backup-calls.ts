@@ -1,7 +1,6 @@
 import { QuireError } from "../../base/errors.js";
-import { backupLimits, limits } from "../../base/limits.js";
 import { normalFilter } from "../../base/filters/filter.js";
-import { configureQueue } from "../queue/configure-queue.js";
+import { backupLimits, limits } from "../../base/limits.js";
 import type { QueueSettings } from "../../base/queues/queue-settings.js";
 import type { BackupPartition, CapturedPartition, CaptureJobsResponse, CapturePartitionsResponse } from "../../wire/messages/backup-messages.js";
 import type { ScheduleMessage } from "../../wire/messages/queue-messages.js";
@@ -9,6 +8,7 @@ import { adminService, backupService, groupService, queueService } from "../../w
 import { fromStatus, isGrpcLimit } from "../../wire/status.js";
 import { Groups } from "../admin/groups.js";
 import { type TopicDescription, topicDescription } from "../admin/topic-description.js";
+import { configureQueue } from "../queue/configure-queue.js";
 import { type StoredBatch, storedBatches } from "./chunk-codec.js";
 import { type BackupClient, LeaderCalls } from "./leader-calls.js";
 

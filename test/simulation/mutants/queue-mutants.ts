@@ -182,16 +182,22 @@ const FILTER_TESTS = "test/broker/queues/dispatch/job-filter.test.ts";
 const FILTER_SCENARIOS = "test/simulation/scenarios/filtered-queues.test.ts";
 
 const inFilters: readonly Mutant[] = [
-  mutant("a record is a job until its filter step is applied", [FINDER, " && !this.#filter.isSkipping(offset)", ""]),
+  leftTo(FILTER_TESTS, mutant("a record is a job until its filter step is applied", [FINDER, " && !this.#filter.isSkipping(offset)", ""])),
   mutant("a range of skipped records includes the jobs between them", [FILTER, "if (bounds.at(-1) === offset)", "if (bounds.length > 0)"]),
   mutant("a new leader takes the backlog for filtered", [FILTER, "? 0 : state.filteredTo", "? 0 : readableOffset(partition.replica)"]),
-  mutant("jobs are found before the filter has examined them", [FILTER, "Math.min(this.#next, readable) : readable", "readable : readable"]),
+  leftTo(
+    FILTER_TESTS,
+    mutant("jobs are found before the filter has examined them", [FILTER, "Math.min(this.#next, readable) : readable", "readable : readable"]),
+  ),
   leftTo(
     STATE_TESTS,
     mutant("a filter skips jobs that have begun", [FILTER_STEP, "group.leased.count(from, to) === 0 && !group.tried.hasAny(from, to)", "true"]),
   ),
   leftTo(STATE_TESTS, mutant("the step of a former filter counts", [FILTER_STEP, "if (version < group.filterVersion)", "if (false)"])),
-  leftTo(FILTER_TESTS, mutant("a new filter spares the jobs in the lanes", [DISPATCHER, "if (this.filter.update())", "if (this.filter.update() && false)"])),
+  leftTo(
+    FILTER_SCENARIOS,
+    mutant("a new filter spares the jobs in the lanes", [DISPATCHER, "if (this.filter.update())", "if (this.filter.update() && false)"]),
+  ),
   leftTo(
     FILTER_TESTS,
     mutant("a worker changes the filter", ["cluster/metadata/queues.js", "hasNewFilter && known !== undefined && create !== undefined", "false"]),

@@ -49,6 +49,19 @@ test("a change of the filter is acknowledged only when the leader has it, howeve
     assert.equal(groupIn(scenario).filterVersion, 1);
   }));
 
+test("a job that was next in line under the former filter does not begin before the new one has examined it", () =>
+  Scenario.run(async (scenario, { topic, queue, process }) => {
+    const values: number[] = [];
+    await topic.work(GROUP, (value) => void values.push(value), { filter: EU });
+    await queue.pause();
+    await topic.sendAll(numbers(600), { key: () => "eu", job: (value) => (value === 599 ? { priority: 9 } : {}) });
+    await scenario.sleep(SECOND_MS);
+    const channel = scenario.network.portsOf(process).dial(scenario.brokers[0]?.address ?? "", {});
+    await callUnary(channel, queueService.ConfigureQueue, { topic: topic.name, group: GROUP, mustExist: true, settings: { filter: US, paused: false } });
+    await scenario.sleep(SECOND_MS);
+    assert.deepEqual([values, (await queue.describe()).totals.skipped], [[], 600]);
+  }));
+
 test("a leader whose cluster metadata lacks the newest filter skips nothing", () =>
   Scenario.run(async (scenario, { topic, queue }) => {
     await queue.create({ filter: EU });

@@ -43,6 +43,16 @@ test("a worker gets only the records that match, and the others neither wait for
   assert.deepEqual([described.filter, described.totals.done, described.totals.skipped, described.waiting], [filter, 2, 8, 0]);
 });
 
+test("a waiting worker gets no other record of a large batch, although its jobs are sent before their leases are committed", async (context) => {
+  const { topic, settle } = await setUp(context);
+  const values: number[] = [];
+  await topic.work("run", (value) => void values.push(value), { filter: EU, concurrency: 1_000 });
+  await settle();
+  await sendInTurn(topic, 600);
+  await settle();
+  assert.deepEqual([values.length, values.filter((value) => value % 2 === 1)], [300, []]);
+});
+
 test("a paused group without a worker skips records with a delay, a priority or an expiry, and counts and lists only its jobs", async (context) => {
   const { topic, queue, settle } = await setUp(context);
   await queue.create({ filter: EU });
