@@ -95,7 +95,9 @@ class RelayedWork implements Work {
       revoke: (jobs, why) => this.#isOpen && taker.revoke(jobs, why),
       giveBack: (jobs, outcome) => this.#giveBack(jobs, outcome),
     });
-    for (const jobs of taker.held ?? []) this.#held.add(jobs, undefined);
+    // The result for a partition that does not exist would wait for its leader for ever.
+    const partitions = routing.view.topic(group.topic)?.partitions ?? 0;
+    for (const jobs of taker.held ?? []) if (jobs.partition < partitions) this.#held.add(jobs, undefined);
     this.#admit(call);
   }
 

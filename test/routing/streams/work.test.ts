@@ -226,6 +226,12 @@ test("a refusal is reported if the result was sent once, or if its job was lost 
   assert.deepEqual([(await once).settled, (await twice).settled], [[7], [8]]);
 });
 
+test("a result for a partition that does not exist is refused, even if the worker claims to hold the job", async () => {
+  const { worker } = await start(1, { held: [jobs(2, 1, 0)] });
+
+  await assert.rejects(worker.settle(result(jobs(2, 1, 0))), { reason: "PARTITION_NOT_FOUND" });
+});
+
 test("reminders release the jobs that never arrived, and a lease that arrives after its release is not delivered", async () => {
   const { at, pass, taker } = await start(4, { held: [jobs(0, 1, 1, 2)] });
 

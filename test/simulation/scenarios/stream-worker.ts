@@ -85,8 +85,6 @@ export class StreamWorker {
     this.lostTokens.push(...lostTokens);
     this.cancelledTokens.push(...cancelledTokens);
     for (const { token, late, error } of verdicts) {
-      // The broker has ended the worker before the answer. The next stream repeats the result.
-      if (error !== null && fromStatus(error).reason === "WRITE_OUTCOME_UNKNOWN") continue;
       this.#held.delete(token);
       this.verdicts.push(error === null ? (late ? "late" : "ok") : fromStatus(error).reason);
     }
