@@ -4,7 +4,7 @@ import { QuireError, toQuireError } from "../../base/errors.js";
 import { relayedWorkLimits } from "../../base/limits.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Timer } from "../../base/ports.js";
-import { queueNotFound } from "../../base/refusals.js";
+import { partitionNotFound, queueNotFound } from "../../base/refusals.js";
 import type { LeaseDelivery, LeasedOffsets, Outcome, Settlement, Taker, Verdict } from "../../broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import type { CallOutflow, SessionCall } from "../../security/session-call.js";
@@ -204,9 +204,7 @@ class RelayedWork implements Work {
     const partitions = this.#routing.view.topic(topic)?.partitions ?? 0;
     // A leader may send the jobs of a new partition before this broker knows it.
     if (partition < partitions || this.#held.has(settlement, offsets[0] ?? 0)) return;
-    throw new QuireError("PARTITION_NOT_FOUND", `topic ${topic} has ${partitions} partitions, and no partition ${partition}`, {
-      details: { topic, partition, partitions },
-    });
+    throw partitionNotFound(topic, partition, partitions);
   }
 
   /** A leader refuses the repetition of a result as `settled`. For the `repeated` jobs, that is the answer to the first attempt, unless they were lost since. */
