@@ -55,8 +55,8 @@ export interface RpcServer extends Pick<Server, "addService" | "bindAsync" | "tr
   /** Calls `closed` when the connection from `address`, the peer of a call, is closed. Absent if the network has no lasting connections. */
   whenDisconnected?(address: string, closed: () => void): void;
   /**
-   * Pings the connection from `address`, unless a ping is unanswered. Returns the number of pings that it has answered, or undefined for an unknown connection.
-   * Absent if the network has no lasting connections.
+   * Pings the connection from `address`, unless a ping is unanswered. Returns the number of bytes that it has received, or undefined for an unknown
+   * connection. Any byte shows that the client lives, and on a busy connection the answer waits behind many. Absent if the network has no lasting connections.
    */
   ping?(address: string): number | undefined;
   /** Exempts the connection from `address` from the limit on connections without a login. */

@@ -81,8 +81,8 @@ test("an invalid message ends the stream, and names its field", async () => {
   await open(elsewhere, "missing").endsWith("TOPIC_NOT_FOUND");
 });
 
-test("a client whose machine vanishes loses its job, although its connection never closes", async (context) => {
-  const { topic, queue, port } = await create("vanished");
+test("a client whose machine vanishes loses its job, although its connection never closes, and a silent one keeps its stream", async (context) => {
+  const { topic, queue, elsewhere, port } = await create("vanished");
   const proxy = await TcpProxy.start(port);
   const stubs = new Stubs(proxy.address);
   context.after(async () => {
@@ -92,7 +92,12 @@ test("a client whose machine vanishes loses its job, although its connection nev
   await topic.send(1);
   await collect(open(stubs, "vanished", { open: { leaseMs: 2_000 } }), "jobs", 1);
 
-  proxy.freeze();
+  const silent = open(elsewhere, "vanished", { open: { leaseMs: 2_000 }, maxJobs: 0 });
+  await silent.next();
 
-  await untilQueue(queue, ({ totals, workers }) => totals.lostLeases >= 1 && workers.length === 0);
+  proxy.freeze();
+  await untilQueue(queue, ({ totals }) => totals.lostLeases >= 1);
+  silent.send({ maxJobs: 1 });
+
+  assert.ok((await collect(silent, "jobs", 1))[0].attempt >= 2);
 });

@@ -3,7 +3,8 @@ import type { Http2Session } from "node:http2";
 /** The open connections of a server, by the address that grpc-js reports as the peer of their calls. */
 export class OpenSessions {
   readonly #sessions = new Map<string, Http2Session>();
-  readonly #pings = new WeakMap<Http2Session, { answers: number; isPending: boolean }>();
+  /** The connections with an unanswered ping. */
+  readonly #pinged = new WeakSet<Http2Session>();
 
   add(session: Http2Session): void {
     const address = `${session.socket.remoteAddress}:${session.socket.remotePort}`;
@@ -16,15 +17,11 @@ export class OpenSessions {
     const session = this.#sessions.get(address);
     // Node cancels the pings of a connection that closes gracefully, although its streams go on.
     if (session === undefined || session.destroyed || session.closed) return undefined;
-    const pings = this.#pings.get(session) ?? { answers: 0, isPending: false };
-    this.#pings.set(session, pings);
-    if (pings.isPending) return pings.answers;
-    pings.isPending = true;
-    session.ping((error) => {
-      pings.isPending = false;
-      if (error === null) pings.answers += 1;
-    });
-    return pings.answers;
+    if (!this.#pinged.has(session)) {
+      this.#pinged.add(session);
+      session.ping(() => this.#pinged.delete(session));
+    }
+    return session.socket.bytesRead;
   }
 
   whenClosed(address: string, closed: () => void): void {

@@ -143,12 +143,12 @@ export class JobStream implements BidiHandler<StreamJobsRequest>, WorkTaker {
     const { caller, signal } = this.#stream.context;
     const periodMs = Math.min(this.leaseMs / 3, relayedWorkLimits.renewMsMax);
     const silentMsMax = Math.max(this.leaseMs, relayedWorkLimits.silenceMs);
-    let answers: number | undefined;
+    let receivedBytes: number | undefined;
     let silentMs = 0;
     const timer = clock.every(periodMs, () => {
-      const before = answers;
-      answers = pingClient?.(caller.address);
-      silentMs = answers !== undefined && answers === before ? silentMs + periodMs : 0;
+      const before = receivedBytes;
+      receivedBytes = pingClient?.(caller.address);
+      silentMs = receivedBytes !== undefined && receivedBytes === before ? silentMs + periodMs : 0;
       if (silentMs < silentMsMax) return work.renew();
       this.end(new QuireError("DEADLINE", `the client has answered no ping for ${Math.round(silentMs)} ms; ${LEASE_REMEDY} if it may pause for so long`));
     });

@@ -24,6 +24,8 @@ export class LocalChannel implements WorkChannel, Taker {
   /** The ping that is not answered yet, or 0. */
   #ping = 0;
   #waitingPriority = -1;
+  /** Whether the present round of deliveries has had jobs for the worker. */
+  #wasServed = false;
   #isClosed = false;
 
   constructor(queues: LocalQueues, worker: WorkerIdentity, events: WorkChannelEvents) {
@@ -58,6 +60,7 @@ export class LocalChannel implements WorkChannel, Taker {
   reserve(jobs: number, bytes: number): void {
     this.#reserved += jobs;
     this.#reservedBytes += bytes;
+    if (jobs > 0) this.#wasServed = true;
     // A lease is delivered right after its reservation has ended, or not at all.
     if (jobs < 0) void Promise.resolve().then(() => this.#reservationEnded());
   }
@@ -76,7 +79,10 @@ export class LocalChannel implements WorkChannel, Taker {
   }
 
   waiting(priority: number): void {
-    if (priority === this.#waitingPriority) return;
+    // A worker without credit learns of a lower priority when it offers some. Otherwise each job would wake all busy workers twice.
+    const isNews = priority > this.#waitingPriority || (priority < this.#waitingPriority && (this.room > 0 || this.#wasServed));
+    this.#wasServed = false;
+    if (!isNews) return;
     this.#waitingPriority = priority;
     this.#report({});
   }
