@@ -19,7 +19,7 @@ test("a worker with room for one job gets the jobs of all leaders, the most urge
   Scenario.run(async (scenario, client) => {
     const [first] = (await spreadLeaders(scenario, client)) as [SimBroker];
     await (await client.topic.work(GROUP, () => {}, { strict: true })).close();
-    for (const priority of [1, 2, 3, 4, 5, 6]) await client.topic.send(priority, { partition: priority % 3, priority });
+    for (const priority of [1, 2, 3, 4, 5, 6]) await client.topic.send(priority, { partition: (priority + 2) % 3, priority });
     const worker = new StreamWorker(scenario, client, first, { maxJobs: 1 });
     await scenario.until(() => worker.verdicts.length === 6, SECOND_MS);
     assert.deepEqual(worker.values, [6, 5, 4, 3, 2, 1]);
