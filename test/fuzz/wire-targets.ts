@@ -13,6 +13,7 @@ import { decodePageToken, encodePageToken } from "../../src/protocols/grpc/page-
 import { jobToken, parseJobToken } from "../../src/protocols/grpc/queues/job-token.js";
 import { readBatch, readStatus, writeBatch, writeStatusFields } from "../../src/wire/codecs/batch-codec.js";
 import { fetchRequestCodec, fetchResponseCodec } from "../../src/wire/codecs/fetch-codec.js";
+import { FollowedRecordsEncoder } from "../../src/wire/codecs/follow-codec.js";
 import { produceRequestCodec, produceResponseCodec } from "../../src/wire/codecs/produce-codec.js";
 import { RecordsCursor, RecordsEncoder } from "../../src/wire/codecs/records-codec.js";
 import { subscribeRequestCodec, subscribeResponseCodec } from "../../src/wire/codecs/subscribe-codec.js";
@@ -144,6 +145,16 @@ export const wireTargets: readonly Target[] = [
     valid: bodies,
     // Nobody has checked the number of records that a compressed batch states.
     parse: (body) => recordCodec.layout(body, walkRecords(body)?.records ?? 1_000_000),
+    refusals: ["CORRUPT_BATCH"],
+  },
+  {
+    name: "the records of a Follow stream",
+    valid: bodies,
+    parse: (body) => {
+      const place = { partition: 1, baseOffset: 1, baseTimestampMs: 1, recordCount: walkRecords(body)?.records ?? 3 };
+      const records = new FollowedRecordsEncoder(body, place).advance(Number.POSITIVE_INFINITY);
+      return records?.bytes.length;
+    },
     refusals: ["CORRUPT_BATCH"],
   },
   compressed("gzip"),
