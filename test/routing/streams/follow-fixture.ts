@@ -67,13 +67,13 @@ export function startBrokers(context: TestContext, partitions = 1) {
     return replica;
   };
   const replicas = Array.from({ length: partitions }, (_, partition) => lead(2, partition));
-  const session = fakeSessionCall(clock);
-  context.after(() => session.end());
+  const { call, audited, deny, setQuota, end } = fakeSessionCall(clock);
+  context.after(() => end());
   const pass = async (ms: number): Promise<void> => {
     clock.advance(ms);
     await settle();
   };
-  return { ...session, brokers, view, routing, clock, relay, lead, pass, replicas, replica: replicas[0] as FakeReplica };
+  return { call, audited, deny, setQuota, end, brokers, view, routing, clock, relay, lead, pass, replicas, replica: replicas[0] as FakeReplica };
 }
 
 export const offsetsOf = ({ batches, fromOffset }: FollowedBatches): number[] =>
