@@ -116,7 +116,6 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
   const { reads, writes, add } = registry(server, edge, calls);
   const producerIds = new ProducerIds(edge);
   const idRate = new ProducerIdRate(edge.clock);
-  const decoded = new DecodedBatches(edge.clock);
   const startOffsets = new StartOffsets(edge);
   const wholeTransactions = new WholeTransactions(edge, producerIds);
   const feed = new MetadataFeed(edge.view, edge.clock);
@@ -127,12 +126,7 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
     Send: calls.bidi((stream) => new SendStream(edge, stream)),
     InitProducer: writes(LOOKUP_MS, (_edge, request, context) => initProducer(producerIds, idRate, request, context)),
   });
-  add(fetchService, {
-    Follow: calls.serverStream((stream, request) => new FollowStream({ edge, memory: subscribeMemory, decoded }, request, stream)),
-    Fetch: reads(FETCH_DEADLINE_MS, fetch),
-    Subscribe: calls.bidi((stream) => new SubscribeStream(edge, subscribeMemory, stream)),
-    ListOffsets: reads(LOOKUP_MS, listOffsets),
-  });
+  addFetchService(server, edge, calls, subscribeMemory);
   add(copyService, { ReadCopy: reads(FETCH_DEADLINE_MS, readCopy), WriteCopy: writes(APPEND_MS, writeCopy) });
   add(groupService, {
     Join: calls.bidi((stream) => new JoinStream(edge, startOffsets, stream)),
@@ -194,6 +188,17 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
     ListGroupStatistics: reads(LOOKUP_MS, listGroupStatistics),
     ListQueueStatistics: reads(LOOKUP_MS, listQueueStatistics),
     GetHistory: reads(LOOKUP_MS, getHistory),
+  });
+}
+
+function addFetchService(server: Pick<RpcServer, "addService">, edge: Edge, calls: CallPipeline, subscribeMemory: SubscribeMemory): void {
+  const { reads, add } = registry(server, edge, calls);
+  const decoded = new DecodedBatches(edge.clock);
+  add(fetchService, {
+    Follow: calls.serverStream((stream, request) => new FollowStream({ edge, memory: subscribeMemory, decoded }, request, stream)),
+    Fetch: reads(FETCH_DEADLINE_MS, fetch),
+    Subscribe: calls.bidi((stream) => new SubscribeStream(edge, subscribeMemory, stream)),
+    ListOffsets: reads(LOOKUP_MS, listOffsets),
   });
 }
 
