@@ -141,7 +141,9 @@ export const relayedWorkLimits = {
   waitingBytesMax: 16 * MIB,
   /** The time for which a leader that does not answer keeps room from the others. It is longer for a leader whose last jobs were slow. */
   patienceMsMin: 200,
-  patienceMsMax: 2_000,
+  patienceMsMax: 10_000,
+  /** The longest time for which a slow leader yields to the others. */
+  restMsMax: 8_000,
   tickMs: 500,
   renewMsMax: 2_000,
   /** A link to a leader is opened anew after this time without an answer. A client gets at least as long. */

@@ -277,15 +277,18 @@ test("a job whose lease the new leader does not know is revoked before it is del
   assert.deepEqual([taker.events.at(-1), at(3).outcomes], ["lost 1 1", ["retry 1 0", "retry 1 1"]]);
 });
 
-test("the link to a silent leader is opened anew", async () => {
+test("the link to a silent leader is opened anew, unless that broker still answers other workers", async () => {
   const { at, pass, worker } = await start(1);
   const silent = at(2);
+  let messages = 0;
   silent.isFrozen = true;
+  Object.assign(at(3), { isFrozen: true, messagesOfBroker: () => ++messages });
+  const busy = at(3);
   worker.renew();
 
   await pass(silenceMs + tickMs);
 
-  assert.deepEqual([silent.isClosed, at(2) === silent, at(3).isClosed], [true, false, false]);
+  assert.deepEqual([silent.isClosed, at(2) === silent, busy.isClosed], [true, false, false]);
 });
 
 test("a closed worker still sends its results, opens no link that would fence its successor, and leaves no timer", async () => {

@@ -11,15 +11,20 @@ import { fromStatus } from "../../../wire/status.js";
 const SETTLEMENTS_PER_MESSAGE = 100;
 
 /** Carries the channels of workers as Work streams to the peer addresses of other brokers. */
-export const grpcWorkChannels =
-  (streams: BrokerStreams<BrokerInfo>): OpenWorkChannel =>
-  (to, worker, events) => {
+export function grpcWorkChannels(streams: BrokerStreams<BrokerInfo>): OpenWorkChannel {
+  const messagesByBroker = new Map<number, number>();
+  return (to, worker, events) => {
+    const messagesOfBroker = (): number => messagesByBroker.get(to.nodeId) ?? 0;
     const stream = streams.open(to, queueService.Work, {
-      receive: (response) => events.receive(reportOf(response)),
+      receive(response) {
+        messagesByBroker.set(to.nodeId, messagesOfBroker() + 1);
+        events.receive(reportOf(response));
+      },
       ended: (error) => events.ended(error ?? new QuireError("SHUTTING_DOWN", `broker ${to.nodeId} has ended the work stream`)),
     });
     let open: WorkerIdentity | undefined = worker;
     return {
+      messagesOfBroker,
       send({ creditTotal, settlements, ping }) {
         const part = (from: number): Init<SettlementMessage>[] => settlements.slice(from, from + SETTLEMENTS_PER_MESSAGE).map(settlementMessage);
         stream.send({ open, creditTotal, settlements: part(0), ping });
@@ -29,6 +34,7 @@ export const grpcWorkChannels =
       close: () => stream.cancel(),
     };
   };
+}
 
 const settlementMessage = (settlement: NumberedSettlement): Init<SettlementMessage> => ({ ...settlement, outcome: OUTCOMES.indexOf(settlement.outcome) });
 

@@ -36,6 +36,8 @@ export interface WorkChannelEvents {
 }
 
 export interface WorkChannel {
+  /** Returns the number of messages that all channels to the same broker have received. Absent if a channel cannot break unnoticed. */
+  messagesOfBroker?(): number;
   /** The first order attaches the worker. Events may be called before this method returns. */
   send(order: WorkOrder): void;
   /** The worker keeps its leases until they end. */

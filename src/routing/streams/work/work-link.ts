@@ -16,7 +16,7 @@ export interface WorkLinkParts {
 
 /** A ping is the monotonic time in microseconds, so that two in one millisecond differ. */
 const PINGS_PER_MS = 1_000;
-/** A slow leader yields to the others for this many times its delay. The worker then waits for it a fifth of the time at most. */
+/** A slow leader yields to the others for this many times its delay, so that the worker waits for it about a fifth of the time. */
 const REST_FACTOR = 4;
 
 /** One channel of a worker to a leader, with the credit that this leader has. It is not opened again after it has ended. */
@@ -42,6 +42,7 @@ export class WorkLink {
   #ping = 0;
   #pong = 0;
   #pongs = 0;
+  #messagesOfBroker = 0;
   #isPingDue = true;
   /** The time since which the leader owes jobs or the answer to a recall. */
   #askedMs: number | undefined;
@@ -104,7 +105,10 @@ export class WorkLink {
 
   tick(): void {
     this.ticks += 1;
-    if (this.#pong < this.#ping) this.silentTicks += 1;
+    // An overloaded broker answers late. Opening thousands of links anew would only add to its load.
+    const messages = this.#channel.messagesOfBroker?.() ?? 0;
+    this.silentTicks = this.#pong < this.#ping && messages === this.#messagesOfBroker ? this.silentTicks + 1 : 0;
+    this.#messagesOfBroker = messages;
   }
 
   /** Sends the settlements, the credit if it has changed, and a ping if one is due. */
@@ -146,11 +150,11 @@ export class WorkLink {
 
   /** With a fixed patience, the jobs of a slow leader would always arrive after their room has gone to the others. */
   #served(nowMs: number): void {
-    const { patienceMsMin, patienceMsMax } = relayedWorkLimits;
+    const { patienceMsMin, patienceMsMax, restMsMax } = relayedWorkLimits;
     this.servedMs = nowMs;
     if (this.#askedMs === undefined) return;
-    const delayMs = Math.min(nowMs - this.#askedMs, patienceMsMax);
+    const delayMs = nowMs - this.#askedMs;
     this.#patienceMs = Math.min(Math.max(2 * delayMs, patienceMsMin), patienceMsMax);
-    if (delayMs > patienceMsMin) this.#restUntilMs = nowMs + REST_FACTOR * delayMs;
+    if (delayMs > patienceMsMin) this.#restUntilMs = nowMs + Math.min(REST_FACTOR * delayMs, restMsMax);
   }
 }
