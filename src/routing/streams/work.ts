@@ -9,11 +9,11 @@ import type { LeaseDelivery, LeasedOffsets, Outcome, Settlement, Taker, Verdict 
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import type { CallOutflow, SessionCall } from "../../security/session-call.js";
 import { checkRelayLevel } from "./relay-level.js";
-import type { WorkReport } from "./work/work-channel.js";
 import { HeldJobs } from "./work/held-jobs.js";
+import { type Answer, Settlements } from "./work/settlements.js";
+import type { WorkReport } from "./work/work-channel.js";
 import type { WorkLink } from "./work/work-link.js";
 import { WorkLinks, type WorkRouting } from "./work/work-links.js";
-import { type Answer, Settlements } from "./work/settlements.js";
 
 /** A worker as its protocol presents it. It never gets more jobs than its `room`. `end` is called at most once, and nothing is called after it or after `close`. */
 export interface WorkTaker extends Pick<Taker, "workerId" | "description" | "leaseMs" | "room" | "deliver" | "revoke" | "end"> {

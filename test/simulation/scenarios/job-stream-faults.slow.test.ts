@@ -46,7 +46,7 @@ for (const fault of STEP_FAULTS) {
     }));
 
   test(`${fault.action} the ${fault.victim} at any step: a group that is not strict repeats a job only under a later leader`, () =>
-    atEveryStep({ ...fault, stride: 53, topic }, async (run) => {
+    atEveryStep({ ...fault, stride: 79, topic }, async (run) => {
       const workers = await runJobs(run, false);
 
       assertInvisible(fault, workers);

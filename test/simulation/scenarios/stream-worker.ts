@@ -14,8 +14,8 @@ export interface StreamWorkerOptions {
   readonly leaseMs?: number;
   /** A worker with an id returns through the next broker when its stream fails, and keeps its jobs. */
   readonly workerId?: string;
-  /** Runs a job, and returns its result. Default: done at once. */
-  readonly run?: (value: number) => Promise<Init<JobResult> | void>;
+  /** Runs a job, which is then done. */
+  readonly run?: (value: number) => Promise<void>;
 }
 
 export interface JobRun {
@@ -96,7 +96,8 @@ export class StreamWorker {
     this.runs.push(run);
     this.#held.set(job.token, undefined);
     this.runningMax = Math.max(this.runningMax, this.runs.filter(({ endMs }) => endMs === undefined).length);
-    const result = { ...(await this.#options.run?.(run.value)), token: job.token };
+    await this.#options.run?.(run.value);
+    const result = { token: job.token };
     run.endMs = this.#scenario.world.nowMs;
     this.#held.set(job.token, result);
     this.send({ results: [result] });

@@ -6,10 +6,10 @@ import { retryDelayMs } from "../../../base/retry.js";
 import type { LeaseDelivery } from "../../../broker/queues/queues-port.js";
 import { otherBroker } from "../../remote-broker.js";
 import type { Routing } from "../../routing.js";
+import { divideRoom } from "./divide-room.js";
+import { LocalChannel } from "./local-channel.js";
 import type { WorkChannel, WorkChannelEvents, WorkerIdentity, WorkReport } from "./work-channel.js";
 import { WorkLink } from "./work-link.js";
-import { LocalChannel } from "./local-channel.js";
-import { divideRoom } from "./divide-room.js";
 
 export type WorkRouting = Pick<Routing, "view" | "queues" | "clock" | "random" | "openWorkChannel">;
 
