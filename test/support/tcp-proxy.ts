@@ -8,6 +8,8 @@ export class TcpProxy {
   #frozen = false;
   #refusing = false;
   #isLosingAnswers = false;
+  #isHoldingAnswers = false;
+  #cut: { bytesLeft: number; readonly reached: () => void } | undefined;
 
   private constructor(targetPort: number) {
     this.#targetPort = targetPort;
@@ -57,8 +59,23 @@ export class TcpProxy {
     this.#isLosingAnswers = true;
   }
 
+  /** Stops reading from the server and passes the bytes from the client, as if the client never read, until `restore`. */
+  holdAnswers(): void {
+    this.#isHoldingAnswers = true;
+    for (const [, server] of this.#pairs) server.pause();
+  }
+
+  /** Passes this many further bytes from the client, and discards the rest, until `restore`. Resolves when they have passed. */
+  passOnly(bytes: number): Promise<void> {
+    return new Promise((reached) => {
+      this.#cut = { bytesLeft: bytes, reached };
+    });
+  }
+
   /** Ends all faults. */
   restore(): void {
+    this.#isHoldingAnswers = false;
+    this.#cut = undefined;
     this.#isLosingAnswers = false;
     this.#frozen = false;
     this.#refusing = false;
@@ -68,6 +85,15 @@ export class TcpProxy {
   async close(): Promise<void> {
     this.kill();
     await new Promise((resolve) => this.#server.close(resolve));
+  }
+
+  #beforeCut(bytes: Buffer): Buffer {
+    const cut = this.#cut;
+    if (cut === undefined) return bytes;
+    const passed = bytes.subarray(0, cut.bytesLeft);
+    cut.bytesLeft -= passed.length;
+    if (cut.bytesLeft === 0) cut.reached();
+    return passed;
   }
 
   #accept(client: net.Socket): void {
@@ -87,10 +113,10 @@ export class TcpProxy {
       from.setNoDelay(true);
       from.on("data", (bytes: Buffer) => {
         if (from === server && this.#isLosingAnswers) return;
-        if (!to.write(bytes)) from.pause();
+        if (!to.write(from === client ? this.#beforeCut(bytes) : bytes)) from.pause();
       });
       to.on("drain", () => {
-        if (!this.#frozen) from.resume();
+        if (!this.#frozen && !(from === server && this.#isHoldingAnswers)) from.resume();
       });
       from.on("error", end);
       from.on("close", end);

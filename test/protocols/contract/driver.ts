@@ -1,0 +1,54 @@
+/** What the contract suite needs from a protocol. A driver is a minimal client: it neither retries a refusal nor connects again. */
+import type { ProtocolName } from "../../../src/config/listeners.js";
+
+export interface Driver {
+  readonly name: string;
+  /** Selects the port of the broker. */
+  readonly protocol: ProtocolName | "grpc";
+  /** If false, the suite connects to a broker that does not lead the topic. */
+  readonly needsLeader: boolean;
+  /** Opens one connection with TLS. Wrong credentials may be refused here, or by the first request. */
+  connect(options: ConnectOptions): Promise<Client>;
+}
+
+export type Credentials = { readonly token: string } | { readonly user: string; readonly password: string };
+
+export interface ConnectOptions {
+  readonly address: string;
+  /** The certificate of the authority. */
+  readonly ca: Buffer;
+  readonly credentials: Credentials | undefined;
+  /** It has one partition. A protocol that needs a group or a queue gives it this name too. */
+  readonly topic: string;
+}
+
+/** Every promise rejects with a `Refusal`, unless the broker has broken the protocol. */
+export interface Client {
+  /** Writes one record, and resolves when the broker has confirmed it. */
+  write(value: string): Promise<void>;
+  /** Resolves when the broker has accepted a subscription. The topic is empty until then. */
+  subscribe(): Promise<Subscription>;
+  /**
+   * Like `subscribe`, but allows the broker to send this many records without a further message from the client. A protocol with credit grants enough of it.
+   * A protocol that polls sends this many requests for the first record.
+   */
+  subscribeGreedily(records: number): Promise<Subscription>;
+  close(): void;
+}
+
+export interface Subscription {
+  /** Waits for the value of the next record. */
+  next(): Promise<string>;
+}
+
+/** `closed` means that the connection has ended without an answer. */
+export type RefusalKind = "unauthenticated" | "denied" | "too-large" | "unavailable" | "closed";
+
+export class Refusal extends Error {
+  readonly kind: RefusalKind;
+
+  constructor(kind: RefusalKind, message: string) {
+    super(`${kind}: ${message}`);
+    this.kind = kind;
+  }
+}

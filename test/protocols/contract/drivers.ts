@@ -1,0 +1,5 @@
+import type { Driver } from "./driver.js";
+import { grpcAnyBrokerDriver, grpcCallsDriver, grpcLeaderDriver } from "./grpc-drivers.js";
+import { kafkaDriver } from "./kafka-driver.js";
+
+export const drivers: readonly Driver[] = [grpcCallsDriver, grpcLeaderDriver, grpcAnyBrokerDriver, kafkaDriver];
