@@ -42,6 +42,7 @@ const STREAM_ID_MAX = 2 ** 31 - 2 ** 24;
 export class GrpcServer extends Server implements RpcServer {
   readonly #sessions = new OpenSessions();
   readonly #guard: ServerGuard;
+  readonly #sockets = new Set<Socket>();
   #connections = 0;
   #accepted: ((connection: ServerConnection) => void) | undefined;
 
@@ -61,6 +62,8 @@ export class GrpcServer extends Server implements RpcServer {
       let socket: Socket;
       server.prependListener("connection", (arrived: Socket) => {
         socket = arrived;
+        this.#sockets.add(arrived);
+        arrived.once("close", () => this.#sockets.delete(arrived));
       });
       server.on("session", (session: http2.ServerHttp2Session) => {
         this.#sessions.add(session);
@@ -126,6 +129,8 @@ export class GrpcServer extends Server implements RpcServer {
   override forceShutdown(): void {
     this.#guard.close();
     super.forceShutdown();
+    // Node only ends the socket of a session, and then waits without a limit for a client that does not read or close its side.
+    for (const socket of this.#sockets) socket.destroy();
   }
 }
 

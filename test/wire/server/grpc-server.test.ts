@@ -4,8 +4,9 @@ import net from "node:net";
 import { test } from "node:test";
 import { Client, credentials, type ServerWritableStream } from "@grpc/grpc-js";
 import { limits } from "../../../src/base/limits.js";
+import { systemClock } from "../../../src/base/system-ports.js";
 import { peerServerOptions } from "../../../src/wire/channel-options.js";
-import { GrpcServer } from "../../../src/wire/server/grpc-server.js";
+import { GrpcServer, stopServer } from "../../../src/wire/server/grpc-server.js";
 import { listen, until } from "../../links/peer-harness.js";
 
 test("the server grants its wide receive window to streams and to the connection", async () => {
@@ -33,6 +34,18 @@ test("a connection is closed if it is silent before its HTTP/2 settings", async 
     return socket;
   });
   await until(() => silent.every((socket) => socket.closed), "the silent connections are closed");
+});
+
+test("a stop does not wait for a client that never closes its side", async (t) => {
+  const server = new GrpcServer(peerServerOptions);
+  const socket = net.connect({ port: await listen(server, 0), host: "127.0.0.1", allowHalfOpen: true }).on("error", () => {});
+  t.after(() => socket.destroy());
+  await until(() => server.connections === 1, "the server has accepted the connection");
+  let hasStopped = false;
+  void stopServer(server, systemClock, 0).then(() => {
+    hasStopped = true;
+  });
+  await until(() => hasStopped, "the server stops");
 });
 
 test("a connection that has sent its HTTP/2 settings may be silent", async (t) => {
