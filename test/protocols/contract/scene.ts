@@ -108,7 +108,12 @@ export class Scene implements AsyncDisposable {
 
   #rulesOf(user: string, operations: readonly ("describe" | "write" | "read")[]) {
     return operations.flatMap((operation) =>
-      (operation === "read" ? (["topic", "group"] as const) : (["topic"] as const)).map((resource) => ({ principal: `user:${user}`, operation, resource, name: this.topic })),
+      (operation === "read" ? (["topic", "group"] as const) : (["topic"] as const)).map((resource) => ({
+        principal: `user:${user}`,
+        operation,
+        resource,
+        name: this.topic,
+      })),
     );
   }
 
@@ -116,7 +121,10 @@ export class Scene implements AsyncDisposable {
     const { security } = this.cluster.admin;
     const name = newName("user");
     await security.createUser(name);
-    const [{ id, secret }] = await Promise.all([security.createToken({ user: name }), security.changeRules({ add: this.#rulesOf(name, ["describe", "write", "read"]) })]);
+    const [{ id, secret }] = await Promise.all([
+      security.createToken({ user: name }),
+      security.changeRules({ add: this.#rulesOf(name, ["describe", "write", "read"]) }),
+    ]);
     return { name, tokenId: id, credentials: { token: secret } };
   }
 
