@@ -43,9 +43,15 @@ export class ContractCluster implements AsyncDisposable {
       ],
       flagsOf: (id) => ["--tls-cert-file", broker(id).certFile, "--tls-key-file", broker(id).keyFile, "--audit-file", join(folder, `audit-${id}.log`)],
     });
-    const admin = await brokers.connect({ tls: { caFile, ...user("admin") }, connectTimeoutMs: WAIT_MS_MAX });
-    await untilComplete(admin, { brokers: NODE_IDS.length, timeoutMs: WAIT_MS_MAX });
-    return new ContractCluster({ brokers, admin, ca: readFileSync(caFile), folder });
+    try {
+      const admin = await brokers.connect({ tls: { caFile, ...user("admin") }, connectTimeoutMs: WAIT_MS_MAX });
+      await untilComplete(admin, { brokers: NODE_IDS.length, timeoutMs: WAIT_MS_MAX });
+      return new ContractCluster({ brokers, admin, ca: readFileSync(caFile), folder });
+    } catch (thrown) {
+      await brokers[Symbol.asyncDispose]();
+      rmSync(folder, { recursive: true, force: true });
+      throw thrown;
+    }
   }
 
   /** Returns the address that the broker announces for a protocol. */

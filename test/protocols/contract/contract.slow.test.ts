@@ -23,7 +23,7 @@ let cluster: ContractCluster;
 before(async () => {
   cluster = await ContractCluster.start();
 });
-after(() => cluster[Symbol.asyncDispose]());
+after(() => cluster?.[Symbol.asyncDispose]());
 
 function claim(text: string, check: (scene: Scene, driver: Driver) => Promise<void>, options: Parameters<typeof Scene.create>[2] = {}): void {
   for (const driver of drivers) {
