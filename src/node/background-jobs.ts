@@ -1,5 +1,5 @@
-import { hasListeners } from "../base/cluster/listener-addresses.js";
 import { countdown, ownCall } from "../base/call-context.js";
+import { hasListeners } from "../base/cluster/listener-addresses.js";
 import { METADATA_REPLICA_SET, type NodeId } from "../base/ids.js";
 import { Compactor } from "../broker/compaction/compactor.js";
 import type { LocalDataPlane } from "../broker/data-plane.js";

@@ -62,6 +62,15 @@ test("each broker names all brokers with their advertised Kafka addresses, as do
   assert.match(stdout, new RegExp(`KAFKA.*${cluster.address(2)}.*${ADVERTISED}`, "s"));
 });
 
+test("the description of the cluster and its statistics, which the console shows, name the listeners of each broker", async () => {
+  const expected = [cluster.address(1), cluster.address(2), ADVERTISED].map((kafka) => ({ kafka }));
+  for (const { brokers } of [await cluster.quire.cluster(), await cluster.quire.statistics().cluster()])
+    assert.deepEqual(
+      brokers.map(({ listeners }) => listeners),
+      expected,
+    );
+});
+
 test("a broker's configuration names its advertised address", async () => {
   const resources = [{ resourceType: 4, resourceName: "3", configurationKeys: ["advertised.listeners"] }];
   const { results } = await (await cluster.connect(3)).send(DescribeConfigsClient, 4, { resources });

@@ -1,6 +1,7 @@
 /** gRPC has three ways to write and read, which apply permissions, quotas and limits at different places. */
-import type { RecordBatch } from "../../../src/wire/messages/messages.js";
+
 import { RecordsCursor } from "../../../src/wire/codecs/records-codec.js";
+import type { RecordBatch } from "../../../src/wire/messages/messages.js";
 import { fetchService, produceService } from "../../../src/wire/services.js";
 import { batchOf } from "../../support/batches.js";
 import { WAIT_MS_MAX } from "../../support/until.js";
