@@ -1,4 +1,5 @@
 /** Reads topics continuously through any broker, for any protocol. The README of `follow/` has the design. */
+import { checkTopicName } from "../../base/names.js";
 import { metadataBehind, partitionNotFound, topicNotFound } from "../../base/refusals.js";
 import type { Position } from "../../broker/data-plane-port.js";
 import type { ClusterView, TopicInfo, TopicPartition } from "../../cluster/view.js";
@@ -26,11 +27,13 @@ export function follow(routing: Routing, at: FollowTarget, from: Position, call:
 /**
  * Follows many partitions of a topic, which take turns. The reader ends with the call, when the permission is withdrawn, and when the topic is deleted.
  *
- * @throws QuireError PERMISSION_DENIED, FEATURE_LEVEL_UNSUPPORTED, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, NOT_READY
+ * @throws QuireError INVALID_NAME, PERMISSION_DENIED, FEATURE_LEVEL_UNSUPPORTED, TOPIC_NOT_FOUND, PARTITION_NOT_FOUND, NOT_READY
  */
 export async function followTopic(routing: Routing, selection: TopicSelection, call: SessionCall): Promise<TopicReader> {
   const { view, topicLookup } = routing;
   const needed = toRead(selection.topic);
+  // The view also has the internal topics, whose names this check refuses.
+  checkTopicName(selection.topic);
   checkRelayLevel(view);
   await call.require(needed);
   // The lookup remembers the controller's answer for each context, and a call may last for days.

@@ -100,6 +100,12 @@ test("a reader that retention overtakes fails instead of skipping records", asyn
   assert.deepEqual([seen.offsets, seen.reason], [[], "OFFSET_OUT_OF_RANGE"]);
 });
 
+test("an internal topic cannot be followed", async (context) => {
+  const { routing, call, view } = startBrokers(context);
+  view.addTopic("$internal");
+  await assert.rejects(followTopic(routing, { topic: "$internal", from: EARLIEST }, call), { reason: "INVALID_NAME" });
+});
+
 test("a reader needs the permission to read, and ends when it is withdrawn", async (context) => {
   const { routing, call, replica, deny, audited } = startBrokers(context);
   const seen = collect(follow(routing, ORDERS, EARLIEST, call));
