@@ -1,4 +1,4 @@
-import { BROKER_OWNER } from "../base/access/producer-owner.js";
+import { WRITER_OWNER } from "../base/access/producer-owner.js";
 import type { Clock, ClusterTime, Random } from "../base/ports.js";
 import type { DataPlane } from "../broker/data-plane-port.js";
 import type { GroupCoordinator } from "../broker/groups/group-coordinator.js";
@@ -88,7 +88,7 @@ export function createRouting(
     forwarder,
     openWorkChannel,
     forwardedBytes: new InflightBytes(forwardedBytesMax, clock),
-    writer: new Writer({ ...writes, view, clock, dataPlane, takeProducerId: () => producerIds.take(BROKER_OWNER) }),
+    writer: new Writer({ ...writes, view, clock, dataPlane, takeProducerId: () => producerIds.take(WRITER_OWNER) }),
   };
   const producerIds = new ProducerIds(routing);
   return routing;

@@ -29,6 +29,12 @@ export const hasOtherOwner = (producerId: number, owner: string): boolean => has
 /** The owner of the brokers' own producers. No user can have this name, and therefore none can write with their ids or end their transactions. */
 export const BROKER_OWNER = ":broker";
 
+/** The owner of the producers with which brokers write the plain records of their clients. No user can have this name either. */
+export const WRITER_OWNER = ":writer";
+const WRITER_MARK = markOf(WRITER_OWNER);
+
+export const isWriterId = (producerId: number): boolean => ownerMarkOf(producerId) === WRITER_MARK;
+
 /** Returns the owner of a Kafka producer's ids. It is not a user, because every user with the permission may take over a transactional id. No user has such a name. */
 export const transactionalOwner = (transactionalId: string): string => `:transactional ${transactionalId}`;
 

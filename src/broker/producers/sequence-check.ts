@@ -1,4 +1,4 @@
-import { ownerMarkOf } from "../../base/access/producer-owner.js";
+import { isWriterId, ownerMarkOf } from "../../base/access/producer-owner.js";
 import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
@@ -41,6 +41,8 @@ export type Admission =
 const TIMES_PER_EXPIRY = 8;
 /** The maximum number of producers that one entry removes, which limits the size of the entry. */
 const FORGOTTEN_PER_ENTRY_MAX = 10_000;
+/** A full table keeps one writer id for each broker, and this share of its size more, because a restart leaves an id behind that may be newer than others. */
+const FORMER_WRITERS_SHARE = 1 / 10;
 
 /**
  * Checks the batches of idempotent producers in one partition, during one term of its leader. Each batch is compared with the applied entries and with this
@@ -153,14 +155,19 @@ export class SequenceCheck implements ModuleLeadership {
     if (isDue || expired.length > 0) this.#propose(latestMs, expired.slice(0, FORGOTTEN_PER_ENTRY_MAX));
   }
 
-  /** Makes room for a new producer: if the table is full, removes idle producers of the users who have the most. */
+  /**
+   * Makes room for a new producer: if the table is full, removes idle producers of the users who have the most. The newest ids of the brokers' writers stay,
+   * because their clients are promised that a retry writes once.
+   */
   #makeRoom(): void {
-    const { settings, time } = this.#services;
+    const { settings, time, view } = this.#services;
     const { perPartitionMax } = settings.producers;
     let newcomers = 0;
     for (const [id, { length }] of this.#pending) if (length > 0 && this.#table.get(id) === undefined) newcomers += 1;
     if (this.#table.size + newcomers - this.#leaving.size < perPartitionMax) return;
-    const idle = Array.from(this.#table.entries(), ([id]) => id).filter((id) => this.#mayLeave(id));
+    const ids = Array.from(this.#table.entries(), ([id]) => id);
+    const writers = new Set(ids.filter(isWriterId).slice(-(view.brokers().length + Math.ceil(perPartitionMax * FORMER_WRITERS_SHARE))));
+    const idle = ids.filter((id) => this.#mayLeave(id) && !writers.has(id));
     const forgotten = producersToForget(idle, perPartitionMax, ownerMarkOf).slice(0, FORGOTTEN_PER_ENTRY_MAX);
     if (forgotten.length > 0) this.#propose(time.now().latestMs, forgotten);
   }

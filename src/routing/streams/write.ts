@@ -1,7 +1,8 @@
 /** Writes records for a client of any protocol, through whichever broker the client is connected to. */
-import { type QuireError, toQuireError } from "../../base/errors.js";
+import { QuireError, toQuireError } from "../../base/errors.js";
 import { writeLimits } from "../../base/limits.js";
 import { checkTopicName } from "../../base/names.js";
+import { onAbort } from "../../base/on-abort.js";
 import { metadataNotRead, partitionNotFound, topicNotFound } from "../../base/refusals.js";
 import { compactionOf } from "../../base/topics/cleanup.js";
 import type { PartitionInfo, TopicInfo } from "../../cluster/view.js";
@@ -14,6 +15,7 @@ import type { Routing } from "../routing.js";
 import { checkRelayLevel } from "./relay-level.js";
 import { type EncodedPart, encodedPart } from "./write/shared-batch.js";
 import { type ChainLink, earlierWriteFailed, type WriteChain } from "./write/write-chain.js";
+import type { WriteQueue } from "./write/write-queue.js";
 
 export interface WriteOptions {
   /** Default: the keys choose the partitions, as in `partitionRecords`. */
@@ -43,8 +45,8 @@ interface Write {
 
 /**
  * Charges the caller's quotas, checks its permission, and writes the records once, also through changes of their leaders. Writes whose calls have the same
- * `signal`, as those of one session or stream do, reach each partition in their order. Queued records are written even if their call ends. Ask `writeBacklog`
- * after each write.
+ * `signal`, as those of one session or stream do, reach each partition in their order. Queued records are written even if their call ends, unless the
+ * queues exceed their memory then. Ask `writeBacklog` after each write.
  *
  * Resolves when all partitions have an outcome: at most `writeLimits.timeoutMs` after the records were queued, or at the call's deadline.
  *
@@ -128,16 +130,33 @@ function enqueue(write: Write): Promise<void> | undefined {
   const written: WrittenPart[] = new Array(parts.length);
   let open = parts.length;
   let release = (): void => {};
-  parts.forEach(({ partition, positions }, at) => {
-    queues[at]?.add(encoded[at] as EncodedPart, { link, timeoutMs }, (outcome) => {
+  const added = parts.map(({ partition, positions }, at) =>
+    (queues[at] as WriteQueue).add(encoded[at] as EncodedPart, { link, timeoutMs }, (outcome) => {
       written[at] = { partition, positions, outcome };
       if (--open > 0) return;
       resolve(written);
       release();
-    });
-  });
-  return isFull ? new Promise((done) => (release = done)) : undefined;
+    }),
+  );
+  if (!isFull) return undefined;
+  const answered = new Promise<void>((done) => (release = done));
+  // Waiting bounds the memory only while the session lasts. A client could otherwise leave one write behind with each of any number of streams.
+  const leave = (): void => {
+    if (writer.isOverfull) added.forEach((part, at) => queues[at]?.withdraw(part, leftBehind(topic.name)));
+  };
+  if (call.signal.aborted) leave();
+  return answered.then(onAbort(call.signal, leave));
 }
+
+const leftBehind = (topic: string): QuireError =>
+  new QuireError(
+    "THROTTLED",
+    `the call has ended while its records for ${topic} waited above produce.inflightBytesMax; they are not written, so send them again`,
+    {
+      details: { topic },
+      retryAfterMs: 100,
+    },
+  );
 
 /** Refuses everything that the leader would refuse, so that a shared batch seldom has to be split. */
 function checkedParts({ routing, records, partition }: Write, topic: TopicInfo, nowMs: number): readonly PartitionRecords[] {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { ownedId } from "../../../src/base/access/producer-owner.js";
+import { ownedId, WRITER_OWNER } from "../../../src/base/access/producer-owner.js";
 import { QuireError } from "../../../src/base/errors.js";
 import { type Offset, offset, replicaSetId } from "../../../src/base/ids.js";
 import { limits } from "../../../src/base/limits.js";
@@ -193,6 +193,27 @@ test("a full partition forgets a producer of the user who has the most, even if 
   for (const id of [ownedId(1, "ada"), ...[2, 3, 4].map((number) => ownedId(number, "eve"))]) partition.write(header(id, 0, 0));
   partition.begin(header(ownedId(5, "eve"), 0, 0));
   assert.deepEqual(partition.applyEntries(), [ownedId(2, "eve")]);
+});
+
+test("a full partition still recognises the repeated first batch of a broker's writer", () => {
+  const partition = new Partition(4);
+  const batch = header(ownedId(1, WRITER_OWNER), 0, 0);
+  partition.write(batch);
+  for (let user = 2; user < 12; user++) {
+    partition.write(header(ownedId(user, `user ${user}`), 0, 0));
+    partition.applyEntries();
+  }
+  assert.deepEqual([partition.leading.admit(batch).kind, partition.table.size], ["written", 4]);
+});
+
+test("the former ids of the brokers' writers do not displace the producers of users", () => {
+  const partition = new Partition(20);
+  partition.write(header(ownedId(1, "ada"), 0, 0));
+  for (let number = 2; number < 50; number++) {
+    partition.write(header(ownedId(number, WRITER_OWNER), 0, 0));
+    partition.applyEntries();
+  }
+  assert.deepEqual([partition.table.get(ownedId(1, "ada"))?.epoch, partition.table.size], [0, 20]);
 });
 
 interface Step {

@@ -134,7 +134,6 @@ for (const arrives of ["before", "after"] as const) {
     assert.deepEqual([await old, await waiting], ["WRITE_OUTCOME_UNKNOWN", "QUORUM_UNAVAILABLE"]);
 
     if (arrives === "before") await arrive(attempt);
-    // The queue is freed meanwhile, and must still begin above its old epoch.
     else await advance(2 * writeLimits.idleMs);
     void send("new");
     await deliver();
@@ -200,6 +199,48 @@ test("a producer that has used up its epochs takes a new id", async (context) =>
   for (const partition of [0, 1]) void send("a", { partition });
   await deliver();
   assert.deepEqual([stored(0), stored(1), producer.ids], [["a"], ["a"], 2]);
+});
+
+for (const why of ["its epochs for new queues are used up", "another partition has fenced it"] as const) {
+  test(`a batch that was given up is fenced with its own producer id, although ${why}`, async (context) => {
+    const { send, next, arrive, advance, deliver, producer, stored } = writeFixture(context);
+    if (why === "its epochs for new queues are used up") producer.epochs = 2;
+    const old = send("old");
+    const late = await next();
+    await advance(OVERDUE_MS);
+    assert.equal(await old, "WRITE_OUTCOME_UNKNOWN");
+    for (let period = 0; period < 3; period++) await advance(writeLimits.idleMs);
+    void send("other", { partition: 1 });
+    if (why === "another partition has fenced it") (await next()).answer(new QuireError("PRODUCER_FENCED", "a client has used the id"));
+    await deliver();
+    assert.deepEqual([stored(1), producer.ids], [["other"], 2]);
+
+    void send("new");
+    await deliver();
+    await arrive(late);
+    assert.deepEqual(stored(), ["new"]);
+  });
+}
+
+test("a queue leaves the id of a batch that it has given up when its own partition fences that id", async (context) => {
+  const { send, next, arrive, advance, deliver, stored } = writeFixture(context);
+  void send("old");
+  const late = await next();
+  await advance(OVERDUE_MS);
+  await arrive({ ...late, request: { ...late.request, batch: { ...late.request.batch, producerEpoch: limits.sequenceMax } } });
+  const result = send("new");
+  await deliver();
+  assert.deepEqual([await result, stored()], [1, ["old", "new"]]);
+});
+
+test("a queue that was freed begins above its former epoch", async (context) => {
+  const { send, advance, deliver, stored } = writeFixture(context);
+  for (const value of ["a", "b"]) {
+    void send(value);
+    await deliver();
+    for (let period = 0; period < 3; period++) await advance(writeLimits.idleMs);
+  }
+  assert.deepEqual(stored(), ["a", "b"]);
 });
 
 test("records that wait for a deleted topic are not written to its successor", async (context) => {
@@ -328,6 +369,36 @@ test("a partition without a leader takes a bounded share of the memory, holds ba
   await deliver();
   await advance(0);
   assert.deepEqual([writeBacklog(routing, session.call), writer.bytes], [undefined, 0]);
+});
+
+for (const ends of ["before", "after"] as const) {
+  test(`calls that end ${ends} their records enter a full queue do not pile them up beyond the memory`, async (context) => {
+    const bytesMax = 1_024 * KIB;
+    const { send, deliver, view, writer, clock, stored } = writeFixture(context, { bytesMax });
+    view.setLeader(FIRST, 0, 0);
+    const results = Array.from({ length: 100 }, () => {
+      const { call, end } = fakeSessionCall(clock);
+      if (ends === "before") end();
+      const result = send("x".repeat(50 * KIB), { call });
+      end();
+      return result;
+    });
+    assert.ok(writer.bytes > bytesMax / 2 && writer.bytes <= bytesMax, `${writer.bytes} bytes are queued`);
+
+    view.setLeader(FIRST, 2, 4);
+    await deliver();
+    const written = stored().map((_, at) => at);
+    assert.deepEqual(await Promise.all(results), [...written, ...new Array(100 - written.length).fill("THROTTLED")]);
+  });
+}
+
+test("records that are sent keep their outcome when their call ends while the memory is full", async (context) => {
+  const { send, next, arrive, session } = writeFixture(context, { bytesMax: 0 });
+  const result = send("a");
+  const attempt = await next();
+  session.end();
+  attempt.answer(await arrive(attempt));
+  assert.equal(await result, 0);
 });
 
 test("a session that ignores its backlog is refused at a limit", async (context) => {

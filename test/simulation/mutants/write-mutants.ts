@@ -20,7 +20,7 @@ export const writeMutants: readonly Mutant[] = [
   inSlowScenario(
     "a restarted broker has its former producer id",
     "routing/routing.js",
-    "producerIds.take(BROKER_OWNER)",
+    "producerIds.take(WRITER_OWNER)",
     "({ producerId: 1, epoch: 0, epochs: 99 })",
   ),
   inSlowScenario("an unknown outcome is reported as not written", QUEUE, "part.isSent ? this.#unknown() : ", ""),
@@ -36,7 +36,11 @@ export const writeMutants: readonly Mutant[] = [
     "this.#settle(part, unknown);\n        this.#epoch = undefined;",
     "this.#settle(part, unknown);",
   ),
-  inUnit("a new queue begins with the first epoch", "routing/streams/write/write-producer.js", "this.#usedEpochs++", "0"),
+  inUnit("a new queue begins with the first epoch", "routing/streams/write/write-producer.js", "identity.usedEpochs++", "0"),
+  inUnit("a new id follows an unknown outcome", QUEUE, "producer.newEpoch(this.#unfenced)", "producer.newEpoch()"),
+  inUnit("a queue with an unfenced batch is freed", "routing/streams/write/writer.js", "queue.mayBeFreed", "queue.isEmpty"),
+  inUnit("ended calls leave any number of records behind", WRITE, "writer.isOverfull", "false"),
+  inUnit("an ended call withdraws records that are sent", QUEUE, "if (!part.isSent)", "if (true)"),
   inUnit("a replaced leader has certainly not written its batch", QUEUE, "this.#batch.isInDoubt = true;", ""),
   inUnit("the answer to an abandoned attempt counts", QUEUE, "this.#attempt !== attempt", "false"),
   inUnit("a second batch is sent while one is in flight", QUEUE, "this.#attempt === undefined)\n", "(this.#attempt = undefined) === undefined)\n"),
@@ -51,5 +55,5 @@ export const writeMutants: readonly Mutant[] = [
   inUnit("a full queue does not hold back its writers", WRITE, "queues.some((queue) => queue.isFull)", "false"),
   inUnit("one stalled partition may take all memory", QUEUE, " * FREE_SHARE", ""),
   inUnit("other producers take all freed memory of the leader", QUEUE, "dataPlane.inflightBytes >= dataPlane.inflightBytesMax", "false"),
-  inUnit("idle queues are kept", "routing/streams/write/writer.js", "queue.isEmpty && !queue.wasUsed", "false"),
+  inUnit("idle queues are kept", "routing/streams/write/writer.js", "queue.mayBeFreed && !queue.wasUsed", "false"),
 ];

@@ -1,24 +1,28 @@
 import { type QuireError, toQuireError } from "../../../base/errors.js";
 import type { ProducerInfo } from "../../../cluster/view.js";
 
+interface Identity extends ProducerInfo {
+  usedEpochs: number;
+}
+
 /** The sequences of one epoch in one partition. */
 export interface ProducerEpoch {
-  readonly producerId: number;
+  readonly identity: Identity;
   readonly epoch: number;
   nextSequence: number;
 }
 
 /**
- * The idempotent producer of this broker. All partitions draw their epochs from one counter, so a new epoch is above every earlier one of its partition, and
- * fences a late batch of those. No state of a partition need therefore outlive its queue. A restarted broker gets a new id.
+ * The idempotent producer of this broker. All partitions draw the epochs of an id from one counter, so a new epoch is above every earlier one of its
+ * partition, and fences a late batch of those. Another id fences nothing, so half of the epochs of each id are reserved for fencing. A restarted broker gets a
+ * new id, because its former sessions write nothing more.
  */
 export class WriteProducer {
   /** Why the last request for an id has failed. */
   failure: QuireError | undefined;
   readonly #takeId: () => Promise<ProducerInfo>;
   readonly #onId: () => void;
-  #identity: ProducerInfo | undefined;
-  #usedEpochs = 0;
+  #identity: Identity | undefined;
   #isAsking = false;
 
   constructor(takeId: () => Promise<ProducerInfo>, onId: () => void) {
@@ -26,12 +30,15 @@ export class WriteProducer {
     this.#onId = onId;
   }
 
-  /** Returns undefined while the producer has no id with unused epochs, and asks for one. */
-  newEpoch(): ProducerEpoch | undefined {
+  /**
+   * Returns undefined while the producer has no id with unused epochs, and asks for one.
+   *
+   * @param unfenced the epoch of a batch that may still reach the partition. The new epoch has the same id, even if the producer has left that id.
+   */
+  newEpoch(unfenced: ProducerEpoch | undefined): ProducerEpoch | undefined {
+    if (unfenced !== undefined && unfenced.identity.usedEpochs < unfenced.identity.epochs) return nextEpochOf(unfenced.identity);
     const identity = this.#identity;
-    if (identity !== undefined && this.#usedEpochs < identity.epochs) {
-      return { producerId: identity.producerId, epoch: identity.epoch + this.#usedEpochs++, nextSequence: 0 };
-    }
+    if (identity !== undefined && identity.usedEpochs < identity.epochs / 2) return nextEpochOf(identity);
     if (!this.#isAsking) void this.#ask();
     return undefined;
   }
@@ -44,8 +51,7 @@ export class WriteProducer {
   async #ask(): Promise<void> {
     this.#isAsking = true;
     try {
-      this.#identity = await this.#takeId();
-      this.#usedEpochs = 0;
+      this.#identity = { ...(await this.#takeId()), usedEpochs: 0 };
       this.failure = undefined;
       this.#onId();
     } catch (thrown) {
@@ -54,3 +60,5 @@ export class WriteProducer {
     this.#isAsking = false;
   }
 }
+
+const nextEpochOf = (identity: Identity): ProducerEpoch => ({ identity, epoch: identity.epoch + identity.usedEpochs++, nextSequence: 0 });

@@ -61,8 +61,8 @@ const PAUSE_MS_MAX = 320;
 /**
  * The records that the connections of a broker write to one partition. One batch is in flight, and the parts that arrive meanwhile form the next one.
  *
- * A batch in doubt is repeated unchanged until a leader confirms it. If it is given up, the next batch has a higher epoch. The old one is then stored before
- * that batch or never.
+ * A batch in doubt is repeated unchanged until a leader confirms it. If it is given up, the next batch has a higher epoch of the same id. The old one is
+ * then stored before that batch or never.
  */
 export class WriteQueue {
   /** Set by `add`, and cleared by the search for idle queues. */
@@ -77,6 +77,8 @@ export class WriteQueue {
   /** Limits the next batch while the queue looks for the part that the leader refuses. */
   #partsMax = Number.POSITIVE_INFINITY;
   #epoch: ProducerEpoch | undefined;
+  /** The epoch of the last batch that was given up, until the partition has a higher one. */
+  #unfenced: ProducerEpoch | undefined;
   #batch: Batch | undefined;
   #attempt: Attempt | undefined;
   #pause: Timer | undefined;
@@ -98,12 +100,17 @@ export class WriteQueue {
     return this.#parts.size === 0 && this.#batch === undefined;
   }
 
+  /** A new queue would not know which id fences the batch that this one has given up. */
+  get mayBeFreed(): boolean {
+    return this.isEmpty && (this.#unfenced === undefined || this.#services.view.partitionOf(this.#replicaSetId) === undefined);
+  }
+
   /** Calls `done` once, and later. */
   add(
     { batch, jobs, bytes }: EncodedPart,
     { link, timeoutMs }: { readonly link: ChainLink | undefined; readonly timeoutMs: number },
     done: Part["done"],
-  ): void {
+  ): Part {
     const expire = (): void => this.#settle(part, part.isSent ? this.#unknown() : this.#notWritten(timeoutMs));
     const part: Part = { batch, jobs, bytes, link, done, slot: undefined, isSent: false, expire };
     part.slot = this.#services.deadlines.add(part, timeoutMs);
@@ -111,6 +118,12 @@ export class WriteQueue {
     this.#count(bytes + PART_BYTES);
     this.wasUsed = true;
     if (this.#attempt === undefined) this.#services.schedule(this);
+    return part;
+  }
+
+  /** Refuses a part, unless it is sent. */
+  withdraw(part: Part, why: QuireError): void {
+    if (!part.isSent) this.#settle(part, why);
   }
 
   /** Ends a pause. Gives up waiting for a leader that has been replaced, because it may be frozen or cut off. */
@@ -151,10 +164,11 @@ export class WriteQueue {
   /** Returns undefined if no part is left, or the producer has no id yet. */
   #nextBatch(): Batch | undefined {
     const { producer, deadlines, timeoutMs } = this.#services;
-    if (this.#epoch === undefined || this.#epoch.nextSequence > limits.sequenceMax - limits.batchRecords) this.#epoch = producer.newEpoch();
+    if (this.#epoch === undefined || this.#epoch.nextSequence > limits.sequenceMax - limits.batchRecords) this.#epoch = producer.newEpoch(this.#unfenced);
     const parts = this.#epoch === undefined ? [] : this.#nextParts();
     if (this.#epoch === undefined || parts.length === 0) return undefined;
-    const { producerId, epoch: producerEpoch, nextSequence: baseSequence } = this.#epoch;
+    const { identity, epoch: producerEpoch, nextSequence: baseSequence } = this.#epoch;
+    const { producerId } = identity;
     const { batch: records, jobs } = joinParts(parts);
     const { topic, partition } = this.#at;
     const request: ProduceRequest = { topic, partition, acks: "quorum", timeoutMs, batch: { ...records, producerId, producerEpoch, baseSequence }, jobs };
@@ -200,6 +214,7 @@ export class WriteQueue {
 
   #written({ parts, request }: Batch, result: WrittenRecords): void {
     (this.#epoch as ProducerEpoch).nextSequence += request.batch.recordCount;
+    this.#unfenced = undefined;
     this.#partsMax *= 2;
     this.#pauseMs = PAUSE_MS_MIN;
     this.#lastError = undefined;
@@ -211,7 +226,12 @@ export class WriteQueue {
   #failed(batch: Batch, error: QuireError, isLocal: boolean): void {
     const { parts, isInDoubt, request } = batch;
     const verdict = verdictOn({ error, isInDoubt, isShared: parts.length > 1, isLocal });
-    if (error.reason === "PRODUCER_FENCED") this.#services.producer.retire(request.batch.producerId);
+    if (error.reason === "PRODUCER_FENCED") {
+      this.#services.producer.retire(request.batch.producerId);
+      // The partition refuses the earlier batches too, and perhaps every epoch that the id has left.
+      this.#epoch = undefined;
+      this.#unfenced = undefined;
+    }
     switch (verdict) {
       case "repeat":
         batch.isInDoubt = true;
@@ -239,6 +259,7 @@ export class WriteQueue {
   /** The batch may still reach the log. If the next one had the same sequence, the partition could take it for a repetition and drop its records. */
   #giveUp(): void {
     if (this.#batch === undefined) return;
+    this.#unfenced = this.#epoch;
     const unknown = this.#unknown();
     for (const part of this.#batch.parts) this.#settle(part, unknown);
     this.#epoch = undefined;

@@ -51,6 +51,10 @@ export class Writer {
     return this.#services.memory.bytes;
   }
 
+  get isOverfull(): boolean {
+    return this.bytes > this.#services.bytesMax;
+  }
+
   /** @throws QuireError SHUTTING_DOWN */
   queueOf(topic: string, { partition, replicaSetId }: PartitionInfo): WriteQueue {
     if (this.#isClosed) throw stopped();
@@ -106,7 +110,7 @@ export class Writer {
 
   #freeIdle(): void {
     for (const [replicaSetId, queue] of this.#queues) {
-      if (queue.isEmpty && !queue.wasUsed) this.#queues.delete(replicaSetId);
+      if (queue.mayBeFreed && !queue.wasUsed) this.#queues.delete(replicaSetId);
       queue.wasUsed = false;
     }
     if (this.#queues.size > 0) return;
