@@ -2,10 +2,17 @@ import type { handleBidiStreamingCall, handleServerStreamingCall, handleUnaryCal
 import { type CallContext, countdown } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import { ActiveCall, type CallStep } from "../../listener/grpc/active-call.js";
+import { UnsentAnswers } from "../../listener/grpc/unsent-answers.js";
 import { toServiceError } from "../../wire/status.js";
 import { answerOf, type Edge } from "./edge.js";
 import { BidiStream, ServerStream } from "./server-stream.js";
 import type { Tunnel } from "./tunnel.js";
+
+export interface PipelineOptions {
+  readonly tunnel?: Tunnel | undefined;
+  /** Default: answers are not counted. */
+  readonly unsent?: UnsentAnswers;
+}
 
 export interface UnaryOptions {
   /** The time until the deadline if the client has set none. */
@@ -28,10 +35,12 @@ export class CallPipeline {
   readonly #edge: Pick<Edge, "clock" | "logger">;
   readonly #steps: readonly CallStep[];
   readonly #tunnel: Tunnel | undefined;
+  readonly #unsent: UnsentAnswers;
   readonly #streams = new Set<{ shutdown(reason: QuireError): void }>();
   #isClosed = false;
 
-  constructor(edge: Pick<Edge, "clock" | "logger">, steps: readonly CallStep[], tunnel?: Tunnel) {
+  constructor(edge: Pick<Edge, "clock" | "logger">, steps: readonly CallStep[], { tunnel, unsent = new UnsentAnswers() }: PipelineOptions = {}) {
+    this.#unsent = unsent;
     this.#tunnel = tunnel;
     this.#edge = edge;
     this.#steps = steps;
@@ -56,17 +65,21 @@ export class CallPipeline {
         if (error !== undefined) callback(toServiceError(error));
       });
       call.on("cancelled", () => active.cancel());
-      this.#run(active, () => (this.#tunnel?.call(active) as Promise<Answer> | undefined) ?? handle(active.request as Request, active.context)).then(
-        (answer) => {
-          if (active.hasEnded) return;
-          active.answer = answer;
-          active.end();
-          callback(null, answer);
-        },
-        (thrown: unknown) => {
-          if (!active.hasEnded) active.end(answerOf(thrown, this.#edge));
-        },
-      );
+      const peer = call.getPeer();
+      const fail = (thrown: unknown): void => void (active.hasEnded || active.end(answerOf(thrown, this.#edge)));
+      const ask = (): Promise<Answer> => (this.#tunnel?.call(active) as Promise<Answer> | undefined) ?? handle(active.request as Request, active.context);
+      const reply = (answer: Answer): void => {
+        if (active.hasEnded) return;
+        // The answer to a read is dropped and made again later, so that a client that does not read costs bounded memory.
+        if (!writes && !this.#unsent.hasRoom(peer)) return void this.#untilRoom(active, peer).then(ask).then(reply, fail);
+        active.answer = answer;
+        active.end();
+        const release = this.#unsent.send(peer, () => callback(null, answer));
+        // grpc-js emits this event whenever the stream has closed, also after a success.
+        if (release !== undefined) call.once("cancelled", release);
+      };
+      // The answer to a change cannot be made again, so the change itself waits.
+      this.#run(active, () => (writes && !this.#unsent.hasRoom(peer) ? this.#untilRoom(active, peer).then(ask) : ask())).then(reply, fail);
     };
   }
 
@@ -95,6 +108,11 @@ export class CallPipeline {
     this.#streams.add(stream);
     active.onEnd(() => this.#streams.delete(stream));
     this.#run(active, async () => this.#tunnel?.open(active, stream as ServerStream<unknown>) || open(stream)).catch((thrown: unknown) => stream.fail(thrown));
+  }
+
+  /** Never resolves if the call ends first. */
+  #untilRoom(active: ActiveCall, peer: string): Promise<void> {
+    return new Promise((resolve) => active.onEnd(this.#unsent.whenRoom(peer, resolve)));
   }
 
   /** Runs the steps and then the handler. The handler starts in the same turn of the event loop, unless a step returns a promise. */

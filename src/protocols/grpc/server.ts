@@ -4,6 +4,7 @@ import type { ConnectionRegistry } from "../../listener/connections/connection-r
 import type { CallStep } from "../../listener/grpc/active-call.js";
 import { GrpcConnections } from "../../listener/grpc/grpc-connections.js";
 import { withUndecodedRequests } from "../../listener/grpc/undecoded-request.js";
+import { UnsentAnswers } from "../../listener/grpc/unsent-answers.js";
 import { EdgeMetrics } from "../../routing/edge-metrics.js";
 import type { Routing } from "../../routing/routing.js";
 import { publicServerOptions } from "../../wire/channel-options.js";
@@ -70,8 +71,9 @@ export class PublicServer {
     this.#server.onConnection((connection) => listed.accept(connection));
     const login = [...(options.login === undefined ? [] : [options.login, loggedIn]), listed.step];
     const allSteps = [countRefusedCalls(edgeMetrics), this.#limitCalls, acceptForwardedFromOldBrokers(routing.view), ...login, decodeRequest, ...steps];
-    this.#calls = new CallPipeline(this.#edge, allSteps, options.tunnel);
-    const server = withUndecodedRequests(this.#server);
+    const unsent = new UnsentAnswers();
+    this.#calls = new CallPipeline(this.#edge, allSteps, { tunnel: options.tunnel, unsent });
+    const server = unsent.measuring(withUndecodedRequests(this.#server));
     addPublicServices(server, this.#edge, this.#calls, this.#subscribeMemory);
     addOperationsService(server, this.#edge, this.#calls);
     addSecurityService(server, this.#edge, this.#calls);
