@@ -3,8 +3,9 @@
 import { delayedJobs, jobs } from "./loads/jobs.js";
 import { type JavaLoad, javaClients, javaTools, missingJava, onKafka, onQuire } from "./loads/kafka-clients.js";
 import { compaction, grow, rollingRestart, scrape } from "./loads/operations.js";
-import { catchUp, coldRead, failover, idlePartitions, overTls, replace, restart, steady } from "./loads/quire-bench.js";
+import { catchUp, coldRead, failover, idlePartitions, overTls, replace, restart, steady, throughOneAddress } from "./loads/quire-bench.js";
 import { startup, testClusters } from "./loads/startup.js";
+import { filteredRead, manyConnections, streams } from "./loads/streams.js";
 import { smallTransactions, transform } from "./loads/transactions.js";
 import { baseline } from "./peers/baseline.js";
 import { bullmqJobs, rabbitmqJobs } from "./peers/job-servers.js";
@@ -38,6 +39,15 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
       title: "5,000 records/s spread over 1,000 partitions",
       ...steady("produce", { partitions: 1_000, keys: 10_000, rate: 5_000 }, { partitions: 10, rate: 500 }),
     },
+
+    streams: { title: "Send and Follow at a broker that does not lead, 100 B records", load: streams("Follow", "follower") },
+    "streams-at-leader": { title: "Like streams, at the leader", load: streams("Follow", "leader") },
+    "job-streams": { title: "Send and StreamJobs at a broker that does not lead, 100 B jobs", load: streams("StreamJobs", "follower") },
+    "job-streams-at-leader": { title: "Like job-streams, at the leader", load: streams("StreamJobs", "leader") },
+    "many-connections": { title: "1,000 Send streams on their own connections that await each 100 B record", load: manyConnections },
+    "one-address": { title: "Like end-to-end-100, with direct: false and the address of one broker", load: throughOneAddress },
+    filter: { title: "A reader whose filter matches one record of 200 B in a hundred", load: filteredRead("broker") },
+    "filter-in-reader": { title: "Like filter, with a reader that gets all records and chooses itself", load: filteredRead("reader") },
 
     jobs: { title: "One sender and one worker, 100 B jobs", load: jobs({}), peers: { bullmq: bullmqJobs, rabbitmq: rabbitmqJobs } },
     "jobs-ordered": { title: "Like jobs, in the order of each of 10,000 keys", load: jobs({ keys: 10_000 }) },

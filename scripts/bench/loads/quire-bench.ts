@@ -101,6 +101,13 @@ export const overTls =
     };
   };
 
+/** Two thirds of the records pass through a broker that does not lead their partition. */
+export const throughOneAddress: Load = async (setup) => async () => {
+  await using cluster = await startCluster(setup);
+  const flags = { ...WARM, brokers: cluster.local.addresses[0] as string };
+  return await run({ mode: "end-to-end", flags, tiny: {}, figuresOf: steadyFigures }, setup, { QUIRE_DIRECT: "false" });
+};
+
 export const failover = quireBench({
   mode: "failover",
   flags: { rate: 20_000, duration: "6s" },
