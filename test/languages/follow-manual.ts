@@ -10,6 +10,7 @@ import { delimiter, join, resolve } from "node:path";
 import { after, before, type TestContext, test } from "node:test";
 import { holderFiles } from "../../src/cli/certs/certificate-folder.js";
 import { freePorts } from "../../src/local-cluster/free-ports.js";
+import { InProcessCluster } from "../support/in-process-cluster.js";
 import { protoRoot } from "../support/load-proto.js";
 import { withSecuredCluster } from "../support/with-secured-cluster.js";
 import { methodExamples } from "../system/method-examples.js";
@@ -43,6 +44,8 @@ before(async () => {
 });
 after(() => cluster[Symbol.asyncDispose]());
 process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
+
+const hasStubs = (language: string): boolean => existsSync(join(folder, "proto", "examples", language, "quire"));
 
 /** Returns the commands below a heading of the manual, or of another page. */
 function commandsOf(heading: string, page = join(protoRoot, "README.md")): string[] {
@@ -129,8 +132,22 @@ test("the Go example works next to Google's packages and with a broker down", { 
   await followManual(context, "Go");
 });
 
+test("Python and Go programs send, follow and work in the partitions of three brokers, of which they reach one", {
+  skip: lacks("python3") || lacks("go"),
+}, async (context) => {
+  if (!hasStubs("python") || !hasStubs("go")) return context.skip("the stubs for Python and Go were not generated");
+  const closed = await freePorts(3);
+  await using three = await InProcessCluster.start({ flagsOf: (nodeId) => ["--advertise", `127.0.0.1:${closed[nodeId - 1]}`] });
+  await three.untilComplete();
+  const followed = Array.from({ length: 10 }, (_, at) => `eu.${10 * at}`).sort();
+  for (const [at, language] of ["python", "go"].entries()) {
+    const command = commandsOf("Streams")[at]?.replace("127.0.0.1:9701", three.addresses[at] ?? "");
+    const output = await run(context, `timeout 300 ${command}`, join(folder, "proto", "examples", language));
+    assert.equal(output, `sent 100 records\nfollowed ${followed.join(" ")}\nfinished 100 jobs\n`);
+  }
+});
+
 test("a Python and a Go service work beside a TypeScript one, twice", { skip: lacks("python3") || lacks("go") }, async (context) => {
-  const hasStubs = (language: string) => existsSync(join(folder, "proto", "examples", language, "quire"));
   if (!hasStubs("python") || !hasStubs("go")) return context.skip("the stubs for Python and Go were not generated");
   cpSync("examples", join(folder, "examples"), { recursive: true });
   const [build = "", shop = ""] = commandsOf("Three languages", "examples/README.md");
@@ -164,6 +181,6 @@ test("grpcurl can call every service", { skip: lacks("grpcurl") && lacks("go") }
   }
   const isCalled = (service: string): boolean => [...commands, ...others].some((call) => call.includes(`${service}/`));
   const services = outputs[0]?.trim().split("\n") ?? [];
-  assert.deepEqual([services.length, services.filter((service) => !isCalled(service))], [13, []]);
+  assert.deepEqual([services.length, services.filter((service) => !isCalled(service))], [14, []]);
   assert.equal(JSON.parse(outputs[commands.length - 1] ?? "").batches[0].recordCount, 1);
 });
