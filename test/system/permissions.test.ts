@@ -61,7 +61,7 @@ const auditLines = () => [1, 2, 3].flatMap((nodeId) => cluster.logOf(nodeId)).fi
 const leaderOf = async (name: string): Promise<number> => (await ask("AdminService.GetTopic", { name })).topic.partitionStates[0].leaderNodeId - 1;
 
 test("there is an example for every unary method", () => {
-  const unary = [...methodTable].filter(([path, row]) => path.startsWith("/quire.v1.") && !("steps" in row) && !path.includes("/Watch"));
+  const unary = [...methodTable].filter(([path, row]) => path.startsWith("/quire.v1.") && !("steps" in row) && !/\/(Watch|Follow)/.test(path));
   assert.deepEqual(new Set(methodExamples(0).map(([method]) => method)), new Set(unary.map(([path]) => path.slice("/quire.v1.".length).replace("/", "."))));
 });
 
