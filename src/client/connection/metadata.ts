@@ -1,7 +1,6 @@
-import { RELAY_LEVEL } from "../../base/feature-level.js";
-import { relayNotEnabled } from "../../base/refusals.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
-import { topicNotFound } from "../../base/refusals.js";
+import { RELAY_LEVEL } from "../../base/feature-level.js";
+import { relayNotEnabled, topicNotFound } from "../../base/refusals.js";
 import { abortable, pause } from "../../base/waiting.js";
 import type { TopicMetadata } from "../../wire/messages/admin-messages.js";
 import type { Init, PartitionLeaderMessage } from "../../wire/messages/messages.js";
