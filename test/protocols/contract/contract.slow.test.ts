@@ -178,7 +178,7 @@ claim("half a request holds up nobody, and is discarded with its connection", as
   assert.deepEqual(await scene.stored(), ["whole", LARGE]);
 });
 
-claim("a client that never reads holds up nobody, and only a part of what it asks for waits in memory", async (scene, { queuesAllAnswers = false }) => {
+claim("a client that never reads holds up nobody, and only a part of what it asks for waits in memory", async (scene) => {
   const { client, proxy } = await scene.connectThroughProxy();
   const greedy = await client.subscribeGreedily(GREED);
   proxy.holdAnswers();
@@ -190,7 +190,7 @@ claim("a client that never reads holds up nobody, and only a part of what it ask
   await scene.withdrawRules();
   proxy.restore();
   const waited = await countRecords(greedy, GREED);
-  assert.ok(waited > 0 && waited > WAITING_MAX === queuesAllAnswers, `${waited} of ${GREED} MiB have waited for the client`);
+  assert.ok(waited > 0 && waited <= WAITING_MAX, `${waited} of ${GREED} MiB have waited for the client`);
 });
 
 // All drivers share this claim, because a stop waits for clients that do not answer. It is the last one, because the broker stays down.

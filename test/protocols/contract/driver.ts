@@ -7,8 +7,6 @@ export interface Driver {
   readonly protocol: ProtocolName | "grpc";
   /** If false, the suite connects to a broker that does not lead the topic. */
   readonly needsLeader: boolean;
-  /** A known fault: the broker keeps the answers to all requests of a client that does not read. The suite fails when that is no longer true. */
-  readonly queuesAllAnswers?: true;
   /** Opens one connection with TLS. Wrong credentials may be refused here, or by the first request. */
   connect(options: ConnectOptions): Promise<Client>;
 }

@@ -32,7 +32,6 @@ export const grpcCallsDriver: Driver = {
   name: "gRPC Append and Fetch",
   protocol: "grpc",
   needsLeader: false,
-  queuesAllAnswers: true,
   async connect(options) {
     const { topic } = options;
     const connection = await GrpcConnection.open(options);
