@@ -44,7 +44,7 @@ export const writeMutants: readonly Mutant[] = [
   inUnit("a replaced leader has certainly not written its batch", QUEUE, "this.#batch.isInDoubt = true;", ""),
   inUnit("the answer to an abandoned attempt counts", QUEUE, "this.#attempt !== attempt", "false"),
   inUnit("a second batch is sent while one is in flight", QUEUE, "this.#attempt === undefined)\n", "(this.#attempt = undefined) === undefined)\n"),
-  inUnit("records for a deleted topic go to its successor", QUEUE, "view.partitionOf(this.#replicaSetId)", "view.partition(this.#at)"),
+  inUnit("records for a deleted topic go to its successor", QUEUE, "if (view.partitionOf(this.#replicaSetId)", "if (view.partition(this.#at)"),
   inUnit("a stream looks a topic up only once", WRITE, "{ ...call }", "call"),
   inUnit("one bad record fails the whole shared batch", VERDICT, 'isShared ? "split" : "refuse"', '"refuse"'),
   inUnit("duplicates keep their positions in the shared batch", "routing/streams/write/shared-batch.js", "duplicate.position - first", "duplicate.position"),

@@ -41,5 +41,9 @@ export function resultFields(result: Omit<JobResult, "token">, field: string): P
   const outcome = OUTCOMES[result.outcome] ?? refuseField(`${field}.outcome`, `is ${result.outcome}`, `use a value from 0 to ${OUTCOMES.length - 1}`);
   if (progress !== undefined && !(progress >= 0 && progress <= 1)) refuseField(`${field}.progress`, `is ${progress}`, "it must be from 0 to 1");
   const delayMs = integer(result.delayMs, `${field}.delay_ms`, 0, queueLimits.delayMs);
-  return { outcome, error: error.slice(0, queueLimits.errorLength), delayMs, progress };
+  return { outcome, error: shortened(error), delayMs, progress };
 }
+
+/** Copies the beginning, because a slice keeps the whole text in memory, and thousands of results may wait for a leader. */
+const shortened = (error: string): string =>
+  error.length <= queueLimits.errorLength ? error : Buffer.from(error.slice(0, queueLimits.errorLength)).toString();
