@@ -8,6 +8,7 @@ const foundBy =
 const inSlowScenario = foundBy("test/simulation/scenarios/send.slow.test.ts");
 const inScenario = foundBy("test/simulation/scenarios/send.test.ts");
 const inUnit = foundBy("test/routing/streams/write.test.ts");
+const inFencing = foundBy("test/routing/streams/write-fencing.test.ts");
 
 const WRITE = "routing/streams/write.js";
 const QUEUE = "routing/streams/write/write-queue.js";
@@ -36,9 +37,9 @@ export const writeMutants: readonly Mutant[] = [
     "this.#settle(part, unknown);\n        this.#epoch = undefined;",
     "this.#settle(part, unknown);",
   ),
-  inUnit("a new queue begins with the first epoch", "routing/streams/write/write-producer.js", "identity.usedEpochs++", "0"),
-  inUnit("a new id follows an unknown outcome", QUEUE, "producer.newEpoch(this.#unfenced)", "producer.newEpoch()"),
-  inUnit("a queue with an unfenced batch is freed", "routing/streams/write/writer.js", "queue.mayBeFreed", "queue.isEmpty"),
+  inFencing("a new queue begins with the first epoch", "routing/streams/write/write-producer.js", "identity.usedEpochs++", "0"),
+  inFencing("a new id follows an unknown outcome", QUEUE, "producer.newEpoch(this.#unfenced)", "producer.newEpoch()"),
+  inFencing("a queue with an unfenced batch is freed", "routing/streams/write/writer.js", "queue.mayBeFreed", "queue.isEmpty"),
   inUnit("ended calls leave any number of records behind", WRITE, "writer.isOverfull", "false"),
   inUnit("an ended call withdraws records that are sent", QUEUE, "if (!part.isSent)", "if (true)"),
   inUnit("a replaced leader has certainly not written its batch", QUEUE, "this.#batch.isInDoubt = true;", ""),
