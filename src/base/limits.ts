@@ -35,6 +35,11 @@ export const limits = {
   sharedMessageBytes: MIB + 64 * KIB,
   /** HTTP/2 receive window of each stream and each connection, for clients and servers. */
   flowControlWindowBytes: 4 * MIB,
+  /**
+   * The receive window of the connections on which a broker passes the streams of clients on. The broker holds this much for each client that does not read.
+   * Clients can fill both directions, so it must also fit into the socket buffers of a busy connection (src/wire/README.md, "One direction").
+   */
+  tunnelWindowBytes: 256 * KIB,
   topicNameLength: 249,
   headersPerRecord: 100,
   partitionsPerTopic: 10_000,

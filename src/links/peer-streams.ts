@@ -1,6 +1,7 @@
 import type { ChannelOptions, ClientDuplexStream, ClientReadableStream, Metadata } from "@grpc/grpc-js";
 import type { Caller } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
+import { limits } from "../base/limits.js";
 import type { Clock, Metrics } from "../base/ports.js";
 import { notConnected } from "../base/refusals.js";
 import type { BrokerInfo, ClusterView } from "../cluster/view.js";
@@ -10,6 +11,7 @@ import { EXPECTED_NODE, peerChannelOptions } from "../wire/channel-options.js";
 import { forwardingHeaders } from "../wire/forwarding.js";
 import type { Init } from "../wire/messages/messages.js";
 import type { BidiMethod, ServerStreamMethod } from "../wire/method.js";
+import { readOneAhead } from "../wire/read-one-ahead.js";
 import { produceService } from "../wire/services.js";
 import { fromGrpcError } from "../wire/status.js";
 import type { Channel, Dial } from "../wire/transport.js";
@@ -22,6 +24,8 @@ export interface PeerStreamsOptions {
   readonly clock: Clock;
   readonly metrics: Metrics;
   readonly view: Pick<ClusterView, "broker" | "isAlive" | "watch">;
+  /** The receive window of each stream and each connection. Default: `limits.flowControlWindowBytes`. */
+  readonly windowBytes?: number;
 }
 
 interface Connection {
@@ -85,6 +89,7 @@ export class PeerStreams implements BrokerStreams<BrokerInfo> {
     const key = `${to.nodeId} ${path === produceService.Produce.path ? "writes" : "reads"}`;
     const connection = this.#connections.get(key) ?? this.#connect(key, to);
     const call = start(connection.channel) as ClientDuplexStream<Init<Request>, Response>;
+    readOneAhead(call);
     let isHalfClosed = false;
     const isOpen = (): boolean => connection.streams.has(end);
     const cancel = (): void => {
@@ -118,7 +123,8 @@ export class PeerStreams implements BrokerStreams<BrokerInfo> {
   }
 
   #connect(key: string, to: BrokerInfo): Connection {
-    const channel = this.#options.dial(to.peerAddress, { ...peerChannelOptions, ...KEEPALIVE, [EXPECTED_NODE]: to.nodeId });
+    const { dial, windowBytes = limits.flowControlWindowBytes } = this.#options;
+    const channel = dial(to.peerAddress, { ...peerChannelOptions, ...KEEPALIVE, "grpc-node.flow_control_window": windowBytes, [EXPECTED_NODE]: to.nodeId });
     const connection: Connection = { to, channel, streams: new Set() };
     this.#connections.set(key, connection);
     return connection;

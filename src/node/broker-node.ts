@@ -1,5 +1,6 @@
 import { addressFields } from "../base/cluster/listener-addresses.js";
 import { METADATA_REPLICA_SET, type NodeId } from "../base/ids.js";
+import { limits } from "../base/limits.js";
 import { GroupCoordinator } from "../broker/groups/group-coordinator.js";
 import type { QueueCluster } from "../broker/queues/queues-port.js";
 import type { TransactionRequest } from "../broker/transactions/transactions-port.js";
@@ -66,15 +67,32 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   const groupsLogger = logger.child({ part: "groups" });
   const coordinator = new GroupCoordinator({ view, groups: view, admin: controlPlane.groups, clock, time: disk.time, logger: groupsLogger, metrics });
   const peerStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view });
+  // Separate connections, so that the streams of one client cannot block or break those that this broker shares among all its clients.
+  const tunnelStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view, windowBytes: limits.tunnelWindowBytes });
   const routing = createRequestRouting(context, { view, controlPlane, dataPlane, coordinator, peerStreams });
   const statistics = createStatistics(context, { view, replicas, dataPlane, routing, clientServer: () => clientServer });
   const guards = createClientGuards(context, routing);
-  const clientServer: PublicServer = createClientServer(context, { routing, peerStreams, controlPlane, statistics, ...guards });
+  const clientServer: PublicServer = createClientServer(context, { routing, tunnelStreams, controlPlane, statistics, ...guards });
   addPartitionGauges(metrics, { view, replicas });
   addMoveGauges(metrics, view, controlPlane.controller);
   addStatisticsGauges(metrics, { view, traffic: dataPlane.traffic, statistics, clock });
   addBrokerGauges(context, { view, replicas, network, dataPlane, clientServer });
-  return { metadata, view, network, replicas, controlPlane, dataPlane, coordinator, peerStreams, routing, statistics, guards, clientServer, hasRoomAt };
+  return {
+    metadata,
+    view,
+    network,
+    replicas,
+    controlPlane,
+    dataPlane,
+    coordinator,
+    peerStreams,
+    tunnelStreams,
+    routing,
+    statistics,
+    guards,
+    clientServer,
+    hasRoomAt,
+  };
 }
 
 /** A broker that belongs to a cluster. `start` and `stop` define the order in which its parts start and stop. */
@@ -132,7 +150,7 @@ export class BrokerNode {
 
   /** Moves leaderships to other brokers, waits a limited time for running requests, and stops all parts. */
   async stop(): Promise<void> {
-    const { view, network, replicas, controlPlane, dataPlane, coordinator, peerStreams, clientServer } = this.parts;
+    const { view, network, replicas, controlPlane, dataPlane, coordinator, peerStreams, tunnelStreams, clientServer } = this.parts;
     this.#backgroundJobs?.stop();
     await endAll([
       () => coordinator.close(),
@@ -141,6 +159,7 @@ export class BrokerNode {
       async () => void (await Promise.all([clientServer.stop(STREAM_GRACE_MS), this.#listeners.stop(STREAM_GRACE_MS)])),
       () => this.parts.routing.writer.close(),
       () => peerStreams.close(),
+      () => tunnelStreams.close(),
       () => controlPlane.reconciler.stop(),
       () => network.stop(),
       () => replicas.stop(),

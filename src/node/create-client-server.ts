@@ -20,13 +20,13 @@ import type { BrokerStatistics } from "./create-statistics.js";
 
 interface ClientServerParts extends ClientGuards {
   readonly routing: Routing;
-  readonly peerStreams: PeerStreams;
+  readonly tunnelStreams: PeerStreams;
   readonly controlPlane: ControlPlane;
   readonly statistics: BrokerStatistics;
 }
 
 export function createClientServer(context: BrokerContext, parts: ClientServerParts): PublicServer {
-  const { routing, peerStreams, controlPlane, statistics, logins, isRequired, allowPlaintext, authorizer, quotas, connections } = parts;
+  const { routing, tunnelStreams, controlPlane, statistics, logins, isRequired, allowPlaintext, authorizer, quotas, connections } = parts;
   const { config, listen, transport, logger, metrics, audit } = context;
   const { view } = routing;
   const authorization = config.auth.mode === "off" ? [] : [authorize(authorizer, methodTable, routing)];
@@ -48,7 +48,7 @@ export function createClientServer(context: BrokerContext, parts: ClientServerPa
     login: logins && authenticate(logins, { isRequired, allowPlaintext, rules: methodTable, whenDisconnected }),
     steps: [refusePlaintextSecrets(parts, methodTable), quotaStep, idsStep, ...authorization, auditChanges(audit, methodTable)],
     forwardedSteps: [enforceQuotasInTunnel(quotas, usages), idsStep, ...authorization],
-    tunnel: new Tunnel({ view, queues: routing.queues, calls: new ForwardedCalls(context.peerClient, view, metrics), streams: peerStreams }),
+    tunnel: new Tunnel({ view, queues: routing.queues, calls: new ForwardedCalls(context.peerClient, view, metrics), streams: tunnelStreams }),
     limits: {
       recordBytesMax: config.produce.recordBytesMax,
       batchBytesMax: config.produce.batchBytesMax,

@@ -18,7 +18,7 @@ let admin: Quire;
 before(async () => {
   advertised = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
   const flags = ["--auth-mode", "optional", "--auth-allow-plaintext", "true"];
-  cluster = await InProcessCluster.start({ flags, flagsOf: (nodeId) => ["--advertise", advertised[nodeId - 1] as string] });
+  cluster = await InProcessCluster.start({ flags, http: true, flagsOf: (nodeId) => ["--advertise", advertised[nodeId - 1] as string] });
   await cluster.untilComplete();
   entrance = cluster.addresses[0] as string;
   admin = await connect({ brokers: [entrance], direct: false });
@@ -84,4 +84,15 @@ test("the broker in charge checks every message of a stream that another one pas
   await until("the refusal", async () => (await produce("checked")).join() === denied.join());
   await other.stubs.ask("SecurityService.DeleteUser", { name: "other" });
   await stream.endsWith("CREDENTIALS_REFUSED");
+});
+
+test("the broker in charge counts the refused batches of a stream that another one passes on", async () => {
+  const stubs = new Stubs(entrance);
+  const stream = stubs.open("ProduceService.Produce", undefined, { "quire-broker": advertised[2] as string });
+  stream.send({ batches: [{ topic: "not a name", batch: { recordCount: 1 } }] });
+  await stream.next();
+  stream.call.cancel();
+  stubs.close();
+  const metrics = await (await fetch(`http://${cluster.httpAddresses[2]}/metrics`)).text();
+  assert.match(metrics, /^quire_requests_refused_total\{.*reason="INVALID_NAME".*\} 1$/m);
 });

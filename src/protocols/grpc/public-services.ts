@@ -111,8 +111,17 @@ export function addPeerServices(server: Pick<RpcServer, "addService">, edge: Edg
   });
 }
 
+interface StreamParts {
+  readonly subscribeMemory: SubscribeMemory;
+  /** On the server for brokers: the edge for streams from a `Tunnel`. It has metrics, because the first broker counts nothing within such a stream. */
+  readonly tunnelEdge?: Edge;
+}
+
+const edgeOf = ({ context }: { readonly context: CallContext }, edge: Edge, { tunnelEdge = edge }: StreamParts): Edge =>
+  context.forwarded ? edge : tunnelEdge;
+
 /** Adds the public services to a server. The calls to `add` list all RPCs. */
-export function addPublicServices(server: Pick<RpcServer, "addService">, edge: Edge, calls: CallPipeline, subscribeMemory: SubscribeMemory): void {
+export function addPublicServices(server: Pick<RpcServer, "addService">, edge: Edge, calls: CallPipeline, parts: StreamParts): void {
   const { reads, writes, add } = registry(server, edge, calls);
   const producerIds = new ProducerIds(edge);
   const idRate = new ProducerIdRate(edge.clock);
@@ -121,12 +130,12 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
   const feed = new MetadataFeed(edge.view, edge.clock);
 
   add(produceService, {
-    Produce: calls.bidi((stream) => new ProduceStream(edge, stream)),
+    Produce: calls.bidi((stream) => new ProduceStream(edgeOf(stream, edge, parts), stream)),
     Append: writes(APPEND_MS, append),
     Send: calls.bidi((stream) => new SendStream(edge, stream)),
     InitProducer: writes(LOOKUP_MS, (_edge, request, context) => initProducer(producerIds, idRate, request, context)),
   });
-  addFetchService(server, edge, calls, subscribeMemory);
+  addFetchService(server, edge, calls, parts);
   add(copyService, { ReadCopy: reads(FETCH_DEADLINE_MS, readCopy), WriteCopy: writes(APPEND_MS, writeCopy) });
   add(groupService, {
     Join: calls.bidi((stream) => new JoinStream(edge, startOffsets, stream)),
@@ -143,14 +152,14 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
     RegisterProducer: reads(APPEND_MS, (_edge, request, context) => transactions.registerProducer(edge, { ids: producerIds, rate: idRate }, request, context)),
     AddProgress: writes(APPEND_MS, transactions.addProgress),
     EndTransaction: writes(APPEND_MS, transactions.endTransaction),
-    EndTransactions: calls.bidi((stream) => new EndStream(edge, stream)),
+    EndTransactions: calls.bidi((stream) => new EndStream(edgeOf(stream, edge, parts), stream, { isTunnelled: parts.tunnelEdge !== undefined })),
     ListTransactions: reads(LOOKUP_MS, transactions.listTransactions),
   });
   add(queueService, {
     Take: writes(TAKE_DEADLINE_MS, take),
     Settle: writes(APPEND_MS, settle),
     StreamJobs: calls.bidi((stream) => new JobStream(edge, stream)),
-    Work: calls.bidi((stream) => new WorkStream(edge, stream)),
+    Work: calls.bidi((stream) => new WorkStream(edgeOf(stream, edge, parts), stream)),
     RenewLeases: reads(LOOKUP_MS, queues.renewLeases),
     WatchJobs: calls.serverStream((stream, request) => watchJobs(edge, request, stream)),
     ConfigureQueue: writes(ADMIN_MS, queues.configureQueue),
@@ -191,13 +200,13 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
   });
 }
 
-function addFetchService(server: Pick<RpcServer, "addService">, edge: Edge, calls: CallPipeline, subscribeMemory: SubscribeMemory): void {
+function addFetchService(server: Pick<RpcServer, "addService">, edge: Edge, calls: CallPipeline, parts: StreamParts): void {
   const { reads, add } = registry(server, edge, calls);
   const decoded = new DecodedBatches(edge.clock);
   add(fetchService, {
-    Follow: calls.serverStream((stream, request) => new FollowStream({ edge, memory: subscribeMemory, decoded }, request, stream)),
+    Follow: calls.serverStream((stream, request) => new FollowStream({ edge, memory: parts.subscribeMemory, decoded }, request, stream)),
     Fetch: reads(FETCH_DEADLINE_MS, fetch),
-    Subscribe: calls.bidi((stream) => new SubscribeStream(edge, subscribeMemory, stream)),
+    Subscribe: calls.bidi((stream) => new SubscribeStream(edgeOf(stream, edge, parts), parts.subscribeMemory, stream)),
     ListOffsets: reads(LOOKUP_MS, listOffsets),
   });
 }

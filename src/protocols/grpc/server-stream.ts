@@ -1,4 +1,4 @@
-import type { Readable, Writable } from "node:stream";
+import type { Writable } from "node:stream";
 import { Metadata, type ServerDuplexStream } from "@grpc/grpc-js";
 import { assert } from "../../base/assert.js";
 import type { CallContext } from "../../base/call-context.js";
@@ -7,6 +7,7 @@ import type { QuireError } from "../../base/errors.js";
 import type { ActiveCall } from "../../listener/grpc/active-call.js";
 import type { Outflow } from "../../security/quotas/outflow.js";
 import type { SessionCall } from "../../security/session-call.js";
+import { readOneAhead } from "../../wire/read-one-ahead.js";
 import { toServiceError } from "../../wire/status.js";
 import { answerOf, type Edge } from "./edge.js";
 
@@ -238,13 +239,3 @@ export class BidiStream<Request, Response> extends ServerStream<Response> {
 }
 
 const NOTICE_BYTES = 64;
-
-/**
- * Makes a paused call buffer only one message. By default, Node buffers 16 objects of a stream, and a message can have 3 MiB. @grpc/grpc-js 1.14 has no option
- * for this.
- */
-export function readOneAhead(call: Readable): void {
-  const state: unknown = Reflect.get(call, "_readableState");
-  assert(typeof state === "object" && state !== null && "highWaterMark" in state, "a readable stream has a state with a high-water mark");
-  state.highWaterMark = 1;
-}

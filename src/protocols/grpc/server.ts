@@ -74,7 +74,7 @@ export class PublicServer {
     const unsent = new UnsentAnswers();
     this.#calls = new CallPipeline(this.#edge, allSteps, { tunnel: options.tunnel, unsent });
     const server = unsent.measuring(withUndecodedRequests(this.#server));
-    addPublicServices(server, this.#edge, this.#calls, this.#subscribeMemory);
+    addPublicServices(server, this.#edge, this.#calls, { subscribeMemory: this.#subscribeMemory });
     addOperationsService(server, this.#edge, this.#calls);
     addSecurityService(server, this.#edge, this.#calls);
     addBackupService(server, this.#edge, this.#calls);
@@ -136,7 +136,7 @@ export class PublicServer {
     const calls = new CallPipeline(this.#edge, [this.#forwardedRequests.step, limitUnary, acceptForwarded, ...(this.#options.forwardedSteps ?? [])]);
     this.#forwardedCalls = calls;
     const edge = { ...this.#edge, metrics: new EdgeMetrics(noOpMetrics) };
-    addPublicServices(server, edge, calls, this.#subscribeMemory);
+    addPublicServices(server, edge, calls, { subscribeMemory: this.#subscribeMemory, tunnelEdge: this.#edge });
     addBackupService(server, edge, calls);
     addPeerServices(server, edge, calls);
   }

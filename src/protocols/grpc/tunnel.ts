@@ -69,7 +69,9 @@ export class Tunnel {
     // The other broker applies the quotas, because only it can hold records back without delaying the heartbeats among them.
     call.quota = undefined;
     const observer = tunnelledSubscriptions(call, this.#options.queues);
-    new TunnelledStream(stream, { open: (events) => this.#openAt(route, call, events), drains: call.method === produceService.Produce.path, observer });
+    const drains = call.method === produceService.Produce.path;
+    const clientLost = call.method === transactionService.EndTransactions.path ? { clientLost: true } : undefined;
+    new TunnelledStream(stream, { open: (events) => this.#openAt(route, call, events), drains, clientLost, observer });
     return true;
   }
 

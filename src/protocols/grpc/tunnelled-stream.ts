@@ -1,11 +1,11 @@
 import type { QuireError } from "../../base/errors.js";
-import { MIB } from "../../base/limits.js";
+import { KIB } from "../../base/limits.js";
 import type { BrokerStream, BrokerStreamEvents } from "../../wire/broker-streams.js";
 import type { MessageObserver } from "./connections/tunnelled-subscriptions.js";
 import { type BidiHandler, BidiStream, type ServerStream } from "./server-stream.js";
 
-/** The limit on the bytes that wait for the client. */
-const WAITING_BYTES_MAX = MIB;
+/** The limit on the bytes that wait for the client. It is small, because each of thousands of streams may reach it. */
+const WAITING_BYTES_MAX = 64 * KIB;
 /** The limit on the messages that wait for the other broker. */
 const SENDING_MAX = 4;
 
@@ -19,6 +19,8 @@ export interface TunnelledStreamOptions {
   readonly open: (events: BrokerStreamEvents<Sized>) => BrokerStream<unknown>;
   /** Whether the other broker ends the stream soon after a half close, with the outcomes of all requests. */
   readonly drains: boolean;
+  /** The last message to the other broker if the client has gone. Without it, that broker cannot distinguish the end of the client from the end of this broker. */
+  readonly clientLost?: unknown;
   readonly observer?: MessageObserver | undefined;
 }
 
@@ -27,16 +29,19 @@ export class TunnelledStream implements BidiHandler<unknown> {
   readonly #client: ServerStream<unknown>;
   readonly #broker: BrokerStream<unknown>;
   readonly #drains: boolean;
+  readonly #clientLost: unknown;
   readonly #observer: MessageObserver | undefined;
   #sending = 0;
   #shutdown: QuireError | undefined;
 
-  constructor(client: ServerStream<unknown>, { open, drains, observer }: TunnelledStreamOptions) {
+  constructor(client: ServerStream<unknown>, { open, drains, clientLost, observer }: TunnelledStreamOptions) {
     this.#client = client;
     this.#drains = drains;
+    this.#clientLost = clientLost;
     this.#observer = observer;
     this.#broker = open({
       receive: ({ message, bytes }) => {
+        if (client.hasEnded) return;
         observer?.response?.(message);
         client.write(message, bytes);
         if (!client.writable) this.#broker.read(false);
@@ -63,17 +68,25 @@ export class TunnelledStream implements BidiHandler<unknown> {
   }
 
   halfClosed(): void {
-    if (this.#shutdown === undefined) this.#broker.halfClose();
+    if (this.#shutdown === undefined) this.#endRequests();
   }
 
   shutdown(reason: QuireError): void {
-    if (!this.#drains) return this.#client.fail(reason);
     this.#shutdown = reason;
-    this.#broker.halfClose();
+    if (this.#drains) this.#broker.halfClose();
+    else this.#client.fail(reason);
   }
 
   closed(): void {
-    this.#broker.cancel();
+    if (this.#clientLost === undefined || this.#shutdown !== undefined) return this.#broker.cancel();
+    // A cancellation would discard the last message. The other broker ends the stream after its answers.
+    this.#endRequests();
+    this.#broker.read(true);
+  }
+
+  #endRequests(): void {
+    if (this.#clientLost !== undefined) this.#broker.send(this.#clientLost as never);
+    this.#broker.halfClose();
   }
 
   #readOrPause(): void {

@@ -237,6 +237,7 @@ export class UnaryClientCall<Request, Response> extends ClientCall {
 export class StreamClientCall<Request, Response> extends ClientCall {
   readonly #serialize: (message: Request) => Uint8Array;
   readonly #incoming: Incoming;
+  readonly _readableState: { highWaterMark: number };
 
   constructor(
     options: CallOptions,
@@ -253,6 +254,7 @@ export class StreamClientCall<Request, Response> extends ClientCall {
       emitEnd: () => this.emit("end"),
       grant: (bytes) => this.grant(bytes),
     });
+    this._readableState = this.#incoming.state;
     this.start();
     if (argument === undefined) return;
     this.write(argument.message);

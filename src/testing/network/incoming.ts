@@ -33,7 +33,7 @@ export class Incoming {
   #ending = false;
   #ended = false;
   #gone = false;
-  /** Like the state of a Node stream. `src/protocols/grpc/server-stream.ts` changes it. */
+  /** Like the state of a Node stream. `src/wire/read-one-ahead.ts` changes it. */
   readonly state = { highWaterMark: 16 };
 
   constructor(options: IncomingOptions) {

@@ -1,7 +1,12 @@
 /** The TypeScript client with `direct: false`. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Metadata } from "@grpc/grpc-js";
 import type { ConnectOptions } from "../../../src/client/index.js";
+import { callUnary, openBidi } from "../../../src/wire/call.js";
+import { clientChannelOptions } from "../../../src/wire/channel-options.js";
+import { DESTINATION_KEY } from "../../../src/wire/forwarding.js";
+import { produceService, transactionService } from "../../../src/wire/services.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { atEveryStep, STEP_FAULTS } from "./every-step.js";
 import { assertBetween, GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
@@ -75,6 +80,34 @@ test("a quota slows a stream through another broker, and counts its records once
     assertBetween(scenario.nowMs - startMs, 4 * SECOND_MS, 7 * SECOND_MS);
     assert.ok(delays.length > 0);
   }));
+
+for (const event of ["the client cancels", "the client half-closes", "the broker in between stops", "the broker in between dies"])
+  test(`the end of a stream aborts a producer's transaction only if the client has ended it: ${event}`, () =>
+    Scenario.run(async (scenario, { process, topic }) => {
+      const dial = ({ address }: SimBroker) => scenario.network.portsOf(process).dial(address, clientChannelOptions);
+      const registered = await callUnary(dial(scenario.brokers[0] as SimBroker), transactionService.RegisterProducer, { timeoutMs: 60 * SECOND_MS });
+      const { producerId } = registered;
+      const coordinator = scenario.brokers.find(({ nodeId }) => nodeId === registered.coordinator?.nodeId) ?? assert.fail();
+      const between = scenario.brokers.find((broker) => broker !== coordinator) ?? assert.fail();
+      const metadata = new Metadata();
+      metadata.set(DESTINATION_KEY, coordinator.address);
+      const stream = openBidi(dial(between), transactionService.EndTransactions, { metadata }).on("error", () => {});
+      stream.write({ request: { producerId }, abortAfterStream: true });
+      await new Promise((resolve) => stream.on("data", resolve));
+      const direct = dial(coordinator);
+      const write = { topic: topic.name, partition: 0, records: [{ value: Buffer.from("1") }], producerId, producerEpoch: 1, transactional: true };
+      const { participant = 0 } = await callUnary(direct, produceService.Append, write);
+
+      if (event.endsWith("cancels")) stream.cancel();
+      else if (event.endsWith("closes")) stream.end();
+      else if (event.endsWith("stops")) between.stop();
+      else between.process?.die();
+      await scenario.sleep(10 * SECOND_MS);
+
+      const committing = callUnary(direct, transactionService.EndTransaction, { producerId, epoch: 1, commit: true, participants: [participant] });
+      if (event.startsWith("the client")) await assert.rejects(committing, { reason: "TRANSACTION_ABORTED" });
+      else assert.equal((await committing).committed, true);
+    }));
 
 for (const fault of STEP_FAULTS) {
   test(`records through one address are written and read once and in order, with "${fault.action}" of the ${fault.victim} at any step`, () =>

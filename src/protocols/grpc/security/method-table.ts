@@ -99,7 +99,7 @@ const TransactionService = {
   AddProgress: { needs: ({ progress }, lookup) => toProgress(progress, lookup) },
   // The coordinator lets only the user who registered a producer end its transactions, and users who may alter the cluster. Only they name no participants.
   EndTransaction: { ...anyUser, change: (request) => (request.commit || request.participants.length > 0 ? undefined : request) },
-  EndTransactions: { steps: { correlationId: follows, request: anyUser.needs, abortAfterStream: follows } },
+  EndTransactions: { steps: { correlationId: follows, request: anyUser.needs, abortAfterStream: follows, clientLost: follows } },
   ListTransactions: describesCluster,
 } satisfies ServiceRows<services.TransactionService>;
 

@@ -25,14 +25,21 @@ export class EndStream implements BidiHandler<EndTransactionsRequest> {
   readonly #producers = new Set<number>();
   #inProgress = 0;
   #isHalfClosed = false;
+  /** Whether the end of the stream means that the client has gone. */
+  #endsWithClient: boolean;
 
-  constructor(edge: Edge, stream: BidiStream<EndTransactionsRequest, Init<EndTransactionsResponse>>) {
+  constructor(edge: Edge, stream: BidiStream<EndTransactionsRequest, Init<EndTransactionsResponse>>, { isTunnelled = false } = {}) {
+    this.#endsWithClient = !isTunnelled;
     this.#edge = edge;
     this.#stream = stream;
     stream.serve(this, WAITING_BYTES_MAX);
   }
 
   receive(message: EndTransactionsRequest): void {
+    if (message.clientLost) {
+      this.#endsWithClient = true;
+      return;
+    }
     if (message.abortAfterStream && message.request !== null) this.#watch(message.request.producerId);
     this.#inProgress += 1;
     this.writable();
@@ -54,6 +61,7 @@ export class EndStream implements BidiHandler<EndTransactionsRequest> {
   }
 
   closed(): void {
+    if (!this.#endsWithClient) return;
     for (const producerId of this.#producers) this.#edge.transactions.producerLost(producerId, this.#stream.context.caller.principal);
   }
 
