@@ -43,6 +43,10 @@ export class PartitionedReader {
       uncommitted,
       filter,
       bytesMaxOf: (partition: number) => this.#buffers.roomBeside(this.#partitions.get(partition)?.buffer.bytes ?? 0),
+      isBuffered: (batch: FetchedBatch) => {
+        const waiting = this.#partitions.get(batch.partition)?.buffer.waiting;
+        return waiting?.at(waiting.size - 1) === batch;
+      },
       onSkip: (partition: number, offset: number) => this.#skipped(partition, offset),
       onFailure: (error: QuireError) => this.#failed(error),
     };

@@ -48,6 +48,8 @@ export interface PartitionSubscriptionParts {
   /** Returns the number of bytes after which a new subscription of the partition ends, or undefined for no limit. */
   readonly bytesMaxOf?: ((partition: number) => number | undefined) | undefined;
   readonly onBatch: (batch: FetchedBatch) => void;
+  /** Whether the newest batch of a partition, which is a gap, still waits for the program. */
+  readonly isWaiting: (gap: FetchedBatch) => boolean;
   /** Called when the next offset was out of range, usually because its record was deleted, and reading continues at `offset`. */
   readonly onSkip: (partition: number, offset: number) => void;
   /** Called when the first subscription has converted a named position or a time to an offset. */
@@ -90,6 +92,8 @@ export class PartitionSubscription {
   #isSkipping = false;
   /** The number of batches since the start or the last skip. */
   #consecutiveBatches = 0;
+  /** The newest batch, if it has no records. */
+  #gap: FetchedBatch | undefined;
 
   constructor(partition: number, position: PositionMessage, end: number, parts: PartitionSubscriptionParts) {
     this.partition = partition;
@@ -174,9 +178,8 @@ export class PartitionSubscription {
       }
       // After aborted or skipped records, a batch may be empty, or begin beyond the end.
       const from = Math.min(to, Math.max(batch.baseOffset, this.#next));
-      this.#parts.onBatch({ partition: this.partition, batch, from, to, highWatermark, leaderTerm: this.#term, connection, callNumber, damage });
+      this.#deliver({ partition: this.partition, batch, from, to, highWatermark, leaderTerm: this.#term, connection, callNumber, damage });
       hasNews = true;
-      this.#consecutiveBatches += 1;
       this.#failuresInRow = 0;
       this.#next = to;
       this.#position = atOffset(to);
@@ -257,6 +260,18 @@ export class PartitionSubscription {
     // Without a subscription, no broker reports the deletion.
     metadata.checkExistence(topic, onFailure);
     metadata.checkPartition(topic, this.partition, onFailure);
+  }
+
+  /** Extends a waiting gap instead of adding another one. Gaps use no credit, so a filter would add them without limit while the program is busy. */
+  #deliver(fetched: FetchedBatch): void {
+    const isGap = fetched.batch.recordCount === 0;
+    if (isGap && this.#gap !== undefined && this.#consecutiveBatches > 0 && this.#parts.isWaiting(this.#gap)) {
+      Object.assign(this.#gap, fetched);
+      return;
+    }
+    this.#gap = isGap ? fetched : undefined;
+    this.#consecutiveBatches += 1;
+    this.#parts.onBatch(fetched);
   }
 
   /** Delivers a batch that the broker's filter cannot read as a damaged one. The program can then skip it, as without a filter. */

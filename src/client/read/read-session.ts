@@ -29,6 +29,8 @@ export interface ReadPlan extends Pick<PartitionSubscriptionParts, "bytesMaxOf" 
   readonly onSkip?: (partition: number, offset: number) => void;
   /** Called with the offset at which a partition begins, if its start position is not an offset. */
   readonly onStart?: (partition: number, offset: number) => void;
+  /** Whether a batch that was taken with `shift` is the newest one in a buffer of the caller, and has not been used. */
+  readonly isBuffered?: (batch: FetchedBatch) => boolean;
   /** Called with every error that no retry can resolve. `ReadSession.failure` is only the first one. */
   readonly onFailure?: (error: QuireError) => void;
 }
@@ -57,6 +59,8 @@ export class ReadSession {
   /** Keyed by address. */
   readonly #brokers = new Map<string, SubscribeConnection<PartitionSubscription>>();
   readonly #batches = new Fifo<FetchedBatch>();
+  /** Those of `#batches` that have no records. */
+  readonly #gaps = new WeakSet<FetchedBatch>();
   /** The total size in bytes of the batches that were received but not released. */
   #bytes = 0;
   readonly #stopWatching: () => void;
@@ -86,7 +90,9 @@ export class ReadSession {
       onBatch: (batch) => {
         this.#batches.push(batch);
         this.#bytes += batch.batch.body.length;
+        if (batch.batch.recordCount === 0) this.#gaps.add(batch);
       },
+      isWaiting: (gap) => this.#gaps.has(gap) || plan.isBuffered?.(gap) === true,
       onSkip: (partition, offset) => plan.onSkip?.(partition, offset),
       onStart: (partition, offset) => plan.onStart?.(partition, offset),
       onChange: () => this.#schedule(),
@@ -116,7 +122,9 @@ export class ReadSession {
 
   /** Removes and returns the oldest batch. The caller must call `release` when the batch is no longer needed. */
   shift(): FetchedBatch | undefined {
-    return this.#batches.shift();
+    const batch = this.#batches.shift();
+    if (batch?.batch.recordCount === 0) this.#gaps.delete(batch);
+    return batch;
   }
 
   /** Returns the credit of a batch to its broker, which can then send more. */
