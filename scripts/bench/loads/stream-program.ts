@@ -50,14 +50,10 @@ function received(records: number): void {
 function openSender({ address, topic, recordsPerRequest }: StreamPlan): () => Promise<void> {
   const { Send } = produceService;
   const request = Send.requestSerialize({ topic, records: Array(recordsPerRequest).fill({ value: Buffer.alloc(RECORD_BYTES, "x") }) });
-  const stream = openBidi(channelTo(address), {
-    ...Send,
-    requestSerialize: () => request,
-    responseDeserialize: (bytes) => ({ failures: countField(bytes, 2) }),
-  });
+  const stream = openBidi(channelTo(address), { ...undecoded(Send), requestSerialize: () => request });
   const waiting: (() => void)[] = [];
-  stream.on("data", ({ failures }) => {
-    if (failures > 0) throw new Error("a request has failed");
+  stream.on("data", (response: Buffer) => {
+    if (countField(response, 2) > 0) throw new Error("a request has failed");
     waiting.shift()?.();
   });
   return () =>
@@ -66,6 +62,9 @@ function openSender({ address, topic, recordsPerRequest }: StreamPlan): () => Pr
       stream.write({});
     });
 }
+
+/** The responses of the method arrive as bytes. */
+const undecoded = <Method>(method: Method): Method => ({ ...method, responseDeserialize: (bytes: Buffer) => bytes });
 
 function countField(message: Buffer, field: number): number {
   const reader = new ProtoReader(message);
@@ -80,9 +79,8 @@ function countField(message: Buffer, field: number): number {
 /** Resolves when the stream is open. */
 function openReceiver({ address, topic, receiver }: StreamPlan): Promise<unknown> {
   if (receiver === "Follow") {
-    const method = { ...fetchService.Follow, responseDeserialize: (bytes: Buffer) => ({ records: countField(bytes, 1) }) };
-    const stream = openServerStream(channelTo(address), method, { topic, start: { named: 1 } });
-    return new Promise((resolve) => stream.on("data", ({ records }) => resolve(received(records))));
+    const stream = openServerStream(channelTo(address), undecoded(fetchService.Follow), { topic, start: { named: 1 } });
+    return new Promise((resolve) => stream.on("data", (response: Buffer) => resolve(received(countField(response, 1)))));
   }
   const stream = openBidi(channelTo(address), queueService.StreamJobs);
   stream.write({ open: { topic, group: "workers" }, maxJobs: JOBS_MAX });
