@@ -56,9 +56,7 @@ export class GrpcServer extends Server implements RpcServer {
       const server = create(credentials);
       server.maxConnections = limits.connectionsPerServer;
       server.on("drop", () => security.closed?.("too_many"));
-      guard.guard(server);
-      server.prependListener("stream", (_stream, headers) => dropDistantDeadline(headers));
-      // Node creates the session within the event of its connection.
+      // Node creates the session within the event of its connection, and then hides the socket behind a proxy.
       let socket: Socket;
       server.prependListener("connection", (arrived: Socket) => {
         socket = arrived;
@@ -66,6 +64,7 @@ export class GrpcServer extends Server implements RpcServer {
         arrived.once("close", () => this.#sockets.delete(arrived));
       });
       server.on("session", (session: http2.ServerHttp2Session) => {
+        guard.accept(session, socket);
         this.#sessions.add(session);
         this.#accepted?.(serverConnection(session, socket));
         this.#connections += 1;
@@ -83,6 +82,8 @@ export class GrpcServer extends Server implements RpcServer {
           if (id > STREAM_ID_MAX) session.close();
         });
       });
+      guard.guard(server);
+      server.prependListener("stream", (_stream, headers) => dropDistantDeadline(headers));
       return server;
     };
   }

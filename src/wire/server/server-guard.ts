@@ -1,4 +1,4 @@
-import type { Http2Server, Http2Session, IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
+import type { Http2Server, Http2Session, IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
 import { type ChannelOptions, ServerInterceptingCall, type ServerInterceptor, type ServiceDefinition } from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.js";
@@ -54,21 +54,21 @@ export class ServerGuard {
     }
   }
 
-  /** Call it after grpc-js has added its listeners to `server`. */
-  guard(server: Http2Server): void {
+  /** Call it for each new session, before its first stream. */
+  accept(session: ServerHttp2Session, socket: Socket): void {
     const { tls, strangers, closed } = this.#security;
+    if (tls !== undefined) this.#sessions.set(session, securityOf(socket, tls.audience));
+    if (this.#strangers?.add(socket) === true) closed?.("too_many");
+    if (strangers !== undefined) closeWhenIdle(session, socket, { clock: strangers.clock, periodMs: strangers.limits.idleMs, closed: () => closed?.("idle") });
+  }
+
+  /**
+   * Call it after grpc-js has added its listeners to `server`, and after every other listener for "connection". A later one would get each socket before its
+   * handshake, and handshakes end in any order.
+   */
+  guard(server: Http2Server): void {
+    const { tls, strangers } = this.#security;
     if (tls === undefined && strangers === undefined) return;
-    // Node creates the session within the event of its connection, and then hides the socket behind a proxy.
-    let socket: Socket;
-    server.prependListener("connection", (arrived: Socket) => {
-      socket = arrived;
-    });
-    server.on("session", (session) => {
-      if (tls !== undefined) this.#sessions.set(session, securityOf(socket, tls.audience));
-      if (this.#strangers?.add(socket) === true) closed?.("too_many");
-      if (strangers !== undefined)
-        closeWhenIdle(session, socket, { clock: strangers.clock, periodMs: strangers.limits.idleMs, closed: () => closed?.("idle") });
-    });
     this.#gate?.guard(server);
     const listeners = server.listeners("stream");
     server.removeAllListeners("stream").on("stream", (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, flags: number, rawHeaders: string[] = []) => {

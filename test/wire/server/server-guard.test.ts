@@ -14,6 +14,7 @@ import { connectionOf } from "../../../src/wire/server/call-connection.js";
 import { bindServer, GrpcServer } from "../../../src/wire/server/grpc-server.js";
 import { type StrangerLimits, strangerLimits } from "../../../src/wire/server/stranger-limits.js";
 import { fromGrpcError } from "../../../src/wire/status.js";
+import type { ServerConnection } from "../../../src/wire/transport.js";
 import { FakeClock } from "../../support/fake-clock.js";
 import { until } from "../../support/until.js";
 import { connectRaw, HTTP2_PREFACE, materialOf, ours, pemOf, read } from "../../tls/tls-fixture.js";
@@ -80,6 +81,31 @@ test("each call knows its own connection", async (context) => {
   const seen = unaryCalls.map(connectionOf).map(({ isEncrypted, certificate }) => `${isEncrypted} ${certificate?.user}`);
   const expected = ["true ada", "false undefined", "true undefined"];
   assert.deepEqual(seen, [...expected, ...expected]);
+});
+
+test("connections whose handshakes overlap keep their own address, traffic and certificate, and closing one spares the others", async (context) => {
+  const { server, port, open, unaryCalls } = await serve(context);
+  const accepted: ServerConnection[] = [];
+  server.onConnection((connection) => accepted.push(connection));
+  const users = [undefined, "ada", undefined];
+  const sockets = users.map(() => connect(port, "127.0.0.1").on("error", () => {}));
+  await Promise.all(sockets.map((socket) => once(socket, "connect")));
+  // The server accepts in order, so all sockets have arrived when a later one has been answered.
+  assert.equal(await complete(open("http")), "0 OK");
+  const addresses = sockets.map(({ localPort }) => `127.0.0.1:${localPort}`);
+  const sessions = users.map((user, at) => open("https", { socket: sockets[at], ...(user && pemOf(ours.user(user))) } as http2.SecureClientSessionOptions));
+  for (const [at, session] of sessions.entries()) assert.equal(await complete(session, at * 100 * KIB), "0 OK");
+
+  const listed = addresses.map((address) => accepted.find((connection) => connection.address === address));
+  const amounts = listed.map((one) => one && [one.traffic.bytesRead, one.traffic.bytesWritten].map((bytes) => Math.round(bytes / (100 * KIB))).join());
+  assert.deepEqual(amounts, ["0,0", "1,1", "2,2"]);
+  const certified = unaryCalls.slice(1).map((headers) => connectionOf(headers).certificate?.user);
+  assert.deepEqual(certified, users);
+  listed[0]?.destroy();
+  await until(() => sessions[0]?.destroyed === true);
+  for (const session of sessions.slice(1)) assert.equal(await complete(session), "0 OK");
+  server.forceShutdown();
+  await until(() => sessions.every(({ destroyed }) => destroyed));
 });
 
 test("a connection with TLS has the wide receive window and the limit of streams", async (context) => {
