@@ -3,9 +3,9 @@ import { compileFilter } from "../../src/base/filters/compile-filter.js";
 import { encoded, matchesBody } from "../base/filters/records.js";
 import type { Target } from "./target.js";
 
-const KEY = "orders.*.#.\\#.eu";
+const KEY = "orders.*.#.\\#.eu.\\>";
 const WHERE = `NOT (a BETWEEN -1.5 AND 2e3 OR "b-c" NOT IN ('it''s', X'00ff')) AND d LIKE '%a_!%' ESCAPE '!' OR e IS NOT NULL AND f <> TRUE`;
-const RECORD = encoded("orders.1.2.#.eu", [
+const RECORD = encoded("orders.1.2.#.eu.>", [
   { key: "a", value: "2001" },
   { key: "b-c", value: "it's" },
   { key: "d", value: "xaé%" },

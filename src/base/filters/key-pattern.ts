@@ -59,6 +59,9 @@ function parseLevels(source: FilterText, separator: string): Level[] {
   const texts = source.text.split(separator);
   if (texts.length > filterLimits.keyLevels)
     refuseText(source, undefined, `has ${texts.length} levels, and the limit is ${filterLimits.keyLevels}`, "replace some levels with #");
+  // It is the wildcard of NATS. As a character, it would silently match nothing.
+  if (texts.at(-1) === ">")
+    refuseText(source, source.text.length - 1, "has > as its last level", `write *${separator}# for one or more levels, or \\> for the character`);
   let at = 0;
   return texts.map((text) => {
     const level = parseLevel(source, at, text, separator);
@@ -70,9 +73,9 @@ function parseLevels(source: FilterText, separator: string): Level[] {
 function parseLevel(source: FilterText, at: number, text: string, separator: string): Level {
   if (text === "*" || text === "+") return "one";
   if (text === "#") return "many";
-  const literal = text.replace(/\\[*+#\\]?|[*#]/g, (found, index: number) => {
+  const literal = text.replace(/\\[*+#>\\]?|[*#]/g, (found, index: number) => {
     if (found.length === 2) return found.slice(1);
-    if (found === "\\") return refuseText(source, at + index, "has a backslash that escapes nothing", "put it before *, +, # or another backslash");
+    if (found === "\\") return refuseText(source, at + index, "has a backslash that escapes nothing", "put it before *, +, #, > or another backslash");
     const remedy = `a wildcard is a whole level between the separators "${separator}", so choose the separator of your keys, or write \\${found} for the character`;
     return refuseText(source, at + index, `has ${found} within a level`, remedy);
   });

@@ -12,9 +12,10 @@ function naive([level, ...pattern]: readonly string[], key: readonly string[]): 
 }
 
 test("a pattern matches the same keys as a search that tries every division", () => {
-  const pattern = fc.array(fc.constantFrom("a", "a", "b", "*", "+", "#", "#", "", "\\*", "é+"), { minLength: 1, maxLength: 5 });
-  const keys = fc.array(fc.array(fc.constantFrom("a", "a", "b", "ab", "", "*", "é+"), { maxLength: 6 }), { minLength: 10 });
+  const pattern = fc.array(fc.constantFrom("a", "a", "b", "*", "+", "#", "#", "", "\\*", "é+", ">", "\\>", "a>"), { minLength: 1, maxLength: 5 });
+  const keys = fc.array(fc.array(fc.constantFrom("a", "a", "b", "ab", "", "*", "é+", ">", "a>"), { maxLength: 6 }), { minLength: 10 });
   const property = fc.property(pattern, keys, fc.constantFrom(".", "/"), (levels, all, separator) => {
+    if (levels.at(-1) === ">") return assert.throws(() => compileFilter({ key: levels.join(separator), separator }), { reason: "INVALID_FIELD" });
     for (const key of all.map((parts) => parts.join(separator))) {
       assert.equal(matches({ key: levels.join(separator), separator }, key), naive(levels, key === "" ? [] : key.split(separator)), key);
     }
@@ -35,6 +36,10 @@ test("the patterns of MQTT and AMQP work as they are written, and no pattern mat
   assert.deepEqual([matches({ key: "#" }, undefined), matches({ key: "#" }, ""), matches({ key: "*" }, "")], [false, true, false]);
 });
 
+test("> is a character if it is escaped or not the whole last level", () => {
+  assert.deepEqual([matches({ key: "a.\\>" }, "a.>"), matches({ key: ">.a>" }, ">.a>"), matches({ key: "a.\\>" }, "a.b")], [true, true, false]);
+});
+
 test("the longest pattern counts every level", () => {
   const key = Array(30).fill("*").join(".");
   assert.deepEqual(
@@ -47,6 +52,8 @@ test("an invalid pattern is refused with its place and a remedy", () => {
   const refusals: [Filter, RegExp][] = [
     [{ key: "a.b*" }, /^filter.key "a.b\*" has \* within a level at character 4; .* write \\\* for/],
     [{ key: "a\\.b" }, /backslash that escapes nothing at character 2/],
+    [{ key: "eu.>" }, /has > as its last level at character 4; write \*\.# for one or more levels, or \\> for the character$/],
+    [{ key: ">", separator: "/" }, /write \*\/# for/],
     [{ key: "a.".repeat(30) }, /has 31 levels, and the limit is 30/],
     [{ key: "é".repeat(513) }, /is 1026 bytes, and the limit is 1024/],
     [{ key: "a\ud800" }, /half of a surrogate pair at character 2/],
