@@ -64,7 +64,7 @@ test("a Kafka consumer is listed as harmless text, and closed with a line in the
   const { id, address } = await listedWithRates(clientId, () => connection.send(FetchClient, 12, { topics }));
 
   const text = await cluster.succeed(["connection", "list", "--protocol", "kafka", "--topic", "orders", "--sort", "rate"]);
-  assert.match(text, new RegExp(`^CONNECTION .*\n${id} +kafka\\+tls +ada \\(password\\) +till\u{FFFD}\\[2J\u{FFFD} .* topic orders\n$`, "u"));
+  assert.match(text, new RegExp(`^CONNECTION .*\n${id} +kafka +yes +ada \\(password\\) +till\u{FFFD}\\[2J\u{FFFD} .* topic orders\n$`, "u"));
   const json = await cluster.succeed(["connection", "list", "--user", "ada", "--broker", "2", "--json"]);
   assert.deepEqual([JSON.parse(json).connections[0].clientId, /[^\n -~]/.test(json)], [clientId, false]);
   assert.match(await cluster.succeed(["connection", "list", "--limit", "1"]), /\nShowing 1 of \d+ connections/);

@@ -3,6 +3,7 @@ import { limits } from "../../base/limits.js";
 import { fitText, printable } from "../../base/text/fit-text.js";
 import { formatByteRate, formatCount, formatDuration, formatRate, UNKNOWN } from "../../base/text/format.js";
 import type { ConnectionDescription, ConnectionOrder, ConnectionPage, ListConnectionsOptions, Quire } from "../../client/index.js";
+import { listeners } from "../../config/listeners.js";
 import { furtherText, kindText, missingBrokerTexts, sortedSubscriptions, subscriptionName } from "../../console/web/model/connections.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
@@ -11,6 +12,7 @@ import { jsonOption } from "../options/shared-options.js";
 import { paragraph, plural, table } from "../output/print.js";
 
 const ORDERS = { age: "age", rate: "traffic", in: "bytesIn", out: "bytesOut", requests: "requests" } as const satisfies Record<string, ConnectionOrder>;
+const PROTOCOLS = ["grpc", ...listeners.map(({ name }) => name)];
 const NAME_COLUMNS = 32;
 const SUBSCRIPTIONS_SHOWN = 2;
 
@@ -23,7 +25,7 @@ export const connectionListCommand = command({
     broker: { type: "number", requiresArg: true, describe: "Only connections to the broker with this node id" },
     user: text("Only connections of this user"),
     "client-id": text("Only connections with this client id"),
-    protocol: text("Only connections with this protocol, such as grpc or kafka"),
+    protocol: { choices: PROTOCOLS, requiresArg: true, describe: "Only connections with this protocol, with or without TLS" },
     topic: text("Only connections that read this topic, or work on one of its queue groups"),
     contains: text("Only connections with this text in their id, address, user, client id or subscriptions"),
     sort: {
@@ -44,7 +46,7 @@ export const connectionListCommand = command({
   run(args) {
     const { broker: nodeId, user, "client-id": clientId, protocol, topic, contains } = args;
     // An empty text is usually an unset shell variable. It would select every connection, which a script might then close.
-    const empty = (["user", "client-id", "protocol", "topic", "contains"] as const).find((name) => args[name] === "");
+    const empty = (["user", "client-id", "topic", "contains"] as const).find((name) => args[name] === "");
     if (empty !== undefined) throw new QuireError("INVALID_FIELD", `--${empty} is empty; give it a value, or leave it out`);
     const selection = { nodeId, user, clientId, protocol, topic, contains };
     const isSelected = Object.values(selection).some((value) => value !== undefined);
@@ -82,10 +84,11 @@ function listText(list: ConnectionPage, isSelected: boolean): string {
 
 const tableOf = (connections: readonly ConnectionDescription[]): string =>
   table(
-    ["CONNECTION", "PROTOCOL", "USER", "CLIENT ID", "ADDRESS", "AGE", "IN", "OUT", "REQUESTS", "SUBSCRIPTIONS"],
+    ["CONNECTION", "PROTOCOL", "TLS", "USER", "CLIENT ID", "ADDRESS", "AGE", "IN", "OUT", "REQUESTS", "SUBSCRIPTIONS"],
     connections.map((connection) => [
       connection.id,
-      connection.tls ? `${connection.protocol}+tls` : connection.protocol,
+      connection.protocol,
+      connection.tls ? "yes" : "no",
       userText(connection),
       nameText(connection.clientId),
       connection.address,

@@ -38,6 +38,7 @@ test("errors of usage name the problem and the remedy", async (context) => {
     [["help"], /did you mean quire --help\?/],
     [["topic"], /a command is missing: create, list, /],
     [["topic", "create", "a", "--flush", "never"], /--flush is never; use one of batch, interval/],
+    [["connection", "list", "--protocol", "grpc+tls"], /--protocol is grpc\+tls; use one of grpc, kafka/],
     [["group", "reset", "billing"], /missing: --topic, --to\nquire: for help: quire group reset --help/],
     [["consume", "a", "--from"], /--from needs a value/],
     [["topic", "create", "a", "--partition", "3"], /did you mean --partitions\?/],
