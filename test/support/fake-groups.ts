@@ -62,6 +62,8 @@ export interface ReceivedCommit {
 
 export class FakeGroups {
   readonly #cluster: FakeCluster;
+  /** The filters that lists and descriptions report, by group. They select nothing. */
+  readonly filters = new Map<string, { key: string; separator: string; where: string }>();
   readonly #groups = new Map<string, FakeGroup>();
   readonly commits: ReceivedCommit[] = [];
   /** All requests to join a group. */
@@ -250,7 +252,8 @@ export class FakeGroups {
     const { members } = this.group(name);
     const topics = [...new Set([...members.values()].flatMap(({ enter }) => enter.topics))];
     const state = members.size === 0 ? GroupStateCode.empty : GroupStateCode.stable;
-    return { name, state, members: members.size, topics, coordinatorNodeId: this.coordinator, strategy: AssignmentStrategyCode.uniform };
+    const filter = this.filters.get(name) ?? null;
+    return { name, state, members: members.size, topics, coordinatorNodeId: this.coordinator, strategy: AssignmentStrategyCode.uniform, filter };
   }
 
   #checkOwner(name: string, place: string, memberId: string, generation: number): QuireError | undefined {

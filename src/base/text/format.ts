@@ -76,5 +76,7 @@ export function formatDuration(value: Maybe): string {
 export const plural = (count: Maybe, thing: string, things = `${thing}s`): string => `${formatCount(count)} ${count === 1 ? thing : things}`;
 
 /** The lag of a group with a filter also counts the records that do not match, so it is only an upper bound. */
+export const lagBound = (lagRecords: Maybe, isFiltered = false): string => (isFiltered && lagRecords ? "≤ " : "");
+
 export const formatLag = ({ lagRecords, isFiltered }: { readonly lagRecords: Maybe; readonly isFiltered?: true }): string =>
-  `${isFiltered && lagRecords ? "≤ " : ""}${formatCount(lagRecords)}`;
+  `${lagBound(lagRecords, isFiltered)}${formatCount(lagRecords)}`;

@@ -11,7 +11,9 @@ import { type ConnectionArgs, connectionOptions, withQuire } from "../options/co
 import { filterOf, filterOptions } from "../options/filter-options.js";
 import { OFFSET_VALUES, type OffsetOption, parseOffsetOption } from "../options/offset-option.js";
 import { partitionsOption, topicArgument } from "../options/shared-options.js";
+import { printMessage } from "../output/print.js";
 import { ScanCounter } from "../output/scan-counter.js";
+import { filterChangeWarning } from "../status/filter-change.js";
 import { HoldUpNotice } from "../status/hold-up-notice.js";
 
 export const consumeCommand = command({
@@ -144,9 +146,11 @@ async function consumeInGroup(group: string, { topic, from, countMax, partition,
       if (count >= countMax) void consumer?.close();
     };
     try {
+      const warning = await filterChangeWarning(quire, group, args.selection.filter, signal);
       consumer = await quire
         .topic(topic)
         .consume(group, handler, { from, signal, ...args.selection, ...isolationOf(args), concurrency: 1, clientId: `quire consume (${process.pid})` });
+      if (warning !== undefined) printMessage(warning);
       if (count >= countMax) void consumer.close();
       await consumer.done;
     } catch (thrown) {

@@ -2,6 +2,7 @@ import { QuireError } from "../../base/errors.js";
 import { describeFilter } from "../../base/filters/filter.js";
 import { systemClock } from "../../base/system-ports.js";
 import { printable } from "../../base/text/fit-text.js";
+import { lagBound } from "../../base/text/format.js";
 import type { GroupDescription, GroupMemberDescription, GroupPartitionDescription, Quire } from "../../client/index.js";
 import { formatAbout, formatClock, formatDuration } from "../../console/web/model/format.js";
 import { command } from "../command-line/command.js";
@@ -93,7 +94,7 @@ function summaryOf(group: GroupDescription): string {
     ["strategy", printable(strategyOf(group))],
     ...(filter === undefined ? [] : [["filter", `${printable(describeFilter(filter))} (lag and rate also count the records that do not match)`] as const]),
     ["coordinator", coordinator === undefined ? "none" : `broker ${coordinator}`],
-    ["lag", total === 0 ? "none" : `${plural(total, "record")}, the oldest is ${formatDuration(oldestMs)} old`],
+    ["lag", total === 0 ? "none" : `${lagBound(total, filter !== undefined)}${plural(total, "record")}, the oldest is ${formatDuration(oldestMs)} old`],
     ["rate", `${formatAbout(rate)} records/s`],
   ]);
 }
@@ -112,7 +113,7 @@ const memberTable = (members: readonly GroupMemberDescription[]): string =>
     ]),
   );
 
-const partitionTable = ({ partitions }: GroupDescription): string =>
+const partitionTable = ({ partitions, filter }: GroupDescription): string =>
   table(
     ["TOPIC", "PARTITION", "COMMITTED", "LATEST", "LAG", "BEHIND", "RECORDS/S", "CATCHES UP IN", "OWNER"],
     partitions.map((partition) => {
@@ -124,7 +125,7 @@ const partitionTable = ({ partitions }: GroupDescription): string =>
         number,
         committed ?? (latest === undefined ? "?" : "-"),
         latest ?? "?",
-        lag ?? "?",
+        `${lagBound(lag, filter !== undefined)}${lag ?? "?"}`,
         behind,
         rate,
         catchUpText(partition),

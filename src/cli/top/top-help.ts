@@ -10,7 +10,7 @@ const ROWS: readonly (readonly [name: string, meaning: string])[] = [
   ["", ""],
   ["IN, OUT", "from producers, to consumers; mean of the last ten seconds"],
   ["BEHIND", "age of the oldest record that the group has not processed"],
-  ["LAG", "records that the group has not processed"],
+  ["LAG", "records that the group has not processed; ≤ if it has a filter"],
   ["OLDEST", "time since which the oldest waiting job has been due"],
   ["DISK SYNC", "99 of 100 writes to the disk take at most this time"],
   ["EVENT LOOP", "99 of 100 times, the broker is late by at most this time"],

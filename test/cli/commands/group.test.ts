@@ -71,3 +71,16 @@ test("consumer groups can be listed, described, reset and deleted", async () => 
   assert.equal(deleted.stdout, "Group reports and its committed offsets are deleted.\n");
   assert.equal((await quire(["group", "describe", "reports"])).code, 4);
 });
+
+test("the lag of a group with a filter is an upper bound, and a consumer that removes the filter warns", async () => {
+  cluster.createTopic("sales", 1);
+  await quire(["produce", "sales"], { input: "1\n2\n3\n" });
+  cluster.groups.group("eu").offsets.set("sales/0", { offset: 1, generation: 0 });
+  cluster.groups.filters.set("eu", { key: "eu.*", separator: "", where: "" });
+  const { stdout } = await quire(["group", "describe", "eu"]);
+  assert.match(stdout, /lag +≤ 2 records, /);
+  assert.match(stdout, /sales +0 +1 +3 +≤ 2 /);
+  const removing = await quire(["consume", "sales", "--group", "eu", "--count", "1"]);
+  assert.deepEqual([removing.code, removing.stdout], [0, "2\n"]);
+  assert.match(removing.stderr, /Warning: this command has removed the filter of group eu: it had \[key eu\.\*\], and now has none\./);
+});
