@@ -56,7 +56,9 @@ export function adviceIn({ file, text, isShell }: UserText): Advice {
 /** @param enclosure `shell`, `prose`, or the quotation mark around the command line */
 function lineAt(text: string, enclosure: string): { line: CommandLine; length: number } {
   const ends: Readonly<Record<string, RegExp>> = { shell: / [|#<>&]| {3}|; |\)$|$/, prose: /[;:,.](?:\s|$)| \(|[)\n`"]| [|#<>&]| {3}|$/ };
-  const end = text.search(ends[enclosure] ?? new RegExp(`${enclosure}| \\\\?[|#<>&]|$`));
+  // Within quotes, a shell sees no operators.
+  const unquoted = enclosure === "shell" ? text.replace(/'[^']*'|"[^"]*"/g, (quoted) => "_".repeat(quoted.length)) : text;
+  const end = unquoted.search(ends[enclosure] ?? new RegExp(`${enclosure}| \\\\?[|#<>&]|$`));
   const found = [...text.slice(0, end).matchAll(SHELL_WORD)].slice(1);
   const given = found.map(([word]) => word.replace(/'([^']*)'|"([^"]*)"/g, "$1$2").replace(/^([a-z-]*[a-z])…$/, "$1"));
   let wordCount = 0;
