@@ -45,6 +45,8 @@ const FALLEN_PART = 0.7;
 const LONG_ROUNDS_FOR_PROBE = 4;
 /** A single long round is usually a pause of some process. It shrinks the window only if its delay is this many times too long. */
 const OUTLIER_FACTOR = 2;
+/** The first probe accepts no base delay that is this many times longer than the target after the fastest batch. */
+const IMPLAUSIBLE_FACTOR = 4;
 const PROBE_INTERVAL_MS_MIN = 5_000;
 /** A probe costs the throughput of about two base delays. This many lie between two probes. */
 const PROBE_INTERVAL_DELAYS = 100;
@@ -65,6 +67,7 @@ export class WindowController {
   /** The largest window since the last probe. */
   #peakBytes: number;
   #baseMs = 0;
+  #fastestMs = Number.POSITIVE_INFINITY;
   /** The delay of the last round, or of a slower batch since then. */
   #recentDelayMs = 0;
   /** The number of consecutive rounds whose delay was above base delay plus target. */
@@ -104,6 +107,7 @@ export class WindowController {
   /** @param nowMs the monotonic time of the acknowledgement */
   acknowledged(sample: WindowSample, nowMs: number): void {
     this.#recentDelayMs = Math.max(this.#recentDelayMs, sample.delayMs);
+    this.#fastestMs = Math.min(this.#fastestMs, sample.delayMs);
     // Later batches of fast partitions can use up `skipBytes`. The old queue of a slow partition would then be taken for the base delay.
     const hasOldBatches = sample.pinned !== undefined && sample.pinned.oldestMs <= this.#halvedMs;
     if (this.#skipBytes > 0 || hasOldBatches) {
@@ -160,7 +164,9 @@ export class WindowController {
     const rate = Math.max(probe.rate, round.loadBytes / round.delayMs);
     // Beside the target, a short base delay matters too little to pay throughput for a more exact value.
     const canHalve = this.#bytes > this.#options.bytesMin && round.delayMs > this.#options.targetMs / 3;
-    if (canHalve && round.delayMs < probe.delayMs * DRAINED_PART) {
+    // The first probe begins with a full send buffer. Its queues drain unevenly, so a delay that has not followed may still be the rest of the longest one.
+    const isImplausible = this.#nextProbeMs === 0 && round.delayMs > (this.#fastestMs + this.#options.targetMs) * IMPLAUSIBLE_FACTOR;
+    if (canHalve && (isImplausible || round.delayMs < probe.delayMs * DRAINED_PART)) {
       this.#halve(round, { rate, bytesMax: probe.bytesMax }, nowMs);
       return;
     }
