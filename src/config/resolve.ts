@@ -10,6 +10,7 @@ import { type Config, flagOf, isSettingName, type Resolved, type SettingName, se
 /** The variables that tell a command its cluster. `quire mirror` has them once for each of its two clusters. */
 const CONNECTION_VARIABLES = [
   "BROKERS",
+  "DIRECT",
   "PROFILE",
   "TLS",
   "CA_FILE",

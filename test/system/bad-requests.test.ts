@@ -119,6 +119,8 @@ const UNCHECKED = [
   /^enter\.client_id$/,
   /\.(job_id|tenant|key_hash)$/,
   /^(job_id|description)$/,
+  // Keys are any bytes, and so are their patterns. Any character can separate their levels.
+  /(^|\.)filter\.(key|separator)$/,
   // Ignored outside of `Records`; a set of bits that later clients may extend; any text.
   /(\.raw_key|^(add\.)?kafka_compressions|^kafka_group)$/,
   /^(name_prefix|contains|((topics\[0\]\.)?records\[0\]|schedule)\.headers\[0\]\.key|schedule\.(next_ms|problem))$/,

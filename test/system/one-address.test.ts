@@ -47,13 +47,12 @@ test("a consumer on its own thread, and the commands for records and backups, re
 
   await using commands = new ReusedQuire();
   const folder = path.join(cluster.folder, "backups");
-  const run = async (...args: string[]): Promise<string> => {
-    const { code, stdout, stderr } = await commands.run([...args, "--brokers", entrance, "--no-direct"]);
+  const run = async (args: string[], environment = {}): Promise<void> => {
+    const { code, stderr } = await commands.run([...args, "--brokers", entrance], { environment });
     assert.equal(code, 0, stderr);
-    return stdout;
   };
-  await run("backup", "create", folder);
-  await run("restore", folder, "--topic", "orders", "--rename", "orders=restored", "--no-groups");
+  await run(["backup", "create", folder, "--no-direct"]);
+  await run(["restore", folder, "--topic", "orders", "--rename", "orders=restored", "--no-groups"], { QUIRE_DIRECT: "false" });
   const values: string[] = [];
   for await (const { value } of admin.topic<string>("restored").read({ to: "latest" })) values.push(value);
   assert.deepEqual(

@@ -177,9 +177,10 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
   }
 
   #grant({ subscriptionId, bytes }: SubscribeGrant): void {
-    const subscription = this.#subscriptions.get(subscriptionId);
+    const subscription = this.#subscriptions.get(integer(subscriptionId, "grant.subscription_id", 1, Number.MAX_SAFE_INTEGER));
+    const granted = integer(bytes, "grant.bytes", 0, Number.MAX_SAFE_INTEGER);
     if (subscription === undefined) return;
-    subscription.bytesLeft += integer(bytes, "grant.bytes", 0, Number.MAX_SAFE_INTEGER);
+    subscription.bytesLeft += granted;
     if (subscription.readable) this.runnable(subscription);
   }
 
