@@ -71,8 +71,8 @@ export class SecuredCluster implements AsyncDisposable {
   }
 
   /** Stops a broker if it runs, and starts it in a process of its own. */
-  restartAsProcess(nodeId: number): Promise<void> {
-    return this.#replace(new BrokerProcess({ ...this.#optionsOf(nodeId, []), logFile: join(this.#parent, `broker-${nodeId}.log`) }));
+  restartAsProcess(nodeId: number, flags: readonly string[] = []): Promise<void> {
+    return this.#replace(new BrokerProcess({ ...this.#optionsOf(nodeId, flags), logFile: join(this.#parent, `broker-${nodeId}.log`) }));
   }
 
   /** Kills a broker that has a process of its own, and waits for its end. */

@@ -17,6 +17,7 @@ import { batchAt, offsetsOf, recordsOf } from "./copy-workload.js";
 import { makeLeader } from "./make-leader.js";
 
 const PASSWORD = "a long password";
+const WITH_KAFKA = ["--kafka-listen", "localhost:0"];
 let old: SecuredCluster;
 let fresh: KafkaCluster;
 let source: Quire;
@@ -24,7 +25,7 @@ let sourceAddress: string;
 let kafka: Record<"source" | "target", KafkaClient>;
 
 before(async () => {
-  [old, fresh] = await Promise.all([SecuredCluster.start(["--kafka-listen", "localhost:0"]), KafkaCluster.start({ brokers: 1 })]);
+  [old, fresh] = await Promise.all([SecuredCluster.start(WITH_KAFKA), KafkaCluster.start({ brokers: 1 })]);
   source = await old.connect({ tls: old.adminTls });
   await old.untilComplete(source);
   await source.security.createUser("mover", { password: PASSWORD });
@@ -96,7 +97,10 @@ test("a running mirror follows new topics and records past the death of a leader
   const live = source.topic<number>("live.a");
   await live.create({ partitions: 3 });
   const sendToAll = (value: number) => Promise.all([0, 1, 2].map((partition) => live.send(value, { partition })));
-  const untilCopied = (count: number) => until(async () => (await offsetsOf(fresh.quire, "live.a").catch(() => [])).length === count, `${count} are copied`);
+  const untilCopied = (count: number) =>
+    until(async () => (await offsetsOf(fresh.quire, "live.a").catch(() => [])).length === count, `${count} are copied`).catch((error: unknown) =>
+      assert.fail(`${error}; the mirror says: ${messages}`),
+    );
   await sendToAll(0);
   await untilCopied(3);
 
@@ -108,7 +112,7 @@ test("a running mirror follows new topics and records past the death of a leader
   await until(() => messages.includes("group busy: has members in the target"), "the mirror tells of the group");
   assert.deepEqual(await fetchGroupOffsets(kafka.target, "busy"), []);
 
-  await old.restartAsProcess(2);
+  await old.restartAsProcess(2, WITH_KAFKA);
   await old.untilComplete(source);
   await makeLeader(live, 0, 2);
   await sendToAll(1);
