@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { brokerConfigs } from "../../src/testing/broker-configs.js";
-import { MemoryCluster } from "../../src/testing/memory-cluster.js";
-import { KafkaWorkload } from "../support/kafka-workload.js";
+import { brokerConfigs } from "../../../src/testing/broker-configs.js";
+import { MemoryCluster } from "../../../src/testing/memory-cluster.js";
+import { KafkaWorkload } from "../../support/kafka-workload.js";
 
 test("a Kafka client of the in-memory cluster continues after the leader of its partition is killed", async () => {
   const configs = brokerConfigs(3, {}, ["kafka"]);
@@ -21,7 +21,7 @@ test("a Kafka client of the in-memory cluster continues after the leader of its 
 });
 
 test("quiremq/testing contains no code of the Kafka listener", () => {
-  const bundle = readFileSync(new URL("../../src/testing/testing-bundle.js", import.meta.url), "utf8");
+  const bundle = readFileSync(new URL("../../../src/testing/testing-bundle.js", import.meta.url), "utf8");
   assert.match(bundle, /^\/\/ protocols\/grpc\//m);
   assert.doesNotMatch(bundle, /^(\/\/ |import .*)protocols\/kafka\//m);
 });
