@@ -33,7 +33,11 @@ export const connectionOptions = {
     requiresArg: true,
     describe: "Addresses of one or more brokers: host:port,… Default: QUIRE_BROKERS, the profile, or the cluster of quire dev",
   },
-  profile: { type: "string", requiresArg: true, describe: "Profile with brokers, TLS and login. quire login --help lists the other ways to give them, and --no-direct" },
+  profile: {
+    type: "string",
+    requiresArg: true,
+    describe: "Profile with brokers, TLS and login. quire login --help lists the other ways to give them, and --no-direct",
+  },
   ...hiddenTlsOptions,
   timeout: { type: "string", requiresArg: true, default: "10s", describe: "Give up after this time" },
 } as const;
