@@ -151,7 +151,7 @@ export const relayedWorkLimits = {
   restMsMax: 8_000,
   tickMs: 500,
   renewMsMax: 2_000,
-  /** A link to a leader is opened anew after this time without an answer. A client gets at least as long. */
+  /** A link to a leader is reopened after this time without an answer. A client may stay silent for at least as long. */
   silenceMs: 3_000,
   retryDelayMsMin: 20,
   retryDelayMsMax: 250,

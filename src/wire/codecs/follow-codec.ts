@@ -38,7 +38,7 @@ export interface BatchPlace {
 }
 
 /**
- * Writes each field anew instead of copying whole records. Nobody has checked a compressed batch, and a client's decoder refuses a whole message for one header
+ * Re-encodes each field instead of copying whole records. Brokers do not check compressed batches, and a client's decoder refuses a whole message for one header
  * whose key is not UTF-8.
  */
 export class FollowedRecordsEncoder {

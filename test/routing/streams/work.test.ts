@@ -277,7 +277,7 @@ test("a job whose lease the new leader does not know is revoked before it is del
   assert.deepEqual([taker.events.at(-1), at(3).outcomes], ["lost 1 1", ["retry 1 0", "retry 1 1"]]);
 });
 
-test("the link to a silent leader is opened anew, unless that broker still answers other workers", async () => {
+test("the link to a silent leader is reopened, unless that broker still answers other workers", async () => {
   const { at, pass, worker } = await start(1);
   const silent = at(2);
   let messages = 0;

@@ -95,7 +95,7 @@ test("a broker that is cut off sends its worker away in time to keep its job", (
     assert.deepEqual([worker.values, worker.verdicts, worker.ends], [[1], ["ok"], ["NOT_READY"]]);
   }));
 
-test("a worker hears of a cancelled job, and returns its other jobs uncounted when it leaves", () =>
+test("a worker is notified of a cancelled job, and leaving returns its other jobs without counting an attempt", () =>
   Scenario.run(async (scenario, client) => {
     const { partition, offset } = await client.topic.send(1);
     await client.topic.send(2);

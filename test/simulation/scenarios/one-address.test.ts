@@ -43,7 +43,7 @@ test("a client that reaches one broker sends, reads, consumes, works and commits
     { partitions: 3 },
   ));
 
-test("a direct client that reaches one broker is told of the option", () =>
+test("the error of a client that reaches only one broker suggests direct: false", () =>
   Scenario.run(async (scenario) => {
     await scenario.until(() => scenario.leader);
     const { topic } = await connectThrough(scenario, followers(scenario).slice(0, 1), { direct: true });

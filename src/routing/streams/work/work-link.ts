@@ -105,7 +105,7 @@ export class WorkLink {
 
   tick(): void {
     this.ticks += 1;
-    // An overloaded broker answers late. Opening thousands of links anew would only add to its load.
+    // An overloaded broker answers late. Reopening thousands of links would only add to its load.
     const messages = this.#channel.messagesOfBroker?.() ?? 0;
     this.silentTicks = this.#pong < this.#ping && messages === this.#messagesOfBroker ? this.silentTicks + 1 : 0;
     this.#messagesOfBroker = messages;
