@@ -78,6 +78,11 @@ export const REASONS = {
   /** Only brokers receive this error: the receiver was removed from the cluster. */
   BROKER_REMOVED: row("FAILED_PRECONDITION", "never", "nodeId"),
   RECONFIGURATION_IN_PROGRESS: row("FAILED_PRECONDITION", "wait"),
+  /** An AMQP request contradicts an existing object, or has an invalid argument. */
+  PRECONDITION_FAILED: row("FAILED_PRECONDITION", "never", "vhost name"),
+  /** The AMQP queue is exclusive to another connection. */
+  QUEUE_LOCKED: row("FAILED_PRECONDITION", "never", "vhost name"),
+  EXCLUSIVE_CONSUMER: row("FAILED_PRECONDITION", "never", "vhost name"),
   // The caller is not known, or lacks a permission.
   CREDENTIALS_REQUIRED: row("UNAUTHENTICATED", "never"),
   /** `details.problem` is set if the broker cannot verify the client certificate. */
@@ -118,6 +123,8 @@ export const REASONS = {
   THROTTLED: row("RESOURCE_EXHAUSTED", "wait", "limit waiters bytes priority quota user clientId"),
   QUOTA_EXCEEDED: row("RESOURCE_EXHAUSTED", "wait", "limit bytes group members"),
   DISK_FULL: row("RESOURCE_EXHAUSTED", "wait", "topic partition brokers"),
+  /** An AMQP queue has reached its length limit, or a temporary one its memory. */
+  QUEUE_FULL: row("RESOURCE_EXHAUSTED", "wait", "vhost name limit"),
   TOO_MANY_STREAMS: row("RESOURCE_EXHAUSTED", "wait", "limit streams"),
   /** The send buffer of the client is full, and the record was not sent. */
   BUFFER_FULL: row("RESOURCE_EXHAUSTED", "wait"),
@@ -133,6 +140,9 @@ export const REASONS = {
   SCHEMA_NOT_FOUND: row("NOT_FOUND", "never", "subject version"),
   BROKER_NOT_FOUND: row("NOT_FOUND", "never", "nodeId"),
   CONNECTION_NOT_FOUND: row("NOT_FOUND", "never", "id"),
+  VHOST_NOT_FOUND: row("NOT_FOUND", "never", "vhost"),
+  EXCHANGE_NOT_FOUND: row("NOT_FOUND", "never", "vhost name"),
+  QUEUE_NOT_FOUND: row("NOT_FOUND", "never", "vhost name"),
   USER_NOT_FOUND: row("NOT_FOUND", "never", "user"),
   TOKEN_NOT_FOUND: row("NOT_FOUND", "never", "user id"),
   USER_ALREADY_EXISTS: row("ALREADY_EXISTS", "never", "user"),

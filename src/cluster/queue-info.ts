@@ -1,4 +1,5 @@
 /** Queue groups and schedules in the cluster metadata, and the ports to read and change them. The state of jobs is in the partitions. */
+import type { ServedQueue } from "../base/amqp/topology.js";
 import type { QueueSettings } from "../base/queues/queue-settings.js";
 import type { Recurrence } from "../base/queues/recurrence.js";
 
@@ -12,6 +13,8 @@ export interface QueueGroupInfo {
   readonly settings: QueueSettings;
   /** The number of changes of the filter. Absent means 0. From feature level 9 on. */
   readonly filterVersion?: number;
+  /** Present if the group serves an AMQP queue, whose rules then apply. From feature level 9 on. */
+  readonly amqp?: ServedQueue;
 }
 
 /** Bytes are in base64. */

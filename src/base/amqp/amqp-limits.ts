@@ -1,0 +1,11 @@
+/** The limits of AMQP. Sizes and counts are maxima. */
+import { MIB } from "../limits.js";
+
+export const amqpLimits = {
+  /** The size of a name, a routing key or a property: a short string of the protocol. */
+  nameBytes: 255,
+  /** The nesting of tables and arrays. It bounds the recursion of the parser. */
+  tableDepth: 100,
+  /** The body of a message. RabbitMQ has the same default. */
+  bodyBytes: 16 * MIB,
+} as const;

@@ -1,0 +1,29 @@
+import type { FieldTable } from "./field-table.js";
+
+/** The properties of class `basic`, in their order on the wire. An absent property differs from an empty one. Texts are those of short-text.ts. */
+export interface MessageProperties {
+  contentType?: string;
+  contentEncoding?: string;
+  headers?: FieldTable;
+  deliveryMode?: number;
+  priority?: number;
+  correlationId?: string;
+  replyTo?: string;
+  /** Milliseconds, in decimal digits. */
+  expiration?: string;
+  messageId?: string;
+  /** Seconds since 1970. */
+  timestamp?: bigint;
+  type?: string;
+  userId?: string;
+  appId?: string;
+  clusterId?: string;
+}
+
+export interface AmqpMessage {
+  /** Empty for the default exchange. */
+  readonly exchange: string;
+  readonly routingKey: string;
+  readonly properties: Readonly<MessageProperties>;
+  readonly body: Buffer;
+}

@@ -1,0 +1,64 @@
+import type { AmqpMessage } from "../../base/amqp/message.js";
+import type { AmqpName, AmqpQueueSpec, BindingSpec, ExchangeInfo, ExchangeSpec, PolicySpec } from "../../base/amqp/topology.js";
+import type { CallContext } from "../../base/call-context.js";
+import type { SessionCall } from "../../security/session-call.js";
+import type { AmqpQueue, QueueCounts } from "./amqp-queue.js";
+
+/** The virtual hosts with their stored and temporary objects, as this broker knows them. Nothing here checks a permission. */
+export interface TopologyView {
+  vhosts(): readonly string[];
+  hasVhost(vhost: string): boolean;
+  /** The default exchange has the empty name. */
+  exchange(at: AmqpName): ExchangeInfo | undefined;
+  queue(at: AmqpName): AmqpQueue | undefined;
+  exchanges(vhost: string): readonly ExchangeInfo[];
+  queues(vhost: string): readonly AmqpQueue[];
+  /** Without the implicit bindings of the default exchange. */
+  bindings(vhost: string): readonly BindingSpec[];
+  policies(vhost: string): readonly PolicySpec[];
+  /** Follows the bindings with the routing key, `CC` and `BCC`, and the alternate exchanges. */
+  route(exchange: ExchangeInfo, message: AmqpMessage): Route;
+  /**
+   * Undefined if this broker has every change that was confirmed to a client, as it usually does. Otherwise the caller must wait for the promise before it
+   * routes, or calls an object missing. @throws QuireError NOT_READY
+   */
+  catchUp(context: CallContext): Promise<void> | undefined;
+}
+
+export interface Route {
+  /** Each queue once. */
+  readonly queues: readonly AmqpQueue[];
+  /** The queues that were reached only through a delaying exchange. They are among `queues`. */
+  readonly delayed: ReadonlySet<AmqpQueue>;
+}
+
+/** The request of a client. Its connection is known by an id that is unique in the cluster, and its exclusive queues end with `closed`. */
+export interface TopologyCall {
+  readonly call: SessionCall;
+  /** Undefined for an operator's request, which may delete an exclusive queue but not declare one. */
+  readonly connection: { readonly id: string; readonly closed: AbortSignal } | undefined;
+}
+
+/**
+ * Changes the topology with RabbitMQ's checks and permissions. Each method is idempotent, and resolves when all connected brokers know the change.
+ *
+ * @throws QuireError VHOST_NOT_FOUND, EXCHANGE_NOT_FOUND, QUEUE_NOT_FOUND, QUEUE_LOCKED, PRECONDITION_FAILED, PERMISSION_DENIED
+ */
+export interface TopologyAdmin {
+  createVhost(vhost: string, by: TopologyCall): Promise<void>;
+  deleteVhost(vhost: string, by: TopologyCall): Promise<void>;
+  declareExchange(spec: ExchangeSpec, by: TopologyCall): Promise<void>;
+  deleteExchange(at: AmqpName, options: { readonly ifUnused: boolean }, by: TopologyCall): Promise<void>;
+  /** An empty name lets the broker choose one. */
+  declareQueue(spec: AmqpQueueSpec, by: TopologyCall): Promise<{ readonly queue: AmqpQueue; readonly counts: QueueCounts }>;
+  /** Returns the number of ready messages that the queue had. */
+  deleteQueue(at: AmqpName, options: { readonly ifUnused: boolean; readonly ifEmpty: boolean }, by: TopologyCall): Promise<number>;
+  bind(binding: BindingSpec, by: TopologyCall): Promise<void>;
+  unbind(binding: BindingSpec, by: TopologyCall): Promise<void>;
+  setPolicy(policy: PolicySpec, by: TopologyCall): Promise<void>;
+  deletePolicy(at: AmqpName, by: TopologyCall): Promise<void>;
+  /** Returns a queue for consuming, purging or counting. Checks `read` if the use is that, and that an exclusive queue belongs to the connection. */
+  useQueue(at: AmqpName, use: "read" | "describe", by: TopologyCall): Promise<AmqpQueue>;
+}
+
+export interface Topology extends TopologyView, TopologyAdmin {}
