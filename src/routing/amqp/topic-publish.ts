@@ -1,0 +1,85 @@
+/** Writes messages to the topic of a stored queue or a stream. */
+import { recordOfMessage } from "../../base/amqp/message-record.js";
+import { levelOf } from "../../base/amqp/priority-level.js";
+import { bytesOf } from "../../base/amqp/short-text.js";
+import type { StoredQueueInfo } from "../../base/amqp/topology.js";
+import { QuireError, toQuireError } from "../../base/errors.js";
+import { KIB } from "../../base/limits.js";
+import { type JobOptions, NO_JOB_OPTIONS } from "../../base/queues/job-options.js";
+import { compactionOf } from "../../base/topics/cleanup.js";
+import { NO_QUOTA } from "../../security/quotas/call-quota.js";
+import type { SessionCall } from "../../security/session-call.js";
+import type { PlainRecord } from "../append.js";
+import type { Routing } from "../routing.js";
+import { write } from "../streams/write.js";
+import { NO_REFUSALS, type Published, type Refusals } from "./amqp-queue.js";
+import { topicCall } from "./own-call.js";
+
+/** The size up to which messages share a write. The writer joins writes again, so larger ones would gain little. */
+const WRITE_BYTES = 256 * KIB;
+/** More than the encoding adds to a record or a header. */
+const OVERHEAD_BYTES = 16;
+
+/** Implements `AmqpQueue.publish`. `queue` is undefined after its deletion. */
+export async function publishToTopic(
+  routing: Routing,
+  queue: StoredQueueInfo | undefined,
+  messages: readonly Published[],
+  call: SessionCall,
+): Promise<Refusals> {
+  if (queue === undefined) return NO_REFUSALS;
+  const writing = { ...topicCall(call, queue), ...NO_QUOTA };
+  const records = recordsFor(routing, queue, messages);
+  const bytesMax = Math.min(WRITE_BYTES, routing.view.topic(queue.topic)?.settings.batchBytesMax ?? WRITE_BYTES);
+  const refusals = new Map<number, QuireError>();
+  const refuse = (position: number, error: QuireError): void => {
+    if (error.reason !== "TOPIC_NOT_FOUND") refusals.set(position, error);
+  };
+  await Promise.all(
+    splitRecords(records, bytesMax).map(async ({ first, part }) => {
+      try {
+        for (const { positions, outcome } of await write(routing, queue.topic, part, writing)) {
+          if (outcome instanceof QuireError) for (const position of positions) refuse(first + position, outcome);
+        }
+      } catch (thrown) {
+        const error = toQuireError(thrown);
+        for (const position of part.keys()) refuse(first + position, error);
+      }
+    }),
+  );
+  return refusals;
+}
+
+export function recordsFor({ view }: Routing, queue: StoredQueueInfo, messages: readonly Published[]): PlainRecord[] {
+  const topic = queue.ownsTopic ? undefined : view.topic(queue.topic);
+  const isKeyed = topic !== undefined && (topic.partitions > 1 || compactionOf(topic.settings) !== undefined);
+  return messages.map((published) => {
+    const { value, headers } = recordOfMessage(published.message);
+    const { routingKey } = published.message;
+    const job = queue.group === undefined ? null : jobOf(queue, published);
+    return isKeyed && routingKey !== "" ? { key: bytesOf(routingKey), value, headers, job } : { value, headers, job };
+  });
+}
+
+function jobOf({ rules }: StoredQueueInfo, { message: { properties }, delayMs }: Published): JobOptions | null {
+  const priority = levelOf(properties.priority, rules.priorityMax);
+  return priority === 0 && delayMs === 0 ? null : { ...NO_JOB_OPTIONS, priority, delayMs };
+}
+
+/** Returns parts of at most `bytesMax`, in order. A larger record is a part of its own. */
+export function splitRecords(records: readonly PlainRecord[], bytesMax: number): { readonly first: number; readonly part: PlainRecord[] }[] {
+  const parts: { first: number; part: PlainRecord[] }[] = [];
+  let room = 0;
+  records.forEach((record, first) => {
+    // A code unit of a name takes at most three bytes.
+    let bytes = OVERHEAD_BYTES + (record.key?.length ?? 0) + (record.value?.length ?? 0);
+    for (const { key, value } of record.headers) bytes += OVERHEAD_BYTES + 3 * key.length + value.length;
+    if (bytes > room) {
+      parts.push({ first, part: [] });
+      room = bytesMax;
+    }
+    parts.at(-1)?.part.push(record);
+    room -= bytes;
+  });
+  return parts;
+}
