@@ -1,6 +1,7 @@
-/** Lets a change wait until every broker has applied it. This is for changes that streams and commits rely on, because those cannot ask the controller first. */
+/** Lets a change wait until every broker has applied it. This is for changes that streams, commits and descriptions rely on, because those do not ask the controller first. */
 import { type CallContext, countdown, ownCall } from "../base/call-context.js";
 import { TRANSACTIONS_LEVEL } from "../base/feature-level.js";
+import type { ClusterView } from "../cluster/view.js";
 import { awaitGroups, awaitView } from "./await-view.js";
 import type { Routing } from "./routing.js";
 
@@ -11,9 +12,14 @@ export interface ViewVersions {
   /** See `GroupsView.newestGeneration`. */
   readonly generation: number;
   readonly featureLevel: number;
+  /** Empty if no topic matters. */
+  readonly topic: string;
+  readonly topicId: string;
+  /** 0 if the topic with this id is deleted. */
+  readonly topicVersion: number;
 }
 
-const ANY: ViewVersions = { accessVersion: 0, generation: 0, featureLevel: 0 };
+const ANY: ViewVersions = { accessVersion: 0, generation: 0, featureLevel: 0, topic: "", topicId: "", topicVersion: 0 };
 
 /** A broker that hangs delays a change by this time. */
 const WAIT_MS_MAX = 1_000;
@@ -28,10 +34,16 @@ export async function awaitBrokers({ view, clock, forwarder }: Routing, versions
 }
 
 /** Answers `awaitBrokers` of another broker. */
-export async function awaitVersions(routing: Routing, { accessVersion, generation, featureLevel }: ViewVersions, context: CallContext): Promise<void> {
+export async function awaitVersions(routing: Routing, versions: ViewVersions, context: CallContext): Promise<void> {
+  const { accessVersion, generation, featureLevel } = versions;
   const { view, groups, clock } = routing;
   const remainingMs = countdown(clock, WAIT_MS_MAX);
-  const isShown = (): boolean => view.access.version >= accessVersion && view.featureLevel >= featureLevel;
+  const isShown = (): boolean => view.access.version >= accessVersion && view.featureLevel >= featureLevel && showsTopic(view, versions);
   if (!isShown()) await awaitView(routing, remainingMs(), context.signal, isShown);
   await awaitGroups(routing, remainingMs(), () => groups.newestGeneration >= generation);
+}
+
+function showsTopic(view: ClusterView, { topic, topicId, topicVersion }: ViewVersions): boolean {
+  const shown = view.topic(topic);
+  return shown?.topicId === topicId ? topicVersion > 0 && shown.version >= topicVersion : topicVersion === 0;
 }

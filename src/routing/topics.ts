@@ -5,6 +5,7 @@ import type { NodeId, Offset } from "../base/ids.js";
 import { compactionNotEnabled, metadataNotRead, topicNotFound } from "../base/refusals.js";
 import { usesCompaction } from "../base/topics/cleanup.js";
 import type { ClusterView, PartitionInfo, PartitionLeader, TopicChange, TopicInfo, TopicPartition, TopicRequest } from "../cluster/view.js";
+import { awaitBrokers } from "./await-brokers.js";
 import { awaitView } from "./await-view.js";
 import type { Routing } from "./routing.js";
 
@@ -53,7 +54,10 @@ export async function createTopic(routing: Routing, request: TopicRequest, conte
   return await awaitTopic(routing, context, created, undefined);
 }
 
-/** Changes a topic. Then waits for at most `VISIBLE_MS_MAX` until this broker's cluster view shows the change, and a leader for each new partition. */
+/**
+ * Changes a topic. Then waits for at most `VISIBLE_MS_MAX` until this broker's cluster view shows the change, and a leader for each new partition. It also waits
+ * briefly for the other brokers. Unlike a missing topic, an outdated one gives them no reason to ask the controller.
+ */
 export async function updateTopic(routing: Routing, name: string, change: TopicChange, context: CallContext): Promise<TopicDescription> {
   const { view, admin, forwarder } = routing;
   checkControllerKnows(view, change.settings);
@@ -65,10 +69,14 @@ export async function updateTopic(routing: Routing, name: string, change: TopicC
     remote: (broker) => (change.placements === undefined ? broker.updateTopic(name, change) : refuseToForward("chosen brokers")),
   });
   if (context.forwarded) return updated;
-  return await awaitTopic(routing, context, updated, before?.topicId === updated.topicId ? before : undefined);
+  const [shown] = await Promise.all([
+    awaitTopic(routing, context, updated, before?.topicId === updated.topicId ? before : undefined),
+    awaitBrokers(routing, { topic: name, topicId: updated.topicId, topicVersion: updated.version }, context),
+  ]);
+  return shown;
 }
 
-/** Deletes a topic. Then waits for at most `VISIBLE_MS_MAX` until this broker's cluster view no longer shows the topic. */
+/** Deletes a topic. Then waits for at most `VISIBLE_MS_MAX` until this broker's cluster view no longer shows the topic, and briefly for the others. */
 export async function deleteTopic(routing: Routing, name: string, context: CallContext, onlyId?: string): Promise<void> {
   const { view, admin, forwarder } = routing;
   const topicId = view.topic(name)?.topicId;
@@ -79,10 +87,8 @@ export async function deleteTopic(routing: Routing, name: string, context: CallC
     remote: (broker) => (onlyId === undefined ? broker.deleteTopic(name) : refuseToForward("the id of a topic")),
   });
   if (context.forwarded) return;
-  await awaitChange(routing, context, () => {
-    const topic = view.topic(name);
-    return topic === undefined || topic.topicId !== topicId;
-  });
+  const isGone = (): boolean => topicId === undefined || view.topic(name)?.topicId !== topicId;
+  await Promise.all([awaitChange(routing, context, isGone), awaitBrokers(routing, { topic: name, topicId: topicId ?? "" }, context)]);
 }
 
 /** @throws QuireError NOT_READY, TOPIC_NOT_FOUND */

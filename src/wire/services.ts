@@ -180,6 +180,9 @@ export const accessPeerService = service<AccessPeerService>("quire.internal.v1.A
 
 export type OperationsPeerService = {
   readonly Operate: QueuePeerService["Ask"];
-  readonly AwaitVersions: UnaryMethod<Readonly<Record<"accessVersion" | "generation" | "featureLevel", number>>, messages.Empty>;
+  readonly AwaitVersions: UnaryMethod<
+    Readonly<Record<"accessVersion" | "generation" | "featureLevel" | "topicVersion", number> & Record<"topic" | "topicId", string>>,
+    messages.Empty
+  >;
 };
 export const operationsPeerService = service<OperationsPeerService>("quire.internal.v1.OperationsPeerService");

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
 import { callUnary, openBidi, openServerStream } from "../../../src/wire/call.js";
-import { queueService, transactionService } from "../../../src/wire/services.js";
+import { adminService, queueService, transactionService } from "../../../src/wire/services.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { assertBetween, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
 
@@ -60,6 +60,16 @@ test("a leader that does not know the first coordinators yet holds an offset aft
     const { results } = await callUnary(current, transactionService.AddProgress, { producerId: 1, progress: { offsets } });
     assert.equal(results[0]?.error, null);
     await registered;
+  }));
+
+test("a broker that lags describes a topic as it was just changed or deleted through another broker", () =>
+  Scenario.run(async (scenario, client) => {
+    const { current, lagging } = await withLag(scenario, client);
+    const { name } = client.topic;
+    await callUnary(current, adminService.UpdateTopic, { topic: { name, settings: { retentionMs: 7 } }, updateMask: { paths: ["settings.retention_ms"] } });
+    assert.equal((await callUnary(lagging, adminService.GetTopic, { name })).topic?.settings?.retentionMs, 7);
+    await callUnary(current, adminService.DeleteTopic, { name });
+    await assert.rejects(callUnary(lagging, adminService.GetTopic, { name }), { reason: "TOPIC_NOT_FOUND" });
   }));
 
 test("an invented id is refused as soon as the controller has answered, and after a bounded wait without its answer", () =>
