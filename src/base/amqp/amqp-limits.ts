@@ -8,4 +8,8 @@ export const amqpLimits = {
   tableDepth: 100,
   /** The body of a message. RabbitMQ has the same default. */
   bodyBytes: 16 * MIB,
+  /** The records that a consumer of a stream reads at a time, and holds until it has room for them. */
+  streamPortionBytes: MIB / 4,
+  /** The time in which the leaders must look up the offsets of a stream. */
+  streamLookupMs: 30_000,
 } as const;
