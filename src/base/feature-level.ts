@@ -73,5 +73,8 @@ export const CONNECTIONS_LEVEL = 9;
 /** The metadata stores the addresses of all listeners of a broker. Brokers of lower levels know only that of Kafka, and would never remove the others. */
 export const LISTENERS_LEVEL = 9;
 
+/** The topic setting `recordBytesMax`, frames above 8 MiB, and appends that travel in pieces. Brokers of lower levels would take such a frame for damage. */
+export const LARGE_RECORDS_LEVEL = 9;
+
 /** Virtual hosts, exchanges and queues of AMQP in the metadata, the rules of their queue groups, and the messages between brokers about temporary queues. */
 export const AMQP_LEVEL = 9;

@@ -8,10 +8,16 @@ export const KIB = 1024;
 export const MIB = 1024 * KIB;
 
 export const limits = {
-  /** Maximum size of an encoded record: key, value and headers. Default of `produce.recordBytesMax`. */
+  /** Maximum size of an encoded record (key, value and headers), unless its topic sets `recordBytesMax`. Default of `produce.recordBytesMax`. */
   recordBytes: MIB,
-  /** Maximum size of the body of a batch. Default of `produce.batchBytesMax`. */
+  /** Maximum size of the body of a batch, unless its topic sets `recordBytesMax`. Default of `produce.batchBytesMax`. */
   batchBytes: 2 * MIB,
+  /** The highest `recordBytesMax` of a topic: a value of 16 MiB, and room for a key and headers. */
+  largeRecordBytes: 17 * MIB,
+  /** Maximum size of the body of a batch in any topic. */
+  largeBatchBytes: 17 * MIB + KIB,
+  /** Maximum size of a message that contains a large batch, from or to a client or a broker. */
+  largeMessageBytes: 24 * MIB,
   /** Maximum uncompressed size of a compressed batch. A consumer may need this much memory for one batch. */
   uncompressedBytes: 64 * MIB,
   batchRecords: 1_000_000,
@@ -313,14 +319,15 @@ export const timing = {
 } as const;
 
 assert(limits.batchBytes >= limits.recordBytes + 64 * KIB, "the largest record fits into a batch");
-assert(limits.responseBytes >= limits.batchBytes + 64 * KIB, "the largest batch fits into a response");
+assert(limits.largeMessageBytes >= limits.largeBatchBytes + limits.responseBytes + 2 * MIB, "a large batch fits into a message that is otherwise full");
+assert(limits.responseBytes >= limits.batchBytes + 64 * KIB, "a usual batch fits into a response");
 assert(
   limits.offsetsPerRequest * (limits.errorBytes + KIB / 2) <= limits.responseBytes + MIB,
   "a response with an error for each offset fits into the 4 MiB of gRPC",
 );
 assert(limits.recordsAnsweredEach * 20 <= limits.responseBytes + MIB, "a response with a result for each record fits into the 4 MiB of gRPC");
-assert(limits.requestBytes >= limits.batchBytes + 64 * KIB, "the largest batch fits into a request");
-assert(limits.peerMessageBytes >= limits.batchBytes + MIB, "the largest batch fits into a message between brokers");
+assert(limits.requestBytes >= limits.batchBytes + 64 * KIB, "a usual batch fits into a request");
+assert(limits.peerMessageBytes >= limits.batchBytes + MIB, "a usual batch fits into a message between brokers");
 assert(kafkaGroupLimits.stepBytes + MIB <= limits.peerMessageBytes, "the largest change of a group fits into a message between brokers");
 assert(timing.heartbeatTicks * 3 <= timing.electionTicks, "three heartbeats fit into an election timeout");
 assert(transactionLimits.producerIdleMs >= 2 * transactionLimits.timeoutMsMax, "a producer is not forgotten during its longest transaction");

@@ -1,7 +1,7 @@
 /** Errors that several parts of a broker throw, with the same message and details everywhere. */
 
 import { QuireError } from "./errors.js";
-import { FILTERS_LEVEL, OPERATIONS_LEVEL, QUEUES_LEVEL, RELAY_LEVEL, SECURITY_LEVEL, TRANSACTIONS_LEVEL } from "./feature-level.js";
+import { FILTERS_LEVEL, LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL, QUEUES_LEVEL, RELAY_LEVEL, SECURITY_LEVEL, TRANSACTIONS_LEVEL } from "./feature-level.js";
 import type { NodeId, Term } from "./ids.js";
 
 export const topicNotFound = (topic: string): QuireError =>
@@ -72,6 +72,13 @@ export const compactionNotEnabled = (featureLevel: number): QuireError =>
     "FEATURE_LEVEL_UNSUPPORTED",
     `compaction needs feature level ${OPERATIONS_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
     { details: { featureLevel: OPERATIONS_LEVEL } },
+  );
+
+export const largeRecordsNotEnabled = (featureLevel: number): QuireError =>
+  new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `recordBytesMax needs feature level ${LARGE_RECORDS_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    { details: { featureLevel: LARGE_RECORDS_LEVEL } },
   );
 
 export const filtersNotEnabled = (featureLevel: number): QuireError =>

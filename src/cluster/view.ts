@@ -45,8 +45,10 @@ export interface TopicSettings {
    */
   readonly flush: "batch" | "interval";
   readonly flushIntervalMs: number;
-  /** The maximum size of the body of a batch. */
+  /** The maximum size of the body of a batch, unless `recordBytesMax` needs more. */
   readonly batchBytesMax: number;
+  /** The maximum size of a record, in place of the brokers' limit; 0 selects that limit again. Absent unless it was set. See `sizeLimitsOf`. */
+  readonly recordBytesMax?: number;
   /**
    * `delete`, the default: retention removes records. `compact`: compaction keeps the latest record of each key, and retention does not apply.
    * `compact-delete`: both remove records. This setting and the next two are absent unless they were set; `compactionOf` supplies their defaults.

@@ -4,7 +4,7 @@ import { limits } from "../base/limits.js";
 import { checkJobOptions, PROTOCOL_NAMES } from "../base/queues/job-options.js";
 import { plainHeader, type RecordBatchHeader } from "../base/records/record-batch.js";
 import { walkRecords } from "../base/records/records-walk.js";
-import type { BatchLimits } from "../broker/write/check-batch.js";
+import { LARGE_RECORD_REMEDY, LARGEST_SIZES, type SizeLimits, sizeLimitsOf } from "../base/topics/size-limits.js";
 import type { ClusterView } from "../cluster/view.js";
 import { RecordsEncoder } from "../wire/codecs/records-codec.js";
 import type { PartitionRecords, PlainRecord } from "./append.js";
@@ -32,16 +32,19 @@ export function checkRecords(records: readonly PlainRecord[], field: string, now
   });
 }
 
-/** Until the view is ready, it has the topic's settings of an old snapshot. The leaders then apply the topic's limit. */
-export const batchBytesMaxOf = ({ limits: { batchBytesMax }, view }: { readonly limits: BatchLimits; readonly view: ClusterView }, topic: string): number =>
-  view.ready ? Math.min(batchBytesMax, view.topic(topic)?.settings.batchBytesMax ?? batchBytesMax) : batchBytesMax;
+/** Until the view is ready, it has the topic's settings of an old snapshot. The leaders then apply the topic's limits. */
+export function sizeLimitsFor({ limits: broker, view }: { readonly limits: SizeLimits; readonly view: ClusterView }, topic: string): SizeLimits {
+  if (!view.ready) return LARGEST_SIZES;
+  const settings = view.topic(topic)?.settings;
+  return settings === undefined ? broker : sizeLimitsOf(broker, settings);
+}
 
 /**
  * Returns one batch for each part of a request. The limit for a batch applies to their total size.
  *
  * @throws QuireError RECORD_TOO_LARGE, BATCH_TOO_LARGE
  */
-export function encodeBatches(parts: readonly PartitionRecords[], now: number, { recordBytesMax, batchBytesMax: limit }: BatchLimits): PlainBatch[] {
+export function encodeBatches(parts: readonly PartitionRecords[], now: number, { recordBytesMax, batchBytesMax: limit }: SizeLimits): PlainBatch[] {
   const batches = parts.map((part) => encodeBatch(part, now, recordBytesMax, recordField));
   const bytes = batches.reduce((sum, { body }) => sum + body.length, 0);
   if (bytes <= limit) return batches;
@@ -78,6 +81,6 @@ export function encodeRecords(records: readonly PlainRecord[], now: number): Pla
 }
 
 function refuseLargeRecord(field: string, bytes: number, limit: number): never {
-  const message = `${field} is ${bytes} bytes; the limit is ${limit} (produce.recordBytesMax); store large values elsewhere and send a reference`;
+  const message = `${field} is ${bytes} bytes; the limit is ${limit} (produce.recordBytesMax, or the topic's own); ${LARGE_RECORD_REMEDY}`;
   throw new QuireError("RECORD_TOO_LARGE", message, { details: { bytes, limit }, fields: [{ field, description: message }] });
 }

@@ -1,8 +1,8 @@
 import type { CallContext } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
-import { OPERATIONS_LEVEL } from "../base/feature-level.js";
+import { LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL } from "../base/feature-level.js";
 import type { NodeId, Offset } from "../base/ids.js";
-import { compactionNotEnabled, metadataNotRead, topicNotFound } from "../base/refusals.js";
+import { compactionNotEnabled, largeRecordsNotEnabled, metadataNotRead, topicNotFound } from "../base/refusals.js";
 import { usesCompaction } from "../base/topics/cleanup.js";
 import type { ClusterView, PartitionInfo, PartitionLeader, TopicChange, TopicInfo, TopicPartition, TopicRequest } from "../cluster/view.js";
 import { awaitBrokers } from "./await-brokers.js";
@@ -125,12 +125,17 @@ export function checkReady(view: ClusterView): void {
   if (!view.ready) throw metadataNotRead(view.self);
 }
 
-/** A controller of an earlier release would ignore the settings of compaction, and retention would delete the records. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
+/** A controller of an earlier release would ignore newer settings. Retention would then delete the records of a compacted topic. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
 function checkControllerKnows(view: ClusterView, settings: TopicRequest["settings"]): void {
-  if (!usesCompaction(settings) || view.featureLevel >= OPERATIONS_LEVEL) return;
+  if (usesCompaction(settings) && !allSupport(view, OPERATIONS_LEVEL)) throw compactionNotEnabled(view.featureLevel);
+  if (settings?.recordBytesMax !== undefined && !allSupport(view, LARGE_RECORDS_LEVEL)) throw largeRecordsNotEnabled(view.featureLevel);
+}
+
+function allSupport(view: ClusterView, level: number): boolean {
+  if (view.featureLevel >= level) return true;
   checkReady(view);
   // A cluster view can be behind. If all brokers know the settings, the controller decides.
-  if (view.brokers().some(({ nodeId }) => (view.featureLevelOf(nodeId) ?? 0) < OPERATIONS_LEVEL)) throw compactionNotEnabled(view.featureLevel);
+  return view.brokers().every(({ nodeId }) => (view.featureLevelOf(nodeId) ?? 0) >= level);
 }
 
 /** Forwarded requests have no fields for what only Kafka's clients ask. These clients send their request to the controller themselves. */

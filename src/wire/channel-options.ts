@@ -1,11 +1,11 @@
 /** The options of all gRPC channels and servers. */
 import type { ChannelOptions } from "@grpc/grpc-js";
-import { limits, MIB } from "../base/limits.js";
+import { limits } from "../base/limits.js";
 
 export const clientChannelOptions = {
   "grpc-node.flow_control_window": limits.flowControlWindowBytes,
-  "grpc.max_receive_message_length": limits.responseBytes + MIB,
-  "grpc.max_send_message_length": limits.requestBytes,
+  "grpc.max_receive_message_length": limits.largeMessageBytes,
+  "grpc.max_send_message_length": limits.largeMessageBytes,
   // Disabled, because gRPC would otherwise repeat some failed calls without the caller's knowledge.
   "grpc.enable_retries": 0,
   // Disabled, because an HTTP proxy from the environment variables would also receive calls to loopback addresses.
@@ -24,8 +24,6 @@ export const clientChannelOptions = {
  */
 export const peerChannelOptions = {
   ...clientChannelOptions,
-  "grpc.max_receive_message_length": limits.peerMessageBytes + MIB,
-  "grpc.max_send_message_length": limits.peerMessageBytes + MIB,
   "grpc.use_local_subchannel_pool": 1,
 } as const satisfies ChannelOptions;
 
@@ -40,10 +38,10 @@ export const DESTROY_SOCKETS_MS = "quire.destroy_sockets_ms";
 
 export const publicServerOptions = {
   "grpc.max_receive_message_length": limits.requestBytes,
-  "grpc.max_send_message_length": limits.responseBytes + MIB,
+  "grpc.max_send_message_length": limits.largeMessageBytes,
 } as const satisfies ChannelOptions;
 
 export const peerServerOptions = {
-  "grpc.max_receive_message_length": limits.peerMessageBytes + MIB,
-  "grpc.max_send_message_length": limits.peerMessageBytes + MIB,
+  "grpc.max_receive_message_length": limits.largeMessageBytes,
+  "grpc.max_send_message_length": limits.largeMessageBytes,
 } as const satisfies ChannelOptions;

@@ -17,7 +17,6 @@ const SHORT_TESTS = `
 const LEFT_OUT = {
   "TestShareGroup, TestShareGroupETL, TestShareGroupAckOnClose, TestShareGroupOffsetsAdmin, TestConsumeRegexShareSkipsInternal": "share groups are not served",
   "TestConsumeRegex, Test848RegexBrokerResolves": "they expect the topic __consumer_offsets",
-  TestIssueFetchLargerThanBrokerMaxReadBytes: "it sets max.message.bytes to 10 MiB, which is above the limit of a batch",
   TestIssueProduceBrokerTooOldFailsRecords: "it skips itself, because Produce 2 is advertised",
   TestOAuthAuth: "it sends an unsigned token without TLS",
   "TestSCRAMAuth, TestSCRAMAuthBadCredentials": "they send passwords without TLS",

@@ -97,7 +97,7 @@ test("each topic of a request has its own outcome, and one that is only validate
 
 test("the log explains a refused configuration, because kafkajs does not show the broker's text", async () => {
   await admin.createTopics({ topics: [{ topic: "misspelled" }] });
-  await assert.rejects(admin.createTopics({ topics: [{ topic: "large", configEntries: [{ name: "max.message.bytes", value: "10485760" }] }] }));
+  await assert.rejects(admin.createTopics({ topics: [{ topic: "large", configEntries: [{ name: "max.message.bytes", value: "10 MiB" }] }] }));
   const resources = [{ type: TOPIC, name: "misspelled", configEntries: [{ name: "retention.mss", value: "1" }] }];
   await assert.rejects(admin.alterConfigs({ validateOnly: false, resources }));
   const isLogged = (why: RegExp) => [1, 2, 3].some((nodeId) => cluster.brokers.logOf(nodeId).some((line) => why.test(String(line["why"]))));

@@ -68,7 +68,7 @@ const MAGIC = 0x4d524651;
 /** The first four bytes of every frame, by which recovery finds frames after damaged bytes. */
 export const FRAME_MAGIC: Buffer = Buffer.from("QFRM", "latin1");
 /** The maximum size of a frame's body and record index together. A reader treats a larger length as damage, before it allocates memory. */
-export const FRAME_BODY_BYTES_MAX: number = limits.peerMessageBytes;
+export const FRAME_BODY_BYTES_MAX: number = limits.largeBatchBytes + limits.requestBytes;
 const KIND_MAX = Math.max(...Object.values(EntryKind));
 const BODY_FORMAT_MAX = Math.max(...Object.values(BodyFormat));
 const TRANSACTIONAL = 1;

@@ -26,6 +26,7 @@ export const topicBounds = {
   segmentAgeMs: { min: SECOND_MS, max: CENTURY_MS, zero: true },
   flushIntervalMs: { min: 1, max: 60 * SECOND_MS },
   batchBytesMax: { min: KIB, max: limits.batchBytes },
+  recordBytesMax: { min: KIB, max: limits.largeRecordBytes, zero: true },
   compactionLagMs: { min: 0, max: CENTURY_MS },
   tombstoneRetentionMs: { min: SECOND_MS, max: CENTURY_MS },
 } as const satisfies Readonly<Record<string, NumberBounds>>;

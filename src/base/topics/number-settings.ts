@@ -6,6 +6,7 @@ export const NUMBER_SETTINGS = [
   "segmentAgeMs",
   "flushIntervalMs",
   "batchBytesMax",
+  "recordBytesMax",
   "compactionLagMs",
   "tombstoneRetentionMs",
 ] as const;

@@ -3,26 +3,21 @@ import { QuireError, type Reason } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { Compression, type CompressionCode, type RecordBatchHeader } from "../../base/records/record-batch.js";
 import { walkRecords } from "../../base/records/records-walk.js";
+import { LARGE_RECORD_REMEDY, type SizeLimits } from "../../base/topics/size-limits.js";
 import type { OfferedBatch } from "../data-plane-port.js";
-
-export interface BatchLimits {
-  readonly recordBytesMax: number;
-  /** The maximum size of a batch: the lower of the broker's and the topic's limit. */
-  readonly batchBytesMax: number;
-}
 
 /**
  * Checks a batch without decoding its records. Returns its header, completed with the fields that the client has omitted.
  *
  * @throws QuireError BATCH_TOO_LARGE, RECORD_TOO_LARGE, CORRUPT_BATCH, INVALID_FIELD, UNSUPPORTED
  */
-export function checkBatch(batch: OfferedBatch, { recordBytesMax, batchBytesMax }: BatchLimits): RecordBatchHeader {
+export function checkBatch(batch: OfferedBatch, { recordBytesMax, batchBytesMax }: SizeLimits): RecordBatchHeader {
   const bytes = batch.body.length;
   if (bytes > batchBytesMax) {
     refuse(
       "BATCH_TOO_LARGE",
       "records",
-      `batch is ${bytes} bytes; the limit is ${batchBytesMax} (produce.batchBytesMax, or the topic's batch_bytes_max); send smaller batches`,
+      `batch is ${bytes} bytes; the limit is ${batchBytesMax} (produce.batchBytesMax, or the topic's batch_bytes_max); send smaller batches, or raise the topic's recordBytesMax for larger records`,
       {
         bytes,
         limit: batchBytesMax,
@@ -110,7 +105,7 @@ function checkBody({ body, recordCount, uncompressedBytes, kafka }: OfferedBatch
     refuse(
       "RECORD_TOO_LARGE",
       "records",
-      `a record is ${walk.largestBytes} bytes; the limit is ${recordBytesMax} (produce.recordBytesMax); store large values elsewhere and send a reference`,
+      `a record is ${walk.largestBytes} bytes; the limit is ${recordBytesMax} (produce.recordBytesMax, or the topic's own); ${LARGE_RECORD_REMEDY}`,
       {
         bytes: walk.largestBytes,
         limit: recordBytesMax,

@@ -2,12 +2,14 @@ import { InvariantError } from "../../base/assert.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { MERGED_BATCHES_LEVEL } from "../../base/feature-level.js";
 import { type NodeId, offset, type Term } from "../../base/ids.js";
+import { limits } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
 import type { Duplicate } from "../../base/queues/job-options.js";
 import { BodyFormat } from "../../base/records/frame.js";
 import type { RecordBatchHeader } from "../../base/records/record-batch.js";
 import { metadataNotRead } from "../../base/refusals.js";
 import { compactionOf } from "../../base/topics/cleanup.js";
+import { filledBatchBytesOf, sizeLimitsOf } from "../../base/topics/size-limits.js";
 import type { ClusterView, TopicPartition } from "../../cluster/view.js";
 import { type Committed, EntryKind, type Placed, type Replica } from "../../replica/replica-ports.js";
 import { checkKeys } from "../compaction/check-keys.js";
@@ -174,15 +176,16 @@ function admit(options: ProduceOptions, request: ProduceRequest, transaction: Ad
       },
     );
   }
-  const batchBytesMax = Math.min(options.batchBytesMax, topic.settings.batchBytesMax);
+  const sizes = sizeLimitsOf(options, topic.settings);
   const bytes = request.batch.body.length;
   // Until the view is ready, it has the topic's settings of an old snapshot, which must refuse no batch for good.
-  if (bytes > batchBytesMax && bytes <= options.batchBytesMax && !options.view.ready) throw metadataNotRead(options.view.self);
-  const batch = checkBatch(request.batch, { recordBytesMax: options.recordBytesMax, batchBytesMax });
+  if (!options.view.ready && bytes > Math.min(sizes.recordBytesMax, sizes.batchBytesMax) && bytes <= limits.largeBatchBytes)
+    throw metadataNotRead(options.view.self);
+  const batch = checkBatch(request.batch, sizes);
   if (omitsLargestTimestamp(request.batch))
     Object.assign(batch, { maxTimestampMs: largestTimestampMs(batch.baseTimestampMs, options.records.cursor(request.batch.body)) });
   const merger = options.mergers.of(replica);
-  const mayWait = merger.makeWay(request, batch, options.view.featureLevel >= MERGED_BATCHES_LEVEL ? batchBytesMax : 0);
+  const mayWait = merger.makeWay(request, batch, options.view.featureLevel >= MERGED_BATCHES_LEVEL ? filledBatchBytesOf(options, topic.settings) : 0);
   if (mayWait instanceof Error) throw partitions.explain(request, mayWait);
   if (request.isTransactional === true) options.transactions.participant(request, replica);
   const firstEpoch = transaction?.firstEpoch ?? batch.producerEpoch;

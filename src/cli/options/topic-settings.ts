@@ -43,6 +43,7 @@ export const topicSettingOptions = {
   "segment-age": text("Age at which the next segment file begins, such as 7d. 0: no limit"),
   ...flushOptions,
   "batch-size": text("Maximum size of a batch, such as 2MiB"),
+  "record-size": text("Maximum size of a record, up to 17MiB. 0: the limit of the brokers"),
 } as const;
 
 type SettingArgs = { readonly [Name in keyof typeof topicSettingOptions]: string | undefined } & {
@@ -62,6 +63,7 @@ export const topicSettingsFrom = (args: SettingArgs): TopicSettings => ({
   ...ifGiven("flush", args.flush),
   ...ifGiven("flushIntervalMs", parsed("flush-interval", args["flush-interval"], durationOf, "1s")),
   ...ifGiven("batchBytesMax", parsed("batch-size", args["batch-size"], sizeOf, "2MiB")),
+  ...ifGiven("recordBytesMax", parsed("record-size", args["record-size"], sizeOf, "17MiB")),
 });
 
 /**
@@ -93,6 +95,7 @@ export function settingRows({ partitions, replicas, writeQuorum, readQuorum, set
     ["compaction", compaction === undefined ? "off" : compactionText(compaction)],
     ["segments", `${formatBytes(segmentBytes)}, ${segmentAgeMs === 0 ? "any age" : formatDuration(segmentAgeMs)}`],
     ["largest batch", formatBytes(batchBytesMax)],
+    ...(settings.recordBytesMax ? [["largest record", formatBytes(settings.recordBytesMax)] as const] : []),
   ];
 }
 

@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
-import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
+import { LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import { checkTopicName } from "../../base/names.js";
-import { compactionNotEnabled } from "../../base/refusals.js";
+import { compactionNotEnabled, largeRecordsNotEnabled } from "../../base/refusals.js";
 import { shown } from "../../base/shown.js";
 import { CLEANUPS, usesCompaction } from "../../base/topics/cleanup.js";
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
@@ -42,7 +42,7 @@ export class Admin {
     checkNames("create", options, CREATE_NAMES);
     checkNames("settings", options.settings ?? {}, SETTING_NAMES);
     checkNumbers(options);
-    await this.#checkCompaction(options);
+    await this.#checkFeatureLevel(options);
     const { partitions, replicas, writeQuorum, readQuorum, settings } = options;
     const topic = { name, partitions, replicas, writeQuorum, readQuorum, settings: settingsMessage(settings ?? {}) };
     let mayBeCreated = false;
@@ -84,7 +84,7 @@ export class Admin {
     checkNames("update", change, [...UPDATE_NAMES, ...LIMIT_NAMES]);
     checkNames("settings", change.settings ?? {}, SETTING_NAMES);
     checkNumbers(change);
-    await this.#checkCompaction(change);
+    await this.#checkFeatureLevel(change);
     const { partitions, replicas, writeQuorum, readQuorum, settings = {} } = change;
     const topicPaths = UPDATE_NAMES.filter((field) => field !== "settings" && change[field] !== undefined).map(snakeCase);
     const settingPaths = SETTING_NAMES.filter((field) => settings[field] !== undefined).map(
@@ -138,12 +138,17 @@ export class Admin {
     }
   }
 
-  /** A broker of an earlier release would ignore the settings of compaction, and retention would delete the records. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
-  async #checkCompaction(options: UpdateTopicOptions): Promise<void> {
-    if (!usesCompaction(options.settings) || this.#metadata.cache.featureLevel >= OPERATIONS_LEVEL) return;
+  /** A broker of an earlier release would ignore newer settings. Retention would then delete the records of a compacted topic. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
+  async #checkFeatureLevel(options: UpdateTopicOptions): Promise<void> {
+    const { settings } = options;
+    const refusalAt = (level: number): QuireError | undefined => {
+      if (usesCompaction(settings) && level < OPERATIONS_LEVEL) return compactionNotEnabled(level);
+      return settings?.recordBytesMax !== undefined && level < LARGE_RECORDS_LEVEL ? largeRecordsNotEnabled(level) : undefined;
+    };
+    if (refusalAt(this.#metadata.cache.featureLevel) === undefined) return;
     const { metadata } = await this.#metadata.calls.call(clusterService.GetMetadata, { pageSize: 1 }, this.#limits(options));
-    const featureLevel = Math.max(1, metadata?.featureLevel ?? 0);
-    if (featureLevel < OPERATIONS_LEVEL) throw compactionNotEnabled(featureLevel);
+    const refusal = refusalAt(Math.max(1, metadata?.featureLevel ?? 0));
+    if (refusal !== undefined) throw refusal;
   }
 
   #limits(limits: CallLimits): CallLimits {
@@ -153,7 +158,8 @@ export class Admin {
   /** Updates the topic in the metadata cache immediately, because the broker that sends metadata changes to this client may not know the new state yet. */
   #learn(topic: TopicMessage): void {
     const partitions = topic.partitionStates.map((state) => ({ ...state }));
-    this.#metadata.learn({ name: topic.name, topicId: topic.topicId, partitions, batchBytesMax: topic.settings?.batchBytesMax ?? 0 });
+    const { batchBytesMax = 0, recordBytesMax } = topic.settings ?? {};
+    this.#metadata.learn({ name: topic.name, topicId: topic.topicId, partitions, batchBytesMax, ...(recordBytesMax !== undefined && { recordBytesMax }) });
   }
 }
 

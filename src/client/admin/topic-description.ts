@@ -34,6 +34,11 @@ export interface TopicSettings {
   /** The maximum size of a batch in bytes. 1 KiB to 2 MiB; default 2 MiB. A broker can have a lower limit. */
   readonly batchBytesMax?: number;
   /**
+   * The maximum size of a record in bytes, with its key and headers. 1 KiB to 17 MiB, or 0 (default) for the limit of the brokers, which is at most 1 MiB. A
+   * batch may exceed `batchBytesMax` as far as the largest record needs. Needs feature level 9.
+   */
+  readonly recordBytesMax?: number;
+  /**
    * Determines which records are removed. The offsets of the others never change.
    * - `delete` (default): the oldest records, by `retentionMs` and `retentionBytes`.
    * - `compact`: records that have a later record with the same key. Retention does not apply.

@@ -19,6 +19,8 @@ export interface TopicRoute {
   readonly partitions: PartitionRoute[];
   /** The maximum size of a batch in bytes; 0 if it is unknown. */
   readonly batchBytesMax: number;
+  /** The topic's own maximum size of a record; 0 or absent if the limit of the brokers applies. */
+  readonly recordBytesMax?: number | undefined;
 }
 
 /** The time for which a snapshot may lack a topic that a response has described. After this time, the topic counts as deleted. */
@@ -155,7 +157,8 @@ export class MetadataCache {
       (_, partition) => before[partition] ?? { nodeId: 0, term: 0 },
     );
     applyLeaders(partitions, topic.partitions);
-    this.#topics.set(topic.name, { name: topic.name, topicId: topic.topicId, partitions, batchBytesMax: topic.batchBytesMax });
+    const { name, topicId, batchBytesMax, recordBytesMax } = topic;
+    this.#topics.set(name, { name, topicId, partitions, batchBytesMax, ...(recordBytesMax !== undefined && { recordBytesMax }) });
   }
 
   #replaceBrokers(brokers: readonly BrokerMetadata[]): void {

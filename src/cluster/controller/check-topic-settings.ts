@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
-import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
-import { compactionNotEnabled } from "../../base/refusals.js";
+import { LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL } from "../../base/feature-level.js";
+import { compactionNotEnabled, largeRecordsNotEnabled } from "../../base/refusals.js";
 import { CLEANUPS, usesCompaction } from "../../base/topics/cleanup.js";
 import { describeBounds, isWithin, topicBounds } from "../../base/topics/number-bounds.js";
 import type { TopicSettings } from "../view.js";
@@ -33,6 +33,7 @@ export function checkTopicSettings(settings: Partial<TopicSettings>): void {
 export function settingsAtLevel(settings: Partial<TopicSettings>, featureLevel: number): Partial<TopicSettings> {
   const hasCleanup = featureLevel >= OPERATIONS_LEVEL;
   if (!hasCleanup && usesCompaction(settings)) throw compactionNotEnabled(featureLevel);
+  if (featureLevel < LARGE_RECORDS_LEVEL && settings.recordBytesMax !== undefined) throw largeRecordsNotEnabled(featureLevel);
   return Object.fromEntries(Object.entries(settings).filter(([name, value]) => value !== undefined && (hasCleanup || name !== "cleanup")));
 }
 

@@ -4,7 +4,7 @@ import { limits, queueLimits } from "../../base/limits.js";
 import type { AcksName } from "../../base/records/record-batch.js";
 import type { OfferedBatch } from "../../broker/data-plane-port.js";
 import * as routing from "../../routing/append.js";
-import { batchBytesMaxOf, checkRecords, encodeBatches } from "../../routing/encode-batch.js";
+import { checkRecords, encodeBatches, sizeLimitsFor } from "../../routing/encode-batch.js";
 import { producerIdRefusal } from "../../security/producer-id-refusal.js";
 import type { AppendRecord, AppendRequest, AppendResponse } from "../../wire/messages/data-messages.js";
 import type { Init } from "../../wire/messages/messages.js";
@@ -56,7 +56,7 @@ function appendsOf(
   { topic, acks, producer, isTransactional }: ParsedAppend,
   parts: readonly routing.PartitionRecords[],
 ): routing.PartitionAppend[] {
-  const batches = encodeBatches(parts, edge.time.now().latestMs, { ...edge.limits, batchBytesMax: batchBytesMaxOf(edge, topic) });
+  const batches = encodeBatches(parts, edge.time.now().latestMs, sizeLimitsFor(edge, topic));
   return parts.map(({ partition, records }, at) => ({
     topic,
     partition,

@@ -23,6 +23,7 @@ export const topicMetadata = (view: ClusterView, topic: TopicInfo): TopicMetadat
   topicId: topic.topicId,
   partitions: topic.assignments.map((partition) => partitionMetadata(view, partition)),
   batchBytesMax: topic.settings.batchBytesMax,
+  ...(topic.settings.recordBytesMax !== undefined && { recordBytesMax: topic.settings.recordBytesMax }),
 });
 
 export const partitionMetadata = (view: ClusterView, partition: PartitionInfo): PartitionMetadata & Init<PartitionMessage> => {

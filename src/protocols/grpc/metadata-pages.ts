@@ -18,7 +18,7 @@ export interface TopicPage {
 }
 
 /** The maximum sizes in a message: of a topic without its name, id and partitions, of a partition without its replicas, and of a replica. */
-const TOPIC_BYTES = 20;
+const TOPIC_BYTES = 25;
 const PARTITION_BYTES = 20;
 const REPLICA_BYTES = 3;
 

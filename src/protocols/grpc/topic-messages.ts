@@ -26,6 +26,7 @@ export const settingFields: Readonly<Record<NumericSetting, string>> = {
   segmentAgeMs: "segment_age_ms",
   flushIntervalMs: "flush_interval_ms",
   batchBytesMax: "batch_bytes_max",
+  recordBytesMax: "record_bytes_max",
   compactionLagMs: "compaction_lag_ms",
   tombstoneRetentionMs: "tombstone_retention_ms",
 };
@@ -69,6 +70,7 @@ export function topicFrom(message: TopicMessage | null): TopicDescription {
       flush: settings?.flushMode === FlushMode.interval ? "interval" : "batch",
       flushIntervalMs: settings?.flushIntervalMs ?? 0,
       batchBytesMax: settings?.batchBytesMax ?? 0,
+      ...(settings?.recordBytesMax !== undefined && { recordBytesMax: settings.recordBytesMax }),
       ...(cleanup !== undefined && { cleanup }),
       ...(settings?.compactionLagMs !== undefined && { compactionLagMs: settings.compactionLagMs }),
       ...(settings?.tombstoneRetentionMs !== undefined && { tombstoneRetentionMs: settings.tombstoneRetentionMs }),

@@ -10,7 +10,7 @@ import { bytesOfRecords } from "../../security/quotas/bytes-of-records.js";
 import type { SessionCall } from "../../security/session-call.js";
 import { distributeRecords, type PartitionRecords, type PlainRecord, type WrittenRecords } from "../append.js";
 import { awaitView } from "../await-view.js";
-import { batchBytesMaxOf, checkRecords, encodeBatches, invalidField, type PlainBatch } from "../encode-batch.js";
+import { checkRecords, encodeBatches, invalidField, type PlainBatch, sizeLimitsFor } from "../encode-batch.js";
 import type { Routing } from "../routing.js";
 import { checkRelayLevel } from "./relay-level.js";
 import { type EncodedPart, encodedPart } from "./write/shared-batch.js";
@@ -121,8 +121,7 @@ function enqueue(write: Write): Promise<void> | undefined {
   if (topic === undefined) throw topicNotFound(write.topic);
   const nowMs = time.now().latestMs;
   const parts = checkedParts(write, topic, nowMs);
-  const limits = { recordBytesMax: writer.limits.recordBytesMax, batchBytesMax: batchBytesMaxOf({ limits: writer.limits, view }, topic.name) };
-  const batches = encodeBatches(parts, nowMs, limits);
+  const batches = encodeBatches(parts, nowMs, sizeLimitsFor({ limits: writer.limits, view }, topic.name));
   const encoded = parts.map(({ records }, at) => encodedPart(batches[at] as PlainBatch, records));
   const queues = parts.map(({ partition }) => writer.queueOf(topic.name, topic.assignments[partition] as PartitionInfo));
   const isFull = queues.some((queue) => queue.isFull);

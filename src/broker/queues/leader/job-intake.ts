@@ -4,6 +4,7 @@ import { QuireError } from "../../../base/errors.js";
 import { limits, queueLimits } from "../../../base/limits.js";
 import { type BatchJob, checkJobOptions, type Duplicate, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../../base/queues/job-options.js";
 import { Compression, type RecordIndex } from "../../../base/records/record-batch.js";
+import { excessBytesOf } from "../../../base/topics/size-limits.js";
 import type { OfferedBatch } from "../../data-plane-port.js";
 import { encodeJobIndex, type IndexedJob, type Occurrence } from "../../formats/job-index.js";
 import { keyHash } from "../../formats/record-codec.js";
@@ -130,13 +131,10 @@ export class JobIntake {
   #encode({ body }: OfferedBatch, jobs: readonly IndexedJob[], occurrence: Occurrence | undefined): RecordIndex {
     const bytes = encodeJobIndex({ occurrence, jobs });
     const total = body.length + bytes.length;
-    if (total <= limits.requestBytes) return { bytes, crc32: crc32(bytes) };
-    throw new QuireError(
-      "BATCH_TOO_LARGE",
-      `the batch and the options of its jobs take ${total} bytes; the limit is ${limits.requestBytes}; send smaller batches`,
-      {
-        details: { bytes: total, limit: limits.requestBytes },
-      },
-    );
+    const limit = limits.requestBytes + excessBytesOf(body);
+    if (total <= limit) return { bytes, crc32: crc32(bytes) };
+    throw new QuireError("BATCH_TOO_LARGE", `the batch and the options of its jobs take ${total} bytes; the limit is ${limit}; send smaller batches`, {
+      details: { bytes: total, limit },
+    });
   }
 }

@@ -2,7 +2,7 @@ import type { CallContext } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
 import { queueLimits, transactionLimits } from "../../../base/limits.js";
 import { type PartitionAppend, type PartitionRecords, type PlainRecord, partitionRecords, type WrittenRecords } from "../../../routing/append.js";
-import { batchBytesMaxOf, checkRecords, encodeBatch } from "../../../routing/encode-batch.js";
+import { checkRecords, encodeBatch, sizeLimitsFor } from "../../../routing/encode-batch.js";
 import { findTopic } from "../../../routing/topics.js";
 import type { WholeTransactions } from "../../../routing/transactions/whole-transactions.js";
 import type { Init } from "../../../wire/messages/messages.js";
@@ -41,9 +41,9 @@ export async function transact(edge: Edge, whole: WholeTransactions, request: Tr
 /** @throws QuireError RECORD_TOO_LARGE, BATCH_TOO_LARGE */
 function appendOf(edge: Edge, request: TransactRequest, part: Part, nowMs: number): PartitionAppend {
   const { topic, partition, records } = part;
-  const batch = encodeBatch(part, nowMs, edge.limits.recordBytesMax, (position) => fieldOf(request, position));
+  const { recordBytesMax, batchBytesMax: limit } = sizeLimitsFor(edge, topic);
+  const batch = encodeBatch(part, nowMs, recordBytesMax, (position) => fieldOf(request, position));
   const bytes = batch.body.length;
-  const limit = batchBytesMaxOf(edge, topic);
   if (bytes <= limit) return { topic, partition, acks: "quorum", batch, records };
   const message = `the ${records.length} records for ${topic}/${partition} take ${bytes} bytes; the limit is ${limit} (produce.batchBytesMax, or the topic's batch_bytes_max); divide the transaction, or use Produce with RegisterProducer`;
   throw new QuireError("BATCH_TOO_LARGE", message, { details: { bytes, limit }, fields: [{ field: "topics", description: message }] });

@@ -3,6 +3,7 @@ import { QuireError } from "../../../base/errors.js";
 import { offset } from "../../../base/ids.js";
 import { writeLimits } from "../../../base/limits.js";
 import type { BatchJob, Duplicate } from "../../../base/queues/job-options.js";
+import { excessBytesOf } from "../../../base/topics/size-limits.js";
 import { mergeRecords } from "../../../broker/merge/merge-records.js";
 import { RecordsCursor } from "../../../wire/codecs/records-codec.js";
 import { jobsOf, type PlainRecord, type WrittenRecords } from "../../append.js";
@@ -28,7 +29,7 @@ export function encodedPart(batch: PlainBatch, records: readonly PlainRecord[]):
   let bytes = batch.body.length + records.length * RECORD_GROWTH_BYTES;
   if (records.every(({ job }) => job == null)) return { batch, jobs: undefined, bytes };
   for (const { job } of records) if (job != null) bytes += JOB_BYTES + Buffer.byteLength(job.jobId) + Buffer.byteLength(job.tenant);
-  const limit = writeLimits.writeBytes;
+  const limit = writeLimits.writeBytes + excessBytesOf(batch.body);
   if (bytes <= limit) return { batch, jobs: jobsOf(records), bytes };
   const message = `the records and the options of their jobs take ${bytes} bytes; the limit is ${limit}; send fewer records at a time`;
   throw new QuireError("BATCH_TOO_LARGE", message, { details: { bytes, limit } });

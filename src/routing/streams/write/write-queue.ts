@@ -3,11 +3,11 @@ import { QuireError, toQuireError } from "../../../base/errors.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
 import { KIB, limits, writeLimits } from "../../../base/limits.js";
 import type { Timer } from "../../../base/ports.js";
+import { filledBatchBytesOf } from "../../../base/topics/size-limits.js";
 import type { ProduceRequest } from "../../../broker/data-plane-port.js";
 import type { Deadlines, Slot } from "../../../broker/partition/deadlines.js";
 import type { BrokerInfo, PartitionLeader, TopicPartition } from "../../../cluster/view.js";
 import type { WrittenRecords } from "../../append.js";
-import { batchBytesMaxOf } from "../../encode-batch.js";
 import { otherBroker } from "../../remote-broker.js";
 import { divideResult, type EncodedPart, joinParts } from "./shared-batch.js";
 import { verdictOn } from "./verdict.js";
@@ -179,7 +179,8 @@ export class WriteQueue {
   }
 
   #nextParts(): Part[] {
-    const bytesMax = Math.min(writeLimits.sharedBatchBytes, batchBytesMaxOf(this.#services, this.#at.topic));
+    const { view, limits: broker } = this.#services;
+    const bytesMax = Math.min(writeLimits.sharedBatchBytes, filledBatchBytesOf(broker, view.topic(this.#at.topic)?.settings ?? broker));
     const parts: Part[] = [];
     let bytes = 0;
     for (const part of this.#parts) {

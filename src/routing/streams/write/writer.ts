@@ -2,9 +2,9 @@ import { QuireError } from "../../../base/errors.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
 import { writeLimits } from "../../../base/limits.js";
 import type { Clock } from "../../../base/ports.js";
+import type { SizeLimits } from "../../../base/topics/size-limits.js";
 import type { DataPlane } from "../../../broker/data-plane-port.js";
 import { Deadlines } from "../../../broker/partition/deadlines.js";
-import type { BatchLimits } from "../../../broker/write/check-batch.js";
 import type { ClusterView, PartitionInfo, ProducerInfo, ViewChange } from "../../../cluster/view.js";
 import { WriteLines } from "./write-lines.js";
 import { WriteProducer } from "./write-producer.js";
@@ -13,7 +13,7 @@ import type { WriteRelay } from "./write-relay.js";
 
 export interface WriterSettings {
   readonly relay: WriteRelay;
-  readonly limits: BatchLimits;
+  readonly limits: SizeLimits;
   /** The total size of the queues above which each session has only one write in progress. */
   readonly bytesMax: number;
   /** The longest wait of queued records. It must not exceed the time for which a partition remembers a producer, or a repeated batch could be written twice. */
@@ -31,7 +31,7 @@ export interface WriterOptions extends WriterSettings {
 /** The state of `write` on one broker: a queue for each partition in use, shared by all connections. Without queues, it has no timer and watches nothing. */
 export class Writer {
   readonly lines = new WriteLines();
-  readonly limits: BatchLimits;
+  readonly limits: SizeLimits;
   readonly timeoutMs: number;
   readonly #services: QueueServices;
   readonly #queues = new Map<ReplicaSetId, WriteQueue>();

@@ -35,6 +35,16 @@ test("Kafka's values for 'never' and 'at once' keep their meaning, within Quire'
   for (const value of ["600001", LONG_MAX]) assert.deepEqual(set("max.compaction.lag.ms", value), {});
 });
 
+test("max.message.bytes above the limit of a batch asks for large records, and a lower value takes that back", () => {
+  const usual = 2 ** 21;
+  assert.deepEqual(set("max.message.bytes", "1048588"), { settings: { batchBytesMax: 1_048_588 } });
+  assert.deepEqual(set("max.message.bytes", "10000000"), { settings: { batchBytesMax: usual, recordBytesMax: 10_000_000 } });
+  assert.deepEqual(set("max.message.bytes", "50000000"), { settings: { batchBytesMax: usual, recordBytesMax: 17 * 2 ** 20 } });
+  const large = after(defaults, set("max.message.bytes", "10000000"));
+  assert.equal(TOPIC_CONFIGS.find(({ name }) => name === "max.message.bytes")?.show(large), "10000000");
+  assert.deepEqual(set("max.message.bytes", String(usual), large), { settings: { batchBytesMax: usual, recordBytesMax: 0 } });
+});
+
 test("every accepted number gives settings that the controller accepts", () => {
   for (const { name } of TOPIC_CONFIGS) {
     for (const value of ["-2", "-1", "0", "1", "1000", "2147483647", LONG_MAX]) {
@@ -65,7 +75,6 @@ test("a value that would mislead, an unknown name and a malformed value are refu
   const cases: [string, string, RegExp][] = [
     ["message.timestamp.type", "LogAppendTime", /use CreateTime, because/],
     ["unclean.leader.election.enable", "true", /use false/],
-    ["max.message.bytes", "10000000", /the limit of a batch is 2097152/],
     ["retention.mss", "1", /did you mean retention\.ms\?/],
     ["retention.ms", "1e3", /whole number/],
     ["cleanup.policy", "", /use delete, compact or both/],

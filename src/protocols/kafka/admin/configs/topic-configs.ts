@@ -45,10 +45,15 @@ function cleanupOf(given: Given): Cleanup {
   return found === undefined ? refuseValue(given, "use delete, compact or both") : (found[0] as Cleanup);
 }
 
-function batchBytesOf(given: Given): number {
-  const { min, max } = topicBounds.batchBytesMax;
+/**
+ * A size above the usual limit of a batch asks for large records. One above Quire's largest record is lowered, because published topic definitions name 25 or
+ * 50 MB as a generous ceiling, and a refusal would keep their applications from starting.
+ */
+function sizesOf(given: Given, { settings: { recordBytesMax = 0 } }: TopicState): Partial<TopicSettings> {
   const bytes = wholeNumber(given, 0);
-  return bytes > max ? refuseValue(given, `the limit of a batch is ${max} bytes`) : Math.max(min, bytes);
+  const batchBytesMax = nearest(bytes, topicBounds.batchBytesMax);
+  if (bytes > batchBytesMax) return { batchBytesMax, recordBytesMax: nearest(bytes, topicBounds.recordBytesMax) };
+  return recordBytesMax > batchBytesMax ? { batchBytesMax, recordBytesMax: 0 } : { batchBytesMax };
 }
 
 /**
@@ -108,9 +113,9 @@ const MAPPED: readonly TopicConfig[] = [
     set: (given) => change({ tombstoneRetentionMs: nearest(wholeNumber(given, 0), topicBounds.tombstoneRetentionMs) }),
   }),
   row("max.message.bytes", "int", "message.max.bytes", {
-    doc: "Quire's batchBytesMax.",
-    show: ({ settings }) => String(settings.batchBytesMax),
-    set: (given) => change({ batchBytesMax: batchBytesOf(given) }),
+    doc: "Quire's batchBytesMax. A value above 2 MiB sets recordBytesMax, to at most 17 MiB.",
+    show: ({ settings }) => String(Math.max(settings.batchBytesMax, settings.recordBytesMax ?? 0)),
+    set: (given, state) => change(sizesOf(given, state)),
   }),
   row("min.insync.replicas", "int", "min.insync.replicas", {
     doc: "Quire's writeQuorum: at least a majority of the replicas, and at most all.",
