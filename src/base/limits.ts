@@ -110,6 +110,8 @@ export const queueLimits = {
   priority: 9,
   /** 366 days. Also the maximum of retry delays and of the time for deduplication. */
   delayMs: 31_622_400_000,
+  /** Ten years, like the limit of RabbitMQ. */
+  ttlMs: 315_360_000_000,
   /** Maximum size of a job id or a tenant. */
   nameBytes: 128,
   /** Default time during which a job id makes later records with this id duplicates. */

@@ -44,6 +44,7 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics 
       clock,
       time: disk.time,
       random,
+      metrics,
     },
     {
       connect: (broker, context) => new GrpcRemoteBroker(calls, broker, context),

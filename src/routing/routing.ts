@@ -1,5 +1,5 @@
 import { WRITER_OWNER } from "../base/access/producer-owner.js";
-import type { Clock, ClusterTime, Random } from "../base/ports.js";
+import { type Clock, type ClusterTime, type Metrics, noOpMetrics, type Random } from "../base/ports.js";
 import type { DataPlane } from "../broker/data-plane-port.js";
 import type { GroupCoordinator } from "../broker/groups/group-coordinator.js";
 import type { LocalQueues } from "../broker/queues/local-queues.js";
@@ -36,10 +36,12 @@ export interface LocalBroker {
   readonly clock: Clock;
   readonly time: ClusterTime;
   readonly random: Random;
+  readonly metrics?: Metrics;
 }
 
 /** This broker and its access to other brokers: the first argument of most functions in this folder. */
 export interface Routing extends LocalBroker {
+  readonly metrics: Metrics;
   readonly forwarder: Forwarder;
   readonly feeds: Feeds;
   readonly topicLookup: TopicLookup;
@@ -82,6 +84,7 @@ export function createRouting(
     clock,
     time,
     random,
+    metrics: broker.metrics ?? noOpMetrics,
     feeds: new Feeds({ view, dataPlane, clock, random, remoteReads }),
     topicLookup,
     accessCatchUp: new AccessCatchUp({ view, clock, accessAdmin, forwarder }),

@@ -29,6 +29,8 @@ const EXCHANGE = "amqp-exchange";
 /** Every message has this header, so a record without it comes from another protocol. */
 const ROUTING_KEY = "amqp-routing-key";
 const TYPES = "amqp-types";
+const DEAD_LETTER = "amqp-dead-letter";
+const TRUE = Buffer.from("true");
 /** The header in which AMQP consumers get the key of a record of another protocol. */
 const KEY = "quire-key";
 const PERSISTENT = 2;
@@ -51,9 +53,13 @@ const PROPERTIES: ReadonlyMap<string, Property> = new Map([
   ["amqp-cluster-id", "clusterId"],
 ]);
 
-export function recordOfMessage({ exchange, routingKey, properties, body }: AmqpMessage): { readonly value: Buffer; readonly headers: RecordHeader[] } {
+export function recordOfMessage({ exchange, routingKey, properties, body, isDeadLetter }: AmqpMessage): {
+  readonly value: Buffer;
+  readonly headers: RecordHeader[];
+} {
   const headers: RecordHeader[] = [{ key: ROUTING_KEY, value: bytesOf(routingKey) }];
   if (exchange !== "") headers.push({ key: EXCHANGE, value: bytesOf(exchange) });
+  if (isDeadLetter === true) headers.push({ key: DEAD_LETTER, value: TRUE });
   for (const [key, property] of PROPERTIES) {
     const value = properties[property];
     if (value !== undefined) headers.push({ key, value: bytesOf(String(value)) });
@@ -83,12 +89,14 @@ export function messageOfRecord({ key, value, headers }: MessageRecord, queue: s
   let exchange = "";
   let routingKey: string | undefined;
   let typed: FieldTable | undefined;
+  let isDeadLetter = false;
   for (const header of headers) {
     const isShort = header.value.length <= amqpLimits.nameBytes;
     const table = header.key === TYPES ? tableOrUndefined(header.value) : undefined;
     if (table !== undefined) typed = table;
     else if (isShort && header.key === ROUTING_KEY) routingKey = textOf(header.value);
     else if (isShort && header.key === EXCHANGE) exchange = textOf(header.value);
+    else if (header.key === DEAD_LETTER) isDeadLetter = true;
     else if (!(isShort && setProperty(properties, header))) plain.push([shortName(header.key), { type: "S", value: header.value }]);
   }
   if (routingKey === undefined) {
@@ -96,7 +104,8 @@ export function messageOfRecord({ key, value, headers }: MessageRecord, queue: s
     if (key !== undefined) plain.push([KEY, { type: "S", value: key }]);
   }
   if (typed !== undefined || plain.length > 0) properties.headers = merged(plain, typed ?? []);
-  return { exchange, routingKey: routingKey ?? queue, properties, body: value ?? Buffer.alloc(0) };
+  const message = { exchange, routingKey: routingKey ?? queue, properties, body: value ?? Buffer.alloc(0) };
+  return isDeadLetter ? { ...message, isDeadLetter } : message;
 }
 
 function setProperty(properties: MessageProperties, { key, value }: RecordHeader): boolean {

@@ -26,4 +26,6 @@ export interface AmqpMessage {
   readonly routingKey: string;
   readonly properties: Readonly<MessageProperties>;
   readonly body: Buffer;
+  /** Whether a broker has written the header `x-death`, and not a client. */
+  readonly isDeadLetter?: boolean;
 }

@@ -315,6 +315,11 @@ export const metrics = {
     labels: [],
     help: "Size of the Kafka requests that are being received or handled. Above 64 MiB, large requests wait.",
   },
+  quire_amqp_dead_letters_total: {
+    type: "counter",
+    labels: ["reason", "outcome"],
+    help: "AMQP messages that left their queue as dead letters, by reason. The outcome is routed, discarded or kept.",
+  },
   quire_feeds: {
     type: "gauge",
     labels: [],

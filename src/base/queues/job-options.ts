@@ -14,6 +14,8 @@ export interface JobOptions {
   readonly jobId: string;
   readonly deduplicateMs: number;
   readonly tenant: string;
+  /** Counts from the time at which the job is accepted or due, and may be 0. From feature level 9 on. */
+  readonly ttlMs?: number;
 }
 
 export const NO_JOB_OPTIONS: JobOptions = { priority: 0, delayMs: 0, deliverAtMs: 0, expiresAtMs: 0, jobId: "", deduplicateMs: 0, tenant: "" };
@@ -34,7 +36,7 @@ export interface Duplicate {
 }
 
 /** The names of the options in error messages, which differ between the client and the protocol. */
-export type JobOptionNames = Readonly<Record<keyof JobOptions, string>>;
+export type JobOptionNames = Readonly<Record<Exclude<keyof JobOptions, "ttlMs">, string>>;
 
 export const PROTOCOL_NAMES: JobOptionNames = {
   priority: "priority",
@@ -54,6 +56,7 @@ export function checkJobOptions(options: JobOptions, nowMs: number, names: JobOp
   checkRange(names.deliverAtMs, deliverAtMs, limits.timestampMsMax);
   checkRange(names.expiresAtMs, expiresAtMs, limits.timestampMsMax);
   checkRange(names.deduplicateMs, deduplicateMs, queueLimits.delayMs);
+  if (options.ttlMs !== undefined) checkRange("ttl_ms", options.ttlMs, queueLimits.ttlMs);
   checkText(names.jobId, jobId);
   checkText(names.tenant, tenant);
   if (delayMs > 0 && deliverAtMs > 0) refuse(names.delayMs, `and ${names.deliverAtMs} are both set; set one of them`);

@@ -66,7 +66,7 @@ export interface QueueTotals {
 export type JobState = "waiting" | "delayed" | "running" | "retrying" | "dead";
 
 /** Why a job is a dead letter: it has `failed` too often, its handler has `rejected` it, it has `lost` too many leases, has `expired`, or is `unreadable`. */
-export type DeadReason = "failed" | "rejected" | "lost" | "expired" | "unreadable";
+export type DeadReason = "failed" | "rejected" | "lost" | "expired" | "unreadable" | "maxlen" | "delivery_limit";
 
 /** The place of a job. The result of `send` is one. */
 export interface JobPlace {

@@ -4,7 +4,7 @@ import { levelOf } from "../../base/amqp/priority-level.js";
 import { bytesOf } from "../../base/amqp/short-text.js";
 import type { StoredQueueInfo } from "../../base/amqp/topology.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
-import { KIB } from "../../base/limits.js";
+import { KIB, queueLimits } from "../../base/limits.js";
 import { type JobOptions, NO_JOB_OPTIONS } from "../../base/queues/job-options.js";
 import { compactionOf } from "../../base/topics/cleanup.js";
 import { NO_QUOTA } from "../../security/quotas/call-quota.js";
@@ -63,6 +63,8 @@ export function recordsFor({ view }: Routing, queue: StoredQueueInfo, messages: 
 
 function jobOf({ rules }: StoredQueueInfo, { message: { properties }, delayMs }: Published): JobOptions | null {
   const priority = levelOf(properties.priority, rules.priorityMax);
+  const ttlMs = Number.parseInt(properties.expiration ?? "", 10);
+  if (ttlMs >= 0) return { ...NO_JOB_OPTIONS, priority, delayMs, ttlMs: Math.min(ttlMs, queueLimits.ttlMs) };
   return priority === 0 && delayMs === 0 ? null : { ...NO_JOB_OPTIONS, priority, delayMs };
 }
 

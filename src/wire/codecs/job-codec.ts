@@ -14,6 +14,7 @@ const Options = {
   jobId: bytesField(5),
   deduplicateMs: varintField(6),
   tenant: bytesField(7),
+  ttlMs: varintField(8),
 } as const;
 const DuplicateField = { position: varintField(1), originalOffset: varintField(2) } as const;
 
@@ -30,6 +31,7 @@ export function writeBatchJob(sink: Sink, tag: number, { position, keyHash, opti
     sink.string(Options.jobId, options.jobId);
     sink.integer(Options.deduplicateMs, options.deduplicateMs);
     sink.string(Options.tenant, options.tenant);
+    if (options.ttlMs !== undefined) sink.alwaysInteger(Options.ttlMs, options.ttlMs);
     sink.end();
   }
   sink.end();
@@ -47,7 +49,15 @@ export function readBatchJob(reader: ProtoReader): BatchJob {
 }
 
 export function readJobOptions(reader: ProtoReader): JobOptions {
-  const options = { priority: 0, delayMs: 0, deliverAtMs: 0, expiresAtMs: 0, jobId: "", deduplicateMs: 0, tenant: "" };
+  const options: { -readonly [Name in keyof JobOptions]: JobOptions[Name] } = {
+    priority: 0,
+    delayMs: 0,
+    deliverAtMs: 0,
+    expiresAtMs: 0,
+    jobId: "",
+    deduplicateMs: 0,
+    tenant: "",
+  };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Options.priority) options.priority = reader.int32();
     else if (tag === Options.delayMs) options.delayMs = reader.integer();
@@ -56,6 +66,7 @@ export function readJobOptions(reader: ProtoReader): JobOptions {
     else if (tag === Options.jobId) options.jobId = reader.string();
     else if (tag === Options.deduplicateMs) options.deduplicateMs = reader.integer();
     else if (tag === Options.tenant) options.tenant = reader.string();
+    else if (tag === Options.ttlMs) options.ttlMs = reader.integer();
     else reader.skip(tag);
   }
   return options;

@@ -46,14 +46,15 @@ export class JobIntake {
     const newIds = new Map<string, IndexedJob>();
     const duplicates: Duplicate[] = [];
     const jobs = given.map(({ position, keyHash: hash, options }): IndexedJob => {
-      const { priority, delayMs, deliverAtMs, expiresAtMs, jobId, deduplicateMs, tenant } = options ?? NO_JOB_OPTIONS;
+      const { priority, delayMs, deliverAtMs, expiresAtMs, jobId, deduplicateMs, tenant, ttlMs } = options ?? NO_JOB_OPTIONS;
       const inBatch = jobId === "" ? undefined : newIds.get(jobId);
       const originalOffset = inBatch === undefined ? this.#originalOf(jobId, nowMs) : replica.log.endOffset + inBatch.position;
+      const dueMs = delayMs > 0 ? nowMs + delayMs : deliverAtMs > nowMs ? deliverAtMs : 0;
       const job = {
         position,
         priority,
-        dueMs: delayMs > 0 ? nowMs + delayMs : deliverAtMs > nowMs ? deliverAtMs : 0,
-        expiresMs: expiresAtMs,
+        dueMs,
+        expiresMs: ttlMs === undefined ? expiresAtMs : Math.min((dueMs || nowMs) + ttlMs, expiresAtMs || Number.POSITIVE_INFINITY),
         key: keys?.[position] ?? (hash ? keyHash(hash) : 0),
         tenant: tenant === "" ? 0 : keyHash(murmur2(Buffer.from(tenant))),
         jobId,

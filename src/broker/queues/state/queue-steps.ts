@@ -7,7 +7,8 @@ import { fromDifferences, toDifferences } from "../../formats/bytes.js";
 import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.js";
 import { checkVersion } from "../../formats/job-index.js";
 
-export const DEAD_REASONS = ["failed", "rejected", "lost", "expired", "unreadable"] as const;
+/** Only the group of an AMQP queue uses the last two. */
+export const DEAD_REASONS = ["failed", "rejected", "lost", "expired", "unreadable", "maxlen", "delivery_limit"] as const;
 export type DeadReason = (typeof DEAD_REASONS)[number];
 
 export interface DeadLetter {

@@ -44,7 +44,7 @@ export const UNTRIED: TriedJob = {
 };
 
 /** The position of a reason is stored in snapshots. */
-const REASONS: readonly (DeadReason | undefined)[] = [undefined, "failed", "rejected", "lost", "expired", "unreadable"];
+const REASONS: readonly (DeadReason | undefined)[] = [undefined, "failed", "rejected", "lost", "expired", "unreadable", "maxlen", "delivery_limit"];
 
 /** The jobs of one group and partition that have a history, by offset. */
 export class TriedJobs {

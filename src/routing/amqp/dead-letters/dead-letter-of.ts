@@ -1,0 +1,72 @@
+/** Turns a message into its dead letter, with the headers of https://www.rabbitmq.com/docs/dlx. Pure. */
+import type { DeathReason } from "../../../base/amqp/death-reason.js";
+import { type Field, type FieldTable, type FieldValue, fieldOf, integerOf, longField, textField, withField } from "../../../base/amqp/field-table.js";
+import type { AmqpMessage } from "../../../base/amqp/message.js";
+import { textOf } from "../../../base/amqp/short-text.js";
+
+export interface Death {
+  readonly queue: string;
+  readonly reason: DeathReason;
+  readonly timeMs: number;
+  /** The dead-letter exchange and routing key of the queue. */
+  readonly exchange: string;
+  readonly routingKey: string | undefined;
+}
+
+export function deadLetterOf(message: AmqpMessage, death: Death): AmqpMessage {
+  const { expiration: _nowInTheEntry, ...properties } = message.properties;
+  const earlier = deathsOf(message);
+  const same = earlier.find((entry) => textIn(entry, "queue") === death.queue && textIn(entry, "reason") === death.reason);
+  const newest = same === undefined ? newEntry(message, death) : withField(same, "count", longField((integerOf(fieldOf(same, "count")) ?? 0) + 1));
+  const entries = [newest, ...earlier.filter((entry) => entry !== same)];
+  const summary = (which: "first" | "last"): Field[] => [
+    [`x-${which}-death-exchange`, textField(message.exchange)],
+    [`x-${which}-death-queue`, textField(death.queue)],
+    [`x-${which}-death-reason`, textField(death.reason)],
+  ];
+  const added: Field[] = [
+    ["x-death", { type: "A", value: entries.map((value) => ({ type: "F", value })) }],
+    ...(earlier.length === 0 ? summary("first") : []),
+    ...summary("last"),
+  ];
+  const isKept = ([name]: Field): boolean => !(name === "CC" && death.routingKey !== undefined) && !added.some((field) => field[0] === name);
+  return {
+    exchange: death.exchange,
+    routingKey: death.routingKey ?? message.routingKey,
+    properties: { ...properties, headers: [...(properties.headers ?? []).filter(isKept), ...added] },
+    body: message.body,
+    isDeadLetter: true,
+  };
+}
+
+/** Returns the queues in which the dead letter has died since a client last rejected it. In one of them, it could circle for ever. */
+export function queuesOfCycle(letter: AmqpMessage): Set<string | undefined> {
+  const deaths = deathsOf(letter);
+  const rejection = deaths.findIndex((entry) => textIn(entry, "reason") === "rejected");
+  return new Set((rejection < 0 ? deaths : deaths.slice(0, rejection)).map((entry) => textIn(entry, "queue")));
+}
+
+/** Ignores the `x-death` of a message that a client has published, like RabbitMQ 4. A retry that copies its headers would otherwise look like a cycle. */
+function deathsOf({ isDeadLetter, properties }: AmqpMessage): FieldTable[] {
+  const entries = isDeadLetter === true ? itemsOf(fieldOf(properties.headers, "x-death")) : [];
+  return entries.flatMap((entry) => (entry.type === "F" ? [entry.value] : []));
+}
+
+function newEntry({ exchange, routingKey, properties: { headers, expiration } }: AmqpMessage, { queue, reason, timeMs }: Death): FieldTable {
+  const entry: FieldTable = [
+    ["count", longField(1)],
+    ["reason", textField(reason)],
+    ["queue", textField(queue)],
+    ["time", { type: "T", value: BigInt(Math.floor(timeMs / 1_000)) }],
+    ["exchange", textField(exchange)],
+    ["routing-keys", { type: "A", value: [textField(routingKey), ...itemsOf(fieldOf(headers, "CC")).filter(({ type }) => type === "S")] }],
+  ];
+  return expiration === undefined ? entry : [["original-expiration", textField(expiration)], ...entry];
+}
+
+const itemsOf = (field: FieldValue | undefined): readonly FieldValue[] => (field?.type === "A" ? field.value : []);
+
+function textIn(table: FieldTable, name: string): string | undefined {
+  const field = fieldOf(table, name);
+  return field?.type === "S" ? textOf(field.value) : undefined;
+}

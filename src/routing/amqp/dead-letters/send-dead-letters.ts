@@ -1,0 +1,95 @@
+import type { DeathReason } from "../../../base/amqp/death-reason.js";
+import { fieldOf, integerOf } from "../../../base/amqp/field-table.js";
+import type { AmqpMessage } from "../../../base/amqp/message.js";
+import type { AmqpName, QueueRules } from "../../../base/amqp/topology.js";
+import type { QuireError } from "../../../base/errors.js";
+import { queueLimits } from "../../../base/limits.js";
+import type { SessionCall } from "../../../security/session-call.js";
+import type { Routing } from "../../routing.js";
+import type { AmqpQueue, Published } from "../amqp-queue.js";
+import { ownSessionCall } from "../own-call.js";
+import type { TopologyView } from "../topology-port.js";
+import { deadLetterOf, queuesOfCycle } from "./dead-letter-of.js";
+
+export interface DyingMessage {
+  readonly message: AmqpMessage;
+  readonly reason: DeathReason;
+  /** Collects the queues that have confirmed the letter. A caller that tries again passes the same set, so that these get no second copy. */
+  readonly reached?: Set<object>;
+}
+
+export type DeadLetterRouting = Pick<Routing, "time" | "metrics"> & {
+  readonly amqp: { readonly topology: Pick<TopologyView, "catchUp" | "exchange" | "route"> };
+};
+
+interface Copy extends Published {
+  readonly letter: DyingMessage;
+}
+
+/**
+ * Publishes messages that leave `queue` to its dead-letter exchange, in order. Resolves when all targets have confirmed. A message without a target is
+ * discarded and counted.
+ *
+ * @throws QuireError NOT_READY, or the first refusal of a target, after all targets have answered
+ */
+export async function sendDeadLetters(routing: DeadLetterRouting, queue: AmqpName, rules: QueueRules, letters: readonly DyingMessage[]): Promise<void> {
+  const [refusal] = (await tryDeadLetters(routing, queue, rules, letters)).values();
+  if (refusal !== undefined) throw refusal;
+}
+
+/** Like `sendDeadLetters`, but returns a refusal for each letter that some target has not confirmed. @throws QuireError NOT_READY */
+export async function tryDeadLetters(
+  routing: DeadLetterRouting,
+  queue: AmqpName,
+  rules: QueueRules,
+  letters: readonly DyingMessage[],
+): Promise<ReadonlyMap<DyingMessage, QuireError>> {
+  const call = ownSessionCall();
+  const behind = rules.deadLetterExchange === undefined ? undefined : routing.amqp.topology.catchUp(call);
+  if (behind !== undefined) await behind;
+  const { copies, routed } = routeLetters(routing, queue, rules, letters);
+  const refusals = new Map<DyingMessage, QuireError>();
+  await Promise.all([...copies].map(([target, own]) => publishCopies(target, own, call, refusals)));
+  for (const letter of letters) {
+    const outcome = routed.has(letter) ? "routed" : "discarded";
+    if (!refusals.has(letter)) routing.metrics.counter("quire_amqp_dead_letters_total", { reason: letter.reason, outcome }).add();
+  }
+  return refusals;
+}
+
+function routeLetters({ amqp, time }: DeadLetterRouting, { vhost, name }: AmqpName, rules: QueueRules, letters: readonly DyingMessage[]) {
+  const copies = new Map<AmqpQueue, Copy[]>();
+  const routed = new Set<DyingMessage>();
+  const exchange = rules.deadLetterExchange === undefined ? undefined : amqp.topology.exchange({ vhost, name: rules.deadLetterExchange });
+  if (exchange === undefined) return { copies, routed };
+  const death = { queue: name, timeMs: time.now().latestMs, exchange: exchange.name, routingKey: rules.deadLetterRoutingKey };
+  for (const letter of letters) {
+    const message = deadLetterOf(letter.message, { ...death, reason: letter.reason });
+    const cycle = queuesOfCycle(message);
+    const { queues, delayed } = amqp.topology.route(exchange, message);
+    for (const target of queues) {
+      if (cycle.has(target.spec.name)) continue;
+      routed.add(letter);
+      if (letter.reached?.has(target) === true) continue;
+      const own = copies.get(target) ?? [];
+      copies.set(target, own);
+      own.push({ letter, message, delayMs: delayed.has(target) ? delayMsOf(message) : 0 });
+    }
+  }
+  return { copies, routed };
+}
+
+const delayMsOf = ({ properties }: AmqpMessage): number => Math.min(Math.max(0, integerOf(fieldOf(properties.headers, "x-delay")) ?? 0), queueLimits.delayMs);
+
+async function publishCopies(target: AmqpQueue, copies: readonly Copy[], call: SessionCall, refusals: Map<DyingMessage, QuireError>): Promise<void> {
+  const refused = await target.publish(copies, call);
+  copies.forEach(({ letter }, position) => {
+    const error = refused.get(position);
+    if (error === undefined || hasPassedOn(target, error)) letter.reached?.add(target);
+    else refusals.set(letter, error);
+  });
+}
+
+/** Whether the target has made the refused message a dead letter of its own. Each further attempt would make another one. */
+const hasPassedOn = ({ rules, spec }: AmqpQueue, { reason, details }: QuireError): boolean =>
+  rules.overflow === "reject-publish-dlx" && rules.deadLetterExchange !== undefined && reason === "QUEUE_FULL" && details["name"] === spec.name;
