@@ -5,8 +5,16 @@ export const OPERATIONS = ["read", "write", "create", "alter", "delete", "descri
 export type Operation = (typeof OPERATIONS)[number];
 
 /** `group` covers consumer groups and queue groups. `producer` covers the names of idempotent producers. */
-export const RESOURCES = ["topic", "group", "producer", "cluster"] as const;
+export const CORE_RESOURCES = ["topic", "group", "producer", "cluster"] as const;
+export type CoreResource = (typeof CORE_RESOURCES)[number];
+
+/** The objects of AMQP, from feature level 9 on. base/amqp/amqp-permissions.ts explains their names. */
+export const AMQP_RESOURCES = ["vhost", "exchange", "queue"] as const;
+
+export const RESOURCES = [...CORE_RESOURCES, ...AMQP_RESOURCES] as const;
 export type Resource = (typeof RESOURCES)[number];
+
+export const isCoreResource = (resource: Resource): resource is CoreResource => CORE_RESOURCES.some((each) => each === resource);
 
 /** The kinds of credentials with which a user can log in. */
 export type CredentialKind = "password" | "token" | "certificate" | "jwt";

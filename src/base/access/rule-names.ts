@@ -1,9 +1,11 @@
 /** The names of resources in access rules. A final `*` makes a name a prefix. Another `*` is refused, because it would look like a pattern, and be none. */
 
+import { amqpLimits } from "../amqp/amqp-limits.js";
+import { amqpNotEnabled } from "../amqp/amqp-refusals.js";
 import { QuireError } from "../errors.js";
-import { KAFKA_LEVEL } from "../feature-level.js";
+import { AMQP_LEVEL, KAFKA_LEVEL } from "../feature-level.js";
 import { limits } from "../limits.js";
-import type { AccessRule, Resource } from "./access.js";
+import { type AccessRule, isCoreResource, type Resource } from "./access.js";
 
 const TOPIC = /^[A-Za-z0-9._-]*$/;
 /** Kafka's group ids and transactional ids are any text. Control characters separate the fields of a rule's key. */
@@ -13,11 +15,16 @@ const BEFORE_KAFKA_LEVEL = /^[a-z0-9._*-]*$/;
 export function isRuleName(resource: Resource, name: string): boolean {
   if (resource === "cluster") return name === "";
   const stem = name.endsWith("*") ? name.slice(0, -1) : name;
-  return name !== "" && Buffer.byteLength(stem) <= limits.topicNameLength && (resource === "topic" ? TOPIC : TEXT).test(stem);
+  // Without the colon after its virtual host, a whole name would match nothing. A virtual host has no colon.
+  if ((resource === "exchange" || resource === "queue") && stem === name && !name.includes(":")) return false;
+  if (resource === "vhost" && name.includes(":")) return false;
+  const bytesMax = isCoreResource(resource) ? limits.topicNameLength : 2 * amqpLimits.nameBytes + 1;
+  return name !== "" && Buffer.byteLength(stem) <= bytesMax && (resource === "topic" ? TOPIC : TEXT).test(stem);
 }
 
 /** A broker of an earlier release could not remove a rule with a name that it refuses. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
 export function checkRuleNamesAtLevel(rules: readonly AccessRule[], featureLevel: number): void {
+  if (featureLevel < AMQP_LEVEL && !rules.every(({ resource }) => isCoreResource(resource))) throw amqpNotEnabled(featureLevel);
   const rule = featureLevel < KAFKA_LEVEL ? rules.find(({ name }) => !BEFORE_KAFKA_LEVEL.test(name)) : undefined;
   if (rule === undefined) return;
   throw new QuireError(

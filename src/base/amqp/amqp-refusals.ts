@@ -1,10 +1,18 @@
 /** The refusals of AMQP requests. Their texts begin like those of RabbitMQ, because some clients search them. */
 import { QuireError } from "../errors.js";
+import { AMQP_LEVEL } from "../feature-level.js";
 import type { AmqpName } from "./topology.js";
 
 export const describeObject = (kind: "queue" | "exchange" | "policy", { vhost, name }: AmqpName): string => `${kind} '${name}' in vhost '${vhost}'`;
 
 const detailsOf = ({ vhost, name }: AmqpName) => ({ details: { vhost, name } });
+
+export const amqpNotEnabled = (featureLevel: number): QuireError =>
+  new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `AMQP needs feature level ${AMQP_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    { details: { featureLevel: AMQP_LEVEL } },
+  );
 
 export const vhostNotFound = (vhost: string): QuireError => new QuireError("VHOST_NOT_FOUND", `vhost ${vhost} not found`, { details: { vhost } });
 

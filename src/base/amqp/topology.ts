@@ -69,6 +69,8 @@ export interface QueueRules {
   readonly consumerTimeoutMs?: number;
   /** The retention of a stream. */
   readonly ageMsMax?: number;
+  /** The size of a stream's segments. Retention deletes whole segments. */
+  readonly segmentBytes?: number;
 }
 
 /** What a queue group knows of the AMQP queue that it serves. */

@@ -1,6 +1,6 @@
 /** The arguments and options that the commands for users, tokens, rules and quotas share. */
 import type { InferredOptionTypes } from "yargs";
-import { OPERATIONS } from "../../base/access/access.js";
+import { AMQP_RESOURCES, OPERATIONS } from "../../base/access/access.js";
 import { QuireError } from "../../base/errors.js";
 import { accessLimits } from "../../base/limits.js";
 import type { AccessRule, Quota } from "../../client/index.js";
@@ -24,9 +24,12 @@ export const ruleArguments = {
 const names = (describe: string) => ({ type: "string", array: true, requiresArg: true, describe }) as const;
 
 export const resourceOptions = {
-  topic: names("On this topic. A final * matches any rest of a name. Can be given several times, like the next two"),
+  topic: names("On this topic. A final * matches any rest of a name. Can be given several times, like the next five"),
   group: names("On this consumer group or queue group"),
   producer: names("On this producer name"),
+  vhost: names("On this virtual host of AMQP"),
+  exchange: names("On this AMQP exchange, as VHOST:NAME, such as /:events"),
+  queue: names("On this AMQP queue, as VHOST:NAME, such as /:orders"),
   cluster: { type: "boolean", default: false, describe: "On the cluster itself, with its users, rules and quotas" },
 } as const;
 
@@ -38,7 +41,7 @@ export function rulesOf(args: InferredOptionTypes<typeof ruleArguments & typeof 
     (word) => ALL_OPERATIONS.find((operation) => operation === word) ?? refuse(`${word} is not an operation; use ${ALL_OPERATIONS.join(", ")}`),
   );
   const resources = [
-    ...(["topic", "group", "producer"] as const).flatMap((resource) => [...new Set(args[resource])].map((name) => ({ resource, name }))),
+    ...(["topic", "group", "producer", ...AMQP_RESOURCES] as const).flatMap((resource) => [...new Set(args[resource])].map((name) => ({ resource, name }))),
     ...(args.cluster ? [{ resource: "cluster", name: "" } as const] : []),
   ];
   if (resources.length === 0) refuse("the rule has no resource; give --topic, --group, --producer or --cluster");

@@ -1,5 +1,5 @@
 /** Decides which rules a request adds or removes. No decision allows more than the request asks for. */
-import { type AccessRule, RESOURCES, type Resource } from "../../../../base/access/access.js";
+import { type AccessRule, CORE_RESOURCES, type Resource } from "../../../../base/access/access.js";
 import { isJwtName, isStoredName } from "../../../../base/access/access-names.js";
 import { isRuleName } from "../../../../base/access/rule-names.js";
 import { QuireError } from "../../../../base/errors.js";
@@ -50,7 +50,7 @@ function subjectOf(acl: Acl): Subject {
   if (host !== "*") invalid(`the host is ${shown(host)}; Quire's rules apply to all hosts, so use *`);
   if (permissionType !== PermissionType.allow && permissionType !== PermissionType.deny) invalid(`the permission type is ${permissionType}; use ALLOW or DENY`);
   const resource =
-    RESOURCES.find((each) => RESOURCE_TYPES[each] === resourceType) ??
+    CORE_RESOURCES.find((each) => RESOURCE_TYPES[each] === resourceType) ??
     invalid(`the resource type is ${resourceType}; Quire has rules for topics, groups, transactional ids and the cluster`);
   return { principal: principalOf(acl.principal), deny: permissionType === PermissionType.deny, resource, name: nameOf(resource, acl) };
 }

@@ -1,5 +1,5 @@
 /** Kafka's ACLs, and how Quire's rules look as ACLs. */
-import type { AccessRule, Resource } from "../../../../base/access/access.js";
+import { type AccessRule, type CoreResource, isCoreResource } from "../../../../base/access/access.js";
 
 export interface Acl {
   readonly resourceType: number;
@@ -12,7 +12,7 @@ export interface Acl {
 }
 
 // The numbers of the protocol.
-export const RESOURCE_TYPES: Readonly<Record<Resource, number>> = { topic: 2, group: 3, cluster: 4, producer: 5 };
+export const RESOURCE_TYPES: Readonly<Record<CoreResource, number>> = { topic: 2, group: 3, cluster: 4, producer: 5 };
 export const PatternType = { match: 2, literal: 3, prefixed: 4 } as const;
 export const PermissionType = { deny: 2, allow: 3 } as const;
 export const OPERATIONS: Readonly<Record<AccessRule["operation"], number>> = { all: 2, read: 3, write: 4, create: 5, delete: 6, alter: 7, describe: 8 };
@@ -22,8 +22,9 @@ const ANY = 1;
 
 export const CLUSTER_NAME = "kafka-cluster";
 
-/** Returns one ACL, or two for `alter` on a topic, which covers both its partitions and its configurations. */
+/** Returns one ACL, or two for `alter` on a topic, which covers both its partitions and its configurations. Kafka has no ACLs for the objects of AMQP. */
 export function aclsOf({ principal, deny, operation, resource, name }: AccessRule): Acl[] {
+  if (!isCoreResource(resource)) return [];
   const isPrefix = name.length > 1 && name.endsWith("*");
   const acl: Acl = {
     resourceType: RESOURCE_TYPES[resource],

@@ -1,0 +1,74 @@
+/** The arguments of queues that RabbitMQ knows, with its checks. A policy names the same settings without `x-`. Other arguments are stored and ignored. */
+import { amqpLimits } from "./amqp-limits.js";
+import { typeNameOf } from "./equivalence.js";
+import { type FieldValue, integerOf } from "./field-table.js";
+import { textOf } from "./short-text.js";
+import type { QueueRules } from "./topology.js";
+
+/** Returns RabbitMQ's term for the problem, or undefined for a valid value. */
+type Check = (field: FieldValue) => string | undefined;
+
+interface QueueArgument {
+  readonly check: Check;
+  /** The types of queues that accept it. */
+  readonly types: readonly QueueRules["type"][];
+  /** Whether it has no effect in Quire. Declarations may then differ in it. */
+  readonly isIgnored?: true;
+}
+
+const DAY_MS = 86_400_000;
+/** Ten years, as in RabbitMQ. */
+const EXPIRY_MS_MAX = 3_650 * DAY_MS;
+const UNIT_MS: Readonly<Record<string, number>> = { Y: 365 * DAY_MS, M: 30 * DAY_MS, D: DAY_MS, h: 3_600_000, m: 60_000, s: 1_000 };
+
+export const stringOf = (field: FieldValue | undefined): string | undefined => (field?.type === "S" ? textOf(field.value) : undefined);
+
+/** Reads an age such as `7D`. Returns undefined if it is not valid. */
+export function ageMsOf(text: string | undefined): number | undefined {
+  const [, count = "0", unit = ""] = /^(\d{1,9})([YMDhms])$/.exec(text ?? "") ?? [];
+  return Number(count) * (UNIT_MS[unit] ?? 0) || undefined;
+}
+
+const unacceptable = (field: FieldValue): string => `{unacceptable_type,${typeNameOf(field)}}`;
+
+const integer =
+  (min: number, max = Number.POSITIVE_INFINITY, excess = "value_too_large"): Check =>
+  (field) => {
+    const value = integerOf(field);
+    if (value === undefined) return `"expected integer, got ${typeNameOf(field)}"`;
+    if (value < min) return `{${value < 0 ? "value_negative" : "value_zero"},${value}}`;
+    return value > max ? `{${excess},${value}}` : undefined;
+  };
+
+const text =
+  (isValid: (text: string) => boolean, problem: string): Check =>
+  (field) => {
+    if (field.type !== "S") return unacceptable(field);
+    return field.value.length <= amqpLimits.nameBytes && isValid(textOf(field.value)) ? undefined : problem;
+  };
+
+const oneOf = (words: readonly string[], problem: string): Check => text((word) => words.includes(word), problem);
+export const checkName = text(() => true, `longer than ${amqpLimits.nameBytes} bytes`);
+
+const QUEUES = ["classic", "quorum"] as const;
+const ALL = [...QUEUES, "stream"] as const;
+
+export const QUEUE_ARGUMENTS: ReadonlyMap<string, QueueArgument> = new Map<string, QueueArgument>([
+  ["x-expires", { check: integer(1, EXPIRY_MS_MAX), types: QUEUES }],
+  ["x-message-ttl", { check: integer(0, EXPIRY_MS_MAX), types: QUEUES }],
+  ["x-dead-letter-exchange", { check: checkName, types: QUEUES }],
+  ["x-dead-letter-routing-key", { check: checkName, types: QUEUES }],
+  ["x-max-length", { check: integer(0), types: QUEUES }],
+  ["x-max-length-bytes", { check: integer(0), types: ALL }],
+  ["x-max-priority", { check: integer(0, 255, "max_value_exceeded"), types: ["classic"] }],
+  ["x-overflow", { check: oneOf(["drop-head", "reject-publish", "reject-publish-dlx"], "invalid_overflow"), types: QUEUES }],
+  ["x-single-active-consumer", { check: (field) => (field.type === "t" ? undefined : unacceptable(field)), types: QUEUES }],
+  ["x-consumer-timeout", { check: integer(0), types: ALL }],
+  ["x-delivery-limit", { check: integer(Number.NEGATIVE_INFINITY), types: ["quorum"] }],
+  ["x-max-age", { check: text((age) => ageMsOf(age) !== undefined, "invalid_max_age"), types: ["stream"] }],
+  ["x-stream-max-segment-size-bytes", { check: integer(0), types: ["stream"] }],
+  ["x-quire-topic", { check: checkName, types: ALL }],
+  ["x-dead-letter-strategy", { check: oneOf(["at-most-once", "at-least-once"], "invalid_dlx_strategy"), types: ["quorum"], isIgnored: true }],
+  ["x-quorum-initial-group-size", { check: integer(1), types: ["quorum"], isIgnored: true }],
+  ["x-initial-cluster-size", { check: integer(1), types: ["stream"], isIgnored: true }],
+]);

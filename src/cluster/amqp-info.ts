@@ -1,0 +1,73 @@
+/** The virtual hosts of AMQP and their stored objects in the cluster metadata, and the ports to read and change them. Temporary queues are not stored. */
+import type { AmqpName, AmqpQueueSpec, BindingSpec, ExchangeInfo, ExchangeSpec, PolicySpec, QueueRules, StoredQueueInfo } from "../base/amqp/topology.js";
+import type { Packed } from "../base/amqp/packed.js";
+
+/** One object that a command has created, changed or deleted. The view shows the state after the whole command. */
+export type AmqpChange =
+  /** A snapshot has replaced the metadata, so anything may have changed. */
+  | { readonly kind: "all" }
+  /** `vhost` follows the changes of the objects in a deleted virtual host. */
+  | { readonly kind: "vhost" | "policies"; readonly vhost: string }
+  | { readonly kind: "exchange"; readonly exchange: ExchangeInfo; readonly isDeleted: boolean }
+  | { readonly kind: "queue"; readonly queue: StoredQueueInfo; readonly isDeleted: boolean }
+  | { readonly kind: "binding"; readonly binding: BindingSpec; readonly isDeleted: boolean };
+
+/** The virtual host `/` and the exchanges `amq.*` of each virtual host exist without a declaration. Lists are empty for an unknown virtual host. */
+export interface AmqpView {
+  /** Rises with every change. */
+  readonly version: number;
+  vhosts(): readonly string[];
+  hasVhost(vhost: string): boolean;
+  exchange(at: AmqpName): ExchangeInfo | undefined;
+  queue(at: AmqpName): StoredQueueInfo | undefined;
+  policy(at: AmqpName): PolicySpec | undefined;
+  hasBinding(binding: BindingSpec): boolean;
+  exchanges(vhost: string): readonly ExchangeInfo[];
+  queues(vhost: string): readonly StoredQueueInfo[];
+  bindings(vhost: string): readonly BindingSpec[];
+  policies(vhost: string): readonly PolicySpec[];
+  /** Returns the queue that owns a topic, or those that have adopted it. */
+  queuesOfTopic(topic: string): readonly StoredQueueInfo[];
+  /** Returns the policy that applies to an exchange, or to a queue of this type. The object need not exist. */
+  policyFor(kind: "exchange" | QueueRules["type"], at: AmqpName): PolicySpec | undefined;
+  /** Whether this view has seen the creation of the exchange or queue with this id. If the object is missing, it was deleted. */
+  wasIssued(id: number): boolean;
+  /** Calls `changed` synchronously after each command that changes something, until the returned function is called. `changed` must not throw. */
+  watch(changed: (changes: readonly AmqpChange[]) => void): () => void;
+}
+
+export interface DeclareAmqpQueue {
+  readonly kind: "declare-amqp-queue";
+  readonly queue: Packed<AmqpQueueSpec>;
+  /** Whether the caller may use the topic with the queue's name. */
+  readonly mayNameTopic: boolean;
+  /** For the group in an adopted topic: see `QueueSettings`. */
+  readonly abandonAfterMs?: number;
+}
+
+/** Each command is idempotent. A deletion with an id leaves a newer object of the same name alone. */
+export type AmqpCommand =
+  | { readonly kind: "create-vhost"; readonly vhost: string }
+  | { readonly kind: "delete-vhost"; readonly vhost: string }
+  | { readonly kind: "declare-exchange"; readonly exchange: Packed<ExchangeSpec> }
+  | ({ readonly kind: "delete-exchange"; readonly id: number; readonly ifUnused: boolean } & AmqpName)
+  | DeclareAmqpQueue
+  | ({ readonly kind: "delete-amqp-queue"; readonly id: number } & AmqpName)
+  | { readonly kind: "bind"; readonly binding: Packed<BindingSpec> }
+  | { readonly kind: "unbind"; readonly binding: Packed<BindingSpec> }
+  | { readonly kind: "set-policy"; readonly policy: PolicySpec }
+  | ({ readonly kind: "delete-policy" } & AmqpName);
+
+export interface AmqpOutcome {
+  /** The `AmqpView.version` that shows the result. */
+  readonly version: number;
+  readonly isChanged: boolean;
+}
+
+/** Only the controller accepts these requests. `ClusterAdmin` names the errors of other brokers. */
+export interface AmqpAdmin {
+  /** @throws QuireError VHOST_NOT_FOUND, EXCHANGE_NOT_FOUND, QUEUE_NOT_FOUND, PRECONDITION_FAILED, FEATURE_LEVEL_UNSUPPORTED */
+  changeAmqp(command: AmqpCommand): Promise<AmqpOutcome>;
+  /** Returns a version that has every acknowledged change. */
+  newestAmqpVersion(): Promise<number>;
+}
