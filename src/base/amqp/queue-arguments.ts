@@ -2,6 +2,7 @@
 import { amqpLimits } from "./amqp-limits.js";
 import { typeNameOf } from "./equivalence.js";
 import { type FieldValue, integerOf } from "./field-table.js";
+import { intervalMsOf } from "./interval.js";
 import { textOf } from "./short-text.js";
 import type { QueueRules } from "./topology.js";
 
@@ -16,18 +17,10 @@ interface QueueArgument {
   readonly isIgnored?: true;
 }
 
-const DAY_MS = 86_400_000;
 /** Ten years, as in RabbitMQ. */
-const EXPIRY_MS_MAX = 3_650 * DAY_MS;
-const UNIT_MS: Readonly<Record<string, number>> = { Y: 365 * DAY_MS, M: 30 * DAY_MS, D: DAY_MS, h: 3_600_000, m: 60_000, s: 1_000 };
+const EXPIRY_MS_MAX = 315_360_000_000;
 
 export const stringOf = (field: FieldValue | undefined): string | undefined => (field?.type === "S" ? textOf(field.value) : undefined);
-
-/** Reads an age such as `7D`. Returns undefined if it is not valid. */
-export function ageMsOf(text: string | undefined): number | undefined {
-  const [, count = "0", unit = ""] = /^(\d{1,9})([YMDhms])$/.exec(text ?? "") ?? [];
-  return Number(count) * (UNIT_MS[unit] ?? 0) || undefined;
-}
 
 const unacceptable = (field: FieldValue): string => `{unacceptable_type,${typeNameOf(field)}}`;
 
@@ -65,7 +58,7 @@ export const QUEUE_ARGUMENTS: ReadonlyMap<string, QueueArgument> = new Map<strin
   ["x-single-active-consumer", { check: (field) => (field.type === "t" ? undefined : unacceptable(field)), types: QUEUES }],
   ["x-consumer-timeout", { check: integer(0), types: ALL }],
   ["x-delivery-limit", { check: integer(Number.NEGATIVE_INFINITY), types: ["quorum"] }],
-  ["x-max-age", { check: text((age) => ageMsOf(age) !== undefined, "invalid_max_age"), types: ["stream"] }],
+  ["x-max-age", { check: text((age) => intervalMsOf(age) !== undefined, "invalid_max_age"), types: ["stream"] }],
   ["x-stream-max-segment-size-bytes", { check: integer(0), types: ["stream"] }],
   ["x-quire-topic", { check: checkName, types: ALL }],
   ["x-dead-letter-strategy", { check: oneOf(["at-most-once", "at-least-once"], "invalid_dlx_strategy"), types: ["quorum"], isIgnored: true }],

@@ -3,7 +3,8 @@ import { amqpLimits } from "./amqp-limits.js";
 import { describeObject, preconditionFailed, queueLocked } from "./amqp-refusals.js";
 import { checkSameArguments, checkSameProperty, shownField } from "./equivalence.js";
 import { type FieldTable, type FieldValue, fieldOf, integerOf } from "./field-table.js";
-import { ageMsOf, QUEUE_ARGUMENTS, stringOf } from "./queue-arguments.js";
+import { intervalMsOf } from "./interval.js";
+import { QUEUE_ARGUMENTS, stringOf } from "./queue-arguments.js";
 import { tableBytes } from "./table-codec.js";
 import { tableOfJson } from "./table-json.js";
 import type { AmqpName, AmqpQueueSpec, PolicySpec, QueueRules } from "./topology.js";
@@ -52,7 +53,8 @@ export function checkQueueSpec(spec: AmqpQueueSpec): void {
   if (fieldOf(table, "x-dead-letter-routing-key") !== undefined && fieldOf(table, "x-dead-letter-exchange") === undefined) {
     throw invalid("x-dead-letter-routing-key", ": routing_key_but_no_dlx_defined");
   }
-  if (isTemporary(spec) && adoptedTopicOf(table) !== undefined) throw invalid("x-quire-topic", ": the queue must have a name, and be neither exclusive nor auto-delete");
+  if (isTemporary(spec) && adoptedTopicOf(table) !== undefined)
+    throw invalid("x-quire-topic", ": the queue must have a name, and be neither exclusive nor auto-delete");
   if (type === undefined || type === "classic") return;
   if (spec.name === "") throw preconditionFailed(`Cannot declare a server-named queue for type rabbit_${type}_queue`, spec);
   const property = (spec.autoDelete && "auto-delete") || (spec.exclusive && "exclusive-owner") || (!spec.durable && "non-durable");
@@ -89,7 +91,7 @@ export function queueRulesOf(table: FieldTable, policy?: Pick<PolicySpec, "defin
     // A negative limit means none.
     deliveryLimit: deliveryLimits.length === 0 && type === "quorum" ? QUORUM_DELIVERY_LIMIT : lowest(deliveryLimits.filter((limit) => limit >= 0)),
     consumerTimeoutMs: lowest(numbers("consumer-timeout")),
-    ageMsMax: lowest(texts("max-age").flatMap((age) => ageMsOf(age) ?? [])),
+    ageMsMax: lowest(texts("max-age").flatMap((age) => intervalMsOf(age) ?? [])),
     segmentBytes: lowest(numbers("stream-max-segment-size-bytes")),
   };
   return {

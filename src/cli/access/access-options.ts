@@ -44,7 +44,7 @@ export function rulesOf(args: InferredOptionTypes<typeof ruleArguments & typeof 
     ...(["topic", "group", "producer", ...AMQP_RESOURCES] as const).flatMap((resource) => [...new Set(args[resource])].map((name) => ({ resource, name }))),
     ...(args.cluster ? [{ resource: "cluster", name: "" } as const] : []),
   ];
-  if (resources.length === 0) refuse("the rule has no resource; give --topic, --group, --producer or --cluster");
+  if (resources.length === 0) refuse("the rule has no resource; give --topic, --group, --producer or --cluster, or for AMQP --vhost, --exchange or --queue");
   return resources.flatMap((resource) => operations.map((operation) => ({ principal: principalOf(args.who), deny, operation, ...resource })));
 }
 

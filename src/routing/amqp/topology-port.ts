@@ -23,6 +23,11 @@ export interface TopologyView {
    * routes, or calls an object missing. @throws QuireError NOT_READY
    */
   catchUp(context: CallContext): Promise<void> | undefined;
+  /**
+   * Like `catchUp`, but never rejects, and does not wait while the controller is out of reach, so that publishes go on. The caller may then deliver a message,
+   * but needs `catchUp` before it calls one unroutable.
+   */
+  catchUpIfPossible(context: CallContext): Promise<void> | undefined;
 }
 
 export interface Route {

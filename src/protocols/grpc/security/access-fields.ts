@@ -63,7 +63,8 @@ export function rulesField(messages: ChangeRulesRequest["add"], field: string): 
 function resourceName(resource: AccessRule["resource"], name: string, field: string): string {
   if (isRuleName(resource, name)) return name;
   if (resource === "cluster") return refuseField(field, shown(name), "leave it empty, because the cluster has no name");
-  if (resource === "exchange" || resource === "queue") return refuseField(field, shown(name), "use VHOST:NAME such as /:orders, its beginning followed by *, or * alone");
+  if (resource === "exchange" || resource === "queue")
+    return refuseField(field, shown(name), "use VHOST:NAME such as /:orders, its beginning followed by *, or * alone");
   return refuseField(field, shown(name), `use the name of a ${resource}, the beginning of names followed by *, or * alone for all names`);
 }
 

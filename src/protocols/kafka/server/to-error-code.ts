@@ -1,4 +1,4 @@
-import type { CoreResource } from "../../../base/access/access.js";
+import type { Resource } from "../../../base/access/access.js";
 import { InvariantError } from "../../../base/assert.js";
 import { QuireError, type Reason } from "../../../base/errors.js";
 import { ErrorCode } from "../protocol/error-codes.js";
@@ -56,7 +56,7 @@ const OF_LEADERS: Readonly<Partial<Record<Reason, Code>>> = {
   DISK_FULL: ErrorCode.KAFKA_STORAGE_ERROR,
 };
 
-const DENIED: Readonly<Record<CoreResource, Code>> = {
+const DENIED: Readonly<Partial<Record<Resource, Code>>> = {
   topic: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
   group: ErrorCode.GROUP_AUTHORIZATION_FAILED,
   producer: ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
@@ -69,11 +69,11 @@ const DENIED: Readonly<Record<CoreResource, Code>> = {
  * @param resource what the request is about: `topic` for a partition's leader, `group` and `producer` for a coordinator, `cluster` for the controller
  * @throws anything but a QuireError, and a broken invariant; the listener logs these and closes the connection
  */
-export function toErrorCode(error: unknown, resource: CoreResource = "topic"): Code {
+export function toErrorCode(error: unknown, resource: Resource = "topic"): Code {
   if (!(error instanceof QuireError)) throw error;
   if (error.cause instanceof InvariantError) throw error.cause;
   const { reason, details, retry } = error;
-  if (reason === "PERMISSION_DENIED") return DENIED[details["resource"] as CoreResource] ?? DENIED[resource];
+  if (reason === "PERMISSION_DENIED") return DENIED[details["resource"] as Resource] ?? DENIED[resource] ?? ErrorCode.CLUSTER_AUTHORIZATION_FAILED;
   if (reason === "INVALID_NAME") return invalidName(resource);
   const code = CODES[reason];
   if (code !== undefined) return code;
@@ -84,7 +84,7 @@ export function toErrorCode(error: unknown, resource: CoreResource = "topic"): C
   return retry === "refresh" ? ErrorCode.NOT_COORDINATOR : ErrorCode.COORDINATOR_NOT_AVAILABLE;
 }
 
-function invalidName(resource: CoreResource): Code {
+function invalidName(resource: Resource): Code {
   if (resource === "group") return ErrorCode.INVALID_GROUP_ID;
   return resource === "producer" ? ErrorCode.INVALID_REQUEST : ErrorCode.INVALID_TOPIC_EXCEPTION;
 }
