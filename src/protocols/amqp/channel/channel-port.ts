@@ -1,6 +1,7 @@
 /** What a channel gives its three parts, and what they offer to it and to each other. */
 import type { AmqpMessage } from "../../../base/amqp/message.js";
 import type { Logger, Metrics } from "../../../base/ports.js";
+import type { Delivery, DeliverySource, Disposition } from "../../../routing/amqp/amqp-queue.js";
 import type { TopologyCall } from "../../../routing/amqp/topology-port.js";
 import type { Routing } from "../../../routing/routing.js";
 import type { SessionCall } from "../../../security/session-call.js";
@@ -91,6 +92,20 @@ export interface DeclaringPart extends ChannelPart {
 
 export interface ConsumingPart extends ChannelPart {
   handle(method: ConsumingMethod): Handled;
+  /** The address of the channel's direct replies, while it consumes them. */
+  readonly replyAddress: string | undefined;
+  /** From now on, acks, nacks and rejects are checked at once, and wait for `takeSettlements`. */
+  beginTransaction(): void;
+  takeSettlements(): TakenSettlements;
+}
+
+/** The results that the client has sent in a transaction. Call `commit` or `rollback` once, unless the channel closes. */
+export interface TakenSettlements {
+  readonly settlements: readonly { readonly source: DeliverySource; readonly deliveries: readonly Delivery[]; readonly disposition: Disposition }[];
+  /** Settles all deliveries, and frees their prefetch. Never rejects. */
+  commit(): Promise<void>;
+  /** Makes the deliveries unacknowledged again. It requeues nothing. */
+  rollback(): void;
 }
 
 export interface PublishingPart extends ChannelPart {
