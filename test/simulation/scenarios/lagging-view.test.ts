@@ -66,8 +66,8 @@ test("a broker that lags describes a topic as it was just changed or deleted thr
   Scenario.run(async (scenario, client) => {
     const { current, lagging } = await withLag(scenario, client);
     const { name } = client.topic;
-    await callUnary(current, adminService.UpdateTopic, { topic: { name, settings: { retentionMs: 7 } }, updateMask: { paths: ["settings.retention_ms"] } });
-    assert.equal((await callUnary(lagging, adminService.GetTopic, { name })).topic?.settings?.retentionMs, 7);
+    await callUnary(current, adminService.UpdateTopic, { topic: { name, settings: { retentionMs: 7_000 } }, updateMask: { paths: ["settings.retention_ms"] } });
+    assert.equal((await callUnary(lagging, adminService.GetTopic, { name })).topic?.settings?.retentionMs, 7_000);
     await callUnary(current, adminService.DeleteTopic, { name });
     await assert.rejects(callUnary(lagging, adminService.GetTopic, { name }), { reason: "TOPIC_NOT_FOUND" });
   }));
