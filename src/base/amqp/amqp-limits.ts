@@ -16,6 +16,22 @@ export const amqpLimits = {
   /** The pattern of a policy. Matching takes at most one step for each instruction and each character of a name. */
   patternLength: 1_024,
   patternInstructions: 1_024,
+  /** The consumers of one stored queue. They are part of its replicated state. */
+  consumersPerQueue: 20_000,
+  /** The lease of a delivery. It is long, so that idle consumers renew rarely: a leader notices a lost broker by its link instead. */
+  leaseMs: 30_000,
+  /** A leader takes back a consumer's messages after this many of its ticks of a second without the consumer's stream and the link to its broker, or without one of them. */
+  goneTicks: 2,
+  unreachableTicks: 8,
+  /** The time for which a new leader waits for consumers that may hold uncommitted leases. */
+  reclaimMs: 200,
+  /** The time for which a request about a stored queue waits for a leader, and a leader for the next message of a get. */
+  leaderWaitMs: 30_000,
+  getWaitMs: 5_000,
+  /** The time for which a count, a get or a purge waits for the end of the transactions that it finds open. */
+  markerWaitMs: 1_000,
+  /** The messages of a stored queue that have been requeued. It exceeds the histories of as many jobs as can be leased. */
+  requeuedBytes: 64 * MIB,
   /** The nesting of tables and arrays. It bounds the recursion of the parser. */
   tableDepth: 100,
   /** The body of a message. RabbitMQ has the same default. */

@@ -7,6 +7,9 @@ export type PrioritySet = number;
 /** Returns -1 for an empty set. */
 export const highestOf = (priorities: PrioritySet): number => 31 - Math.clz32(priorities);
 
+/** Always chooses the highest priority, as AMQP demands. */
+export const STRICT_PRIORITIES: Pick<PriorityShare, "choose" | "run" | "served"> = { choose: highestOf, run: () => Number.POSITIVE_INFINITY, served() {} };
+
 /** Chooses the priority that is served next: the highest, but one job in sixteen goes to the lower ones in turn, so that none of them starves. */
 export class PriorityShare {
   /** The jobs of the highest priority that the lower ones have not been compensated for. Negative if the lower ones are ahead. */

@@ -7,10 +7,12 @@ import { type Renewal, Renewals } from "./dispatch/lease-watch.js";
 import { LimitBorrower } from "./limit-borrower.js";
 import type { QueueServices } from "./queue-services.js";
 import type { JobWatcher, Taker } from "./queues-port.js";
-import { WorkerShare } from "./worker-share.js";
+import { AMQP_SERVINGS_MAX, WorkerShare } from "./worker-share.js";
 
 /** The number of jobs after which a round of deliveries lets other work run. */
 const JOBS_PER_ROUND = 10_000;
+/** The least that a lease counts toward a round of an AMQP queue. */
+const JOBS_PER_TURN = 20;
 
 /** One queue group on this broker: matches the jobs of the partitions that the broker leads with the workers that are connected to it. */
 export class LocalQueue implements DispatcherOwner {
@@ -23,18 +25,22 @@ export class LocalQueue implements DispatcherOwner {
   readonly #services: QueueServices;
   readonly #borrower: LimitBorrower;
   readonly #share = new PriorityShare();
-  readonly #workerShare = new WorkerShare();
+  readonly #workerShare: WorkerShare;
   readonly #takers = new Map<string, { readonly taker: Taker; readonly renewal: Renewal }>();
   /** The workers that may have room, and the partitions that may have jobs, in the order of their turns. */
   readonly #hungry = new Set<Taker>();
   readonly #ready = new Set<Dispatcher>();
   readonly #woken = new Set<Dispatcher>();
   readonly #waiters = new Set<() => void>();
+  /** The highest waiting priority after the last round, and the workers whose room has changed since. The others need no news while it is the same. */
+  #highest = -1;
+  readonly #changed = new Set<Taker>();
   #isScheduled = false;
 
   constructor(info: QueueGroupInfo, services: QueueServices) {
     this.info = info;
     this.#services = services;
+    this.#workerShare = new WorkerShare(info.amqp && AMQP_SERVINGS_MAX);
     this.#borrower = new LimitBorrower(this, services);
   }
 
@@ -74,7 +80,10 @@ export class LocalQueue implements DispatcherOwner {
     this.visits += 1;
     this.#takers.set(taker.workerId, { taker, renewal: this.renewals.acquire(taker.workerId) });
     this.renew(taker.workerId);
-    for (const { leases } of this.dispatchers.values()) leases.remind(taker);
+    for (const { leases, consumers } of this.dispatchers.values()) {
+      leases.remind(taker);
+      consumers?.attached(taker);
+    }
   }
 
   /** Disconnects a worker. Unless it `hasLeft`, it keeps its leases until they end, because it may still run their jobs. */
@@ -82,6 +91,8 @@ export class LocalQueue implements DispatcherOwner {
     if (this.takerOf(taker.workerId) !== taker) return;
     this.#takers.delete(taker.workerId);
     this.#hungry.delete(taker);
+    this.#changed.delete(taker);
+    for (const { consumers } of this.dispatchers.values()) consumers?.detached(taker);
     this.renewals.release(taker.workerId);
     if (hasLeft) for (const { leases } of this.dispatchers.values()) leases.release(taker.workerId);
   }
@@ -95,7 +106,9 @@ export class LocalQueue implements DispatcherOwner {
   /** Must be called when a worker has got more room. */
   offer(taker: Taker): void {
     if (this.takerOf(taker.workerId) !== taker) return;
-    this.#hungry.add(taker);
+    this.#changed.add(taker);
+    if (this.info.amqp === undefined) this.#hungry.add(taker);
+    else for (const { consumers } of this.dispatchers.values()) consumers?.turns.offer(taker);
     this.#schedule();
   }
 
@@ -116,7 +129,10 @@ export class LocalQueue implements DispatcherOwner {
 
   added(dispatcher: Dispatcher): void {
     this.dispatchers.set(dispatcher.partition.partition, dispatcher);
-    for (const taker of this.takers) dispatcher.leases.remind(taker);
+    for (const taker of this.takers) {
+      dispatcher.leases.remind(taker);
+      dispatcher.consumers?.turns.offer(taker);
+    }
     this.wake(dispatcher);
   }
 
@@ -153,11 +169,59 @@ export class LocalQueue implements DispatcherOwner {
       dispatcher.advance();
       if (dispatcher.backlog > 0) this.#ready.add(dispatcher);
     }
-    this.#deliver();
+    if (this.info.amqp === undefined) this.#deliver();
+    else this.#deliverInTurns();
     const highest = highestOf(this.priorities);
-    for (const { taker } of this.#takers.values()) taker.waiting(highest);
+    this.#tellWaiting(highest);
     if (highest >= 0) this.#callWaiters();
     this.#borrower.check();
+  }
+
+  #tellWaiting(highest: number): void {
+    const { amqp, topic } = this.info;
+    const changed = [...this.#changed];
+    const isNews = highest !== this.#highest;
+    this.#changed.clear();
+    this.#highest = highest;
+    if (amqp === undefined) for (const taker of isNews ? this.takers : changed) taker.waiting(highest);
+    // With one partition, all credit of a consumer is here anyway. A consumer that is not active must not wait for jobs that it will not get.
+    else if (this.#services.view.topic(topic)?.partitions !== 1) {
+      const ready = [...this.#ready].filter(({ available }) => available > 0);
+      for (const taker of this.takers) taker.waiting(ready.some(({ consumers }) => consumers?.turns.mayTake(taker)) ? highest : -1);
+    }
+  }
+
+  /** Deals the jobs of an AMQP queue to its consumers: one at a time, unless the queue is busy. */
+  #deliverInTurns(): void {
+    const nowMs = this.#services.clock.monotonicMs();
+    const isReady = (taker: Taker): boolean => this.#isReady(taker, nowMs);
+    this.#workerShare.advance(nowMs);
+    let budget = JOBS_PER_ROUND;
+    for (const dispatcher of [...this.#ready]) {
+      const turns = dispatcher.consumers?.turns;
+      let share = 0;
+      while (turns !== undefined && dispatcher.available > 0) {
+        const taker = turns.next(isReady);
+        if (taker === undefined) break;
+        if (budget <= 0) return this.#schedule();
+        const { size } = turns;
+        if (size === 1 || this.#workerShare.isBusy) share = Math.max(share, this.#workerShare.of(dispatcher.available, size));
+        const draft = new LeaseDraft();
+        const picked = dispatcher.pick(draft, Math.min(taker.room, size === 1 || this.#workerShare.isBusy ? share : 1));
+        budget -= picked === 0 ? JOBS_PER_ROUND / 10 : Math.max(picked, JOBS_PER_TURN);
+        if (picked === 0) continue;
+        dispatcher.grant(draft, taker);
+        turns.served(taker);
+        this.#workerShare.served();
+        if (this.#ready.delete(dispatcher)) this.#ready.add(dispatcher);
+      }
+    }
+  }
+
+  /** A worker that has stopped renewing would only lose the jobs. */
+  #isReady(taker: Taker, nowMs: number): boolean {
+    const attached = this.#takers.get(taker.workerId);
+    return attached?.taker === taker && taker.room > 0 && nowMs < attached.renewal.renewedMs + taker.leaseMs;
   }
 
   /** Spreads the available jobs over the workers that have room. */
@@ -173,8 +237,8 @@ export class LocalQueue implements DispatcherOwner {
       if (budget <= 0) return this.#schedule();
       const share = this.#workerShare.of(available, this.#hungry.size);
       this.#hungry.delete(taker);
-      // A worker that has stopped renewing would only lose the jobs.
-      if (taker.room <= 0 || nowMs >= (this.#takers.get(taker.workerId)?.renewal.renewedMs ?? 0) + taker.leaseMs) continue;
+      if (!this.#isReady(taker, nowMs)) continue;
+      this.#changed.add(taker);
       budget -= this.#serve(taker, Math.min(taker.room, share)) || JOBS_PER_ROUND;
       this.#workerShare.served();
       if (taker.room > 0) this.#hungry.add(taker);

@@ -44,6 +44,8 @@ export class LocalQueues implements QueuePartitionOwner {
   readonly #options: LocalQueuesOptions;
   readonly #services: QueueServices;
   readonly #led = new Map<Replica, QueuePartition>();
+  /** The led partitions that do not rest. */
+  readonly #ticking = new Set<QueuePartition>();
   readonly #queues = new Map<number, LocalQueue>();
   /** The lenders of this broker as the controller in one term, by group. */
   #lenders = { term: 0, byGroup: new Map<number, LimitLender>() };
@@ -173,11 +175,19 @@ export class LocalQueues implements QueuePartitionOwner {
     return queue;
   }
 
+  setTicking(partition: QueuePartition, isTicking: boolean): void {
+    if (isTicking) {
+      this.#ticking.add(partition);
+      this.#timer ??= this.#options.clock.every(TICK_MS, () => this.#ticks.begin(this.#ticking));
+    } else if (this.#ticking.delete(partition) && this.#ticking.size === 0) {
+      this.#timer?.cancel();
+      this.#timer = undefined;
+    }
+  }
+
   closed(partition: QueuePartition): void {
     this.#led.delete(partition.replica);
-    if (this.#led.size > 0) return;
-    this.#timer?.cancel();
-    this.#timer = undefined;
+    this.setTicking(partition, false);
   }
 
   close(error: QuireError): void {
@@ -228,11 +238,10 @@ export class LocalQueues implements QueuePartitionOwner {
     const known = this.#led.get(replica);
     if (known?.isLed === true) return known;
     known?.close();
-    const { view, clock } = this.#options;
-    const found = view.partitionOf(replica.replicaSetId);
+    const found = this.#options.view.partitionOf(replica.replicaSetId);
     const partition = new QueuePartition({ topic: found?.topic.name ?? "", partition: found?.partition.partition ?? 0 }, replica, this.#services, this);
     this.#led.set(replica, partition);
-    this.#timer ??= clock.every(TICK_MS, () => this.#ticks.begin(this.#led.values()));
+    this.setTicking(partition, true);
     return partition;
   }
 }

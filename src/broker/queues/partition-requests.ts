@@ -2,6 +2,7 @@
 import { unreachable } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
+import { answerAmqp } from "./consumers/amqp-requests.js";
 import type { Dispatcher } from "./dispatch/dispatcher.js";
 import { listJobs } from "./list-jobs.js";
 import type { PartitionAnswer, PartitionRequest, PartitionRequests } from "./queues-port.js";
@@ -23,6 +24,12 @@ export async function answerRequest(dispatcher: Dispatcher, request: PartitionRe
       return (await dispatcher.partition.writer.write({ kind: "drain", group: request.group })).count;
     case "resolve":
       return await resolve(dispatcher, request);
+    case "join":
+    case "leave":
+    case "count":
+    case "get":
+    case "purge":
+      return await answerAmqp(dispatcher, request);
     default:
       return unreachable(request);
   }

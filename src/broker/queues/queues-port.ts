@@ -138,8 +138,20 @@ export interface QueueReport extends Readonly<Record<JobState, number>> {
   readonly workers: readonly { readonly id: string; readonly description: string; readonly running: number }[];
 }
 
+/** The requests for one partition of an AMQP queue. From feature level 9 on. */
+export interface AmqpRequests {
+  /** Makes a worker a consumer. Returns false if that conflicts with an exclusive one. */
+  join(request: { readonly worker: string; readonly priority: number; readonly isExclusive: boolean }): boolean;
+  leave(request: { readonly worker: string }): null;
+  /** With `isUse`, the time of `x-expires` begins again. */
+  count(request: { readonly isUse: boolean }): { readonly ready: number; readonly unacknowledged: number; readonly consumers: number };
+  /** Leases one job to a connected worker, whatever its credit. Returns null only if none is ready. */
+  get(request: { readonly worker: string }): { readonly remaining: number } | null;
+  purge(request: object): number;
+}
+
 /** The requests for one partition of a group, with their answers. */
-export interface PartitionRequests {
+export interface PartitionRequests extends AmqpRequests {
   /** With `filterVersion`, the request fails with NOT_READY until the partition has that version of the filter or a later one. */
   begin(request: { readonly filterVersion?: number }): null;
   settle(request: Omit<Settlement, "partition">): Verdict;
@@ -186,6 +198,8 @@ export interface Loan {
 export interface QueueCluster {
   /** Appends records to the dead-letter topic of a group, and creates the topic if it is missing. */
   writeDeadLetters(group: QueueGroupInfo, partition: number, records: readonly Omit<DecodedRecord, "timestampDeltaMs">[]): Promise<void>;
+  /** Deletes the AMQP queue of a group, because nobody has used it for the time of `x-expires`. */
+  expireQueue(group: QueueGroupInfo): Promise<void>;
   /** Asks the controller for shares of the group's limits. */
   borrow(group: number, demands: readonly Demand[]): Promise<readonly Loan[]>;
 }

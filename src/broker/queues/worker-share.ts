@@ -1,6 +1,8 @@
 /** A group is busy if this broker has served its workers more than `SERVINGS_MAX` times in the present or the last `WINDOW_MS`. */
 const WINDOW_MS = 250;
 const SERVINGS_MAX = 50;
+/** Users of AMQP expect single messages in turn up to higher rates. */
+export const AMQP_SERVINGS_MAX = 500;
 const BUSY_SHARE_MIN = 10;
 
 /**
@@ -11,17 +13,25 @@ export class WorkerShare {
   #windowEndMs = 0;
   #servings = 0;
   #wasBusy = false;
+  readonly #servingsMax: number;
+
+  constructor(servingsMax = SERVINGS_MAX) {
+    this.#servingsMax = servingsMax;
+  }
+
+  get isBusy(): boolean {
+    return this.#wasBusy || this.#servings > this.#servingsMax;
+  }
 
   /** Returns the share of the next worker among `workers` that have room. */
   of(jobs: number, workers: number): number {
-    const isBusy = this.#wasBusy || this.#servings > SERVINGS_MAX;
-    return Math.max(Math.ceil(jobs / workers), isBusy ? BUSY_SHARE_MIN : 1);
+    return Math.max(Math.ceil(jobs / workers), this.isBusy ? BUSY_SHARE_MIN : 1);
   }
 
   /** Must be called before each round of deliveries. `nowMs` is monotonic. */
   advance(nowMs: number): void {
     if (nowMs < this.#windowEndMs) return;
-    this.#wasBusy = this.#servings > SERVINGS_MAX && nowMs < this.#windowEndMs + WINDOW_MS;
+    this.#wasBusy = this.#servings > this.#servingsMax && nowMs < this.#windowEndMs + WINDOW_MS;
     this.#windowEndMs = nowMs + WINDOW_MS;
     this.#servings = 0;
   }

@@ -32,6 +32,8 @@ export interface AmqpQueue {
   getter(events: DeliveryEvents, call: SessionCall): Getter;
   /** Counts everything that was published or settled before the call. */
   count(call: SessionCall): Promise<QueueCounts>;
+  /** Present if the queue needs to learn of declarations this way. Like `count`, and the time of `x-expires` begins again. */
+  touch?(call: SessionCall): Promise<QueueCounts>;
   /** Removes the ready messages, and returns their number. */
   purge(call: SessionCall): Promise<number>;
 }

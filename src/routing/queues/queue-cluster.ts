@@ -24,6 +24,7 @@ export const queueCluster = (routing: Routing, codec: RecordCodec): QueueCluster
     const partition = origin % (routing.view.topic(topic)?.partitions ?? 1);
     await append(routing, { topic, partition, acks: "quorum", batch, records }, ownCall(countdown(routing.clock, WRITE_MS)));
   },
+  expireQueue: () => Promise.reject(new QuireError("UNSUPPORTED", "this broker cannot delete AMQP queues")),
   borrow: (group, demands) => askController(routing, { kind: "borrow", group, demands }, ownCall(countdown(routing.clock, LOAN_MS / 2))),
 });
 

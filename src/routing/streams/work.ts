@@ -7,6 +7,7 @@ import type { Timer } from "../../base/ports.js";
 import { partitionNotFound, queueNotFound } from "../../base/refusals.js";
 import type { LeaseDelivery, LeasedOffsets, Outcome, Settlement, Taker, Verdict } from "../../broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
+import type { ViewChange } from "../../cluster/view.js";
 import type { CallOutflow, SessionCall } from "../../security/session-call.js";
 import { checkRelayLevel } from "./relay-level.js";
 import { HeldJobs } from "./work/held-jobs.js";
@@ -21,6 +22,8 @@ export interface WorkTaker extends Pick<Taker, "workerId" | "description" | "lea
   readonly isCongested?: boolean;
   /** The jobs that the worker still has from an earlier connection with the same id, each lease and job once. Its other jobs are released. */
   readonly held?: readonly LeasedOffsets[];
+  /** A link was opened, or a partition has a new leader. Settlements that are made now reach the leader before any credit. */
+  relinked?(): void;
 }
 
 export interface Work {
@@ -39,6 +42,11 @@ export interface Work {
    * begun. Otherwise it keeps them until their leases end. The end of the call closes the work in the second way.
    */
   close(hasLeft: boolean): Promise<void>;
+  /**
+   * Resolves when the work is `linked` to every leader, or is `quiet`: no job is on its way and every result is answered. Also resolves after `waitMs`, and
+   * when the work has ended.
+   */
+  until(state: "linked" | "quiet", waitMs: number): Promise<void>;
 }
 
 export const toWork = (topic: string, group: string): Permission[] => [
@@ -75,6 +83,9 @@ class RelayedWork implements Work {
   /** The time at which the links must be compared with the leaders. */
   #followMs = 0;
   #alarm: { readonly atMs: number; readonly timer: Timer } | undefined;
+  /** Undefined while the work is at rest. Thousands of idle workers then cost only their renewals. */
+  #ticks: Timer | undefined;
+  readonly #waiters = new Map<() => void, "linked" | "quiet">();
   #cutOffMs = 0;
   #renewedMs: number;
 
@@ -88,6 +99,7 @@ class RelayedWork implements Work {
     this.#links = new WorkLinks(routing, group.topic, worker, {
       receive: (link, report) => this.#receive(link, report),
       broken: () => this.#follow(),
+      relinked: () => this.#isOpen && taker.relinked?.(),
       refused: (error) => this.#fail(error),
     });
     this.#settlements = new Settlements((partition) => this.#links.toLeader(partition));
@@ -144,6 +156,24 @@ class RelayedWork implements Work {
     return new Promise((resolve) => (this.#phase === "closed" ? resolve() : this.#cleanUps.push(resolve)));
   }
 
+  until(state: "linked" | "quiet", waitMs: number): Promise<void> {
+    if (this.#phase === "closed" || (state === "linked" && this.#links.isLinked)) return Promise.resolve();
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timer.cancel();
+        this.#waiters.delete(end);
+        resolve();
+      };
+      const timer = this.#routing.clock.after(waitMs, end);
+      this.#waiters.set(end, state);
+      this.offer();
+    });
+  }
+
+  get #isQuiet(): boolean {
+    return this.#settlements.isIdle && this.#links.isQuiet;
+  }
+
   get #isOpen(): boolean {
     return this.#phase === "admitting" || this.#phase === "working";
   }
@@ -153,12 +183,9 @@ class RelayedWork implements Work {
     const begin = (): void => {
       if (this.#phase !== "admitting") return;
       if (call.signal.aborted) return this.#finish();
-      const { view, clock } = this.#routing;
-      const ticks = clock.every(relayedWorkLimits.tickMs, () => this.#tick());
       this.#phase = "working";
       this.#cleanUps.push(
-        () => ticks.cancel(),
-        view.watch(() => this.#follow()),
+        this.#routing.view.watch((change) => this.#viewChanged(change)),
         call.whenWithdrawn(needed, (refusal) => this.#withdrawn(refusal)),
         onAbort(call.signal, () => void this.close(false)),
       );
@@ -190,11 +217,12 @@ class RelayedWork implements Work {
     if (this.#phase === "closed") return;
     this.#phase = "closed";
     this.#alarm?.timer.cancel();
+    this.#ticks?.cancel();
     this.#outflow.close();
     this.#links.close();
     const message = "the worker has ended before a leader answered its result, which may count or not";
     this.#settlements.close(new QuireError("WRITE_OUTCOME_UNKNOWN", message, { details: { topic: this.#group.topic }, cause: this.#failure }));
-    for (const cleanUp of this.#cleanUps.splice(0)) cleanUp();
+    for (const cleanUp of [...this.#cleanUps.splice(0), ...this.#waiters.keys()]) cleanUp();
   }
 
   #checkSettlement(settlement: Settlement): void {
@@ -241,6 +269,13 @@ class RelayedWork implements Work {
     if (taker.isCongested === true && link.credit > 0) this.#flush();
   }
 
+  #viewChanged({ all, topics, leaders }: ViewChange): void {
+    const { view, queues } = this.#routing;
+    const { topic, id } = this.#group;
+    const hasMoved = (): boolean => view.topic(topic)?.assignments.some(({ replicaSetId }) => leaders.has(replicaSetId)) !== false;
+    if (this.#ticks !== undefined || all || topics.has(topic) || queues.view.isDeleted(id) || hasMoved()) this.#follow();
+  }
+
   #follow(): void {
     this.#followMs = 0;
     this.offer();
@@ -249,6 +284,7 @@ class RelayedWork implements Work {
   #flush(): void {
     if (this.#phase === "admitting" || this.#phase === "closed") return;
     const nowMs = this.#routing.clock.monotonicMs();
+    this.#ticks ??= this.#routing.clock.every(relayedWorkLimits.tickMs, () => this.#tick());
     if (nowMs >= this.#followMs) {
       if (this.#routing.queues.view.isDeleted(this.#group.id)) return this.#fail(queueNotFound(this.#group.topic, this.#group.name));
       this.#followMs = this.#phase === "detaching" ? Number.POSITIVE_INFINITY : this.#links.follow(nowMs);
@@ -256,7 +292,8 @@ class RelayedWork implements Work {
     }
     const retryMs = this.#settlements.flush(nowMs);
     const divideMs = this.#links.flush(this.#room(nowMs), nowMs);
-    if (!this.#isOpen && this.#settlements.isIdle && this.#links.isQuiet) return this.#finish();
+    if (!this.#isOpen && this.#isQuiet) return this.#finish();
+    for (const [end, state] of this.#waiters) if (state === "linked" ? this.#links.isLinked : this.#isQuiet) end();
     this.#wakeAt(Math.min(this.#followMs, retryMs, divideMs), nowMs);
   }
 
@@ -282,9 +319,14 @@ class RelayedWork implements Work {
   #tick(): void {
     const { view, clock } = this.#routing;
     this.#links.tick();
-    this.#held.tick(this.#taker.leaseMs, (partition) => this.#links.toLeader(partition));
+    const areLeasesKnown = this.#held.tick(this.#taker.leaseMs, (partition) => this.#links.toLeader(partition));
     const isCutOff = view.controller === undefined && !this.#links.hasLeader(clock.monotonicMs());
     this.#cutOffMs = isCutOff ? this.#cutOffMs + relayedWorkLimits.tickMs : 0;
+    if (!isCutOff && areLeasesKnown && this.#settlements.isIdle && this.#links.isAtRest) {
+      this.#ticks?.cancel();
+      this.#ticks = undefined;
+      return;
+    }
     if (this.#cutOffMs < relayedWorkLimits.cutOffMs) return this.#follow();
     this.#fail(new QuireError("NOT_READY", `broker ${view.self} reaches no leader of ${this.#group.topic}; connect to another broker`, { retryAfterMs: 100 }));
   }

@@ -7,6 +7,7 @@ export interface DispatcherGroup {
   readonly info: QueueGroupInfo;
   readonly renewals: Renewals;
   readonly watchers: ReadonlySet<JobWatcher>;
+  readonly takers: readonly Taker[];
   takerOf(workerId: string): Taker | undefined;
 }
 

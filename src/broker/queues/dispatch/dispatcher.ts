@@ -1,7 +1,8 @@
 import { queueLimits } from "../../../base/limits.js";
 import type { Timer } from "../../../base/ports.js";
-import { type PrioritySet, PriorityShare } from "../../../base/queues/priority-share.js";
+import { type PrioritySet, PriorityShare, STRICT_PRIORITIES } from "../../../base/queues/priority-share.js";
 import { readableOffset } from "../../readable-range.js";
+import { Consumers } from "../consumers/consumers.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { Taker } from "../queues-port.js";
 import type { Finish, GroupState } from "../state/group-state.js";
@@ -56,9 +57,11 @@ export class Dispatcher implements GroupObserver {
   readonly leases: GroupLeases;
   readonly counter: JobCounter;
   readonly filter: JobFilter;
+  /** Present if the group serves an AMQP queue. */
+  readonly consumers: Consumers | undefined;
   readonly allowance: Allowance = { running: 0, starts: 0, returnedStarts: 0 };
   /** Each partition has its own. With a common one, the turns of the lower priorities could always fall to the same partition. */
-  readonly #share = new PriorityShare();
+  readonly #share: typeof STRICT_PRIORITIES;
   readonly #loader: JobLoader;
   readonly #events: JobEvents;
   readonly #unfit: UnfitJobs;
@@ -72,6 +75,7 @@ export class Dispatcher implements GroupObserver {
   #timedMs = 0;
   readonly #wakeWhenDue = (): void => this.wake();
   #isWoken = false;
+  #hasFoundAll = false;
   #isClosed = false;
 
   constructor(partition: LedQueuePartition, group: DispatcherOwner, state: GroupState) {
@@ -87,6 +91,8 @@ export class Dispatcher implements GroupObserver {
     this.#deadLetters = new DeadLetterWriter(partition, group, state, this.#loader.excerpts);
     this.leases = new GroupLeases({ partition, group, state, events: this.#events, granted: (refused) => this.#granted(refused), wake: () => this.wake() });
     this.counter = new JobCounter(partition, state, this.filter);
+    this.consumers = state.amqp && new Consumers(this, state.amqp);
+    this.#share = state.amqp === undefined ? new PriorityShare() : STRICT_PRIORITIES;
     this.#lookUntilMs = partition.services.clock.monotonicMs() + FIRST_LOOK_MS;
     partition.state.observers.set(group.info.id, this);
     group.added(this);
@@ -107,13 +113,37 @@ export class Dispatcher implements GroupObserver {
     return this.state.isFull || this.leases.running >= queueLimits.leasedPerPartition;
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /** Whether it is certain that no job is ready. False while the dispatcher may still find one, in memory or on disk. */
+  get isEmpty(): boolean {
+    return this.#hasFoundAll && !this.#isWoken && this.backlog === 0 && !this.leases.isReturning;
+  }
+
+  /** Whether `tick` has nothing to do until the partition changes. Only AMQP queues rest, because they come in thousands. */
+  get mayRest(): boolean {
+    if (this.consumers === undefined || this.state.tried.dying > 0 || this.group.info.settings.filter !== undefined) return false;
+    const canExpire = this.group.info.amqp?.rules.messageTtlMs !== undefined || (this.#queue?.finder.unmarkedExpiries.length ?? 0) > 0;
+    const hasTimes = canExpire || (this.#queue?.lanes.nextDueMs ?? 0) < Number.POSITIVE_INFINITY;
+    return !hasTimes || this.state.nextUnfinished(0) >= this.partition.replica.highWatermark;
+  }
+
   /** The number of jobs that can be handed out now. */
   get available(): number {
+    if (this.consumers !== undefined && (this.consumers.isAwaiting || this.leases.isReturning || this.#mayOvertake)) return 0;
     if (this.#loader.isLoadingNext || this.partition.writer.isStalled || this.#unfit.isFull || this.leases.hasLateResults) return 0;
     const { concurrencyMax, rateMax } = this.group.info.settings;
     const runningMax = concurrencyMax > 0 ? this.allowance.running : queueLimits.leasedPerPartition;
     const jobs = Math.min(this.backlog, runningMax - this.leases.running, rateMax > 0 ? this.allowance.starts : Number.POSITIVE_INFINITY);
     return this.priorities === 0 ? 0 : Math.max(0, jobs);
+  }
+
+  /** Whether the next job of an AMQP queue would overtake a record that is not read yet. The marked jobs, which have all priorities above 0, are found first. */
+  get #mayOvertake(): boolean {
+    if (this.#queue === undefined || this.priorities !== 1 || this.state.isFull) return false;
+    return this.#queue.lanes.firstOffset(0) >= this.#queue.finder.unexaminedFrom;
   }
 
   wake(): void {
@@ -126,6 +156,8 @@ export class Dispatcher implements GroupObserver {
   advance(): void {
     this.#isWoken = false;
     if (this.#isClosed) return;
+    this.#hasFoundAll = false;
+    this.consumers?.advanced();
     if (this.filter.update()) this.#queue = undefined;
     this.filter.advance();
     this.#events.appended();
@@ -140,6 +172,7 @@ export class Dispatcher implements GroupObserver {
     const next = isHeldUp ? (lanes.admitDue(nowMs, DROPPED_MAX) ? "done" : "again") : finder.advance(nowMs, loaded);
     this.#keyReader.advance(lanes);
     this.#unfit.flush();
+    this.#hasFoundAll = next === "done" && !isHeldUp && !this.filter.isBehind;
     if (next === "again") this.wake();
     else if (next !== "done") this.#loader.load(next, "ahead");
     if ((next === "done" && !this.filter.isBehind) || services.clock.monotonicMs() >= this.#lookUntilMs) this.#lookUntilMs = 0;
@@ -158,6 +191,7 @@ export class Dispatcher implements GroupObserver {
     const before = draft.offsets.length;
     const limit = before + Math.min(countMax, this.available, this.#share.run(priorities));
     for (let dropped = 0; lanes !== undefined && draft.offsets.length < limit && !draft.isFull && dropped < DROPPED_MAX; ) {
+      if (this.consumers !== undefined && this.#mayOvertake) break;
       const slot = lanes.take(priority, this.state.isFull);
       if (slot === EMPTY) break;
       const outcome = this.#consider(draft, lanes, slot, nowMs);
@@ -179,6 +213,9 @@ export class Dispatcher implements GroupObserver {
   }
 
   grant(draft: LeaseDraft, taker: Taker): void {
+    // The horizon is withdrawn when the last consumer leaves, so only consumers get jobs early.
+    if (this.consumers?.has(taker.workerId) === true) this.consumers.horizon.adjust();
+    else if (this.consumers !== undefined) draft.mustWait = true;
     this.leases.grant(draft, taker);
     this.partition.granted();
     this.#loader.granted();
@@ -210,6 +247,7 @@ export class Dispatcher implements GroupObserver {
     this.filter.close();
     this.#loader.close();
     this.leases.close();
+    this.consumers?.close();
     this.#deadLetters.close();
     this.partition.state.observers.delete(this.group.info.id);
     this.group.removed(this);
@@ -276,7 +314,7 @@ export class Dispatcher implements GroupObserver {
 
   #build(): { readonly lanes: JobLanes; readonly finder: JobFinder } {
     const { state } = this;
-    const lanes = new JobLanes();
+    const lanes = new JobLanes(state.amqp === undefined ? "fair" : "fifo");
     if (state.isOrdered) for (const { jobs } of state.leases.values()) jobs.keys?.forEach((key, at) => lanes.keys.hold(key, jobs.offsets[at] as number));
     for (const [offset, { heldKey }] of state.dead.holding) lanes.keys.hold(heldKey, offset);
     for (const [offset, job] of state.tried.all) if (job.holdsKey) lanes.keys.hold(job.key, offset);
@@ -306,11 +344,13 @@ export class Dispatcher implements GroupObserver {
     const at = batch.positionOf(offset);
     const expiresMs = job?.mayExpire === false ? 0 : (batch.job(at)?.expiresMs ?? 0);
     if (this.#isUnfit(offset, batch.problem(at), expiresMs !== 0 && expiresMs <= nowMs)) return "dropped";
-    if (job !== undefined && isSuspect(job, this.group.info.settings)) {
+    if (job !== undefined && this.consumers === undefined && isSuspect(job, this.group.info.settings)) {
       if (draft.offsets.length > 0 || draft.hasCompany) return "alone";
       draft.isAlone = true;
     }
-    draft.add(batch, offset, slots.priorities[slot] as number, slots.keys[slot] as number, job?.attempts ?? 0, expiresMs);
+    const priority = slots.priorities[slot] as number;
+    const attempts = job?.attempts || (this.consumers?.horizon.firstDelivery(draft, offset, priority, (batch.job(at)?.dueMs ?? 0) !== 0) ?? 0);
+    draft.add(batch, offset, priority, slots.keys[slot] as number, attempts, expiresMs);
     leases.granting.add(offset);
     // The record is at hand now. The next job of the key would cost a read.
     if (lanes.keys.lacksFingerprint(slot)) lanes.keys.identify(offset, this.#keyReader.fingerprintOf(batch, at), slots.keys[slot]);

@@ -16,8 +16,9 @@ import type { DispatcherGroup } from "./dispatcher-group.js";
 import type { JobEvents } from "./job-events.js";
 import type { LeaseDraft } from "./lease-draft.js";
 import { LeaseWatch } from "./lease-watch.js";
+import { reclaimable } from "./reclaimable.js";
 import { Reminders } from "./reminders.js";
-import { fateOf, fateOfLost, type Rules } from "./retry-rules.js";
+import { fateOf, fateOfLost, isLastDelivery, type Rules } from "./retry-rules.js";
 
 export interface GroupLeasesParts {
   readonly partition: LedQueuePartition;
@@ -47,6 +48,11 @@ export class GroupLeases {
   readonly #proposed = new Map<number, (() => void)[]>();
   #count = 0;
   #lateResults = 0;
+  /** The number of unapplied steps that return jobs to an AMQP queue or drain it, and the callers that wait for them. */
+  #returning = 0;
+  #onReturned: (() => void)[] = [];
+  /** The deliveries that must follow the last lease that waits for its commit, or they would overtake it. */
+  #followers: (() => void)[] | undefined;
 
   constructor(parts: GroupLeasesParts) {
     this.#parts = parts;
@@ -68,12 +74,45 @@ export class GroupLeases {
     return this.#lateResults > 0;
   }
 
+  /** Whether an AMQP queue must hand out nothing, because earlier jobs are about to return to its head, or all are about to be discarded. */
+  get isReturning(): boolean {
+    return this.#returning > 0;
+  }
+
+  /** The workers that have leases. */
+  get workers(): Iterable<string> {
+    return this.#watch.workers;
+  }
+
+  hasAny(worker: string): boolean {
+    return this.#watch.hasAny(worker);
+  }
+
+  /** Resolves when `isReturning` has become false. Nothing is handed out meanwhile, so that happens soon. */
+  async returned(): Promise<void> {
+    if (this.#returning > 0) await new Promise<void>((resolve) => this.#onReturned.push(resolve));
+  }
+
+  /** Discards the waiting jobs of an AMQP queue, and returns their number. */
+  drain(): Promise<number> {
+    return new Promise((resolve, reject) => {
+      this.#write({ kind: "drain", group: this.#parts.group.info.id }, true, (outcome) =>
+        outcome instanceof Error ? reject(outcome) : resolve(outcome.count),
+      );
+    });
+  }
+
+  /** Ends the leases of a worker as if it had not renewed them. */
+  expireAll(worker: string): void {
+    this.#watch.expire(worker);
+  }
+
   /** Leases the jobs of a draft, which must be in `granting`. */
   grant(draft: LeaseDraft, taker: Taker): void {
     const { partition, group } = this.#parts;
     const id = this.#nextId();
     const { workerId: worker, leaseMs } = taker;
-    const waits = isStrict(group.info.settings);
+    const waits = draft.mustWait || isStrict(group.info.settings);
     const deliver = (refused: readonly number[]): void => {
       taker.reserve(-draft.offsets.length, -draft.bytes);
       if (refused.length === draft.offsets.length) return;
@@ -84,20 +123,29 @@ export class GroupLeases {
     taker.reserve(draft.offsets.length, draft.bytes);
     this.#proposed.set(id, []);
     this.#watch.add(worker, id, leaseMs, false);
-    if (!waits) deliver(NONE);
+    const followers: (() => void)[] | undefined = draft.mustWait ? [] : undefined;
+    if (followers !== undefined) this.#followers = followers;
+    else if (!waits && this.#followers !== undefined) this.#followers.push(() => deliver(NONE));
+    else if (!waits) deliver(NONE);
     const { view, nowMs, clock } = partition.services;
     const time = group.info.settings.rateMax > 0 && view.featureLevel >= RATE_MEMORY_LEVEL && { startMs: nowMs() || clock.wallMs() };
     this.#write({ kind: "grant", group: group.info.id, lease: id, worker, leaseMs, ...draft.sorted(), ...time }, waits, (outcome) => {
       const refused = outcome instanceof Error ? draft.offsets : outcome.refused;
+      // A lost lease would close an AMQP channel, although the queue has only dropped the message a moment too late.
+      const why = group.info.amqp === undefined ? "lost" : "cancelled";
       if (waits) deliver(refused);
-      else if (refused.length > 0 && !(outcome instanceof Error)) taker.revoke({ partition: partition.partition, leaseId: id, offsets: refused }, "lost");
+      else if (refused.length > 0 && !(outcome instanceof Error)) taker.revoke({ partition: partition.partition, leaseId: id, offsets: refused }, why);
+      if (this.#followers === followers) this.#followers = undefined;
+      if (followers !== undefined) for (const run of followers) run();
       this.#granted(draft, { id, worker }, refused);
     });
   }
 
-  settle(settlement: Settlement, done: VerdictOutcome, isUrgent: boolean): void {
+  /** With its `taker`, progress in an AMQP queue also reclaims a lease that an earlier leader has not committed. */
+  settle(settlement: Settlement, done: VerdictOutcome, isUrgent: boolean, taker?: Taker): void {
     const { group, state } = this.#parts;
     const { leaseId: lease, offsets, outcome } = settlement;
+    if (outcome === "progress" && taker !== undefined && state.amqp !== undefined) this.#reclaim(settlement, taker);
     if (outcome === "progress") return this.#whenApplied(lease, () => done(this.#noteProgress(settlement)));
     const { settings, id } = group.info;
     const isLate = outcome === "done" && !state.leases.has(lease) && !this.#proposed.has(lease);
@@ -107,7 +155,7 @@ export class GroupLeases {
     // The next attempt would be due in 1970. The worker keeps the lease, and sends the result again.
     if (rules.nowMs === 0 && (outcome === "fail" || ((outcome === "retry" || outcome === "release") && settlement.delayMs > 0))) return done(timeUnknown());
     // Each failed job has a time of its own for the next attempt.
-    const parts = outcome === "fail" ? offsets.map((offset) => [offset]) : [offsets];
+    const parts = outcome === "fail" ? offsets.map((offset) => [offset]) : outcome === "retry" ? this.#byLastDelivery(offsets, rules) : [offsets];
     const sum: StepResult = { count: 0, refused: [], late: [] };
     let left = parts.length;
     for (const part of parts) {
@@ -154,7 +202,31 @@ export class GroupLeases {
     }
   }
 
-  #granted(draft: LeaseDraft, lease: Pick<Lease, "worker" | "id">, refused: readonly number[]): void {
+  #byLastDelivery(offsets: readonly number[], rules: Rules): (readonly number[])[] {
+    if (rules.amqp?.deliveryLimit === undefined) return [offsets];
+    const isLast = (offset: number): boolean => isLastDelivery(this.#parts.state.tried.get(offset) ?? UNTRIED, rules);
+    return [offsets.filter(isLast), offsets.filter((offset) => !isLast(offset))].filter(({ length }) => length > 0);
+  }
+
+  #reclaim(settlement: Settlement, taker: Taker): void {
+    const { partition, group, state } = this.#parts;
+    const { leaseId: id } = settlement;
+    const jobs = this.#proposed.has(id) ? undefined : reclaimable(settlement, partition, state, this.granting);
+    if (jobs === undefined) return;
+    const { workerId: worker, leaseMs } = taker;
+    for (const offset of jobs.offsets) this.granting.add(offset);
+    this.#proposed.set(id, [() => this.#reminders.add(taker, id)]);
+    this.#watch.add(worker, id, leaseMs, false);
+    this.#write({ kind: "grant", group: group.info.id, lease: id, worker, leaseMs, ...jobs }, true, (outcome) => {
+      this.#granted({ offsets: jobs.offsets, keyOf: () => 0 }, { id, worker }, outcome instanceof Error ? jobs.offsets : outcome.refused);
+    });
+  }
+
+  #granted(
+    draft: { readonly offsets: readonly number[]; keyOf(offset: number): number },
+    lease: Pick<Lease, "worker" | "id">,
+    refused: readonly number[],
+  ): void {
     forEachRun(draft.offsets, (from, to) => this.granting.delete(from, to));
     this.#parts.granted(refused.map((offset) => ({ key: draft.keyOf(offset), offset })));
     if (refused.length === draft.offsets.length) this.ended(lease);
@@ -209,12 +281,25 @@ export class GroupLeases {
 
   #rules(): Rules {
     const { services } = this.#parts.partition;
-    return { settings: this.#parts.group.info.settings, nowMs: services.nowMs(), random: services.random };
+    const { settings, amqp } = this.#parts.group.info;
+    return { settings, amqp: amqp?.rules, nowMs: services.nowMs(), random: services.random };
   }
 
   #write(step: GroupStep, isUrgent: boolean, done?: StepOutcome): void {
     const { writer } = this.#parts.partition;
-    if (isUrgent) writer.add(step, done);
+    const returns = step.kind === "drain" || (step.kind === "settle" && step.ending !== "done" && step.deadReason === undefined);
+    if (returns && this.#parts.state.amqp !== undefined) writer.add(step, this.#whileReturning(done));
+    else if (isUrgent) writer.add(step, done);
     else writer.addLater(step, done);
+  }
+
+  #whileReturning(done: StepOutcome | undefined): StepOutcome {
+    this.#returning += 1;
+    return (outcome) => {
+      done?.(outcome);
+      if (--this.#returning > 0) return;
+      this.#parts.wake();
+      for (const run of this.#onReturned.splice(0)) run();
+    };
   }
 }

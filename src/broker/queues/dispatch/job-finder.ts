@@ -78,6 +78,11 @@ export class JobFinder {
     return this.#farFirstMs;
   }
 
+  /** A record without a mark from this offset on may be a job that is not in the lanes yet. Infinity while the look-ahead is full. */
+  get unexaminedFrom(): number {
+    return this.isWaitingForRoom ? Number.POSITIVE_INFINITY : this.#plainNext;
+  }
+
   /** Examines further records, as far as the look-ahead allows. Jobs that have become due come first, because later records of their keys must follow them. */
   advance(nowMs: number, loaded?: JobBatch): Advance {
     this.#budget = JOBS_PER_SLICE;

@@ -1,6 +1,7 @@
 import type { PrioritySet } from "../../../base/queues/priority-share.js";
 import { DueHeap } from "./due-heap.js";
 import { FairLane, RecentFlows } from "./fair-lane.js";
+import { FifoLane } from "./fifo-lane.js";
 import { EMPTY, JobSlots } from "./job-slots.js";
 import { KeyOrder, UNKNOWN } from "./key-order.js";
 
@@ -21,10 +22,15 @@ export class JobLanes {
   readonly keys = new KeyOrder(this.slots, (slot) => this.#enter(slot));
   readonly #delayed = new DueHeap(this.slots);
   readonly #retries = new DueHeap(this.slots);
-  readonly #lanes: (FairLane | undefined)[] = [];
-  readonly #recent = new RecentFlows();
+  readonly #lanes: (FairLane | FifoLane | undefined)[] = [];
+  /** Undefined if the lanes are first in, first out. */
+  readonly #recent: RecentFlows | undefined;
   #priorities: PrioritySet = 0;
   #ready = 0;
+
+  constructor(order: "fair" | "fifo" = "fair") {
+    this.#recent = order === "fair" ? new RecentFlows() : undefined;
+  }
 
   /** The priorities whose lanes have jobs. */
   get priorities(): PrioritySet {
@@ -49,6 +55,12 @@ export class JobLanes {
   /** Infinity if no job waits for its time. */
   get nextDueMs(): number {
     return Math.min(this.#delayed.firstMs, this.#retries.firstMs);
+  }
+
+  /** Returns the offset of the next job of a priority whose lane is first in, first out. Infinity if there is none. */
+  firstOffset(priority: number): number {
+    const lane = this.#lanes[priority];
+    return lane instanceof FifoLane ? lane.firstOffset : Number.POSITIVE_INFINITY;
   }
 
   /** Returns the offsets of up to `countMax` delayed jobs that will be due by this time, in any order. */
@@ -78,7 +90,7 @@ export class JobLanes {
   admitDue(nowMs: number, countMax: number, delayedMs = nowMs): boolean {
     let left = countMax;
     for (; left > 0 && this.#retries.firstMs <= nowMs; left--) this.#admit(this.#retries.pop());
-    for (; left > 0 && this.#delayed.firstMs <= delayedMs; left--) this.#admit(this.#delayed.pop());
+    for (; left > 0 && this.#delayed.firstMs <= delayedMs; left--) this.#admit(this.#delayed.pop(), true);
     return this.#retries.firstMs > nowMs && this.#delayed.firstMs > delayedMs;
   }
 
@@ -93,7 +105,7 @@ export class JobLanes {
 
   /** The job is handed out, and keeps its key until `KeyOrder.free`. */
   begin(slot: number): void {
-    if (!this.isTried(slot)) this.#recent.served(this.slots.flows[slot] as number);
+    if (!this.isTried(slot)) this.#recent?.served(this.slots.flows[slot] as number);
     this.slots.delete(slot);
   }
 
@@ -108,21 +120,21 @@ export class JobLanes {
     this.#laneFor(slot).putBack(slot, this.isTried(slot));
   }
 
-  #admit(slot: number): void {
-    if (this.slots.keys[slot] === 0) this.#enter(slot);
+  #admit(slot: number, wasDelayed = false): void {
+    if (this.slots.keys[slot] === 0) this.#enter(slot, wasDelayed);
     else this.keys.admit(slot);
   }
 
-  #enter(slot: number): void {
-    this.#laneFor(slot).add(slot, this.isTried(slot));
+  #enter(slot: number, wasDelayed = false): void {
+    this.#laneFor(slot).add(slot, this.isTried(slot), wasDelayed);
   }
 
   /** Returns the lane to which the caller adds the job, and counts the job. */
-  #laneFor(slot: number): FairLane {
+  #laneFor(slot: number): FairLane | FifoLane {
     const priority = this.slots.priorities[slot] as number;
     this.#priorities |= 1 << priority;
     this.#ready += 1;
-    this.#lanes[priority] ??= new FairLane(this.slots, this.#recent);
+    this.#lanes[priority] ??= this.#recent === undefined ? new FifoLane(this.slots) : new FairLane(this.slots, this.#recent);
     return this.#lanes[priority];
   }
 }

@@ -37,6 +37,8 @@ export class LeaseDraft {
   isClosed = false;
   /** Whether the worker gets jobs of other partitions together with these. */
   hasCompany = false;
+  /** Whether the jobs are sent only after their lease is committed, although the group is not strict. */
+  mustWait = false;
 
   get isFull(): boolean {
     return this.isAlone || this.isClosed || this.bytes >= LeaseDraft.BYTES_MAX || this.offsets.length >= queueLimits.jobsAtOnce;

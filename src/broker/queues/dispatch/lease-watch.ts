@@ -57,6 +57,23 @@ export class LeaseWatch {
     this.#expired = expired;
   }
 
+  /** The workers that have leases. */
+  get workers(): Iterable<string> {
+    return this.#holders.keys();
+  }
+
+  hasAny(worker: string): boolean {
+    return this.#holders.has(worker);
+  }
+
+  /** Ends the leases of a worker before their time. */
+  expire(worker: string): void {
+    const holder = this.#holders.get(worker);
+    if (holder === undefined) return;
+    this.#remove(holder);
+    for (const lease of holder.leases) this.#expired(worker, lease);
+  }
+
   leasesOf(worker: string): readonly number[] {
     return [...(this.#holders.get(worker)?.leases ?? [])];
   }
@@ -100,8 +117,7 @@ export class LeaseWatch {
       holder.slot = deadlines.add(holder, leftMs > 0 ? leftMs : SECOND_LOOK_MS);
       return;
     }
-    this.#remove(holder);
-    for (const lease of holder.leases) this.#expired(holder.worker, lease);
+    this.expire(holder.worker);
   }
 
   #remove(holder: Holder): void {

@@ -1,4 +1,5 @@
 /** Decides what happens to a job whose attempt has not succeeded. Pure. */
+import type { QueueRules } from "../../../base/amqp/topology.js";
 import { queueLimits } from "../../../base/limits.js";
 import type { Random } from "../../../base/ports.js";
 import type { QueueSettings } from "../../../base/queues/queue-settings.js";
@@ -12,6 +13,8 @@ export interface Rules {
   readonly settings: QueueSettings;
   readonly nowMs: number;
   readonly random: Random;
+  /** The rules of an AMQP queue replace the limits and the back-off of the settings. */
+  readonly amqp?: QueueRules | undefined;
 }
 
 const LOST = "the lease ended, because the worker did not renew it";
@@ -19,8 +22,16 @@ const LOST = "the lease ended, because the worker did not renew it";
 /** Whether the job has lost so many leases that it may be what ends its workers. It then runs alone, so that it uses up no attempts of other jobs. */
 export const isSuspect = ({ lostLeases }: TriedJob, { lostLeasesMax }: QueueSettings): boolean => lostLeases > 0 && lostLeases >= Math.floor(lostLeasesMax / 2);
 
+/** Whether a message of an AMQP queue becomes a dead letter if its present delivery ends without an acknowledgement. */
+export const isLastDelivery = ({ attempts }: TriedJob, { amqp }: Rules): boolean => attempts >= (amqp?.deliveryLimit ?? Number.POSITIVE_INFINITY);
+
+const BEYOND_LIMIT = { error: "", deadReason: "delivery_limit" } as const;
+
 export function fateOf({ outcome, error, delayMs }: Pick<Settlement, "outcome" | "error" | "delayMs">, job: TriedJob, rules: Rules): Fate {
   const cut = error.slice(0, queueLimits.errorLength);
+  if (rules.amqp !== undefined && (outcome === "retry" || outcome === "fail")) {
+    return { ending: "postponed", ...(isLastDelivery(job, rules) ? BEYOND_LIMIT : delayMs > 0 && { dueMs: rules.nowMs + delayMs }) };
+  }
   if (outcome === "retry") return { ending: "postponed", dueMs: delayMs === 0 ? 0 : rules.nowMs + delayMs };
   if (outcome === "release" && delayMs > 0) return { ending: "released", dueMs: rules.nowMs + delayMs };
   if (outcome === "deadLetter") return { ending: "failed", error: cut, deadReason: "rejected" };
@@ -30,8 +41,9 @@ export function fateOf({ outcome, error, delayMs }: Pick<Settlement, "outcome" |
 }
 
 /** A job whose worker has died runs again at once: it has waited for the whole lease already. */
-export function fateOfLost(job: TriedJob, { settings }: Rules): Fate {
-  return job.lostLeases + 1 >= settings.lostLeasesMax ? { ending: "lost", error: LOST, deadReason: "lost" } : { ending: "lost" };
+export function fateOfLost(job: TriedJob, rules: Rules): Fate {
+  if (rules.amqp !== undefined) return { ending: "lost", ...(isLastDelivery(job, rules) && BEYOND_LIMIT) };
+  return job.lostLeases + 1 >= rules.settings.lostLeasesMax ? { ending: "lost", error: LOST, deadReason: "lost" } : { ending: "lost" };
 }
 
 /** Doubles with each failure. The second half is random, so that jobs which have failed together do not return together. */

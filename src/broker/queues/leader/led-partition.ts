@@ -18,4 +18,6 @@ export interface LedQueuePartition {
   readonly services: QueueServices;
   /** Must be called after jobs were granted. */
   granted(): void;
+  /** Lets a resting partition tick again. */
+  rouse(): void;
 }

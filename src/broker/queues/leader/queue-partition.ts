@@ -22,8 +22,13 @@ import { Sweeper } from "./sweeper.js";
 export interface QueuePartitionOwner {
   /** Returns the group as this broker serves it across partitions. */
   groupOf(info: QueueGroupInfo): DispatcherOwner;
+  /** Starts or stops the calls to `tick`. */
+  setTicking(partition: QueuePartition, isTicking: boolean): void;
   closed(partition: QueuePartition): void;
 }
+
+/** A partition of AMQP queues rests after this many ticks without a change, in which it has freed its caches. */
+const QUIET_TICKS = 5;
 
 /** The queue groups and schedules of one partition during one term in which this broker leads it. */
 export class QueuePartition implements LedQueuePartition {
@@ -46,6 +51,7 @@ export class QueuePartition implements LedQueuePartition {
   /** The number of steps of `reconcile` that are not applied yet. */
   #reconciling = 0;
   #readableOffset: number;
+  #quietTicks = 0;
   #isClosed = false;
 
   constructor({ topic, partition }: TopicPartition, replica: Replica, services: QueueServices, owner: QueuePartitionOwner) {
@@ -65,7 +71,7 @@ export class QueuePartition implements LedQueuePartition {
     // The next leader would hand out the jobs of lingering grants again.
     this.#unwatch = replica.watch(
       () => this.#replicaChanged(),
-      () => this.writer.flush(),
+      () => this.#beforeTransfer(),
     );
   }
 
@@ -86,14 +92,17 @@ export class QueuePartition implements LedQueuePartition {
     const queues = this.services.queues();
     const groups = queues.groupsOf(this.topic);
     for (const [id, dispatcher] of this.dispatchers) {
-      if (groups.some((group) => group.id === id)) continue;
+      // A group that has begun to serve an AMQP queue needs another dispatcher.
+      if (groups.some((group) => group.id === id && (group.amqp === undefined || dispatcher.consumers !== undefined))) continue;
       this.dispatchers.delete(id);
       dispatcher.close();
     }
     for (const id of state.groups.keys()) if (queues.isDeleted(id)) this.#change({ kind: "end", group: id });
     for (const info of groups) {
       const group = state.groups.get(info.id);
-      if (group !== undefined && !this.dispatchers.has(info.id)) this.dispatchers.set(info.id, new Dispatcher(this, this.#owner.groupOf(info), group));
+      const serve = { kind: "serve-amqp", group: info.id } as const;
+      if (group !== undefined && info.amqp !== undefined && group.amqp === undefined) this.#change(serve);
+      else if (group !== undefined && !this.dispatchers.has(info.id)) this.dispatchers.set(info.id, new Dispatcher(this, this.#owner.groupOf(info), group));
       if (info.id <= state.newestGroup) continue;
       this.#change({
         kind: "begin",
@@ -101,13 +110,21 @@ export class QueuePartition implements LedQueuePartition {
         isOrdered: info.settings.orderByKey,
         from: this.partition < info.latestPartitions ? "latest" : "earliest",
       });
+      if (info.amqp !== undefined) this.#change(serve);
     }
+    if (this.#quietTicks > QUIET_TICKS && !this.#mayRest) this.rouse();
     this.#reconcileSchedules();
   }
 
   /** Does the work that is not urgent. Called every second. */
   tick(): void {
     if (!this.isLed) return;
+    let hasConsumers = false;
+    for (const { consumers } of this.dispatchers.values()) {
+      consumers?.tick();
+      hasConsumers ||= consumers?.needsTicks === true;
+    }
+    if (++this.#quietTicks > QUIET_TICKS && this.#mayRest) return this.#owner.setTicking(this, hasConsumers);
     this.#sweeper.tick();
     for (const dispatcher of this.dispatchers.values()) {
       dispatcher.tick();
@@ -123,6 +140,23 @@ export class QueuePartition implements LedQueuePartition {
 
   granted(): void {
     this.batches.retainNew(this.#hasWaitingJobs);
+    this.rouse();
+  }
+
+  rouse(): void {
+    if (this.#quietTicks > QUIET_TICKS && !this.#isClosed) this.#owner.setTicking(this, true);
+    this.#quietTicks = 0;
+  }
+
+  get #mayRest(): boolean {
+    const { marks, jobIds, pieces } = this.state;
+    if (this.dispatchers.size === 0 || marks.offsets.size + jobIds.size + pieces.length > 0) return false;
+    return [...this.dispatchers.values()].every(({ mayRest }) => mayRest);
+  }
+
+  #beforeTransfer(): void {
+    for (const { consumers } of this.dispatchers.values()) consumers?.horizon.withdraw();
+    this.writer.flush();
   }
 
   readonly #hasWaitingJobs = ({ from, to }: CachedBatch): boolean => {
@@ -176,6 +210,7 @@ export class QueuePartition implements LedQueuePartition {
 
   #replicaChanged(): void {
     if (!this.isLed) return this.close();
+    this.rouse();
     const readable = readableOffset(this.replica);
     if (readable === this.#readableOffset) return;
     this.#readableOffset = readable;

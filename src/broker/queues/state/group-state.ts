@@ -1,7 +1,9 @@
+import { amqpLimits } from "../../../base/amqp/amqp-limits.js";
 import { queueLimits } from "../../../base/limits.js";
 import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
 import { OffsetSet } from "../../formats/offset-set.js";
-import { DeadLetters } from "./dead-letters.js";
+import { AmqpGroupState, type SavedAmqpGroup } from "./amqp-group-state.js";
+import { DeadLetters, JOB_BYTES } from "./dead-letters.js";
 import { Lease, type SavedLease } from "./lease.js";
 import { TriedJobs } from "./tried-jobs.js";
 
@@ -35,6 +37,7 @@ interface SavedGroup {
   readonly lastStartMs?: number;
   readonly filterVersion?: number;
   readonly filteredTo?: number;
+  readonly amqp?: SavedAmqpGroup;
 }
 
 /** The number of offsets that a search passes over at once if all their unfinished jobs are running. */
@@ -61,6 +64,8 @@ export class GroupState {
   filterVersion = 0;
   /** The untouched records before this offset match that filter. */
   filteredTo = 0;
+  /** Present if the group serves an AMQP queue. */
+  amqp: AmqpGroupState | undefined;
   /** All records from this offset on are unfinished, so an append does not change the state. */
   #next: number;
   /** The unfinished records before `#next`. */
@@ -73,6 +78,8 @@ export class GroupState {
 
   /** Whether so many jobs have a history that no further ones may begin. */
   get isFull(): boolean {
+    // A consumer with a large prefetch may hold all requeued messages, which must not stop the others.
+    if (this.amqp !== undefined) return this.tried.dying * JOB_BYTES >= queueLimits.triedBytesPerPartition || this.tried.bytes >= amqpLimits.requeuedBytes;
     return this.tried.bytes + this.dead.holdingBytes >= queueLimits.triedBytesPerPartition;
   }
 
@@ -154,6 +161,7 @@ export class GroupState {
       lastStartMs: this.lastStartMs || undefined,
       filterVersion: this.filterVersion || undefined,
       filteredTo: this.filteredTo || undefined,
+      amqp: this.amqp?.save(),
     };
     writer.text(JSON.stringify({ isOrdered: this.isOrdered, next: this.#next, totals, leases, ...newer }));
     for (const part of [this.#unfinished, this.leased, this.tried, this.dead]) part.write(writer);
@@ -167,6 +175,7 @@ export class GroupState {
     group.lastStartMs = newer.lastStartMs ?? 0;
     group.filterVersion = newer.filterVersion ?? 0;
     group.filteredTo = newer.filteredTo ?? 0;
+    group.amqp = newer.amqp && new AmqpGroupState(newer.amqp);
     Object.assign(group.totals, totals);
     for (const saved of leases) group.leases.set(saved.id, Lease.restore(saved));
     for (const part of [group.#unfinished, group.leased, group.tried, group.dead]) part.read(reader);

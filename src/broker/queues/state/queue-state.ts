@@ -9,6 +9,7 @@ import type { ModuleState, ModuleStates } from "../../partition/partition-module
 import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.js";
 import type { JobsProgress } from "../../transactions/transactions-port.js";
 import { discardAbandoned } from "./abandoned-jobs.js";
+import { AmqpGroupState, type AmqpStep } from "./amqp-group-state.js";
 import { decodeCarriedRange } from "./carried-entry.js";
 import { forEachRange, forEachRun } from "./for-each-run.js";
 import { GroupState } from "./group-state.js";
@@ -246,6 +247,11 @@ export class QueueState implements ModuleState {
         group.unusedUntilMs = step.untilMs;
         return undefined;
       }
+      case "serve-amqp":
+      case "join":
+      case "leave":
+      case "horizon":
+        return this.#applyAmqp(step);
       case "abandon":
         return this.#abandon({ ...step, to: Math.min(step.to, nextOffset) });
       default: {
@@ -253,6 +259,13 @@ export class QueueState implements ModuleState {
         return group === undefined ? { ...noResult(), refused: "offsets" in step ? [...(step.offsets ?? [])] : [] } : stepsOf(step.group, group).apply(step);
       }
     }
+  }
+
+  #applyAmqp(step: AmqpStep): StepResult | undefined {
+    const group = this.groups.get(step.group);
+    if (group === undefined) return undefined;
+    group.amqp ??= new AmqpGroupState();
+    return { ...noResult(), count: Number(group.amqp.apply(step)) };
   }
 
   #abandon(step: AbandonStep): StepResult {

@@ -6,6 +6,7 @@
 import { fromDifferences, toDifferences } from "../../formats/bytes.js";
 import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.js";
 import { checkVersion } from "../../formats/job-index.js";
+import type { AmqpStep } from "./amqp-group-state.js";
 
 /** Only the group of an AMQP queue uses the last two. */
 export const DEAD_REASONS = ["failed", "rejected", "lost", "expired", "unreadable", "maxlen", "delivery_limit"] as const;
@@ -137,6 +138,7 @@ export interface AbandonStep {
 export type QueueStep =
   | GroupStep
   | AbandonStep
+  | AmqpStep
   /** Sets `GroupState.unusedSinceMs` and `unusedUntilMs`. From feature level 9 on. */
   | { readonly kind: "unused"; readonly group: number; readonly sinceMs: number; readonly untilMs: number }
   | { readonly kind: "begin"; readonly group: number; readonly isOrdered: boolean; readonly from: "earliest" | "latest" }

@@ -50,6 +50,7 @@ const REASONS: readonly (DeadReason | undefined)[] = [undefined, "failed", "reje
 export class TriedJobs {
   readonly #jobs = new Map<number, TriedJob>();
   #bytes = 0;
+  #dying = 0;
 
   get all(): ReadonlyMap<number, TriedJob> {
     return this.#jobs;
@@ -58,6 +59,11 @@ export class TriedJobs {
   /** The approximate size in a snapshot. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** The number of jobs that are on their way to the dead letters. */
+  get dying(): number {
+    return this.#dying;
   }
 
   get(offset: number): TriedJob | undefined {
@@ -71,12 +77,16 @@ export class TriedJobs {
   }
 
   set(offset: number, job: TriedJob): void {
-    this.#bytes += bytesOf(job) - bytesOf(this.#jobs.get(offset));
+    const before = this.#jobs.get(offset);
+    this.#bytes += bytesOf(job) - bytesOf(before);
+    this.#dying += Number(job.deadReason !== undefined) - Number(before?.deadReason !== undefined);
     this.#jobs.set(offset, job);
   }
 
   delete(offset: number): void {
-    this.#bytes -= bytesOf(this.get(offset));
+    const before = this.get(offset);
+    this.#bytes -= bytesOf(before);
+    this.#dying -= Number(before?.deadReason !== undefined);
     this.#jobs.delete(offset);
   }
 

@@ -169,7 +169,7 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
     };
     this.#settling += offsets.length;
     try {
-      this.#edge.queues.dispatcher(info.id, partition).leases.settle(settlement, done, false);
+      this.#edge.queues.dispatcher(info.id, partition).leases.settle(settlement, done, false, this);
     } catch (thrown) {
       if (!(thrown instanceof QuireError)) throw thrown;
       done(thrown);

@@ -116,13 +116,16 @@ export class HeldJobs<Source> {
     if (offsets.length > 0) this.#events.revoke({ ...jobs, offsets }, "cancelled");
   }
 
-  /** Gives up the jobs of leases that no leader has known of for a whole lease time. */
-  tick(leaseMs: number, sourceOf: (partition: number) => Source | undefined): void {
+  /** Gives up the jobs of leases that no leader has known of for a whole lease time. Returns whether the leaders know all leases. */
+  tick(leaseMs: number, sourceOf: (partition: number) => Source | undefined): boolean {
+    let areKnown = true;
     for (const lease of [...this.#leases.values()]) {
       const isKnown = lease.source !== undefined && lease.source === sourceOf(lease.partition);
       lease.orphanedMs = isKnown ? 0 : lease.orphanedMs + relayedWorkLimits.tickMs;
       if (lease.orphanedMs > leaseMs) this.#abandon(this.#runningOf(lease));
+      areKnown &&= isKnown;
     }
+    return areKnown;
   }
 
   #find({ partition, leaseId }: LeasedOffsets, offset: number): HeldJob<Source> | undefined {

@@ -108,7 +108,7 @@ export class LocalChannel implements WorkChannel, Taker {
     const done = (outcome: Verdict | Error): void =>
       this.#report({ results: [{ id: settlement.id, outcome: outcome instanceof Error ? toQuireError(outcome) : outcome }] });
     try {
-      this.#queues.dispatcher(this.#queueId, settlement.partition).leases.settle(settlement, done, false);
+      this.#queues.dispatcher(this.#queueId, settlement.partition).leases.settle(settlement, done, false, this);
     } catch (thrown) {
       if (!(thrown instanceof QuireError)) throw thrown;
       done(thrown);

@@ -67,6 +67,11 @@ export class WorkLink {
     return this.#pongs >= 2;
   }
 
+  /** Whether the leader owes no answer. */
+  get isAnswered(): boolean {
+    return this.hasReported && this.#pong >= this.#ping;
+  }
+
   /** The number of further jobs that the leader should send. */
   get credit(): number {
     return Math.max(0, this.#creditTotal - this.#received);

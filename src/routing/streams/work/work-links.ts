@@ -1,3 +1,4 @@
+import { sumOf } from "../../../base/algorithms/sum-of.js";
 import { QuireError } from "../../../base/errors.js";
 import type { NodeId } from "../../../base/ids.js";
 import { relayedWorkLimits } from "../../../base/limits.js";
@@ -17,6 +18,8 @@ export interface WorkLinksEvents {
   receive(link: WorkLink, report: WorkReport): void;
   /** A link has ended, and may be opened again. */
   broken(): void;
+  /** A link was opened, or a partition has another term. Settlements that are added now precede the credit. */
+  relinked(): void;
   /** The worker cannot go on. */
   refused(error: QuireError): void;
 }
@@ -36,6 +39,8 @@ export class WorkLinks {
   readonly #share = new PriorityShare();
   /** The first credit waits until this time for the reports of all leaders, so that it goes to the most urgent jobs. */
   #lookUntilMs: number | undefined;
+  /** The sum of the terms of the known leaders. Undefined after a link was opened. */
+  #terms: number | undefined = 0;
 
   constructor(routing: WorkRouting, topic: string, worker: WorkerIdentity, events: WorkLinksEvents) {
     this.#routing = routing;
@@ -47,6 +52,16 @@ export class WorkLinks {
   /** Whether no further job can arrive. */
   get isQuiet(): boolean {
     return this.#all.every(({ claimed }) => claimed === 0);
+  }
+
+  /** Whether every leader has answered on a link, so that credit would reach it at once. */
+  get isLinked(): boolean {
+    return [...this.#leaders()].every((nodeId) => nodeId !== undefined && this.#links.get(nodeId)?.hasReported === true);
+  }
+
+  /** Whether `tick` has nothing to do until a link sends or a leader changes. */
+  get isAtRest(): boolean {
+    return this.isLinked && this.#all.every((link) => link.isAnswered && !this.#failures.has(link.nodeId));
   }
 
   /** Whether some leader renews the worker's leases. */
@@ -75,6 +90,11 @@ export class WorkLinks {
       else this.#open(nodeId);
     }
     this.#lookUntilMs ??= nowMs + relayedWorkLimits.patienceMsMin;
+    const { view } = this.#routing;
+    const terms = sumOf(view.topic(this.#topic)?.assignments ?? [], ({ replicaSetId }) => view.leader(replicaSetId)?.term ?? 0);
+    const isNew = terms > (this.#terms ?? -1);
+    this.#terms = terms;
+    if (isNew) this.#events.relinked();
     return nextMs;
   }
 
@@ -164,6 +184,7 @@ export class WorkLinks {
       monotonicMs: () => clock.monotonicMs(),
     });
     this.#links.set(nodeId, link);
+    this.#terms = undefined;
   }
 
   #drop(link: WorkLink): void {

@@ -1,0 +1,57 @@
+import { DueHeap } from "./due-heap.js";
+import { EMPTY, type JobSlots } from "./job-slots.js";
+
+/**
+ * The due jobs of one priority in an AMQP queue. They leave in the order of their offsets, so a returned job has its original place. A delayed job is placed
+ * by the time at which it became due.
+ */
+export class FifoLane {
+  readonly #slots: JobSlots;
+  /** The jobs that have arrived in order, as nearly all do. */
+  #list = EMPTY;
+  #lastOffset = -1;
+  /** The other jobs, with their offsets in place of times. */
+  readonly #late: DueHeap;
+  readonly #tried: DueHeap;
+  size = 0;
+
+  constructor(slots: JobSlots) {
+    this.#slots = slots;
+    this.#late = new DueHeap(slots);
+    this.#tried = new DueHeap(slots);
+  }
+
+  get hasTried(): boolean {
+    return this.#tried.firstMs < Number.POSITIVE_INFINITY;
+  }
+
+  /** The offset of the next job; Infinity if there is none. */
+  get firstOffset(): number {
+    const listed = this.#list === EMPTY ? Number.POSITIVE_INFINITY : (this.#slots.offsets[this.#slots.first(this.#list)] as number);
+    return Math.min(listed, this.#late.firstMs, this.#tried.firstMs);
+  }
+
+  add(slot: number, isTried: boolean, wasDelayed: boolean): void {
+    const offset = this.#slots.offsets[slot] as number;
+    if (isTried || (offset < this.#lastOffset && !wasDelayed)) return this.putBack(slot, isTried);
+    this.#list = this.#slots.withLast(this.#list, slot);
+    this.#lastOffset = Math.max(this.#lastOffset, offset);
+    this.size += 1;
+  }
+
+  putBack(slot: number, isTried: boolean): void {
+    (isTried ? this.#tried : this.#late).push(this.#slots.offsets[slot] as number, slot);
+    this.size += 1;
+  }
+
+  /** Removes and returns the next job. The lane must have one that fits. */
+  take(isTriedOnly: boolean): number {
+    const { firstOffset } = this;
+    this.size -= 1;
+    if (isTriedOnly || this.#tried.firstMs === firstOffset) return this.#tried.pop();
+    if (this.#late.firstMs === firstOffset) return this.#late.pop();
+    const slot = this.#slots.first(this.#list);
+    this.#list = this.#slots.withoutFirst(this.#list);
+    return slot;
+  }
+}

@@ -1,0 +1,73 @@
+import { unreachable } from "../../../base/assert.js";
+
+export interface ConsumerTerms {
+  readonly priority: number;
+  readonly isExclusive: boolean;
+}
+
+/** The steps of a group that serves an AMQP queue. From feature level 9 on. */
+export type AmqpStep = { readonly group: number } & /** Creates `GroupState.amqp`, like each of the other steps. */
+(
+  | { readonly kind: "serve-amqp" }
+  /** Refused if the new or a present consumer is exclusive. */
+  | ({ readonly kind: "join"; readonly worker: string } & ConsumerTerms)
+  | { readonly kind: "leave"; readonly worker: string }
+  | ({ readonly kind: "horizon" } & Horizons)
+);
+
+/** Offsets by priority. A missing one is 0. See `SendHorizon`. */
+export interface Horizons {
+  /** A leader may send the jobs before these offsets before their lease is committed. */
+  readonly earlyBefore: readonly number[];
+  /** An earlier leader may have sent the jobs before these offsets. */
+  readonly doubtfulBefore: readonly number[];
+}
+
+export interface SavedAmqpGroup extends Horizons {
+  readonly consumers: readonly (readonly [string, ConsumerTerms])[];
+}
+
+/** What the replicated state of a group has in addition if it serves an AMQP queue. */
+export class AmqpGroupState {
+  /** By the id of the worker, in the order in which they have joined. */
+  readonly consumers: Map<string, ConsumerTerms>;
+  horizons: Horizons;
+
+  constructor({ consumers, ...horizons }: SavedAmqpGroup = { consumers: [], earlyBefore: [], doubtfulBefore: [] }) {
+    this.consumers = new Map(consumers);
+    this.horizons = horizons;
+  }
+
+  /** An exclusive consumer is the only one. */
+  get hasExclusive(): boolean {
+    return this.consumers.size === 1 && this.consumers.values().next().value?.isExclusive === true;
+  }
+
+  /** Returns false if the step is refused. */
+  apply(step: AmqpStep): boolean {
+    switch (step.kind) {
+      case "serve-amqp":
+        return true;
+      case "join":
+        return this.#join(step.worker, { priority: step.priority, isExclusive: step.isExclusive });
+      case "leave":
+        return this.consumers.delete(step.worker);
+      case "horizon":
+        this.horizons = { earlyBefore: step.earlyBefore, doubtfulBefore: step.doubtfulBefore };
+        return true;
+      default:
+        return unreachable(step);
+    }
+  }
+
+  save(): SavedAmqpGroup {
+    return { consumers: [...this.consumers], ...this.horizons };
+  }
+
+  #join(worker: string, terms: ConsumerTerms): boolean {
+    if (this.consumers.has(worker)) return true;
+    if (this.hasExclusive || (terms.isExclusive && this.consumers.size > 0)) return false;
+    this.consumers.set(worker, terms);
+    return true;
+  }
+}

@@ -1,0 +1,90 @@
+import { sumOf } from "../../../base/algorithms/sum-of.js";
+import { amqpLimits } from "../../../base/amqp/amqp-limits.js";
+import type { AmqpQueueSpec, QueueRules, StoredQueueInfo } from "../../../base/amqp/topology.js";
+import { assert } from "../../../base/assert.js";
+import type { SessionCall } from "../../../security/session-call.js";
+import type { Routing } from "../../routing.js";
+import { toWork } from "../../streams/work.js";
+import { writeBacklog } from "../../streams/write.js";
+import type { AmqpQueue, DeliveryEvents, Getter, Published, QueueConsumer, QueueCounts, Refusals, Subscription } from "../amqp-queue.js";
+import { topicCall } from "../own-call.js";
+import { publishToTopic } from "../topic-publish.js";
+import { QueueLeaders } from "./queue-leaders.js";
+import { StoredGetter } from "./stored-getter.js";
+import { StoredSubscription } from "./stored-subscription.js";
+
+/** A replicated queue: a topic with a queue group. Without consumers it has no timer and no stream. */
+export class StoredQueue implements AmqpQueue {
+  readonly kind = "stored";
+  readonly ownerConnection = undefined;
+  readonly #leaders: QueueLeaders;
+
+  /** @param current returns undefined after the deletion */
+  constructor(routing: Routing, current: () => StoredQueueInfo | undefined) {
+    const first = current();
+    assert(first !== undefined, "a queue exists when its object is created");
+    this.#leaders = new QueueLeaders(routing, current, first);
+  }
+
+  get spec(): AmqpQueueSpec {
+    return this.#leaders.info;
+  }
+
+  get rules(): QueueRules {
+    return this.#leaders.info.rules;
+  }
+
+  get topic(): string {
+    return this.#leaders.info.topic;
+  }
+
+  publish(messages: readonly Published[], call: SessionCall): Promise<Refusals> {
+    const leaders = this.#leaders;
+    return leaders.track(publishToTopic(leaders.routing, leaders.current(), messages, call), true);
+  }
+
+  backlog(call: SessionCall): Promise<void> | undefined {
+    return writeBacklog(this.#leaders.routing, call);
+  }
+
+  async consume(consumer: QueueConsumer, call: SessionCall): Promise<Subscription> {
+    await this.#requireWork(call);
+    return await StoredSubscription.open(this.#leaders, consumer, call);
+  }
+
+  getter(events: DeliveryEvents, call: SessionCall): Getter {
+    return new StoredGetter(this.#leaders, events, call);
+  }
+
+  count(call: SessionCall): Promise<QueueCounts> {
+    return this.#count(false, call);
+  }
+
+  /** Like `count`, for a declaration: the time of `x-expires` begins again. */
+  touch(call: SessionCall): Promise<QueueCounts> {
+    return this.#count(true, call);
+  }
+
+  async purge(call: SessionCall): Promise<number> {
+    await this.#requireWork(call);
+    await this.#leaders.earlier("addingReady");
+    return sumOf(await this.#leaders.askAll({ kind: "purge" }, call.signal), (count) => count);
+  }
+
+  async #count(isUse: boolean, call: SessionCall): Promise<QueueCounts> {
+    await this.#leaders.earlier("all");
+    const counts = await this.#leaders.askAll({ kind: "count", isUse }, call.signal, Math.min(call.remainingMs(), amqpLimits.leaderWaitMs));
+    return {
+      ready: sumOf(counts, ({ ready }) => ready),
+      unacknowledged: sumOf(counts, ({ unacknowledged }) => unacknowledged),
+      // Each consumer joins every partition.
+      consumers: counts[0]?.consumers ?? 0,
+    };
+  }
+
+  /** An adopted topic has rules of its own. */
+  #requireWork(call: SessionCall): Promise<void> | undefined {
+    const { group, info } = this.#leaders;
+    return topicCall(call, info).require(toWork(group.topic, group.name));
+  }
+}
