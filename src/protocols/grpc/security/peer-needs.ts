@@ -64,6 +64,7 @@ function toChange(command: QueueCommand, lookup: Lookup): Permission[] {
 const OPERATION_OF = { begin: "describe", settle: "read", cancel: "alter", resolve: "alter", drain: "delete" } as const;
 
 function toAskPartition({ kind, group }: PartitionRequest, lookup: Lookup): Permission[] {
+  if (kind === "join" || kind === "leave" || kind === "count" || kind === "get" || kind === "purge") return BROKERS_ONLY;
   const queue = queueOf(lookup, group);
   return kind === "list" ? toListJobs(queue) : onQueue(OPERATION_OF[kind], queue);
 }

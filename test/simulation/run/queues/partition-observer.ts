@@ -155,6 +155,8 @@ export class PartitionObserver {
     if (step.kind === "sweep" || step.kind === "sweep-ids" || step.kind === "end-schedule" || step.kind === "omit") return;
     // No simulated group has `abandonAfterMs`.
     if (step.kind === "unused" || step.kind === "abandon") return;
+    // The steps about AMQP consumers change no job.
+    if (step.kind === "serve-amqp" || step.kind === "join" || step.kind === "leave" || step.kind === "horizon") return;
     for (const group of this.#liveGroups()) {
       const { info, ledger } = group;
       if (step.kind !== "purge" && step.group !== info.id) continue;
