@@ -316,17 +316,22 @@ class RelayedWork implements Work {
     this.#alarm = { atMs, timer };
   }
 
+  #rest(nowMs: number): void {
+    this.#ticks?.cancel();
+    this.#ticks = undefined;
+    // A worker that has not renewed by then must lose its credit.
+    const endMs = this.#renewedMs + this.#taker.leaseMs;
+    if (endMs > nowMs) this.#wakeAt(endMs, nowMs);
+    else if (!this.#links.isQuiet) this.offer();
+  }
+
   #tick(): void {
     const { view, clock } = this.#routing;
     this.#links.tick();
     const areLeasesKnown = this.#held.tick(this.#taker.leaseMs, (partition) => this.#links.toLeader(partition));
     const isCutOff = view.controller === undefined && !this.#links.hasLeader(clock.monotonicMs());
     this.#cutOffMs = isCutOff ? this.#cutOffMs + relayedWorkLimits.tickMs : 0;
-    if (!isCutOff && areLeasesKnown && this.#settlements.isIdle && this.#links.isAtRest) {
-      this.#ticks?.cancel();
-      this.#ticks = undefined;
-      return;
-    }
+    if (!isCutOff && areLeasesKnown && this.#settlements.isIdle && this.#links.isAtRest) return this.#rest(clock.monotonicMs());
     if (this.#cutOffMs < relayedWorkLimits.cutOffMs) return this.#follow();
     this.#fail(new QuireError("NOT_READY", `broker ${view.self} reaches no leader of ${this.#group.topic}; connect to another broker`, { retryAfterMs: 100 }));
   }
