@@ -1,5 +1,5 @@
 /** The limits of AMQP. Sizes and counts are maxima. */
-import { MIB } from "../limits.js";
+import { KIB, MIB } from "../limits.js";
 
 export const amqpLimits = {
   /** The size of a name, a routing key or a property: a short string of the protocol. */
@@ -36,6 +36,24 @@ export const amqpLimits = {
   tableDepth: 100,
   /** The body of a message. RabbitMQ has the same default. */
   bodyBytes: 16 * MIB,
+  /** What the broker offers to a connection. RabbitMQ has the same defaults. */
+  channels: 2_047,
+  frameBytes: 128 * KIB,
+  frameBytesMin: 4 * KIB,
+  heartbeatMs: 60_000,
+  /** The input of a connection that is read while its publishes or channels wait. This much needs no memory from the request budget. */
+  readAheadBytes: 128 * KIB,
+  /** The messages that a connection sends on several channels at once, and has not completed. */
+  incompleteBytes: 128 * MIB,
+  /** The unsent output of a connection at which its deliveries wait, and the further replies at which its requests wait. */
+  unsentDeliveryBytes: 256 * KIB,
+  unsentReplyBytes: 4 * MIB,
+  /** The deadline of a declaration, a get or another request. */
+  requestMs: 30_000,
+  /** The time for which publishes wait before the client gets `connection.blocked`. */
+  blockedAfterMs: 5_000,
+  /** The time for which the broker's `connection.close` waits for the last confirms. It is shorter than the grace that an administrator's close allows. */
+  closeWaitMs: 500,
   /** The records that a consumer of a stream reads at a time, and holds until it has room for them. */
   streamPortionBytes: MIB / 4,
   /** The time in which the leaders must look up the offsets of a stream. */

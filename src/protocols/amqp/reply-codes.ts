@@ -2,6 +2,8 @@
 import { amqpLimits } from "../../base/amqp/amqp-limits.js";
 import { bytesOf, textOf } from "../../base/amqp/short-text.js";
 import { type GrpcStatusName, type QuireError, type Reason, toQuireError } from "../../base/errors.js";
+import { type CloseReason, ConnectionRefusal } from "../../listener/connection-refusal.js";
+import { METHODS, type Method, type MethodKind } from "./codec/methods.js";
 
 export const REPLY_CODES = {
   NO_ROUTE: 312,
@@ -81,6 +83,25 @@ export function replyOf(thrown: unknown): Reply {
   const name = error instanceof AmqpException ? error.reply : nameOf(error);
   const replyCode = REPLY_CODES[name];
   return { replyCode, replyText: shortened(`${name} - ${error.message}`), isHard: replyCode < 400 || replyCode >= 500 };
+}
+
+export function closeFieldsOf({ replyCode, replyText }: Reply, cause: MethodKind | undefined): Omit<Method<"channel.close">, "kind"> {
+  const { classId, methodId } = cause === undefined ? { classId: 0, methodId: 0 } : METHODS[cause];
+  return { replyCode, replyText, classId, methodId };
+}
+
+const CLOSE_REASONS: Partial<Record<ReplyName, CloseReason>> = {
+  ACCESS_REFUSED: "login",
+  RESOURCE_ERROR: "too_large",
+  NOT_ALLOWED: "refused",
+  NOT_IMPLEMENTED: "unsupported",
+  INTERNAL_ERROR: "refused",
+};
+
+/** Returns what the listener logs and counts for an error that closes a connection. Undefined if the client has done nothing wrong. */
+export function refusalOf(error: unknown): unknown {
+  if (!(error instanceof AmqpException)) return error;
+  return error.reply === "CONNECTION_FORCED" ? undefined : new ConnectionRefusal(CLOSE_REASONS[error.reply] ?? "malformed", error.message);
 }
 
 /** Cuts a text to the size of a short string, between two characters. */

@@ -5,7 +5,7 @@ import type { Delivery, DeliverySource, Disposition } from "../../../routing/amq
 import type { TopologyCall } from "../../../routing/amqp/topology-port.js";
 import type { Routing } from "../../../routing/routing.js";
 import type { SessionCall } from "../../../security/session-call.js";
-import type { ContentMethod, Method, MethodKind } from "../codec/methods.js";
+import type { Content, ContentMethod, Method, MethodKind } from "../codec/methods.js";
 
 export interface ChannelConnection {
   /** Unique in the cluster. */
@@ -18,11 +18,11 @@ export interface ChannelConnection {
   readonly address: string;
   /** The capabilities that the client announced, such as `consumer_cancel_notify`. */
   readonly capabilities: ReadonlySet<string>;
+  /** The client property `product`. Empty without it. */
+  readonly clientProduct: string;
   /** A content header must fit into one frame. */
   readonly frameMax: number;
 }
-
-export type Content = Pick<AmqpMessage, "properties" | "body">;
 
 /** The functions that return a call throw if the login has ended. Each costs about a microsecond, so take one for a batch, not for each message. */
 export interface ChannelPort {
@@ -36,7 +36,7 @@ export interface ChannelPort {
   readonly parts: ChannelParts;
   /** The queue that an empty name stands for. Undefined before the first `queue.declare`. */
   lastQueue: string | undefined;
-  /** False once the channel or its connection is closing, or the client has gone. Nothing is sent then. */
+  /** False once the channel or its connection is closing, or the client has gone. Confirms still reach a client until it learns of the close. */
   readonly isOpen: boolean;
   /** Whether deliveries must wait: the client lags in reading, or `isOpen` is false. `ChannelPart.drained` follows, unless the channel closes. */
   readonly isCongested: boolean;

@@ -1,5 +1,6 @@
 /** The methods of AMQP 0-9-1, with the extensions of RabbitMQ. Fields are in their order on the wire. A name that begins with `_` is a reserved field. */
 import type { FieldTable } from "../../../base/amqp/field-table.js";
+import type { AmqpMessage } from "../../../base/amqp/message.js";
 
 interface Domains {
   bit: boolean;
@@ -138,3 +139,5 @@ export type Method<Kind extends MethodKind = MethodKind> = Methods[Kind];
 
 /** The methods that a content header and a body follow. */
 export type ContentMethod = Method<"basic.publish" | "basic.return" | "basic.deliver" | "basic.get-ok">;
+
+export type Content = Pick<AmqpMessage, "properties" | "body">;
