@@ -54,6 +54,18 @@ export const amqpLimits = {
   blockedAfterMs: 5_000,
   /** The time for which the broker's `connection.close` waits for the last confirms. It is shorter than the grace that an administrator's close allows. */
   closeWaitMs: 500,
+  consumersPerChannel: 10_000,
+  /** The deliveries that a consumer without a prefetch limit may hold, and those of `basic.get` for each channel and queue. It is the highest prefetch limit. */
+  unacknowledgedMessages: 65_535,
+  /** The deliveries to one consumer in a turn of the event loop. It bounds the credit that its queue gets. */
+  deliveriesPerTurn: 1_000,
+  /** The time for which the consumers of a channel leave shared credit to each other, and for which one that has not used it is then passed over. */
+  prefetchTurnMs: 50,
+  prefetchQuietMs: 500,
+  /** A delivery without a consumer timeout is logged after this time. RabbitMQ would close its channel. */
+  longHeldMs: 1_800_000,
+  /** The direct replies that a channel sends while its client lags in reading. Further ones are dropped. */
+  unreadReplyBytes: 32 * MIB,
   /** The records that a consumer of a stream reads at a time, and holds until it has room for them. */
   streamPortionBytes: MIB / 4,
   /** The time in which the leaders must look up the offsets of a stream. */

@@ -59,6 +59,8 @@ export interface Delivery {
   readonly message: AmqpMessage;
   /** Never false for a message that a client may have seen. */
   readonly redelivered: boolean;
+  /** Called when `message` is no longer read. A source should drop it then, because a client may hold many deliveries for a long time. */
+  sent?(): void;
 }
 
 /** `reject` makes a dead letter. `release` returns a message that was never sent to the client, so it does not count as delivered. */

@@ -15,6 +15,7 @@ import type { FollowedBatches } from "../streams/follow/feed-reader.js";
 import type { TopicReader } from "../streams/follow/topic-reader.js";
 import { followTopic } from "../streams/follow.js";
 import type { Delivery, QueueConsumer, Subscription } from "./amqp-queue.js";
+import { BriefDelivery } from "./brief-delivery.js";
 import { offsetsAt, type StreamStart } from "./stream-starts.js";
 
 export interface StreamReading {
@@ -135,7 +136,7 @@ export class StreamSubscription implements Subscription {
         const message = messageOfRecord({ key: cursor.key, value: cursor.value, headers: cursor.headers() }, stream.name);
         const withOffset = withField(message.properties.headers, "x-stream-offset", longField(at));
         const headers = stream.ownsTopic ? withOffset : withField(withOffset, "quire-partition", longField(partition));
-        yield { message: { ...message, properties: { ...message.properties, headers } }, redelivered: false };
+        yield new BriefDelivery({ ...message, properties: { ...message.properties, headers } }, false);
       }
     }
   }

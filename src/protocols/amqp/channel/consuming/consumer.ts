@@ -1,0 +1,178 @@
+import { amqpLimits } from "../../../../base/amqp/amqp-limits.js";
+import { onQueue } from "../../../../base/amqp/amqp-permissions.js";
+import { describeObject, preconditionFailed } from "../../../../base/amqp/amqp-refusals.js";
+import { type FieldTable, fieldOf, integerOf } from "../../../../base/amqp/field-table.js";
+import { assert } from "../../../../base/assert.js";
+import type { QuireError } from "../../../../base/errors.js";
+import type { AmqpQueue, Delivery, QueueConsumer, Subscription } from "../../../../routing/amqp/amqp-queue.js";
+import type { Method } from "../../codec/methods.js";
+import type { ChannelPort } from "../channel-port.js";
+import type { Deliveries } from "./deliveries.js";
+import type { Origin } from "./settlements.js";
+import type { SharedPrefetch, Sharer } from "./shared-prefetch.js";
+
+/** What the consumers of a channel have in common. */
+export interface ConsumerHost {
+  readonly port: ChannelPort;
+  readonly deliveries: Deliveries;
+  readonly shared: SharedPrefetch;
+  /** Asks for a call of `offer`, which must not happen within a call of the source. */
+  roomChanged(consumer: Consumer): void;
+  /** The consumer's tag is free again. */
+  cancelled(consumer: Consumer): void;
+  /** The consumer is cancelled, and all its deliveries are settled. */
+  closed(consumer: Consumer): void;
+}
+
+export interface ConsumerOptions {
+  readonly queue: AmqpQueue;
+  readonly method: Method<"basic.consume">;
+  readonly tag: string;
+  /** 0 if the consumer has no limit of its own. */
+  readonly prefetch: number;
+}
+
+/** One `basic.consume`. It outlasts its cancellation until its last delivery is settled. */
+export class Consumer implements QueueConsumer, Origin, Sharer {
+  readonly tag: string;
+  readonly queue: AmqpQueue;
+  readonly description: string;
+  readonly exclusive: boolean;
+  readonly arguments: FieldTable;
+  readonly #host: ConsumerHost;
+  readonly #noAck: boolean;
+  readonly #heldMax: number;
+  readonly #timeoutMs: number | undefined;
+  #subscription: Subscription | undefined;
+  #state: "starting" | "active" | "cancelled" | "closed" = "starting";
+  /** A cancellation by the queue that has overtaken `basic.consume-ok`. */
+  #cancelledEarly: QuireError | undefined;
+  #unwatch: (() => void) | undefined;
+  #held = 0;
+  /** The deliveries since the last `offer`. */
+  #burst = 0;
+
+  /** @throws QuireError PRECONDITION_FAILED */
+  constructor(host: ConsumerHost, { queue, method, tag, prefetch }: ConsumerOptions) {
+    this.tag = tag;
+    this.queue = queue;
+    this.description = `${host.port.connection.address} ${tag}`;
+    this.exclusive = method.exclusive;
+    this.arguments = method.arguments;
+    this.#host = host;
+    this.#noAck = method.noAck;
+    this.#heldMax = method.noAck || prefetch === 0 ? amqpLimits.unacknowledgedMessages : prefetch;
+    this.#integerArgument("x-priority", Number.NEGATIVE_INFINITY);
+    this.#timeoutMs = this.#integerArgument("x-consumer-timeout", 0);
+  }
+
+  get source(): Subscription {
+    assert(this.#subscription !== undefined, "a consumer has deliveries only after its start");
+    return this.#subscription;
+  }
+
+  get timeoutMs(): number | undefined {
+    return this.#timeoutMs ?? this.queue.rules.consumerTimeoutMs;
+  }
+
+  get hasOwnRoom(): boolean {
+    return this.#held < this.#heldMax;
+  }
+
+  /** Like in RabbitMQ, a consumer without acknowledgements uses none of the shared limit, but waits while it is exhausted. */
+  get room(): number {
+    const { port, shared } = this.#host;
+    if (this.#state !== "active" || port.isCongested || shared.isExhausted) return 0;
+    const own = Math.min(this.#heldMax - this.#held, amqpLimits.deliveriesPerTurn - this.#burst);
+    return this.#noAck ? own : Math.min(own, shared.roomOf(this));
+  }
+
+  /** Registers the consumer at its queue. Deliveries begin with `start`. */
+  async subscribe(): Promise<void> {
+    const call = this.#host.port.consumerCall("basic.consume");
+    this.#subscription = await this.queue.consume(this, call);
+    const needed = onQueue("read", this.queue.spec);
+    this.#unwatch = call.whenWithdrawn([needed], (refusal) => this.cancelled(refusal));
+    // The watch sees only later changes.
+    this.#cancelledEarly ??= call.permissions?.refusal([needed]);
+  }
+
+  start(): void {
+    this.#state = "active";
+    if (!this.#noAck) this.#host.shared.join(this);
+    if (this.#cancelledEarly === undefined) this.offer();
+    else this.cancelled(this.#cancelledEarly);
+  }
+
+  offer(): void {
+    this.#burst = 0;
+    if (this.#state === "active") this.source.offer();
+  }
+
+  deliver(offered: readonly Delivery[]): void {
+    const { deliveries, shared } = this.#host;
+    const { room } = this;
+    const accepted = offered.length <= room ? offered : offered.slice(0, room);
+    this.#held += offered.length;
+    this.#burst += accepted.length;
+    if (!this.#noAck) shared.take(this, offered.length);
+    deliveries.send(this, accepted, { consumerTag: this.tag }, this.#noAck);
+    for (const surplus of offered.slice(accepted.length)) deliveries.settlements.add(this, surplus, "release");
+    this.#host.roomChanged(this);
+  }
+
+  freed(count: number): void {
+    this.#held -= count;
+    if (!this.#noAck) this.#host.shared.free(count);
+    if (this.#state === "active") this.#host.roomChanged(this);
+    else this.#closeIfSettled();
+  }
+
+  lost(error: QuireError): void {
+    if (this.#state !== "closed") this.#host.port.fail(error);
+  }
+
+  cancelled(error: QuireError): void {
+    if (this.#state === "starting") this.#cancelledEarly = error;
+    if (this.#state !== "active") return;
+    const { port, deliveries } = this.#host;
+    if (port.connection.capabilities.has("consumer_cancel_notify")) port.send({ kind: "basic.cancel", consumerTag: this.tag, noWait: true });
+    // The client would otherwise wait for ever beside a queue that fills.
+    else if (error.reason === "PERMISSION_DENIED") port.fail(error);
+    if (port.isOpen) deliveries.settlements.track(this.cancel());
+  }
+
+  /** Ends the deliveries at once, and requeues nothing. */
+  async cancel(): Promise<void> {
+    this.#leave("cancelled");
+    this.#host.cancelled(this);
+    await this.source.cancel();
+    this.#closeIfSettled();
+  }
+
+  /** Requeues the unsettled deliveries. */
+  close(): void {
+    if (this.#state === "closed") return;
+    this.#leave("closed");
+    this.#host.deliveries.settlements.track(this.source.close());
+    this.#host.closed(this);
+  }
+
+  #closeIfSettled(): void {
+    if (this.#held === 0) this.close();
+  }
+
+  #leave(state: "cancelled" | "closed"): void {
+    this.#state = state;
+    this.#unwatch?.();
+    this.#host.shared.leave(this);
+  }
+
+  #integerArgument(name: string, min: number): number | undefined {
+    const field = fieldOf(this.arguments, name);
+    const value = integerOf(field);
+    if (field === undefined || (value !== undefined && value >= min)) return value;
+    const { spec } = this.queue;
+    throw preconditionFailed(`invalid arg '${name}' for ${describeObject("queue", spec)}: expected an integer${min === 0 ? " of at least 0" : ""}`, spec);
+  }
+}
