@@ -1,6 +1,13 @@
 /** The virtual hosts of AMQP and their stored objects in the cluster metadata, and the ports to read and change them. Temporary queues are not stored. */
-import type { AmqpName, AmqpQueueSpec, BindingSpec, ExchangeInfo, ExchangeSpec, PolicySpec, QueueRules, StoredQueueInfo } from "../base/amqp/topology.js";
 import type { Packed } from "../base/amqp/packed.js";
+import type { PolicyTarget } from "../base/amqp/policy-definition.js";
+import type { AmqpName, AmqpQueueSpec, BindingSpec, ExchangeInfo, ExchangeSpec, PolicySpec, StoredQueueInfo } from "../base/amqp/topology.js";
+
+/** The same object stands for a binding until it is deleted, or a snapshot is restored. */
+export interface StoredBinding extends BindingSpec {
+  /** The id of the source. */
+  readonly exchangeId: number;
+}
 
 /** One object that a command has created, changed or deleted. The view shows the state after the whole command. */
 export type AmqpChange =
@@ -10,7 +17,7 @@ export type AmqpChange =
   | { readonly kind: "vhost" | "policies"; readonly vhost: string }
   | { readonly kind: "exchange"; readonly exchange: ExchangeInfo; readonly isDeleted: boolean }
   | { readonly kind: "queue"; readonly queue: StoredQueueInfo; readonly isDeleted: boolean }
-  | { readonly kind: "binding"; readonly binding: BindingSpec; readonly isDeleted: boolean };
+  | { readonly kind: "binding"; readonly binding: StoredBinding; readonly isDeleted: boolean };
 
 /** The virtual host `/` and the exchanges `amq.*` of each virtual host exist without a declaration. Lists are empty for an unknown virtual host. */
 export interface AmqpView {
@@ -20,29 +27,36 @@ export interface AmqpView {
   hasVhost(vhost: string): boolean;
   exchange(at: AmqpName): ExchangeInfo | undefined;
   queue(at: AmqpName): StoredQueueInfo | undefined;
-  policy(at: AmqpName): PolicySpec | undefined;
   hasBinding(binding: BindingSpec): boolean;
   exchanges(vhost: string): readonly ExchangeInfo[];
   queues(vhost: string): readonly StoredQueueInfo[];
-  bindings(vhost: string): readonly BindingSpec[];
+  bindings(vhost: string): readonly StoredBinding[];
   policies(vhost: string): readonly PolicySpec[];
-  /** Returns the queue that owns a topic, or those that have adopted it. */
+  /** Returns the queue that owns a topic, and those that have adopted it. */
   queuesOfTopic(topic: string): readonly StoredQueueInfo[];
   /** Returns the policy that applies to an exchange, or to a queue of this type. The object need not exist. */
-  policyFor(kind: "exchange" | QueueRules["type"], at: AmqpName): PolicySpec | undefined;
-  /** Whether this view has seen the creation of the exchange or queue with this id. If the object is missing, it was deleted. */
-  wasIssued(id: number): boolean;
+  policyFor(target: PolicyTarget, at: AmqpName): PolicySpec | undefined;
+  /** False for an id that newer metadata may contain. */
+  isExchangeDeleted(id: number): boolean;
   /** Calls `changed` synchronously after each command that changes something, until the returned function is called. `changed` must not throw. */
   watch(changed: (changes: readonly AmqpChange[]) => void): () => void;
+}
+
+/** A topic that a new queue adopts, or that a restore has brought back for it. */
+export interface ExistingTopic {
+  readonly topic: string;
+  /** The name of a queue group that is to serve the queue. Without it, a group is created. */
+  readonly group?: string | undefined;
+  readonly ownsTopic: boolean;
+  /** For a new group: see `QueueSettings`. */
+  readonly abandonAfterMs?: number;
 }
 
 export interface DeclareAmqpQueue {
   readonly kind: "declare-amqp-queue";
   readonly queue: Packed<AmqpQueueSpec>;
-  /** Whether the caller may use the topic with the queue's name. */
-  readonly mayNameTopic: boolean;
-  /** For the group in an adopted topic: see `QueueSettings`. */
-  readonly abandonAfterMs?: number;
+  /** For a new topic, whether the caller may use a topic with the queue's name. */
+  readonly topic: { readonly mayNameTopic: boolean } | ExistingTopic;
 }
 
 /** Each command is idempotent. A deletion with an id leaves a newer object of the same name alone. */

@@ -7,6 +7,7 @@ import type { Replica } from "../replica/replica-ports.js";
 import type { GroupInfo, GroupsView } from "./group-info.js";
 import { LeaderTable } from "./leader-table.js";
 import { LocalAccess } from "./local-access.js";
+import { LocalAmqp } from "./local-amqp.js";
 import type { StoredBroker } from "./metadata/brokers.js";
 import type { MetadataMachine } from "./metadata/metadata-machine.js";
 import type { MetadataChange } from "./metadata/metadata-section.js";
@@ -51,6 +52,7 @@ interface Link {
 export class LocalView implements ClusterView, GroupsView {
   readonly self: NodeId;
   readonly access: LocalAccess;
+  readonly amqp: LocalAmqp;
   readonly #incarnation: string;
   readonly #machine: MetadataMachine;
   readonly #clock: Clock;
@@ -74,6 +76,7 @@ export class LocalView implements ClusterView, GroupsView {
     this.#machine = machine;
     this.#clock = clock;
     this.access = new LocalAccess(machine);
+    this.amqp = new LocalAmqp(machine);
     machine.watch((change) => this.#metadataChanged(change));
   }
 

@@ -51,6 +51,8 @@ export interface QueuesView {
   schedulesOf(topic: string): readonly ScheduleInfo[];
   /** Whether the group or schedule was deleted. False for an id that newer metadata may contain. */
   isDeleted(id: number): boolean;
+  /** Returns the groups and schedules that were created, changed or deleted after a version. Undefined if they are too many, or a snapshot has brought them. */
+  changedSince(version: number): readonly { readonly id: number; readonly topic: string }[] | undefined;
 }
 
 export interface ConfigureQueue {

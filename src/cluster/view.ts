@@ -7,6 +7,7 @@ import type { AddressByProtocol } from "../base/cluster/listener-addresses.js";
 import type { NodeId, ReplicaId, ReplicaSetId, Term } from "../base/ids.js";
 import type { Cleanup } from "../base/topics/cleanup.js";
 import type { IdentityView } from "./access-info.js";
+import type { AmqpView } from "./amqp-info.js";
 
 export interface BrokerInfo {
   readonly nodeId: NodeId;
@@ -141,6 +142,7 @@ export interface ClusterView {
   readonly featureLevel: number;
   /** The users, rules and quotas. They may be out of date while the view is not ready. */
   readonly access: IdentityView;
+  readonly amqp: AmqpView;
   /** Returns the newest feature level that a broker supports; undefined while that broker is not connected. */
   featureLevelOf(nodeId: NodeId): number | undefined;
   brokers(): readonly BrokerInfo[];

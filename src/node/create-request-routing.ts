@@ -40,6 +40,7 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics 
       queuesAdmin: controlPlane.controller,
       transactions: dataPlane.transactions,
       accessAdmin: controlPlane.controller,
+      amqpAdmin: controlPlane.controller,
       operationsAdmin: controlPlane.controller,
       clock,
       time: disk.time,

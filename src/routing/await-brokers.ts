@@ -12,6 +12,8 @@ export interface ViewVersions {
   /** See `GroupsView.newestGeneration`. */
   readonly generation: number;
   readonly featureLevel: number;
+  /** See `AmqpView.version`. */
+  readonly amqpVersion: number;
   /** Empty if no topic matters. */
   readonly topic: string;
   readonly topicId: string;
@@ -19,17 +21,17 @@ export interface ViewVersions {
   readonly topicVersion: number;
 }
 
-const ANY: ViewVersions = { accessVersion: 0, generation: 0, featureLevel: 0, topic: "", topicId: "", topicVersion: 0 };
+const ANY: ViewVersions = { accessVersion: 0, generation: 0, featureLevel: 0, amqpVersion: 0, topic: "", topicId: "", topicVersion: 0 };
 
 /** A broker that hangs delays a change by this time. */
-const WAIT_MS_MAX = 1_000;
+export const BROKER_WAIT_MS_MAX = 1_000;
 
 /** Waits until all connected brokers have these versions. A broker that does not answer in time is no error, because the change is committed. */
 export async function awaitBrokers({ view, clock, forwarder }: Routing, versions: Partial<ViewVersions>, context: CallContext): Promise<void> {
   // Below this level there are neither users nor transactions, and a broker may not know the request.
   if (view.featureLevel < TRANSACTIONS_LEVEL) return;
   // The change may have deleted the caller.
-  const own = ownCall(countdown(clock, Math.min(WAIT_MS_MAX, context.remainingMs() * 0.5)), context.signal);
+  const own = ownCall(countdown(clock, Math.min(BROKER_WAIT_MS_MAX, context.remainingMs() * 0.5)), context.signal);
   await Promise.allSettled(view.brokers().map(({ nodeId }) => forwarder.broker(nodeId, own)?.awaitVersions({ ...ANY, ...versions })));
 }
 
@@ -37,8 +39,8 @@ export async function awaitBrokers({ view, clock, forwarder }: Routing, versions
 export async function awaitVersions(routing: Routing, versions: ViewVersions, context: CallContext): Promise<void> {
   const { accessVersion, generation, featureLevel } = versions;
   const { view, groups, clock } = routing;
-  const remainingMs = countdown(clock, WAIT_MS_MAX);
-  const isShown = (): boolean => view.access.version >= accessVersion && view.featureLevel >= featureLevel && showsTopic(view, versions);
+  const remainingMs = countdown(clock, BROKER_WAIT_MS_MAX);
+  const isShown = (): boolean => view.access.version >= accessVersion && view.featureLevel >= featureLevel && view.amqp.version >= versions.amqpVersion && showsTopic(view, versions);
   if (!isShown()) await awaitView(routing, remainingMs(), context.signal, isShown);
   await awaitGroups(routing, remainingMs(), () => groups.newestGeneration >= generation);
 }

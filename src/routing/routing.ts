@@ -6,10 +6,12 @@ import type { LocalQueues } from "../broker/queues/local-queues.js";
 import type { LocalTransactions } from "../broker/transactions/local-transactions.js";
 import { InflightBytes } from "../broker/write/inflight-bytes.js";
 import type { AccessAdmin } from "../cluster/access-info.js";
+import type { AmqpAdmin } from "../cluster/amqp-info.js";
 import type { GroupsAdmin, GroupsView } from "../cluster/group-info.js";
 import type { QueuesAdmin } from "../cluster/queue-info.js";
 import type { ClusterAdmin, ClusterView } from "../cluster/view.js";
 import { AccessCatchUp } from "./access-catch-up.js";
+import { type AmqpRouting, createAmqpRouting } from "./amqp/amqp-routing.js";
 import { Forwarder } from "./forwarder.js";
 import type { OperationsAdmin } from "./operations/operations-admin.js";
 import { ProducerIds } from "./producer-ids.js";
@@ -32,6 +34,7 @@ export interface LocalBroker {
   readonly queuesAdmin: QueuesAdmin;
   readonly transactions: LocalTransactions;
   readonly accessAdmin: AccessAdmin;
+  readonly amqpAdmin: AmqpAdmin;
   readonly operationsAdmin: OperationsAdmin;
   readonly clock: Clock;
   readonly time: ClusterTime;
@@ -42,6 +45,7 @@ export interface LocalBroker {
 /** This broker and its access to other brokers: the first argument of most functions in this folder. */
 export interface Routing extends LocalBroker {
   readonly metrics: Metrics;
+  readonly amqp: AmqpRouting;
   readonly forwarder: Forwarder;
   readonly feeds: Feeds;
   readonly topicLookup: TopicLookup;
@@ -80,6 +84,10 @@ export function createRouting(
     queuesAdmin,
     transactions,
     accessAdmin,
+    amqpAdmin: broker.amqpAdmin,
+    get amqp() {
+      return amqp;
+    },
     operationsAdmin: broker.operationsAdmin,
     clock,
     time,
@@ -94,5 +102,6 @@ export function createRouting(
     writer: new Writer({ ...writes, view, clock, dataPlane, takeProducerId: () => producerIds.take(WRITER_OWNER) }),
   };
   const producerIds = new ProducerIds(routing);
+  const amqp = createAmqpRouting(routing);
   return routing;
 }

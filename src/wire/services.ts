@@ -181,7 +181,7 @@ export const accessPeerService = service<AccessPeerService>("quire.internal.v1.A
 export type OperationsPeerService = {
   readonly Operate: QueuePeerService["Ask"];
   readonly AwaitVersions: UnaryMethod<
-    Readonly<Record<"accessVersion" | "generation" | "featureLevel" | "topicVersion", number> & Record<"topic" | "topicId", string>>,
+    Readonly<Record<"accessVersion" | "generation" | "featureLevel" | "amqpVersion" | "topicVersion", number> & Record<"topic" | "topicId", string>>,
     messages.Empty
   >;
 };

@@ -1,6 +1,8 @@
 import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
 import { type NodeId, nodeId, type ReplicaSetId, replicaId, replicaSetId, term } from "../../src/base/ids.js";
 import { MIB } from "../../src/base/limits.js";
+import { LocalAmqp } from "../../src/cluster/local-amqp.js";
+import { AmqpObjects } from "../../src/cluster/metadata/amqp/amqp-objects.js";
 import type { BrokerInfo, ClusterView, PartitionInfo, PartitionLeader, TopicInfo, TopicPartition, ViewChange } from "../../src/cluster/view.js";
 import { FakeAccess } from "./fake-access.js";
 
@@ -21,6 +23,7 @@ export class FakeView implements ClusterView {
   featureLevel = OLDEST_FEATURE_LEVEL;
   version = 1;
   readonly access = new FakeAccess();
+  readonly amqp = new LocalAmqp({ state: { sections: { amqp: new AmqpObjects() } }, watch() {} });
   readonly #brokers = new Map<number, BrokerInfo>();
   readonly #dead = new Set<number>();
   readonly #topics = new Map<string, TopicInfo>();

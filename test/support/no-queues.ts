@@ -2,6 +2,7 @@ import { silentLogger } from "../../src/base/ports.js";
 import { systemRandom } from "../../src/base/system-ports.js";
 import type { QueueOptions } from "../../src/broker/queues/queue-services.js";
 import type { TransactionOptions } from "../../src/broker/transactions/transaction-services.js";
+import type { AmqpAdmin } from "../../src/cluster/amqp-info.js";
 import { Queues } from "../../src/cluster/metadata/queues.js";
 import type { QueuesAdmin } from "../../src/cluster/queue-info.js";
 import { recordCodec } from "../../src/node/record-codec.js";
@@ -24,6 +25,8 @@ export const noQueues: Omit<QueueOptions, "view" | "clock" | "time"> & Transacti
 };
 
 export const noQueuesAdmin: QueuesAdmin = { changeQueues: unused, controllerTerm: unused, confirmController: unused };
+
+export const noAmqpAdmin: AmqpAdmin = { changeAmqp: unused, newestAmqpVersion: unused };
 
 export const noWorkChannel: OpenWorkChannel = () => {
   throw new Error("this test has no queue groups");

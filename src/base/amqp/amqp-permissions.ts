@@ -33,5 +33,12 @@ export const onExchange = (operation: Operation, { vhost, name }: AmqpName): Per
   name: ruleNameOf({ vhost, name: name === "" ? DEFAULT_EXCHANGE_NAME : name }),
 });
 
+/** The permission for all names that brokers make, because the name of a new queue is not known yet. */
+export const onServerNamedQueues = (operation: Operation, vhost: string): Permission => ({
+  operation,
+  resource: "queue",
+  name: `${ruleNameOf({ vhost, name: "amq.gen-" })}*`,
+});
+
 /** `write` binds the queue. `read` consumes, gets and purges. */
 export const onQueue = (operation: Operation, at: AmqpName): Permission => ({ operation, resource: "queue", name: ruleNameOf(at) });

@@ -2,6 +2,7 @@ import type { NodeId } from "../../base/ids.js";
 import type { Clock, Logger, Random } from "../../base/ports.js";
 import type { ReplicaManager } from "../../replica/replica-ports.js";
 import type { AccessAdmin } from "../access-info.js";
+import type { AmqpAdmin } from "../amqp-info.js";
 import type { BalanceAdmin } from "../balance-info.js";
 import type { BrokersAdmin } from "../broker-info.js";
 import type { LocalView } from "../local-view.js";
@@ -11,6 +12,7 @@ import type { ReportMoves } from "../moves/move-report.js";
 import type { QueuesAdmin } from "../queue-info.js";
 import type { ClusterAdmin, TopicPartition, TopicSettings } from "../view.js";
 import { accessAdmin } from "./access-admin.js";
+import { amqpAdmin } from "./amqp-admin.js";
 import { balanceAdmin } from "./balance-admin.js";
 import { brokersAdmin, type EvacuationAdmin } from "./brokers-admin.js";
 import { groupsAdmin } from "./groups-admin.js";
@@ -41,6 +43,7 @@ export type Controller = ClusterAdmin &
   BalanceAdmin &
   QueuesAdmin &
   AccessAdmin &
+  AmqpAdmin &
   ProducerNamesAdmin &
   ReturnType<typeof groupsAdmin>;
 
@@ -59,6 +62,7 @@ export function createController(options: ControllerOptions): Controller {
     ...groupsAdmin(leader, options),
     ...queuesAdmin(leader, options),
     ...accessAdmin(leader, options),
+    ...amqpAdmin(leader, options),
     transferLeader: (at: TopicPartition, to: NodeId) => transferLeader(options, at, to),
   };
 }

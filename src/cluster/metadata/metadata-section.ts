@@ -1,4 +1,5 @@
 import type { ReplicaSetId } from "../../base/ids.js";
+import type { AmqpChange } from "../amqp-info.js";
 import type { MetadataSections } from "./metadata-sections.js";
 
 /**
@@ -16,6 +17,8 @@ export interface MetadataChange {
   readonly topics: readonly string[];
   /** Names of consumer groups that were created, changed or deleted. */
   readonly groups: readonly string[];
+  /** Absent means none. */
+  readonly amqp?: readonly AmqpChange[];
 }
 
 export const NO_CHANGE: MetadataChange = { all: false, brokers: false, replicaSets: [], topics: [], groups: [] };

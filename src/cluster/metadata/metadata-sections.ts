@@ -1,5 +1,6 @@
 import type { FoundingRecord } from "../formation/cluster-membership.js";
 import { Access } from "./access.js";
+import { AmqpObjects } from "./amqp/amqp-objects.js";
 import { Balance } from "./balance.js";
 import { Brokers } from "./brokers.js";
 import { ClusterFeatureLevel } from "./cluster-feature-level.js";
@@ -23,6 +24,7 @@ export const createSections = (founding: FoundingRecord) => ({
   access: new Access(),
   moves: new Moves(),
   balance: new Balance(),
+  amqp: new AmqpObjects(),
 });
 export type MetadataSections = ReturnType<typeof createSections>;
 

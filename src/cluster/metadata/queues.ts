@@ -1,4 +1,6 @@
 import { partitionOfKey } from "../../base/algorithms/murmur2.js";
+import type { ServedQueue } from "../../base/amqp/topology.js";
+import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { describeFilter, type Filter, isSameFilter, normalFilter } from "../../base/filters/filter.js";
 import { queueLimits } from "../../base/limits.js";
@@ -12,6 +14,9 @@ import type { MetadataSections } from "./metadata-sections.js";
 interface SavedQueues {
   readonly queues?: { readonly nextId: number; readonly version: number; readonly groups: QueueGroupInfo[]; readonly schedules: ScheduleInfo[] };
 }
+
+/** The number of recent changes that `changedSince` knows at least. */
+const RECENT_CHANGES = 1_000;
 
 /** Groups or schedules, by id and by topic. */
 class ByTopic<Item extends { readonly id: number; readonly topic: string; readonly name: string }> {
@@ -44,13 +49,21 @@ class ByTopic<Item extends { readonly id: number; readonly topic: string; readon
 export class Queues implements MetadataSection, QueuesView {
   readonly #groups = new ByTopic<QueueGroupInfo>();
   readonly #schedules = new ByTopic<ScheduleInfo>();
+  /** The ids of the groups that serve AMQP queues. They have a limit of their own. */
+  readonly #ofAmqp = new Set<number>();
   #nextId = 1;
   #version = 0;
+  /** Has all changes after the version `since`. */
+  #recent = { since: 0, changes: [] as { readonly version: number; readonly id: number; readonly topic: string }[] };
 
   readonly commands = {
     "configure-queue": (command: ConfigureQueue, { sections }: ApplyContext): Applied<QueueChange> =>
       this.#store(this.#groups, this.configured(command, sections)),
-    "delete-queue": ({ topic, name }: DeleteQueue): Applied<QueueChange> => this.#remove(this.#groups, topic, name, queueNotFound),
+    "delete-queue": ({ topic, name }: DeleteQueue, { sections }: ApplyContext): Applied<QueueChange> => {
+      const group = this.#groups.find(topic, name);
+      const ofAmqp = group?.amqp && sections.amqp.deletingGroup(group);
+      return { result: this.#remove(this.#groups, topic, name, queueNotFound).result, change: { ...NO_CHANGE, ...ofAmqp } };
+    },
     "set-schedule": (command: SetSchedule, { sections }: ApplyContext): Applied<QueueChange> => this.#store(this.#schedules, this.scheduled(command, sections)),
     "delete-schedule": ({ topic, name }: DeleteSchedule): Applied<QueueChange> => this.#remove(this.#schedules, topic, name, scheduleNotFound),
   };
@@ -79,9 +92,41 @@ export class Queues implements MetadataSection, QueuesView {
     return id < this.#nextId && !this.#groups.byId.has(id) && !this.#schedules.byId.has(id);
   }
 
+  changedSince(version: number): readonly { readonly id: number; readonly topic: string }[] | undefined {
+    const { since, changes } = this.#recent;
+    return version < since ? undefined : changes.slice(changes.findLastIndex((change) => change.version <= version) + 1);
+  }
+
+  /**
+   * Creates the group of an AMQP queue, and returns its id. A consumer group may have the same name, because it must not be able to block declarations.
+   * @throws QuireError QUOTA_EXCEEDED if the topic has too many groups
+   */
+  createForAmqp({ topic, name, amqp }: Required<Pick<QueueGroupInfo, "topic" | "name" | "amqp">>, abandonAfterMs?: number): number {
+    checkCount(`topic ${topic}`, "queue groups", this.#groups.of(topic).length, queueLimits.groupsPerTopic);
+    const settings = { ...defaultQueueSettings(topic, name), ...(abandonAfterMs !== undefined && { abandonAfterMs }) };
+    this.#ofAmqp.add(this.#nextId);
+    return this.#store(this.#groups, { id: this.#nextId, topic, name, latestPartitions: 0, settings, amqp }).result.id;
+  }
+
+  setAmqp(id: number, amqp: ServedQueue): void {
+    this.#ofAmqp.add(id);
+    this.#store(this.#groups, { ...this.#existing(id), amqp });
+  }
+
+  deleteForAmqp(id: number): void {
+    const { topic, name } = this.#existing(id);
+    this.#remove(this.#groups, topic, name, queueNotFound);
+  }
+
+  #existing(id: number): QueueGroupInfo {
+    const group = this.group(id);
+    assert(group !== undefined, "the group of an AMQP queue exists");
+    return group;
+  }
+
   /** @throws QuireError GROUP_KIND_MISMATCH if a queue group has the name */
   checkFreeForConsumers(name: string): void {
-    const group = [...this.#groups.byId.values()].find((other) => other.name === name);
+    const group = [...this.#groups.byId.values()].find((other) => other.name === name && other.amqp === undefined);
     if (group !== undefined) throw kindMismatch(name, `is a queue group of topic ${group.topic}, whose workers share records`, "quire queue delete");
   }
 
@@ -108,7 +153,7 @@ export class Queues implements MetadataSection, QueuesView {
     // The place of the filter among the fields must not count as a change.
     if (known !== undefined) return unlessEqual({ ...known, settings: { ...known.settings, ...settings } }, known);
     if (sections.groups.all.has(name)) throw kindMismatch(name, "is a consumer group, whose members share partitions", "quire group delete");
-    checkCount("the cluster", "queue groups", this.#groups.byId.size, queueLimits.groups);
+    checkCount("the cluster", "queue groups", this.#groups.byId.size - this.#ofAmqp.size, queueLimits.groups);
     checkCount(`topic ${topic}`, "queue groups", this.#groups.of(topic).length, queueLimits.groupsPerTopic);
     return { id: this.#nextId, topic, name, latestPartitions: create === "latest" ? partitions : 0, settings };
   }
@@ -145,10 +190,11 @@ export class Queues implements MetadataSection, QueuesView {
   }
 
   topicDeleted(topic: string): void {
-    const count = this.#groups.of(topic).length + this.#schedules.of(topic).length;
+    const deleted = [...this.#groups.of(topic), ...this.#schedules.of(topic)];
+    for (const { id } of deleted) this.#ofAmqp.delete(id);
     for (const group of this.#groups.of(topic)) this.#groups.delete(group);
     for (const schedule of this.#schedules.of(topic)) this.#schedules.delete(schedule);
-    if (count > 0) this.#version += 1;
+    if (deleted.length > 0) this.#nextVersion(deleted);
   }
 
   /** Leaves the field out until a group or schedule is created, so that snapshots stay the same below feature level 3. */
@@ -161,7 +207,9 @@ export class Queues implements MetadataSection, QueuesView {
     if (queues === undefined) return;
     this.#nextId = queues.nextId;
     this.#version = queues.version;
+    this.#recent.since = queues.version;
     for (const group of queues.groups) this.#groups.set(group);
+    for (const { id, amqp } of queues.groups) if (amqp !== undefined) this.#ofAmqp.add(id);
     for (const schedule of queues.schedules) this.#schedules.set(schedule);
   }
 
@@ -170,19 +218,28 @@ export class Queues implements MetadataSection, QueuesView {
     if (replaced !== undefined && replaced.id !== item.id) items.delete(replaced);
     items.set(item);
     this.#nextId = Math.max(this.#nextId, item.id + 1);
-    return this.#changed(item.id);
+    return this.#changed(item);
   }
 
   #remove<Item extends QueueGroupInfo | ScheduleInfo>(items: ByTopic<Item>, topic: string, name: string, notFound: typeof queueNotFound): Applied<QueueChange> {
     const item = items.find(topic, name);
     if (item === undefined) throw notFound(topic, name);
     items.delete(item);
-    return this.#changed(item.id);
+    this.#ofAmqp.delete(item.id);
+    return this.#changed(item);
   }
 
-  #changed(id: number): Applied<QueueChange> {
+  #changed(item: QueueGroupInfo | ScheduleInfo): Applied<QueueChange> {
+    this.#nextVersion([item]);
+    return { result: { id: item.id, version: this.#version }, change: NO_CHANGE };
+  }
+
+  #nextVersion(changed: readonly (QueueGroupInfo | ScheduleInfo)[]): void {
     this.#version += 1;
-    return { result: { id, version: this.#version }, change: NO_CHANGE };
+    const { changes } = this.#recent;
+    for (const { id, topic } of changed) changes.push({ version: this.#version, id, topic });
+    const forgotten = changes.length > 2 * RECENT_CHANGES ? changes.splice(0, changes.length - RECENT_CHANGES).at(-1) : undefined;
+    if (forgotten !== undefined) this.#recent.since = forgotten.version;
   }
 }
 

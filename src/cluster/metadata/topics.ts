@@ -161,7 +161,7 @@ export class Topics implements MetadataSection {
   }
 
   /** Deletes a topic. Its name can be used again immediately. Its ids are never used again, so replicas that have not been removed from disk yet do no harm. */
-  #delete({ name, topicId }: DeleteTopic, { groups, queues }: MetadataSections): Applied<undefined> {
+  #delete({ name, topicId }: DeleteTopic, { groups, queues, amqp }: MetadataSections): Applied<undefined> {
     const topic = this.#get(name);
     if (topicId !== undefined && topicId !== topic.topicId) throw topicNotFound(name);
     this.#topics.delete(name);
@@ -171,7 +171,7 @@ export class Topics implements MetadataSection {
       this.#moving.delete(id);
     }
     queues.topicDeleted(name);
-    return { result: undefined, change: { ...change, groups: groups.releaseDeleted(change.replicaSets) } };
+    return { result: undefined, change: { ...change, ...amqp.topicDeleted(name), groups: groups.releaseDeleted(change.replicaSets) } };
   }
 
   #checkPartitions(before: number, added: number): void {

@@ -1,6 +1,7 @@
 import type { AmqpMessage } from "../../base/amqp/message.js";
 import type { AmqpName, AmqpQueueSpec, BindingSpec, ExchangeInfo, ExchangeSpec, PolicySpec } from "../../base/amqp/topology.js";
 import type { CallContext } from "../../base/call-context.js";
+import type { ExistingTopic } from "../../cluster/amqp-info.js";
 import type { SessionCall } from "../../security/session-call.js";
 import type { AmqpQueue, QueueCounts } from "./amqp-queue.js";
 
@@ -44,6 +45,18 @@ export interface TopologyCall {
   readonly connection: { readonly id: string; readonly closed: AbortSignal } | undefined;
 }
 
+export interface DeclaredQueue {
+  readonly queue: AmqpQueue;
+  readonly counts: QueueCounts;
+}
+
+export interface QueueDeletion {
+  readonly ifUnused: boolean;
+  readonly ifEmpty: boolean;
+  /** Deletes only the stored queue with this id. */
+  readonly id?: number;
+}
+
 /**
  * Changes the topology with RabbitMQ's checks and permissions. Each method is idempotent, and resolves when all connected brokers know the change.
  *
@@ -55,9 +68,14 @@ export interface TopologyAdmin {
   declareExchange(spec: ExchangeSpec, by: TopologyCall): Promise<void>;
   deleteExchange(at: AmqpName, options: { readonly ifUnused: boolean }, by: TopologyCall): Promise<void>;
   /** An empty name lets the broker choose one. */
-  declareQueue(spec: AmqpQueueSpec, by: TopologyCall): Promise<{ readonly queue: AmqpQueue; readonly counts: QueueCounts }>;
+  declareQueue(spec: AmqpQueueSpec, by: TopologyCall): Promise<DeclaredQueue>;
+  /** Declares a queue on a topic and a group that a restore has brought back. The counts are 0. */
+  attachQueue(spec: AmqpQueueSpec, existing: ExistingTopic, by: TopologyCall): Promise<DeclaredQueue>;
+  /** These two are passive declarations. */
+  inspectExchange(at: AmqpName, by: TopologyCall): Promise<ExchangeInfo>;
+  inspectQueue(at: AmqpName, by: TopologyCall): Promise<DeclaredQueue>;
   /** Returns the number of ready messages that the queue had. */
-  deleteQueue(at: AmqpName, options: { readonly ifUnused: boolean; readonly ifEmpty: boolean }, by: TopologyCall): Promise<number>;
+  deleteQueue(at: AmqpName, options: QueueDeletion, by: TopologyCall): Promise<number>;
   bind(binding: BindingSpec, by: TopologyCall): Promise<void>;
   unbind(binding: BindingSpec, by: TopologyCall): Promise<void>;
   setPolicy(policy: PolicySpec, by: TopologyCall): Promise<void>;

@@ -3,6 +3,7 @@ import { type CallContext, countdown } from "../../base/call-context.js";
 import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import { operationsNotEnabled } from "../../base/refusals.js";
 import type { ClusterView } from "../../cluster/view.js";
+import { changeAsController } from "../amqp/topology/change-as-controller.js";
 import type { Routing } from "../routing.js";
 import { checkReady } from "../topics.js";
 import { brokerProgress } from "./broker-progress.js";
@@ -79,6 +80,10 @@ export async function answerAsController(routing: Routing, request: ControllerRe
       // Throws unless this broker is the controller and has applied the changes of its predecessors.
       routing.queuesAdmin.controllerTerm();
       return showsIds(routing, request);
+    case "change-amqp":
+      return await changeAsController(routing, request.command);
+    case "amqp-version":
+      return await routing.amqpAdmin.newestAmqpVersion();
     case "topic-version":
       if (request.confirmed === true) await routing.queuesAdmin.confirmController();
       return topicVersion(routing, request.name);

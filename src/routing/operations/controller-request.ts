@@ -1,5 +1,6 @@
-/** The requests about moves, the states of brokers and the versions of groups and topics, which only the controller answers. Between brokers they travel as JSON. */
+/** The requests about moves, the states of brokers, the objects of AMQP and the versions of groups and topics, which only the controller answers. Between brokers they travel as JSON. */
 import type { NodeId } from "../../base/ids.js";
+import type { AmqpCommand, AmqpOutcome } from "../../cluster/amqp-info.js";
 import type { BrokerState, RemovalOptions } from "../../cluster/broker-info.js";
 import type { GroupVersion } from "../../cluster/group-info.js";
 import type { MoveRequest } from "../../cluster/move-info.js";
@@ -17,7 +18,9 @@ export type ControllerRequest =
   | ({ readonly kind: "cancel-moves" } & MoveSelection)
   | { readonly kind: "throttle-moves"; readonly bytesPerSecond: number }
   | { readonly kind: "group-version"; readonly name: string }
-  /** From feature level 9 on. */
+  /** These three exist from feature level 9 on. */
+  | { readonly kind: "change-amqp"; readonly command: AmqpCommand }
+  | { readonly kind: "amqp-version" }
   | ({ readonly kind: "issued-ids" } & IssuedIds)
   /** With `confirmed`, a controller that has been replaced does not answer. Earlier releases ignore it. */
   | { readonly kind: "topic-version"; readonly name: string; readonly confirmed?: true };
@@ -39,10 +42,12 @@ export interface Answers {
   readonly "throttle-moves": null;
   readonly "group-version": GroupVersion;
   readonly "issued-ids": boolean;
+  readonly "change-amqp": AmqpOutcome;
+  readonly "amqp-version": number;
   /** Null if the topic does not exist. */
   readonly "topic-version": TopicVersion | null;
 }
 
-const READS: readonly ControllerRequest["kind"][] = ["check-removal", "broker-progress", "list-moves", "group-version", "issued-ids", "topic-version"];
+const READS: readonly ControllerRequest["kind"][] = ["check-removal", "broker-progress", "list-moves", "group-version", "issued-ids", "topic-version", "amqp-version"];
 
 export const isRead = ({ kind }: ControllerRequest): boolean => READS.includes(kind);

@@ -1,0 +1,20 @@
+const EMPTY: ReadonlySet<never> = new Set();
+
+/** Sets of values by key. A key without values takes no memory. */
+export class SetsByKey<Key, Value> {
+  readonly #sets = new Map<Key, Set<Value>>();
+
+  /** The result may or may not show later changes. */
+  get(key: Key): ReadonlySet<Value> {
+    return this.#sets.get(key) ?? EMPTY;
+  }
+
+  add(key: Key, value: Value): void {
+    if (this.#sets.get(key)?.add(value) === undefined) this.#sets.set(key, new Set([value]));
+  }
+
+  delete(key: Key, value: Value): void {
+    const set = this.#sets.get(key);
+    if (set?.delete(value) === true && set.size === 0) this.#sets.delete(key);
+  }
+}

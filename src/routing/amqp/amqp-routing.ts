@@ -1,0 +1,32 @@
+import { queueRulesOf, queueTypeOf } from "../../base/amqp/queue-rules.js";
+import type { AmqpChange, AmqpView } from "../../cluster/amqp-info.js";
+import type { Routing } from "../routing.js";
+import type { StoredTopology, TemporaryQueues } from "./temporary/temporary-port.js";
+import { createTemporaryQueues } from "./temporary/temporary-queues.js";
+import { LocalTopology } from "./topology/local-topology.js";
+import type { Topology } from "./topology-port.js";
+
+/** The part of routing for AMQP. Every broker has it, because any broker may lead a queue or be the controller. */
+export interface AmqpRouting {
+  readonly topology: Topology;
+  readonly temporary: TemporaryQueues;
+}
+
+export function createAmqpRouting(routing: Routing): AmqpRouting {
+  const temporary = createTemporaryQueues(routing, storedTopologyOf(routing.view.amqp));
+  return { topology: new LocalTopology(routing, temporary), temporary };
+}
+
+const concernsTemporaryQueues = (change: AmqpChange): boolean =>
+  change.kind === "exchange" ? change.isDeleted : change.kind !== "queue" && change.kind !== "binding";
+
+const storedTopologyOf = (view: AmqpView): StoredTopology => ({
+  hasVhost: (vhost) => view.hasVhost(vhost),
+  hasStoredQueue: (at) => view.queue(at) !== undefined,
+  isExchangeDeleted: (id) => view.isExchangeDeleted(id),
+  rulesOf: (spec) => queueRulesOf(spec.arguments, view.policyFor(queueTypeOf(spec.arguments), spec)),
+  watch: (changed) =>
+    view.watch((changes) => {
+      if (changes.some(concernsTemporaryQueues)) changed();
+    }),
+});

@@ -1,0 +1,92 @@
+import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
+import { QuireError } from "../../../base/errors.js";
+import { AMQP_LEVEL } from "../../../base/feature-level.js";
+import type { NodeId } from "../../../base/ids.js";
+import { BROKER_WAIT_MS_MAX } from "../../await-brokers.js";
+import { awaitView } from "../../await-view.js";
+import { toRefusal } from "../../peer-outcome.js";
+import { askController } from "../../operations/ask-controller.js";
+import type { Routing } from "../../routing.js";
+
+/** Shorter than the time for which a change waits for a broker. The difference allows for clocks that run at different rates. */
+const LEASE_MS = 0.9 * BROKER_WAIT_MS_MAX;
+const RENEWAL_MS_MAX = 1_000;
+const WAIT_MS_MAX = 10_000;
+const PAUSE_MS = 50;
+
+/**
+ * Shows that this broker has every change of AMQP's stored objects that was confirmed to a client, without a request for each message.
+ *
+ * A change is confirmed when every connected broker has applied it, or after `BROKER_WAIT_MS_MAX`. A broker that has caught up with the controller therefore
+ * misses no confirmed change for that long. The lease is renewed ahead of time, but only while it is used.
+ */
+export class MetadataLease {
+  readonly #routing: Routing;
+  #untilMs = Number.NEGATIVE_INFINITY;
+  /** Changes do not wait for a broker that is cut off, so the lease ends when this broker loses its controller. */
+  #controller: NodeId | undefined;
+  #renewal: Promise<void> | undefined;
+  #hasFailed = false;
+
+  constructor(routing: Routing) {
+    this.#routing = routing;
+  }
+
+  /** See `TopologyView.catchUp`. */
+  catchUp(context: CallContext): Promise<void> | undefined {
+    const nowMs = this.#routing.clock.monotonicMs();
+    return this.#use(nowMs) ? undefined : this.#await(nowMs, context);
+  }
+
+  /** See `TopologyView.catchUpIfPossible`. */
+  catchUpIfPossible(): Promise<void> | undefined {
+    const nowMs = this.#routing.clock.monotonicMs();
+    if (this.#use(nowMs) || this.#hasFailed || this.#routing.view.controller === undefined) return undefined;
+    // A renewal that began before this process stalled is too old.
+    return this.#renew().then(() => (this.#covers(nowMs) || this.#hasFailed ? undefined : this.#renew()));
+  }
+
+  #use(nowMs: number): boolean {
+    const isCovered = this.#covers(nowMs);
+    if (this.#routing.view.featureLevel >= AMQP_LEVEL && (!isCovered || this.#untilMs - nowMs < LEASE_MS / 2)) void this.#renew();
+    return isCovered;
+  }
+
+  #covers(atMs: number): boolean {
+    const { view } = this.#routing;
+    if (!view.ready) return false;
+    return view.featureLevel < AMQP_LEVEL || (atMs < this.#untilMs && view.controller === this.#controller);
+  }
+
+  async #await(atMs: number, { signal, remainingMs }: CallContext): Promise<void> {
+    const { view, clock } = this.#routing;
+    const leftMs = countdown(clock, Math.min(WAIT_MS_MAX, remainingMs()));
+    for (await this.#renew(); !this.#covers(atMs); await this.#renew()) {
+      if (signal.aborted || leftMs() === 0) {
+        throw new QuireError("NOT_READY", `broker ${view.self} cannot reach the controller, so its exchanges and queues may be out of date; try again`);
+      }
+    }
+  }
+
+  #renew(): Promise<void> {
+    this.#renewal ??= this.#ask().finally(() => {
+      this.#renewal = undefined;
+    });
+    return this.#renewal;
+  }
+
+  async #ask(): Promise<void> {
+    const { view, clock } = this.#routing;
+    const askedMs = clock.monotonicMs();
+    const context = ownCall(countdown(clock, RENEWAL_MS_MAX));
+    // A controller of a lower level does not know the request.
+    const asked = view.featureLevel < AMQP_LEVEL ? undefined : askController(this.#routing, { kind: "amqp-version" }, context);
+    const newest = await asked?.catch(toRefusal);
+    const isCurrent = (): boolean => typeof newest === "number" && view.amqp.version >= newest;
+    if (!isCurrent()) await awaitView(this.#routing, typeof newest === "number" ? RENEWAL_MS_MAX : PAUSE_MS, context.signal, isCurrent);
+    this.#hasFailed = !isCurrent();
+    if (this.#hasFailed) return;
+    this.#untilMs = askedMs + LEASE_MS;
+    this.#controller = view.controller;
+  }
+}

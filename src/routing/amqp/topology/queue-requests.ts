@@ -1,0 +1,145 @@
+/** The requests about queues. Here stored and temporary queues share one namespace. */
+import type { Operation, Permission } from "../../../base/access/access.js";
+import { onExchange, onQueue, onServerNamedQueues } from "../../../base/amqp/amqp-permissions.js";
+import { amqpQueueNotFound, describeObject, preconditionFailed } from "../../../base/amqp/amqp-refusals.js";
+import { pack } from "../../../base/amqp/packed.js";
+import { adoptedTopicOf, checkQueueSpec, checkSameQueue, isTemporary, queueRulesOf } from "../../../base/amqp/queue-rules.js";
+import type { AmqpName, AmqpQueueSpec } from "../../../base/amqp/topology.js";
+import { countdown } from "../../../base/call-context.js";
+import { QuireError } from "../../../base/errors.js";
+import { queueLimits } from "../../../base/limits.js";
+import { checkTopicName } from "../../../base/names.js";
+import type { DeclareAmqpQueue, ExistingTopic } from "../../../cluster/amqp-info.js";
+import { toRefusal } from "../../peer-outcome.js";
+import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
+import type { DeclaredQueue, QueueDeletion, TopologyCall } from "../topology-port.js";
+import type { KnownTopology } from "./known-topology.js";
+import { begin, change, checkAmqpEnabled, checkNotReserved, checkOwner, checkShortText, checkVhost, lookUpQueue } from "./requests.js";
+import { retrying } from "./stored-changes.js";
+
+const EMPTY: QueueCounts = { ready: 0, unacknowledged: 0, consumers: 0 };
+/** The maximum time that a deletion without conditions waits for the number of messages. A queue without a leader can still be deleted. */
+const COUNT_MS_MAX = 2_000;
+/** All that a queue's owner can do with its topic. */
+const OWNING: readonly Operation[] = ["create", "read", "write", "delete"];
+
+const onTopic = (operations: readonly Operation[], name: string): Permission[] => operations.map((operation) => ({ operation, resource: "topic", name }));
+
+/** Another client has declared or deleted the queue at the same time, so the declaration starts again. */
+const isRace = ({ reason }: QuireError): boolean => reason === "CONFLICT" || reason === "QUEUE_NOT_FOUND";
+
+export async function declareQueue(known: KnownTopology, given: AmqpQueueSpec, by: TopologyCall, existing?: ExistingTopic): Promise<DeclaredQueue> {
+  const spec = { ...given, durable: given.durable && !given.exclusive };
+  checkShortText("the name of the queue", spec.name);
+  checkNotReserved("queue", spec.name);
+  if (spec.exclusive && by.connection === undefined) throw preconditionFailed("only an AMQP connection can declare an exclusive queue", spec);
+  if (existing !== undefined && isTemporary(spec)) throw preconditionFailed(`${describeObject("queue", spec)} is temporary, so it cannot have a topic`, spec);
+  if (spec.name === "") {
+    // Nothing in the metadata can conflict with a name that this broker makes, so this works without a controller.
+    await by.call.require([onServerNamedQueues("create", spec.vhost)]);
+    checkAmqpEnabled(known);
+    return await create(known, spec, by, undefined);
+  }
+  return await retrying(known.routing, by.call, isRace, async () => {
+    await begin(known, [onQueue("create", spec)], by);
+    const queue = await lookUpQueue(known, spec, by.call);
+    if (queue === undefined) return await create(known, spec, by, existing);
+    checkOwner(queue, by);
+    checkSameQueue(queue.spec, spec);
+    if (queue.kind !== "temporary") await known.changes.awaitBrokers();
+    return await touch(known, queue, by);
+  });
+}
+
+async function create(known: KnownTopology, spec: AmqpQueueSpec, by: TopologyCall, existing: ExistingTopic | undefined): Promise<DeclaredQueue> {
+  const { vhost, name } = spec;
+  checkVhost(known, spec);
+  checkQueueSpec(spec);
+  const { deadLetterExchange } = queueRulesOf(spec.arguments);
+  if (deadLetterExchange !== undefined) {
+    await by.call.require([name === "" ? onServerNamedQueues("read", vhost) : onQueue("read", spec), onExchange("write", { vhost, name: deadLetterExchange })]);
+  }
+  if (isTemporary(spec)) {
+    const queue = await known.temporary.declare(spec, by);
+    if (queue === undefined) throw new QuireError("CONFLICT", `${describeObject("queue", spec)} was declared as a stored queue at the same time; try again`);
+    checkOwner(queue, by);
+    checkSameQueue(queue.spec, spec);
+    return { queue, counts: name === "" ? EMPTY : await queue.count(by.call) };
+  }
+  const topic = await topicFor(spec, by, existing);
+  const { isChanged } = await change(known, { kind: "declare-amqp-queue", queue: pack(spec), topic }, by);
+  const queue = known.storedQueue(spec);
+  if (queue === undefined) throw amqpQueueNotFound(spec);
+  // The partition of a new queue has no leader yet, and a restored group is paused.
+  const isEmpty = existing !== undefined || (isChanged && "mayNameTopic" in topic);
+  return isEmpty ? { queue, counts: EMPTY } : await touch(known, queue, by);
+}
+
+/** Checks the permissions on a topic that exists. */
+async function topicFor(spec: AmqpQueueSpec, { call }: TopologyCall, existing: ExistingTopic | undefined): Promise<DeclareAmqpQueue["topic"]> {
+  const allows = (needed: readonly Permission[]): boolean => needed.every((permission) => call.permissions?.allows(permission) ?? true);
+  const topic = existing?.topic ?? adoptedTopicOf(spec.arguments);
+  if (topic === undefined) return { mayNameTopic: allows(onTopic(OWNING, spec.name)) };
+  checkTopicName(topic);
+  if (existing !== undefined) {
+    const onGroup: Permission[] = existing.group === undefined ? [] : [{ operation: "alter", resource: "group", name: existing.group }];
+    await call.require([...onTopic([...OWNING, "alter"], topic), ...onGroup]);
+    return existing;
+  }
+  await call.require(onTopic(["read", "write"], topic));
+  // A user who may not change the retention of a topic must not suspend it for ever with a group.
+  return { topic, ownsTopic: false, ...(!allows(onTopic(["alter"], topic)) && { abandonAfterMs: queueLimits.abandonAfterMs }) };
+}
+
+/** A declaration restarts the `x-expires` of the queue. */
+async function touch({ temporary }: KnownTopology, queue: AmqpQueue, { call }: TopologyCall): Promise<DeclaredQueue> {
+  if (queue.kind === "temporary") temporary.touch(queue);
+  return { queue, counts: await (queue.touch?.(call) ?? queue.count(call)) };
+}
+
+export async function inspectQueue(known: KnownTopology, at: AmqpName, by: TopologyCall): Promise<DeclaredQueue> {
+  return await touch(known, await useQueue(known, at, "describe", by), by);
+}
+
+export async function useQueue(known: KnownTopology, at: AmqpName, use: "read" | "describe", by: TopologyCall): Promise<AmqpQueue> {
+  const { call } = by;
+  await call.require([onQueue(use, at)]);
+  await known.catchUpIfPossible(call);
+  let queue = await lookUpQueue(known, at, call);
+  if (queue === undefined) {
+    await known.catchUp(call);
+    queue = await lookUpQueue(known, at, call);
+  }
+  if (queue === undefined) throw amqpQueueNotFound(at);
+  if (use === "read" || by.connection !== undefined) checkOwner(queue, by);
+  const info = known.routing.view.amqp.queue(at);
+  if (use === "read" && info?.ownsTopic === false) await call.require(onTopic(["read"], info.topic));
+  return queue;
+}
+
+/** As in RabbitMQ, a missing queue is no error. */
+export async function deleteQueue(known: KnownTopology, at: AmqpName, options: QueueDeletion, by: TopologyCall): Promise<number> {
+  await begin(known, [onQueue("delete", at)], by);
+  const info = known.routing.view.amqp.queue(at);
+  if (options.id !== undefined && options.id !== info?.id) return 0;
+  const queue = await lookUpQueue(known, at, by.call);
+  if (queue?.kind === "temporary") {
+    if (by.connection !== undefined) checkOwner(queue, by);
+    return await known.temporary.delete(queue, options, by.call);
+  }
+  if (queue === undefined || info === undefined) return await known.changes.awaitBrokers().then(() => 0);
+  const { ready, consumers } = await countsToDelete(known, queue, options, by);
+  if (options.ifUnused && consumers > 0) throw preconditionFailed(`${describeObject("queue", at)} in use`, at);
+  if (options.ifEmpty && ready > 0) throw preconditionFailed(`${describeObject("queue", at)} not empty`, at);
+  await change(known, { kind: "delete-amqp-queue", vhost: at.vhost, name: at.name, id: info.id }, by);
+  return ready;
+}
+
+async function countsToDelete({ routing }: KnownTopology, queue: AmqpQueue, { ifUnused, ifEmpty }: QueueDeletion, { call }: TopologyCall): Promise<QueueCounts> {
+  const isNeeded = ifUnused || ifEmpty;
+  const remainingMs = isNeeded ? call.remainingMs : countdown(routing.clock, Math.min(COUNT_MS_MAX, call.remainingMs() / 2));
+  const counts = await queue.count({ ...call, remainingMs }).catch(toRefusal);
+  if (!(counts instanceof QuireError)) return counts;
+  if (isNeeded && counts.reason !== "QUEUE_NOT_FOUND") throw counts;
+  return EMPTY;
+}

@@ -1,0 +1,136 @@
+import { routingTypeOf } from "../../../base/amqp/exchange-rules.js";
+import { fieldOf } from "../../../base/amqp/field-table.js";
+import type { AmqpMessage } from "../../../base/amqp/message.js";
+import { ALTERNATE_EXCHANGE } from "../../../base/amqp/policy-definition.js";
+import { stringOf } from "../../../base/amqp/queue-arguments.js";
+import type { AmqpName, ExchangeInfo } from "../../../base/amqp/topology.js";
+import type { AmqpView } from "../../../cluster/amqp-info.js";
+import type { AmqpQueue } from "../amqp-queue.js";
+import type { Route } from "../topology-port.js";
+import { type Binding, type BindingIndex, CREATE_INDEX } from "./binding-index.js";
+
+interface Source {
+  readonly bindings: Set<Binding>;
+  /** Built for the first message. A binding of a temporary queue can arrive before its exchange, whose type decides the index. */
+  index: BindingIndex | undefined;
+}
+
+/** The state of one message on its way through the exchanges. */
+interface Walk {
+  readonly keys: readonly string[];
+  readonly message: AmqpMessage;
+  readonly queues: Set<AmqpQueue>;
+  /** The exchanges that were reached, in the order of their visits. */
+  readonly exchanges: Set<ExchangeInfo>;
+}
+
+const NONE_DELAYED: ReadonlySet<AmqpQueue> = new Set();
+
+/** Finds the queues of a message. Holds the bindings of stored and temporary queues alike, by the id of their exchange. */
+export class Router {
+  readonly #view: Pick<AmqpView, "exchange" | "policyFor">;
+  readonly #queueNamed: (at: AmqpName) => AmqpQueue | undefined;
+  readonly #sources = new Map<number, Source>();
+  /** The empty name means none. */
+  #alternates = new WeakMap<ExchangeInfo, string>();
+
+  constructor(view: Pick<AmqpView, "exchange" | "policyFor">, queueNamed: (at: AmqpName) => AmqpQueue | undefined) {
+    this.#view = view;
+    this.#queueNamed = queueNamed;
+  }
+
+  add(binding: Binding): void {
+    const source = this.#sources.get(binding.exchangeId) ?? { bindings: new Set(), index: undefined };
+    this.#sources.set(binding.exchangeId, source);
+    source.bindings.add(binding);
+    source.index?.add(binding);
+  }
+
+  delete(binding: Binding): void {
+    const source = this.#sources.get(binding.exchangeId);
+    if (source?.bindings.delete(binding) !== true) return;
+    source.index?.delete(binding);
+    if (source.bindings.size === 0) this.#sources.delete(binding.exchangeId);
+  }
+
+  storedBindings(): Binding[] {
+    return [...this.#sources.values()].flatMap(({ bindings }) => [...bindings].filter(({ queue }) => queue === undefined));
+  }
+
+  hasBindings({ id }: ExchangeInfo): boolean {
+    return this.#sources.has(id);
+  }
+
+  policiesChanged(): void {
+    this.#alternates = new WeakMap();
+  }
+
+  route(start: ExchangeInfo, message: AmqpMessage): Route {
+    const keys = keysOf(message);
+    if (start.name === "") return { queues: this.#named(start.vhost, keys), delayed: NONE_DELAYED };
+    const walk: Walk = { keys, message, queues: new Set(), exchanges: new Set<ExchangeInfo>().add(start) };
+    let isDelayed = false;
+    // A loop over a set also visits the elements that are added meanwhile, each once.
+    for (const exchange of walk.exchanges) {
+      if (exchange.type === "x-delayed-message") isDelayed = true;
+      else this.#visit(exchange, walk);
+    }
+    if (!isDelayed) return { queues: [...walk.queues], delayed: NONE_DELAYED };
+    // Delaying exchanges come last, so that a queue which is also reached without them gets the message at once.
+    const immediate = walk.queues.size;
+    for (const exchange of walk.exchanges) this.#visit(exchange, walk);
+    const queues = [...walk.queues];
+    return { queues, delayed: new Set(queues.slice(immediate)) };
+  }
+
+  #named(vhost: string, names: readonly string[]): AmqpQueue[] {
+    const queues: AmqpQueue[] = [];
+    for (const name of names) {
+      const queue = this.#queueNamed({ vhost, name });
+      if (queue !== undefined) queues.push(queue);
+    }
+    return queues;
+  }
+
+  #visit(exchange: ExchangeInfo, walk: Walk): void {
+    const { vhost } = exchange;
+    const found: Binding[] = [];
+    this.#indexOf(exchange)?.match(walk.keys, walk.message.properties.headers, found);
+    for (const { destinationType, destination: name, queue: temporary } of found) {
+      const queue = destinationType === "queue" ? (temporary ?? this.#queueNamed({ vhost, name })) : undefined;
+      if (queue !== undefined) walk.queues.add(queue);
+      if (destinationType === "exchange") this.#follow({ vhost, name }, walk);
+    }
+    if (found.length === 0) this.#follow({ vhost, name: this.#alternateOf(exchange) }, walk);
+  }
+
+  #follow(at: AmqpName, walk: Walk): void {
+    const exchange = at.name === "" ? undefined : this.#view.exchange(at);
+    if (exchange !== undefined) walk.exchanges.add(exchange);
+  }
+
+  #indexOf(exchange: ExchangeInfo): BindingIndex | undefined {
+    const source = this.#sources.get(exchange.id);
+    if (source === undefined || source.index !== undefined) return source?.index;
+    source.index = CREATE_INDEX[routingTypeOf(exchange)]();
+    for (const binding of source.bindings) source.index.add(binding);
+    return source.index;
+  }
+
+  #alternateOf(exchange: ExchangeInfo): string {
+    const known = this.#alternates.get(exchange);
+    if (known !== undefined) return known;
+    const named = stringOf(fieldOf(exchange.arguments, ALTERNATE_EXCHANGE)) ?? this.#view.policyFor("exchange", exchange)?.definition[ALTERNATE_EXCHANGE];
+    const name = typeof named === "string" ? named : "";
+    this.#alternates.set(exchange, name);
+    return name;
+  }
+}
+
+/** Returns the routing key and the strings in `CC` and `BCC`, each once. */
+function keysOf({ routingKey, properties: { headers } }: AmqpMessage): string[] {
+  const [copies, blindCopies] = [fieldOf(headers, "CC"), fieldOf(headers, "BCC")];
+  if (copies === undefined && blindCopies === undefined) return [routingKey];
+  const fields = [copies, blindCopies].flatMap((field) => (field?.type === "A" ? field.value : []));
+  return [...new Set([routingKey, ...fields.flatMap((field) => stringOf(field) ?? [])])];
+}

@@ -1,0 +1,31 @@
+/** The requests about virtual hosts and their policies. */
+import { onVhost } from "../../../base/amqp/amqp-permissions.js";
+import { checkPolicyDefinition } from "../../../base/amqp/policy-definition.js";
+import type { AmqpName, PolicySpec } from "../../../base/amqp/topology.js";
+import type { TopologyCall } from "../topology-port.js";
+import type { KnownTopology } from "./known-topology.js";
+import { begin, change, checkShortText } from "./requests.js";
+
+export async function createVhost(known: KnownTopology, vhost: string, by: TopologyCall): Promise<void> {
+  checkShortText("the name of the vhost", vhost, 1);
+  await begin(known, [onVhost("create", vhost)], by);
+  await (known.hasVhost(vhost) ? known.changes.awaitBrokers() : change(known, { kind: "create-vhost", vhost }, by));
+}
+
+export async function deleteVhost(known: KnownTopology, vhost: string, by: TopologyCall): Promise<void> {
+  await begin(known, [onVhost("delete", vhost)], by);
+  await (known.hasVhost(vhost) ? change(known, { kind: "delete-vhost", vhost }, by) : known.changes.awaitBrokers());
+}
+
+export async function setPolicy(known: KnownTopology, policy: PolicySpec, by: TopologyCall): Promise<void> {
+  checkShortText("the name of the policy", policy.name, 1);
+  checkPolicyDefinition(policy);
+  await begin(known, [onVhost("alter", policy.vhost)], by);
+  await change(known, { kind: "set-policy", policy }, by);
+}
+
+export async function deletePolicy(known: KnownTopology, { vhost, name }: AmqpName, by: TopologyCall): Promise<void> {
+  await begin(known, [onVhost("alter", vhost)], by);
+  const exists = known.policies(vhost).some((policy) => policy.name === name);
+  await (exists ? change(known, { kind: "delete-policy", vhost, name }, by) : known.changes.awaitBrokers());
+}
